@@ -51,7 +51,9 @@ def folder_for(crash: Crash, registry: Registry) -> str:
 
 
 def _folder_of(selected: Selected) -> str:
-    return selected.check_name if selected.subject.described is None else selected.corpus
+    """Return a name below `FOLDER`, or an absolute path, which replaces the whole location."""
+    described = selected.subject.described
+    return selected.check_name if described is None else described.regressions or selected.corpus
 
 
 def _oracles_of(selected: Selected) -> str:

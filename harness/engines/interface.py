@@ -78,7 +78,7 @@ MakeProgram = Callable[[Setting], Program]
 class InputFormat(NamedTuple):
     """The format of an engine's stored inputs."""
 
-    name: Literal["bytes", "messages", "choices"] = "bytes"
+    name: Literal["bytes", "messages", "choices", "go"] = "bytes"
     """The format's name, which selects the minimizer's passes.
 
     Choices are displayed as the test case that they draw.

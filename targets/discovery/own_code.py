@@ -24,6 +24,7 @@ Recognizer = Callable[[str, Options], Sequence[str]]
 """A function that returns the selections for a text, or none if the text is not of its kind."""
 
 RECOGNIZERS: Final = (
+    f"{BUILT_IN}.gofuzz.naming:recognize",
     f"{BUILT_IN}.pyfunction.naming:recognize",
     f"{BUILT_IN}.pyharness.naming:recognize",
 )

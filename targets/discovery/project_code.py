@@ -18,7 +18,10 @@ from fuzzfarm.targets.support.project import find_project
 from fuzzfarm.targets.support.user_code import ROOT_MARKERS, portable
 from fuzzfarm.targets.toolkit.references import load
 
-FINDERS: Final = (f"{BUILT_IN}.pyharness.naming:harnesses_in",)
+FINDERS: Final = (
+    f"{BUILT_IN}.gofuzz.naming:packages_in",
+    f"{BUILT_IN}.pyharness.naming:harnesses_in",
+)
 """References to functions that take a folder and return the paths of the harnesses below it.
 
 One of `own_code.RECOGNIZERS` must accept each path.

@@ -93,6 +93,8 @@ class Described:
     """The folders, in addition to `sys.path`, from which the code is imported."""
     files: tuple[str, ...] = ()
     """The files, in addition to the instrumented modules, that determine the code's behaviour."""
+    regressions: str = ""
+    """The folder for kept inputs, if the code's own test runner reads them from a fixed one."""
     other_release: str = ""
     """A release to compare with, as `PACKAGE==VERSION`. It gets an environment of its own, whose
     interpreter the adapter finds in the setting `OTHER_PYTHON`.
@@ -293,6 +295,19 @@ class Fuzz(Check):
             "", self.mutate, self.strategy, self.tokens, self.seeds, self.dictionary, self.grammar
         )
         return (subject.inputs or own).parts()
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class GoFuzz(Check):
+    """A check that Go's own fuzzer performs on a Fuzz function. Inputs are Go's corpus files."""
+
+    engine = "go"
+
+    summary: str
+
+    def inputs(self, subject: Subject) -> Inputs:
+        """Return the function's own description of the inputs."""
+        return subject.inputs or Inputs("", dictionary=None)
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -15,7 +15,6 @@ import time
 from collections.abc import Callable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any
 
-from fuzzfarm.harness.engines.interface import InputFormat
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Outcome
@@ -35,6 +34,7 @@ from fuzzfarm.triage.minimize.search import Search, TimeIsUp, shortlex
 if TYPE_CHECKING:
     from fuzzfarm.triage.minimize.formats.cases import Cases, Outlines
     from fuzzfarm.triage.minimize.formats.dialogs import Dialogs
+    from fuzzfarm.triage.minimize.formats.go_values import GoValues
 
 TRIES = 3
 """The number of replays after which the original input counts as not failing."""
@@ -212,7 +212,7 @@ class _Work:
 
     def _read(self, inputs: Sequence[bytes], outline: Outlines | None) -> Order | None:
         """Choose the passes for these inputs, and return their sort key, or None for shortlex."""
-        cases = _cases(self._job.usual_engine.inputs, inputs[-1], outline)
+        cases = _cases(self._job, inputs[-1], outline)
         self._passes = passes(_hints(self._job)) if cases is None else cases.passes()
         order = None if cases is None else cases.order
         if len(inputs) == 1:
@@ -364,8 +364,13 @@ def _is_opaque(job: Job, data: bytes) -> bool:
     return inputs.is_choices and bound_of(case) is not None
 
 
-def _cases(inputs: InputFormat, data: bytes, outline: Outlines | None) -> Cases | Dialogs | None:
+def _cases(job: Job, data: bytes, outline: Outlines | None) -> Cases | Dialogs | GoValues | None:
     """Return the passes for a structured input format; None for plain bytes."""
+    inputs = job.usual_engine.inputs
+    if inputs.name == "go":
+        from fuzzfarm.triage.minimize.formats.go_values import GoValues
+
+        return GoValues(_hints(job))
     if inputs.name == "messages":
         from fuzzfarm.triage.minimize.formats.dialogs import Dialogs
 

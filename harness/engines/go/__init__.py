@@ -1,0 +1,1 @@
+"""The engine for Go's Fuzz functions, which supervises Go's own fuzzer; see docs/go.md."""

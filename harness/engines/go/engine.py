@@ -1,0 +1,26 @@
+"""The record of the Go engine."""
+
+from __future__ import annotations
+
+from fuzzfarm.harness.engines.go import building, programs
+from fuzzfarm.harness.engines.interface import Capabilities, Engine, InputFormat
+from fuzzfarm.targets.discovery.selection import Selected
+
+
+def digest(selected: Selected) -> str:
+    """Return the digest of the test binary, or "" if it has not been built."""
+    described = selected.subject.described
+    return str(described.settings.get("digest", "")) if described else ""
+
+
+ENGINE = Engine(
+    name="go",
+    fuzz=programs.Fuzzer,
+    replay=programs.Replay,
+    measure=programs.Measure,
+    prepare=building.prepare,
+    digest=digest,
+    inputs=InputFormat("go"),
+    capabilities=Capabilities(memory_limit="resident"),
+    not_exportable="an input for a Go function, which `triage keep` turns into a test",
+)

@@ -1,0 +1,294 @@
+// This file is added to the package internal/fuzz when fuzzfarm builds a test binary.
+// It lets the coordinator report a failure and continue, and it prints statistics as JSON.
+// It is inactive unless FUZZFARM_FOLDER is set.
+
+package fuzz
+
+import (
+	"encoding/hex"
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+)
+
+const (
+	farmStatusInterval = 50 * time.Millisecond
+	farmOutputBytes    = 1 << 20
+	// A deterministic run mutates each input this often, instead of for 100 ms.
+	farmSteadyExecutions = 1000
+	// Later workers get this stack limit after an overflow, which then costs milliseconds.
+	farmSmallStackMiB = 8
+	// Messages may quote the input, so only a few of them count as new for each stack.
+	farmMessagesPerStack = 8
+)
+
+// A farmFailure is a group of failures that look alike. Their crash ID is computed by fuzzfarm.
+type farmFailure struct {
+	number   int
+	smallest int
+}
+
+type farmStatus struct {
+	Executions int64       `json:"executions"`
+	Edges      int         `json:"edges"`
+	Features   int         `json:"features"`
+	Found      int         `json:"found"`
+	Warming    bool        `json:"warming"`
+	Slowest    float64     `json:"slowest_s"`
+	Reports    [][2]int    `json:"reports,omitempty"`
+	Counts     map[int]int `json:"counts,omitempty"`
+	// The features that each initial input has added, or -1 if it failed.
+	Added map[string]int `json:"added,omitempty"`
+}
+
+var (
+	farmFolder   = os.Getenv("FUZZFARM_FOLDER")
+	farmIsSteady = os.Getenv("FUZZFARM_STEADY") != ""
+	farmWords    [][]byte
+
+	farmNext     = farmStatus{Counts: map[int]int{}, Added: map[string]int{}}
+	farmPrinted  time.Time
+	farmOutput   farmTail
+	farmStarts   int
+	farmReports  int
+	farmFailures = map[string]*farmFailure{}
+	farmMessages = map[string]int{}
+	farmHangs    = map[string]int{}
+	farmOverflow bool
+)
+
+// A farmTail keeps the end of a worker's stderr, which Go discards.
+type farmTail struct{ data []byte }
+
+func (tail *farmTail) Write(data []byte) (int, error) {
+	if len(tail.data) > 2*farmOutputBytes {
+		tail.data = append(tail.data[:0], tail.data[len(tail.data)-farmOutputBytes:]...)
+	}
+	tail.data = append(tail.data, data...)
+	return len(data), nil
+}
+
+func init() {
+	if farmFolder == "" {
+		return
+	}
+	text, _ := os.ReadFile(filepath.Join(farmFolder, "words"))
+	for _, line := range strings.Fields(string(text)) {
+		if word, err := hex.DecodeString(line); err == nil {
+			farmWords = append(farmWords, word)
+		}
+	}
+	if len(farmWords) > 0 {
+		byteSliceMutators = append(byteSliceMutators, farmInsertWord)
+	}
+}
+
+// farmInsertWord inserts a word of the dictionary, or puts it in the place of some bytes.
+func farmInsertWord(m *mutator, b []byte) []byte {
+	word := farmWords[m.rand(len(farmWords))]
+	if len(b)+len(word) >= cap(b) {
+		return nil
+	}
+	from := m.rand(len(b) + 1)
+	to := from
+	switch m.rand(3) {
+	case 0:
+		to += m.rand(len(b) - from + 1)
+	case 1: // a whole token or line
+		ends := []string{" \t\r\n,;:=()[]{}<>\"", "\n"}[m.rand(2)]
+		for from > 0 && strings.IndexByte(ends, b[from-1]) < 0 {
+			from--
+		}
+		for to < len(b) && strings.IndexByte(ends, b[to]) < 0 {
+			to++
+		}
+	}
+	rest := b[to:]
+	b = b[:from+len(word)+len(rest)]
+	copy(b[from+len(word):], rest)
+	copy(b[from:], word)
+	return b
+}
+
+// farmDeadline replaces the worker's wall-clock deadline, which would expire during a pause.
+func farmDeadline(usual time.Duration) time.Duration {
+	if farmFolder == "" {
+		return usual
+	}
+	return 1000 * time.Hour
+}
+
+func farmLimit(args *fuzzArgs) {
+	if farmIsSteady {
+		args.Timeout = 0
+		if args.Limit == 0 || args.Limit > farmSteadyExecutions {
+			args.Limit = farmSteadyExecutions
+		}
+	}
+}
+
+// farmStartWorker passes on what earlier workers have found, and gives the worker a new seed.
+func farmStartWorker(cmd *exec.Cmd) {
+	if farmFolder == "" {
+		return
+	}
+	farmOutput.data = nil
+	cmd.Stderr, cmd.WaitDelay = &farmOutput, time.Second
+	seed, _ := strconv.Atoi(os.Getenv("FUZZFARM_SEED"))
+	known := ""
+	for path, count := range farmHangs {
+		// An occasional full wait finds another hang below the same calls.
+		if count%200 != 0 {
+			known += path + " "
+		}
+	}
+	cmd.Env = append(cmd.Env, "FUZZFARM_KNOWN_HANGS="+known,
+		fmt.Sprintf("GODEBUG=fuzzseed=%d,%s", seed+7919*farmStarts, os.Getenv("GODEBUG")))
+	if farmOverflow {
+		cmd.Env = append(cmd.Env, fmt.Sprint("FUZZFARM_STACK_MIB=", farmSmallStackMiB))
+	}
+	farmStarts++
+}
+
+// farmResult records a worker's result, and removes a failure from it so that fuzzing continues.
+func (c *coordinator) farmResult(result *fuzzResult) {
+	if farmFolder == "" {
+		return
+	}
+	added := 0
+	if result.crasherMsg != "" {
+		added = -1
+		c.farmFailed(result)
+		result.crasherMsg, result.coverageData = "", nil
+	} else if c.warmupRun() && result.coverageData != nil {
+		added = countNewCoverageBits(c.coverageMask, result.coverageData)
+	}
+	if seconds := result.entryDuration.Seconds(); seconds > farmNext.Slowest {
+		farmNext.Slowest = seconds
+	}
+	if c.warmupRun() {
+		farmNext.Added[filepath.Base(farmWarming[0])] = added
+		farmWarming = farmWarming[1:]
+	}
+}
+
+// farmWarming holds the paths of the initial inputs that have no result yet, in their order.
+var farmWarming []string
+
+// farmPrint prints the statistics, unless it has just done so and nothing important has happened.
+func (c *coordinator) farmPrint(isForced bool) {
+	if farmFolder == "" {
+		return
+	}
+	if farmPrinted.IsZero() {
+		for _, entry := range c.corpus.entries {
+			farmWarming = append(farmWarming, entry.Path)
+		}
+	}
+	isDue := time.Since(farmPrinted) > farmStatusInterval || len(farmNext.Added) > 200
+	if !isForced && !isDue && farmNext.Reports == nil && farmNext.Warming == c.warmupRun() {
+		return
+	}
+	status := farmNext
+	status.Executions, status.Found, status.Warming = c.count, c.interestingCount, c.warmupRun()
+	for _, counter := range c.coverageMask {
+		if counter != 0 {
+			status.Edges++
+		}
+	}
+	status.Features = countBits(c.coverageMask)
+	line, _ := json.Marshal(status)
+	fmt.Fprintf(c.opts.Log, "fuzzfarm: %s\n", line)
+	if !status.Warming && os.Getenv("FUZZFARM_MEASURE") != "" {
+		syscall.Exit(0)
+	}
+	farmPrinted = time.Now()
+	farmNext = farmStatus{Warming: status.Warming, Slowest: status.Slowest,
+		Counts: map[int]int{}, Added: map[string]int{}}
+}
+
+var farmPatterns struct{ location, variable, hang *regexp.Regexp }
+
+func (c *coordinator) farmFailed(result *fuzzResult) {
+	if farmPatterns.hang == nil {
+		farmPatterns.location = regexp.MustCompile(`\.go:\d+`)
+		farmPatterns.variable = regexp.MustCompile(`"(\\.|[^"\\])*"|0x[0-9a-f]+|\d+`)
+		farmPatterns.hang = regexp.MustCompile(`(?m)^fuzzfarm: (hang|known) (\S*)$`)
+	}
+	text, key := result.crasherMsg, ""
+	if !result.canMinimize { // the worker has died
+		text = string(farmOutput.data) + "\n" + text
+		farmOverflow = farmOverflow || strings.Contains(text, "fatal error: stack overflow")
+		if c.warmupRun() {
+			c.farmDrop(result.entry.Parent)
+		}
+		if hang := farmPatterns.hang.FindStringSubmatch(text); hang != nil {
+			key = "hang " + hang[2]
+			farmHangs[hang[2]]++
+		}
+	}
+	if key == "" {
+		key = farmKey(text)
+	}
+	failure := farmFailures[key]
+	if failure == nil {
+		failure = &farmFailure{len(farmFailures), len(result.entry.Data) + 1}
+		farmFailures[key] = failure
+	}
+	farmNext.Counts[failure.number]++
+	if len(result.entry.Data) >= failure.smallest || strings.Contains(text, "\nfuzzfarm: known ") {
+		return
+	}
+	failure.smallest = len(result.entry.Data)
+	farmReports++
+	path := filepath.Join(farmFolder, fmt.Sprint("failure-", farmReports))
+	if os.WriteFile(path, result.entry.Data, 0o600) == nil &&
+		os.WriteFile(path+".txt", []byte(text), 0o600) == nil {
+		farmNext.Reports = append(farmNext.Reports, [2]int{failure.number, farmReports})
+	}
+}
+
+// farmKey returns a cheap key for a report: its distinct source lines and its message.
+func farmKey(text string) string {
+	stack, seen := "", map[string]bool{}
+	for _, location := range farmPatterns.location.FindAllString(text, 64) {
+		if !seen[location] {
+			seen[location] = true
+			stack += location
+		}
+	}
+	_, message, _ := strings.Cut(text, ".go:")
+	message, _, _ = strings.Cut(message, "\n")
+	key := stack + farmPatterns.variable.ReplaceAllString(message, "")
+	if farmFailures[key] == nil {
+		if farmMessages[stack]++; farmMessages[stack] > farmMessagesPerStack {
+			return stack
+		}
+	}
+	return key
+}
+
+// farmDrop removes an initial input that kills the worker, as most of its mutations would too.
+func (c *coordinator) farmDrop(path string) {
+	var kept []CorpusEntry
+	for _, entry := range c.corpus.entries {
+		if entry.Path != path {
+			kept = append(kept, entry)
+		}
+	}
+	if kept == nil {
+		var values []any
+		for _, kind := range c.opts.Types {
+			values = append(values, zeroValue(kind))
+		}
+		kept = []CorpusEntry{{Path: "zero", Data: marshalCorpusFile(values...)}}
+	}
+	c.corpus.entries = kept
+}

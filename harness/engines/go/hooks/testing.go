@@ -1,0 +1,237 @@
+// This file is added to the package testing when fuzzfarm builds a test binary.
+// It watches each execution for hangs and memory use, and records where a test fails.
+// It is inactive unless FUZZFARM_TIMEOUT_MS is set.
+
+package testing
+
+import (
+	"fmt"
+	"os"
+	"runtime"
+	"runtime/debug"
+	"runtime/metrics"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+)
+
+const (
+	farmTick = 20 * time.Millisecond
+	// An execution in a known hang is abandoned after this time.
+	farmKnownAfter = 40 * time.Millisecond
+	farmExitCode   = 3
+)
+
+var (
+	farmTimeout = time.Duration(farmNumber("FUZZFARM_TIMEOUT_MS")) * time.Millisecond
+	farmMemory  = farmNumber("FUZZFARM_MEMORY_MIB") << 20
+	farmKnown   = strings.Fields(os.Getenv("FUZZFARM_KNOWN_HANGS"))
+
+	farmStart sync.Once
+	// The counter is odd while an execution runs.
+	farmExecution atomic.Int64
+	farmHasFailed atomic.Bool
+	farmReporting sync.Mutex
+	farmHeap      = []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
+)
+
+func farmNumber(name string) int64 {
+	number, _ := strconv.ParseInt(os.Getenv(name), 10, 64)
+	return number
+}
+
+func farmBegin() {
+	if farmTimeout == 0 {
+		return
+	}
+	farmStart.Do(func() {
+		debug.SetMaxStack(int(farmNumber("FUZZFARM_STACK_MIB") << 20))
+		// Garbage must be collected before it can count against the limit.
+		debug.SetMemoryLimit(farmMemory / 4 * 3)
+		farmWatchExit()
+		go farmWatch()
+	})
+	farmHasFailed.Store(false)
+	farmExecution.Add(1)
+}
+
+func farmEnd() {
+	if farmTimeout == 0 {
+		return
+	}
+	// A huge slice that is never written to does not show in the resident memory.
+	metrics.Read(farmHeap)
+	if int64(farmHeap[0].Value.Uint64()) > farmMemory {
+		farmReportMemory()
+	}
+	farmExecution.Add(1)
+}
+
+// farmFail adds the stack of an execution's first t.Error or t.Fatal to its output.
+func farmFail(c *common) {
+	if farmExecution.Load()%2 == 0 || farmHasFailed.Swap(true) {
+		return
+	}
+	stack := string(debug.Stack())
+	if strings.Contains(stack, "\ntesting.tRunner.func") { // a panic, which has its own stack
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.output = append(c.output, "fuzzfarm: failed\n"+stack+"\n"...)
+}
+
+// farmExiting runs in os.Exit.
+func farmExiting() {
+	if farmExecution.Load()%2 == 1 {
+		os.Stderr.WriteString("\nfuzzfarm: exit\n" + string(debug.Stack()) + "\n")
+	}
+}
+
+// farmWatch ends the process if an execution hangs or uses too much memory.
+// It counts CPU time and its own ticks, so a paused or starved process does not look like a hang.
+func farmWatch() {
+	var watched int64
+	var before, busy, idle time.Duration
+	var common []string
+	for ticks := 1; ; ticks++ {
+		time.Sleep(farmTick)
+		var usage syscall.Rusage
+		syscall.Getrusage(syscall.RUSAGE_SELF, &usage)
+		now := time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
+		used := now - before
+		before = now
+		if execution := farmExecution.Load(); execution != watched || execution%2 == 0 {
+			watched, busy, idle, common = execution, 0, 0, nil
+			continue
+		}
+		if used > farmTick/10 {
+			busy += used
+		} else {
+			idle += farmTick
+		}
+		if farmResident(&usage) > farmMemory {
+			farmReportMemory()
+		}
+		if ticks%25 == 0 && !*isFuzzWorker {
+			fmt.Fprintf(os.Stderr, "fuzzfarm: running %d\n", os.Getpid())
+		}
+		spent := busy + idle
+		if len(farmKnown) > 0 && spent >= farmKnownAfter && spent < farmTimeout/2 {
+			farmAbandonIfKnown()
+		}
+		if spent >= farmTimeout/2 {
+			common = farmCommonCalls(common, farmCalls())
+		}
+		if spent >= farmTimeout && farmExecution.Load() == watched {
+			farmReport("hang "+farmPath(common), common)
+		}
+	}
+}
+
+func farmResident(usage *syscall.Rusage) int64 {
+	if runtime.GOOS == "darwin" {
+		return int64(usage.Maxrss)
+	}
+	return int64(usage.Maxrss) << 10
+}
+
+// farmCalls returns the stack of the execution, outermost first. Each call has two lines.
+func farmCalls() (calls []string) {
+	buffer := make([]byte, 256<<10)
+	for _, stack := range strings.Split(string(buffer[:runtime.Stack(buffer, true)]), "\n\n") {
+		if !strings.Contains(stack, "\ncreated by testing.(*F).Fuzz") {
+			continue
+		}
+		lines := strings.Split(stack, "\n")
+		for at := len(lines) - 1; at > 0; at-- {
+			if strings.HasPrefix(lines[at], "\t") && !strings.HasPrefix(lines[at-1], "created") {
+				calls = append(calls, lines[at-1]+"\n"+lines[at])
+			}
+		}
+	}
+	return calls
+}
+
+func farmFunction(call string) string {
+	name, _, _ := strings.Cut(call, "\n")
+	if at := strings.LastIndex(name, "("); at >= 0 {
+		return name[:at]
+	}
+	return name
+}
+
+// farmCommonCalls returns the calls that have not returned between two samples.
+// The innermost of them holds the endless loop, whichever function the loop is calling.
+func farmCommonCalls(earlier, later []string) []string {
+	if earlier == nil {
+		return later
+	}
+	for at := range earlier {
+		if at == len(later) || farmFunction(earlier[at]) != farmFunction(later[at]) {
+			return earlier[:at]
+		}
+	}
+	return earlier
+}
+
+func farmPath(calls []string) (path string) {
+	for _, call := range calls {
+		name := farmFunction(call)
+		if !strings.HasPrefix(name, "runtime.") && !strings.HasPrefix(name, "internal/") {
+			path += strings.ReplaceAll(name, " ", "") + ";"
+		}
+	}
+	return path
+}
+
+func farmAbandonIfKnown() {
+	path := farmPath(farmCalls())
+	for _, known := range farmKnown {
+		if strings.HasPrefix(path, known) {
+			farmReport("known "+known, nil)
+		}
+	}
+}
+
+// farmReportMemory reports the stack that holds the most memory or made the largest allocation.
+func farmReportMemory() {
+	runtime.GC() // the profile lags by one collection
+	count, _ := runtime.MemProfile(nil, true)
+	records := make([]runtime.MemProfileRecord, count+64)
+	count, _ = runtime.MemProfile(records, true)
+	var stack []uintptr
+	most := farmMemory / 16 // anything less means that C code holds the memory
+	for at := range records {
+		record := &records[at]
+		if at < count && record.AllocObjects > 0 {
+			if size := record.InUseBytes() + record.AllocBytes/record.AllocObjects; size > most {
+				most, stack = size, record.Stack()
+			}
+		}
+	}
+	var calls []string
+	for frames, more := runtime.CallersFrames(stack), stack != nil; more; {
+		var frame runtime.Frame
+		frame, more = frames.Next()
+		call := fmt.Sprintf("%s(...)\n\t%s:%d", frame.Function, frame.File, frame.Line)
+		calls = append([]string{call}, calls...)
+	}
+	if calls == nil {
+		calls = farmCalls()
+	}
+	farmReport("memory", calls)
+}
+
+func farmReport(heading string, calls []string) {
+	farmReporting.Lock()
+	text := "\nfuzzfarm: " + heading + "\ngoroutine 1 [running]:\n"
+	for at := len(calls) - 1; at >= 0; at-- {
+		text += calls[at] + "\n"
+	}
+	os.Stderr.WriteString(text + "\n")
+	syscall.Exit(farmExitCode)
+}

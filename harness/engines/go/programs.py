@@ -1,0 +1,275 @@
+"""The processes of the Go engine: the fuzzer, the replay of one input, and corpus measurement."""
+
+from __future__ import annotations
+
+import collections
+import contextlib
+import hashlib
+import json
+import pathlib
+import re
+import shutil
+import tempfile
+import time
+import weakref
+from collections.abc import Iterator, Sequence
+from typing import Any, Final
+
+from fuzzfarm.harness.engines.external_program import ExternalProgram
+from fuzzfarm.harness.engines.go import reports, scratch
+from fuzzfarm.harness.engines.interface import Command, Setting
+from fuzzfarm.harness.failures.failure import Failure, to_record
+from fuzzfarm.harness.failures.fingerprint import fingerprint
+from fuzzfarm.harness.protocol import messages
+from fuzzfarm.harness.protocol.corpus_index import IDLE, NEEDED, REACHED, SPENT
+from fuzzfarm.harness.protocol.messages import Message, Progress, Refused
+from fuzzfarm.harness.protocol.spec import Spec
+from fuzzfarm.targets.gofuzz import source
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit import dictionaries
+
+STACK_MIB: Final = 64
+"""The stack limit. Go's own is 1 GB, which an endless recursion takes many seconds to fill."""
+_STATUS: Final = "fuzzfarm: {"
+_EXECUTIONS: Final = re.compile(r"fuzz: elapsed: \S+, execs: (\d+) ")
+_SEED: Final = re.compile(r"failure while testing seed corpus entry: \S+/(\S+)")
+
+
+class _GoProgram(ExternalProgram):
+    """A run of the test binary in a mirror of its package, which is removed afterwards."""
+
+    def __init__(self, setting: Setting) -> None:
+        super().__init__(setting)
+        described = setting.selected.subject.described
+        self.settings = described.settings if described else {}
+        self.function: str = self.settings["function"]
+        self.root = self.testdata = pathlib.Path()
+        """The scratch folder, and the mirror's `testdata/fuzz/NAME`. `command` creates them."""
+
+    def flags(self, spec: Spec) -> Sequence[str]:
+        """Put the inputs in place, and return the test binary's flags."""
+        raise NotImplementedError
+
+    def variables(self, spec: Spec) -> dict[str, str]:
+        """Return the environment variables that control the hooks."""
+        del spec
+        return {
+            "FUZZFARM_TIMEOUT_MS": str(round(1000 * self.setting.selected.check.timeout_s)),
+            "FUZZFARM_MEMORY_MIB": str(self.settings["memory_mib"]),
+            "FUZZFARM_STACK_MIB": str(STACK_MIB),
+            "GOTRACEBACK": "single",
+            "TMPDIR": str(self.root),
+        }
+
+    def arguments(self, spec: Spec) -> Sequence[str]:
+        """Return a command that runs the binary in the mirror of its package."""
+        binary = [self.settings["binary"], "-test.paniconexit0", *self.flags(spec)]
+        return ["/bin/sh", "-c", 'cd "$0" && exec "$@"', str(self.testdata.parents[2]), *binary]
+
+    def command(self, spec: Spec, spec_file: pathlib.Path) -> Command:
+        """Create the scratch folder, and return the command."""
+        self.root = pathlib.Path(tempfile.mkdtemp(prefix=".go-", dir=spec.folder)).absolute()
+        weakref.finalize(self, shutil.rmtree, self.root, ignore_errors=True)
+        inputs = pathlib.Path(self.settings["folder"], "testdata", "fuzz", self.function)
+        module = pathlib.Path(self.settings["module"])
+        self.testdata = scratch.mirror(module, inputs, self.root / "module")
+        arguments, variables = super().command(spec, spec_file)
+        # A job has one core, and Go switches goroutines much faster within one thread.
+        return Command(arguments, {"GOMAXPROCS": "1", **variables, **self.variables(spec)})
+
+    def failure(self, spec: Spec, code: int) -> Failure | None:
+        """Return the failure in the output."""
+        del spec
+        return reports.failure_of(self.output, code)
+
+    def refusal(self, problem: str) -> Refused:
+        """Return the message for a function that cannot run, with the reason that Go printed."""
+        if "no fuzz tests to fuzz" in self.output or "no tests to run" in self.output:
+            problem = f"is not in the test binary: {source.TAGS_ADVICE}"
+        elif reason := reports.reason_in(self.output):
+            problem += f": {reason}"
+        return Refused(f"{self.function} {problem}", FarmError.exit_code)
+
+
+class Replay(_GoProgram):
+    """Runs one input as `go test` does."""
+
+    _has_run = False
+
+    def flags(self, spec: Spec) -> Sequence[str]:
+        """Put the input into `testdata`, and select it."""
+        data = pathlib.Path(spec.inputs[0]).read_bytes()
+        (self.testdata / "input").write_bytes(data)
+        return ["-test.v", f"-test.run=^{self.function}$/^input$"]
+
+    def messages(self, line: str) -> Iterator[Message]:
+        """Extend the deadline while the hooks watch the time, and reject an input that never ran."""
+        self._has_run |= line.endswith(f"=== RUN   {self.function}/input")
+        if running := re.fullmatch(r"fuzzfarm: running (\d+)", line):
+            yield messages.Begun(int(running[1]))
+        elif line in ("PASS", "FAIL") and not self._has_run:
+            yield self.refusal("did not run the input")
+
+    def last_input(self, spec: Spec) -> bytes | None:
+        """Return the input."""
+        return pathlib.Path(spec.inputs[0]).read_bytes()
+
+    def executions(self, spec: Spec) -> int:
+        """Return 1 once the input has started."""
+        del spec
+        return int(self._has_run)
+
+
+class Fuzzer(_GoProgram):
+    """Go's coordinator with one worker. Without the hooks, it exits at the first failure."""
+
+    measures_all = False
+
+    def __init__(self, setting: Setting) -> None:
+        super().__init__(setting)
+        self._spec: Spec
+        self._executions = 0
+        self._progress = Progress(0, 0.0, {}, (), 0, 0, 0)
+        self._is_ready = False
+        self._is_warming = True
+        self._unmeasured: dict[str, tuple[str, bool]] = {}
+        self._other_features = 0
+        """The features that only stored inputs reach which did not count as needed."""
+        self._exported: set[str] = set()
+        self._marks: dict[int, str] = {}
+        """The fingerprint of each of the coordinator's groups of failures."""
+        self._smallest: dict[str, int] = {}
+
+    @property
+    def _cache(self) -> pathlib.Path:
+        return self.root / "cache" / self.function
+
+    def flags(self, spec: Spec) -> Sequence[str]:
+        """Stage the initial inputs and the dictionary, and return the flags for fuzzing."""
+        self._spec = spec
+        self._unmeasured = scratch.stage(spec, self._cache, everything=self.measures_all)
+        words = source.words_in(pathlib.Path(self.settings["folder"]))
+        words += dictionaries.read(pathlib.Path(spec.dictionary)) if spec.dictionary else ()
+        text = "" if spec.plain_mutations else "\n".join(word.hex() for word in words)
+        (self.root / "words").write_text(text, encoding="ascii")
+        return [
+            *("-test.run=^$", f"-test.fuzz=^{self.function}$", "-test.parallel=1"),
+            # Go's minimizer accepts any failure, so it would slip from one bug to another.
+            *(f"-test.fuzzcachedir={self._cache.parent}", "-test.fuzzminimizetime=0x"),
+            *([f"-test.fuzztime={max(spec.executions, 1)}x"] if spec.executions >= 0 else []),
+        ]
+
+    def variables(self, spec: Spec) -> dict[str, str]:
+        """Return the variables of the coordinator's hooks, too."""
+        return super().variables(spec) | {
+            "FUZZFARM_FOLDER": str(self.root),
+            "FUZZFARM_SEED": str(spec.seed),
+            "FUZZFARM_STEADY": "1" * spec.steady,
+            "FUZZFARM_MEASURE": "1" * self.measures_all,
+        }
+
+    def messages(self, line: str) -> Iterator[Message]:
+        """Return the messages for a status line of Go or of the hooks."""
+        if line.startswith("fuzz: elapsed: "):
+            if not self._is_ready:
+                self._is_ready = True
+                yield messages.Ready(time.monotonic())
+            if found := _EXECUTIONS.match(line):
+                self._executions = max(self._executions, int(found[1]))
+            self._export()
+            yield self._progress._replace(executions=self._executions)
+        elif line.startswith(_STATUS):
+            # The test's own code can print anything.
+            with contextlib.suppress(ValueError, KeyError, TypeError, OSError):
+                yield from self._status(json.loads(line.removeprefix(_STATUS[:-1])))
+        elif line in ("PASS", "FAIL"):
+            self._export()
+            yield from self._refusals()
+
+    def _refusals(self) -> Iterator[Refused]:
+        if not self._is_ready or "process terminated without fuzzing" in self.output:
+            yield self.refusal("ended before it fuzzed")
+        elif seed := _SEED.search(self.output):
+            yield self.refusal(f"fails on f.Add's {seed[1]}, which Go cannot skip without the hooks")
+
+    def _status(self, status: dict[str, Any]) -> Iterator[Message]:
+        self._executions = int(status["executions"])
+        if status["found"] > len(self._exported):
+            self._export()
+        for group, number in status.get("reports", ()):
+            yield from self._sighting(group, self.root / f"failure-{int(number)}")
+        counts = collections.Counter[str]()
+        for group, count in status.get("counts", {}).items():
+            if mark := self._marks.get(int(group)):
+                counts[mark] += count
+        self._progress = self._progress._replace(slowest_s=float(status["slowest_s"]))
+        yield self._progress._replace(executions=self._executions, counts=dict(counts))
+        origin = messages.SEARCH
+        if self._is_warming:
+            self._is_warming = status["warming"]
+            yield from self._verdicts(status)
+            origin = messages.IMPORTED if self._is_warming else messages.INITIAL
+        yield messages.Coverage(int(status["edges"]), int(status["features"]), origin)
+
+    def _sighting(self, group: int, path: pathlib.Path) -> Iterator[Message]:
+        text = path.with_suffix(".txt").read_text(encoding="utf-8", errors="replace")
+        failure, size = reports.failure_of(text, 1), path.stat().st_size
+        mark = self._marks[group] = fingerprint(failure, ())
+        if size < self._smallest.get(mark, size + 1):
+            self._smallest[mark] = size
+            yield messages.Sighting(mark, to_record(failure), str(path))
+
+    def _verdicts(self, status: dict[str, Any]) -> Iterator[Message]:
+        """Yield the verdicts on stored inputs, from the number of features that each has added."""
+        added: dict[str, int] = status.get("added", {})
+        if not self._is_warming:  # Go skips copies of seeds, and inputs for other arguments
+            added = dict.fromkeys(self._unmeasured, 0) | added
+        verdicts: dict[str, str] = {}
+        for name in added.keys() & self._unmeasured.keys():
+            sha256, is_needed = self._unmeasured.pop(name)
+            verdicts[sha256] = SPENT if added[name] < 0 else NEEDED if added[name] else IDLE
+            self._other_features += 0 if is_needed else max(added[name], 0)
+        if verdicts and self._spec.measure:
+            yield messages.Measured(verdicts, ())
+        if self.measures_all and not self._is_warming:
+            reached = [status["features"] - self._other_features, status["features"]]
+            pathlib.Path(self._spec.folder, REACHED).write_text(json.dumps(reached), "ascii")
+
+    def _export(self) -> None:
+        """Copy Go's new inputs to the farm's corpus. Go keeps reading its own copies."""
+        with contextlib.suppress(OSError):  # the next call tries again
+            for name in scratch.found_in(self._cache) - self._exported:
+                data = (self._cache / name).read_bytes()
+                sha256 = hashlib.sha256(data).hexdigest()
+                if sha256.startswith(name):  # otherwise Go is still writing it
+                    self._exported.add(name)
+                    if len(data) <= self.setting.selected.check.max_size_bytes:
+                        draft = self.root / "draft"
+                        draft.write_bytes(data)
+                        shutil.move(draft, pathlib.Path(self._spec.corpus, name))
+
+    def failure(self, spec: Spec, code: int) -> Failure | None:
+        """Return the failure that ended the coordinator, or None if it has finished."""
+        return None if code == 0 and self._is_ready else super().failure(spec, code)
+
+    def last_input(self, spec: Spec) -> bytes | None:
+        """Return the failing input that Go has written, if any."""
+        del spec
+        return next((path.read_bytes() for path in self.testdata.glob("*")), None)
+
+    def executions(self, spec: Spec) -> int:
+        """Return the number of executions in the latest status line."""
+        del spec
+        return self._executions
+
+
+class Measure(Fuzzer):
+    """Runs all stored inputs once, and exits."""
+
+    measures_all = True
+
+    def messages(self, line: str) -> Iterator[Message]:
+        """Return the fuzzer's messages. Only the hooks can report coverage."""
+        if self.settings["has_hooks"]:
+            return super().messages(line)
+        raise FarmError(f"{self.function}: a corpus cannot be measured without the hooks for Go")
