@@ -86,6 +86,7 @@ class Failure:
     - `via`: how a link of a chain is attached to the previous one, `cause` or `context`.
     - `members`: the members of an exception group, each with its own chain.
     - `text`: the traceback or report for display.
+    - `tool`: the sanitizer, fuzzer or language that reported a native failure (see `native`).
     """
 
     kind: str
@@ -99,6 +100,7 @@ class Failure:
     members: tuple[Failure, ...] = ()
     masking: masking_note.Masking | None = None
     """The facts that masking its secrets has to preserve (see `masked`)."""
+    tool: str = ""
 
 
 def to_record(failure: Failure) -> dict[str, Any]:
@@ -109,6 +111,8 @@ def to_record(failure: Failure) -> dict[str, Any]:
     record["members"] = tuple(map(to_record, failure.members))
     if masking := record.pop("masking"):
         record["masking"] = masking._asdict()
+    if not failure.tool:
+        del record["tool"]
     return record
 
 
@@ -137,6 +141,7 @@ def from_record(record: dict[str, Any]) -> Failure:
         via=str(record.get("via", "")),
         members=tuple(from_record(member) for member in record.get("members", ())),
         masking=masking_note.from_record(record["masking"]) if "masking" in record else None,
+        tool=str(record.get("tool", "")),
     )
 
 

@@ -18,6 +18,7 @@ import itertools
 import json
 import re
 from collections.abc import Sequence
+from types import ModuleType
 
 from fuzzfarm.harness.failures.failure import ENDLESS_IN, Failure, Frame
 from fuzzfarm.harness.failures.frames import (
@@ -42,7 +43,7 @@ from fuzzfarm.harness.failures.statement import (
 )
 from fuzzfarm.targets.support.moved import original_name
 
-VERSION = 8
+VERSION = 9
 """The version of the fingerprint rules.
 
 It increases whenever some failure would get a different fingerprint.
@@ -59,6 +60,7 @@ Older crash IDs stay valid as aliases, so the differences between the later vers
   operand of a condition.
 - Version 8 names the function that called a failing library, and the function that raised an
   exception group whose members have no traceback.
+- Version 9 names the reports of native programs by the rules in `native.naming`.
 """
 TITLE_MESSAGE = 80
 """The maximum number of characters of a message in a title."""
@@ -114,6 +116,8 @@ def former(failure: Failure, own: tuple[str, ...]) -> tuple[str, ...]:
     """Return the different fingerprints that older versions gave this failure, newest first (see
     `FORM`).
     """
+    if failure.tool:
+        return tuple(filter(None, [coarser(failure, own)]))
     whole = resolved(failure)
     fifth = parts(failure, own, 5)
     lines = [_line(parts(failure, own, 7)), _line(parts(failure, own, 6)), _line(fifth)]
@@ -128,9 +132,15 @@ def former(failure: Failure, own: tuple[str, ...]) -> tuple[str, ...]:
 def coarser(failure: Failure, own: tuple[str, ...]) -> str:
     """Return the fingerprint of version 7 if it differs from the current one, and otherwise "".
 
-    Other crashes may have shared that fingerprint.
+    Other crashes may have shared that fingerprint. For a native report, version 8 gave the same.
     """
-    line = _line(parts(failure, own, 7))
+    older: Failure | None = failure
+    if failure.tool:
+        # Few runs have native failures, and importing the parsers would delay every start.
+        from fuzzfarm.harness.failures.native_reports import as_version_8
+
+        older = as_version_8(failure)
+    line = _line(parts(older, own, 7)) if older else ""
     return "" if line == fingerprint(failure, own) else line
 
 
@@ -138,11 +148,21 @@ def parts(failure: Failure, own: tuple[str, ...], version: int = VERSION) -> Par
     """Return the parts of a failure's fingerprint under the rules of `version`, which is at least
     5.
     """
+    if failure.tool:
+        naming = _native_naming()
+        return Parts(failure.kind, failure.type, naming.location(failure), naming.detail(failure))
     found, test = _parts(failure, own, version)
     last = found.type.rpartition(".")[2]
     if version > 6 and last.lower() != "error":  # rich, IPython and Django omit the module
         found = dataclasses.replace(found, type=last)
     return dataclasses.replace(found, place=test) if test else found
+
+
+def _native_naming() -> ModuleType:
+    """Import the rules for native failures, which most runs never need."""
+    from fuzzfarm.harness.failures.native import naming
+
+    return naming
 
 
 def _parts(failure: Failure, own: tuple[str, ...], version: int) -> tuple[Parts, str]:
@@ -348,6 +368,9 @@ def crash_id(target: str, package: str, fingerprint: str) -> str:
 
 def where(failure: Failure, own: tuple[str, ...]) -> Frame | None:
     """Return the subject's frame that a user should look at first, or None if there is none."""
+    if failure.tool:
+        culprit: Frame | None = _native_naming().culprit(failure)
+        return culprit
     sieve = Sieve(failure, own)
     failure = _shown(failure, sieve)
     names = sieve.names(failure.frames)
@@ -396,7 +419,9 @@ def title(failure: Failure, own: tuple[str, ...]) -> str:
     if failure.kind == "oracle" and not _begins_with_key(failure):
         summary = _plain(message.partition("\n")[0], also="")
         return _shortened(summary, 2 * TITLE_MESSAGE) + there
-    if failure.kind == "oracle":
+    if failure.tool:
+        head = _native_naming().headline(failure)
+    elif failure.kind == "oracle":
         head = f"{failure.about}{there}"
         message = message.removeprefix(failure.about).removeprefix(":")
         message = "" if message.startswith(_VALUES) else message.lstrip()

@@ -11,6 +11,13 @@ MAX_LINE = 10_000
 """The maximum number of characters of a line that are examined."""
 
 _COLOUR = re.compile(r"\x1b\[[0-9;]*m")  # sanitizers and Python 3.13 colour their reports
+_CHANGING = re.compile(r" *\d+(?:[-:./,T]\d+)+|\d{10,}|^ *\d+(?=\W)")
+"""The parts of a log prefix that change from line to line: dates, times and line numbers."""
+
+
+def writer_pattern(prefix: str) -> str:
+    """Return a pattern for the prefixes of the same writer's other lines."""
+    return r" *+\d++(?:[-:./,T]\d++)*+".join(map(re.escape, _CHANGING.split(prefix)))
 
 
 def plain_lines(text: str) -> list[str]:

@@ -1,4 +1,8 @@
-"""Parses native crashes and hangs from the reports of faulthandler, sanitizers and gdb in a log."""
+"""Finds the crash or hang of a process in its output.
+
+The package `native` parses the reports of C, C++, Rust and Go. This module adds those of
+faulthandler and gdb.
+"""
 
 from __future__ import annotations
 
@@ -7,10 +11,17 @@ import itertools
 import re
 from collections.abc import Sequence
 
-from fuzzfarm.harness.failures.failure import Failure, from_death
+from fuzzfarm.harness.failures.failure import NATIVE, Failure, from_death
 from fuzzfarm.harness.failures.frames import DRIVER, LIBRARY, RUNNER, Sieve, is_library
 from fuzzfarm.harness.failures.log_prefixes import MAX_LINE, plain_lines, shape, stripped
+from fuzzfarm.harness.failures.native.sanitizers import EXITED, LIBFUZZER
+from fuzzfarm.harness.failures.native.scanning import last_report
 
+NEAR = 400
+"""The maximum number of lines between the starts of two reports of the same crash."""
+
+_UNCAUGHT = "=== Uncaught Python exception: ==="
+_SANITIZERS = ("Address", "Leak", "Memory", "Thread", "UndefinedBehavior", "HWAddress")
 _FATAL = re.compile(
     r"(?P<before>.*?)(?:Fatal Python error: (?P<error>.+)|(?P<late>Timeout \(.+\)!)"
     r"|==\d+==\s*ERROR: (?P<tool>\w+Sanitizer): (?P<found>[\w-]+).*"
@@ -35,10 +46,10 @@ _REPORT_HINT = re.compile(r"Fatal Python error: |Sanitizer: | signal SIG| first\
 
 
 def failure_from_output(text: str) -> Failure | None:
-    """Return the failure in a process's last faulthandler, sanitizer or gdb report.
+    """Return the failure in the last report of a process's output, or None if it has no report.
 
-    Return None if the output has no such report. Colours, log prefixes and other output around the
-    report are ignored. A faulthandler timeout is a hang, and every other report is a process crash.
+    Reports come from sanitizers, libFuzzer, C's `assert`, the runtimes of C++, Rust and Go,
+    faulthandler and gdb. Colours, log prefixes and other output around a report are ignored.
     """
     found = last_death([line[:MAX_LINE].rstrip() for line in plain_lines(text)])
     return found[1] if found else None
@@ -46,6 +57,38 @@ def failure_from_output(text: str) -> Failure | None:
 
 def last_death(lines: Sequence[str]) -> tuple[int, Failure] | None:
     """Return the line index and the failure of the last native report, or None if there is none."""
+    native, dump = last_report(lines), last_dump(lines)
+    if native and native[1].type == EXITED and any(_UNCAUGHT in line for line in lines):
+        native = None  # atheris exits after it has printed a Python exception
+    if native is None or dump is None:
+        return native or dump
+    at, failure = native
+    if not failure.frames and dump[1].frames and not dump[1].frames[-1].module.startswith(NATIVE):
+        return dump  # without symbols, the Python frames are the best name
+    if failure.tool == LIBFUZZER and not dump[1].type.startswith(_SANITIZERS):
+        return (
+            dump if dump[1].frames and abs(dump[0] - at) < NEAR else max(native, dump, key=_index)
+        )
+    # When a report ends in an abort, faulthandler or gdb reports that as well.
+    is_effect = dump[1].type in ("SIGABRT", "unknown") and dump[0] - at < NEAR
+    return (max(at, dump[0]), failure) if dump[0] <= at or is_effect else dump
+
+
+def _index(found: tuple[int, Failure]) -> int:
+    return found[0]
+
+
+def as_version_8(failure: Failure) -> Failure | None:
+    """Return a native failure as fingerprint version 8 parsed it, or None if it could not."""
+    found = last_dump(failure.text.split("\n"))
+    return found[1] if found else None
+
+
+def last_dump(lines: Sequence[str]) -> tuple[int, Failure] | None:
+    """Return the line index and the failure of the last stack from faulthandler or gdb, or None.
+
+    A sanitizer's report counts too, because faulthandler's stack may follow it.
+    """
     found = [
         (at, start)
         for at, line in enumerate(lines)

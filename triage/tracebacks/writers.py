@@ -6,7 +6,7 @@ import re
 from collections.abc import Sequence
 from typing import Final
 
-from fuzzfarm.harness.failures.log_prefixes import MAX_PREFIX
+from fuzzfarm.harness.failures.log_prefixes import MAX_PREFIX, writer_pattern
 
 _BEGINNING: Final = re.compile(
     r"(?P<group>  \+ Exception Group Traceback \()|Traceback \(most recent call last\):"
@@ -14,8 +14,6 @@ _BEGINNING: Final = re.compile(
     r"|(?<!\w)E {3,}(?:assert |[\w.]+(?::|$))"
 )
 """The pattern of the unindented line that starts a failure in Python, IPython, rich or pytest."""
-_CHANGING: Final = re.compile(r" *\d+(?:[-:./,T]\d+)+|\d{10,}|^ *\d+(?=\W)")
-"""The parts of a log prefix that change from line to line: dates, times and line numbers."""
 
 
 def of_last_writer(lines: Sequence[str]) -> list[str] | None:
@@ -28,12 +26,12 @@ def of_last_writer(lines: Sequence[str]) -> list[str] | None:
     before = lines[at][: found.start()]
     for line in reversed(lines[:at]):  # a group member's margin is not part of the log prefix
         if (outer := _beginning(line)) and outer["group"]:
-            if re.fullmatch(rf"{_pattern(line[: outer.start()])} {{4,}}\| ", before):
+            if re.fullmatch(rf"{writer_pattern(line[: outer.start()])} {{4,}}\| ", before):
                 before = line[: outer.start()]
             break
     if not before or len(before) > MAX_PREFIX:
         return None
-    mark = re.compile(rf"{_pattern(before)}|{_pattern(before.rstrip())}$")
+    mark = re.compile(rf"{writer_pattern(before)}|{writer_pattern(before.rstrip())}$")
     return [line[match.end() :] for line in lines if (match := mark.match(line))]
 
 
@@ -41,8 +39,3 @@ def _beginning(line: str) -> re.Match[str] | None:
     return (
         _BEGINNING.search(line[: 2 * MAX_PREFIX]) if "Traceback" in line or "E  " in line else None
     )
-
-
-def _pattern(mark: str) -> str:
-    """Return a pattern for the prefixes of the same writer's other lines."""
-    return r" *+\d++(?:[-:./,T]\d++)*+".join(map(re.escape, _CHANGING.split(mark)))

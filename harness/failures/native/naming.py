@@ -1,0 +1,139 @@
+"""Chooses the function that identifies a native failure. See docs/crash-ids.md."""
+
+from __future__ import annotations
+
+import collections
+import re
+from collections.abc import Sequence
+
+from fuzzfarm.harness.failures.failure import NATIVE, Failure, Frame
+from fuzzfarm.harness.failures.native import report
+from fuzzfarm.harness.failures.native.stacks import UNKNOWN, is_harness
+
+MIN_REPEATS = 4
+"""The number of times that a function must be on the stack to count as part of a recursion."""
+HANG_DEPTH = 2
+"""The number of calls below the harness that may identify a hang.
+
+The deeper a frame is, the more it depends on the moment at which the loop was interrupted.
+"""
+
+_DEPENDENCY = re.compile(
+    r"/registry/src/|/git/checkouts/|/pkg/mod/|@v\d+\.\d+|(?:^|/)vendor/.*\.(?:go|rs)$"
+)
+_ALLOCATOR = re.compile(
+    r"(?i)\w*(?:malloc|calloc|realloc|strn?dup|memdup)\w*|_*(?:\w+_|[xz])?alloc(?:ate)?"
+)
+_HELPER = re.compile(
+    r"(?i)_*(?:\w+_|x)?(?:die|fatal|panic|abort|assert(?:_fail(?:ed)?)?|mem(?:cpy|move|set))f?_*"
+    r"|must|fail"
+)
+"""The names of functions that fail on behalf of their caller."""
+_ACCESSOR = re.compile(
+    r"(?:peek|next|advance|get|is|has|at|len|size|eof|cur|current|step|consume|bump|byte|push|pop)"
+    r"(?:[_A-Z]\w*)?|(?:Peek|Next|Advance|Get|Is|Has|Len)(?:[A-Z]\w*)?|operator\W+"
+    r"|[Rr]ead_?(?:[uUiI](?:nt)?\d+\w*|[Bb]yte|[Cc]har)"
+)
+"""The names of small functions that loops call, and that rarely contain the loop themselves."""
+_DISPATCHER = re.compile(r"(?i)value|expr|element|node|item|any")
+"""The names of the functions through which all cycles of a recursive parser usually pass."""
+_COMMON_METHOD = re.compile(
+    r"new|default|fmt|drop|next|clone|eq|cmp|hash|index|get|len|run|poll|call|build"
+    r"|(?:try_)?(?:from|into|parse|read|write|decode|encode|(?:de)?serialize)(?:_str|_bytes|_from)?"
+)
+
+
+def culprit(failure: Failure) -> Frame | None:
+    """Return the frame that identifies a native failure, or None if it has no frames."""
+    if cycle := _cycle(failure):
+        return min(cycle, key=lambda it: (not _DISPATCHER.search(_bare(it)), _place(it)))
+    frames = _without_dependencies(failure.frames)
+    if failure.kind == "hang":
+        entry = max((at + 1 for at, frame in enumerate(frames) if is_harness(frame)), default=0)
+        frames = frames[: entry + HANG_DEPTH]
+    while len(frames) > 1 and _is_helper(frames[-1], failure.kind):
+        frames.pop()
+    return frames[-1] if frames else None
+
+
+def location(failure: Failure) -> str:
+    """Return the location in the fingerprint of a native failure."""
+    frame = culprit(failure)
+    if frame is None:
+        return "-"
+    return f"recursion in {_place(frame)}" if _cycle(failure) else _place(frame)
+
+
+def detail(failure: Failure) -> str:
+    """Return the detail in the fingerprint: what failed, and in which dependency if in any."""
+    frames = failure.frames
+    inside = len(_without_dependencies(frames)) < len(frames)
+    if inside and failure.kind == "death" and not _cycle(failure):
+        return f"{failure.about} in {_place(frames[-1]).removeprefix(NATIVE)}".lstrip()
+    return failure.about
+
+
+def headline(failure: Failure) -> str:
+    """Return the type and the function of a native failure, for its title."""
+    type_ = "hang" if failure.kind == "hang" else failure.type
+    frame = culprit(failure)
+    if frame is None:
+        return type_
+    if frame.function == UNKNOWN:
+        return f"{type_} in {frame.file.rpartition('/')[2]}"
+    if frame.file.endswith(".go") and failure.type != "test failure":
+        return f"{type_} in {frame.module.removeprefix(NATIVE)}.{frame.function}"
+    return f"{type_} in {frame.function}"
+
+
+def racing(tool: str, stacks: Sequence[Sequence[Frame]]) -> Failure:
+    """Return a data race between two stacks, regardless of which access came first."""
+    sides = [report.failure(tool, report.DATA_RACE, "", frames) for frames in stacks if frames]
+    sides.sort(key=location)
+    if not sides:
+        return report.failure(tool, report.DATA_RACE, "", ())
+    other = location(sides[-1]).removeprefix(NATIVE)
+    about = f"with {other}" if location(sides[0]) != location(sides[-1]) else ""
+    return report.failure(tool, report.DATA_RACE, about, sides[0].frames, about)
+
+
+def _cycle(failure: Failure) -> list[Frame]:
+    """Return one frame for each function of the recursion that exhausted the stack or the time."""
+    if failure.type not in (report.STACK_OVERFLOW, report.HANG):
+        return []
+    counts = collections.Counter(map(_place, failure.frames))
+    least = max(MIN_REPEATS, max(counts.values(), default=0) // 8)
+    return list({_place(it): it for it in failure.frames if counts[_place(it)] >= least}.values())
+
+
+def _without_dependencies(frames: Sequence[Frame]) -> list[Frame]:
+    """Remove the innermost frames in third-party crates or modules that the user's code called.
+
+    If the harness calls a dependency directly, the dependency is the code under test.
+    """
+    own = [at for at, frame in enumerate(frames) if not _DEPENDENCY.search(frame.file)]
+    return list(frames[: own[-1] + 1] if own and not is_harness(frames[own[-1]]) else frames)
+
+
+def _is_helper(frame: Frame, kind: str) -> bool:
+    name = _bare(frame)
+    if kind == "hang":
+        return _ACCESSOR.fullmatch(name) is not None
+    return (_ALLOCATOR if kind in ("leak", "memory") else _HELPER).fullmatch(name) is not None
+
+
+def _bare(frame: Frame) -> str:
+    return re.split(r"::|\.", frame.function)[-1]
+
+
+def _place(frame: Frame) -> str:
+    name = frame.function
+    if name == UNKNOWN:
+        return frame.module
+    if frame.file.endswith(".rs"):
+        # With line tables only, an inlined function has no path. The type is therefore used only
+        # for the methods that many types of one file have.
+        *owners, name = name.split("::")
+        if owners and owners[-1][:1].isupper() and _COMMON_METHOD.fullmatch(name):
+            name = f"{owners[-1]}::{name}"
+    return f"{frame.module}.{name}"

@@ -1,0 +1,44 @@
+"""Builds the failure of a native report, and reduces its message to the constant words."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+
+from fuzzfarm.harness.failures.failure import MAX_FRAMES, MAX_MESSAGE, Failure, Frame
+
+OUT_OF_MEMORY = "out-of-memory"
+STACK_OVERFLOW = "stack-overflow"
+HANG = "Hang"
+LEAK = "memory leak"
+DATA_RACE = "data race"
+_KINDS = {OUT_OF_MEMORY: "memory", HANG: "hang", LEAK: "leak"}
+_WORDS = re.compile(r"(?:[A-Za-z][A-Za-z_'-]*+(?![\w.]\w|\d) *)*")
+
+
+def failure(
+    tool: str, type_: str, message: str, frames: Sequence[Frame], about: str = ""
+) -> Failure:
+    """Return a native failure. `about` distinguishes failures of one type in one function."""
+    kind, innermost = _KINDS.get(type_, "death"), tuple(frames[-MAX_FRAMES:])
+    return Failure(kind, type_, message[:MAX_MESSAGE], about, innermost, tool=tool)
+
+
+def leading_words(message: str, limit: int) -> str:
+    """Return the first words of a message that the program wrote, which are unlikely to be input.
+
+    The last word is left out unless a value or punctuation follows it, as in "bad name alice".
+
+    >>> leading_words("unknown command foo", 3), leading_words("Bad length: 12", 3)
+    ('unknown command', 'bad length')
+    """
+    found = _WORDS.match(message)
+    words = found[0].lower().split() if found else []
+    if found and found.end() == len(message) and len(words) > 1:
+        words.pop()
+    return " ".join(words[:limit])
+
+
+def classified(message: str, classes: dict[str, str]) -> str:
+    """Return the name of the first pattern that matches the start of a message, or ""."""
+    return next((name for name, pattern in classes.items() if re.match(pattern, message)), "")
