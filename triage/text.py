@@ -9,6 +9,7 @@ from collections.abc import Iterator
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.home import home_option
 from fuzzfarm.targets.discovery.own_code import short_form
+from fuzzfarm.targets.gofuzz import values as go_values
 
 HEX_BYTES = 1024
 """The number of input bytes that are shown."""
@@ -55,7 +56,12 @@ def safe(text: str, keep: str = "") -> str:
 
 
 def literal(data: bytes) -> str:
-    """Return the first `HEX_BYTES` bytes as a Python literal, with a count of the rest."""
+    """Return the first `HEX_BYTES` bytes as a Python literal, with a count of the rest.
+
+    A short corpus file of Go is shown as its values.
+    """
+    if len(data) <= HEX_BYTES and (go_code := go_values.show(data)):
+        return go_code
     rest = len(data) - HEX_BYTES
     return repr(data[:HEX_BYTES]) + (f" … and {rest} more bytes" if rest > 0 else "")
 

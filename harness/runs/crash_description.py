@@ -13,6 +13,7 @@ from fuzzfarm.harness.failures.fingerprint import blamed, title
 from fuzzfarm.harness.failures.origin import causes, with_group_calls
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.runs.events import CrashTold
+from fuzzfarm.targets.gofuzz import values as go_values
 from fuzzfarm.targets.support.masking import hidden
 from fuzzfarm.targets.toolkit import injection, input_sequences, notes
 
@@ -101,11 +102,13 @@ def _cause(failure: Failure, cause: Failure, own: tuple[str, ...]) -> str:
 def preview(data: bytes) -> str:
     """Return the data as a Python literal: a string if it is printable text, or else bytes.
 
-    A long literal is truncated and ends in `…`.
+    A corpus file of Go is shown as its values. A long literal is truncated and ends in `…`.
 
     >>> preview(b"a=1"), preview(b"\\xff1")
     ("'a=1'", "b'\\\\xff1'")
     """
+    if go_code := go_values.show(data):
+        return _cut(hidden(go_code.encode()).decode(errors="replace"))
     data = hidden(data[: 8 * MOST_LETTERS])
     head = data[: 4 * MOST_LETTERS]
     try:

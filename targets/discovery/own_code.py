@@ -31,6 +31,7 @@ RECOGNIZERS: Final = (
 _OWN: Final = re.compile(
     r"py(?:harness|function):[\w*]+@(?:file|name)://(.+?)(==[\w.!+-]+)?(#\d+)?"
 )
+_GO: Final = re.compile(r"gofuzz:[\w*]+@package://(.+?)()(#\d+)?")
 
 
 def selections_of(text: str, options: Options | None = None) -> tuple[str, ...]:
@@ -86,15 +87,20 @@ def short_form(selection: str) -> str:
     'fuzz/fuzz_x.py -max_len=64 #2'
     >>> short_form("pyfunction:call@name://lib:loads?format=toml&package=lib==1.0")
     'lib:loads@lib==1.0 --format toml'
+    >>> short_form("gofuzz:fuzz@package://parser?func=FuzzParse")
+    './parser:FuzzParse'
     >>> short_form("resp:parse@redis-py")
     'resp:parse@redis-py'
     """
-    found = _OWN.fullmatch(selection)
+    found = _OWN.fullmatch(selection) or _GO.fullmatch(selection)
     if found is None:
         return selection
     from fuzzfarm.targets.toolkit.companions import FLAGS
 
     name, options = split_options(found[1])
+    if found.re is _GO:
+        folder = name if name.startswith((".", "/")) else f"./{name}"
+        name = ":".join((folder, *options.pop("func", ())))
     package = "".join(f"@{it}" for it in options.pop("package", ()))
     options.pop("in", None)  # the folder of a function follows from the path that was typed
     words = [shlex.quote(name + (package + found[2] if package and found[2] else ""))]

@@ -52,9 +52,10 @@ def show(data: bytes) -> str | None:
     'string("a"), int(-27)'
     """
     try:
-        return ", ".join(map(str, read(data)))
+        code = ", ".join(map(str, read(data))) if data.startswith(HEADER) else None
     except ValueError:
         return None
+    return code if code and code.isprintable() else None
 
 
 def readings(data: bytes) -> list[bytes]:

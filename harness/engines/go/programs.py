@@ -80,7 +80,11 @@ class _GoProgram(ExternalProgram):
     def failure(self, spec: Spec, code: int) -> Failure | None:
         """Return the failure in the output."""
         del spec
-        return reports.failure_of(self.output, code)
+        return self.parsed(self.output, code)
+
+    def parsed(self, text: str, code: int) -> Failure:
+        """Return the failure in the output of a process that exited with `code`."""
+        return reports.failure_of(text, code, self.function, pathlib.Path(self.settings["folder"]))
 
     def refusal(self, problem: str) -> Refused:
         """Return the message for a function that cannot run, with the reason that Go printed."""
@@ -213,7 +217,7 @@ class Fuzzer(_GoProgram):
 
     def _sighting(self, group: int, path: pathlib.Path) -> Iterator[Message]:
         text = path.with_suffix(".txt").read_text(encoding="utf-8", errors="replace")
-        failure, size = reports.failure_of(text, 1), path.stat().st_size
+        failure, size = self.parsed(text, 1), path.stat().st_size
         mark = self._marks[group] = fingerprint(failure, ())
         if size < self._smallest.get(mark, size + 1):
             self._smallest[mark] = size

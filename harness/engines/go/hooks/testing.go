@@ -79,9 +79,14 @@ func farmFail(c *common) {
 	if strings.Contains(stack, "\ntesting.tRunner.func") { // a panic, which has its own stack
 		return
 	}
+	text := "fuzzfarm: failed\n" + stack + "\n"
+	if c.chatty != nil { // the log is not buffered
+		os.Stdout.WriteString(text)
+		return
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.output = append(c.output, "fuzzfarm: failed\n"+stack+"\n"...)
+	c.output = append(c.output, text...)
 }
 
 // farmExiting runs in os.Exit.
