@@ -2,7 +2,11 @@
 
 from __future__ import annotations
 
+import functools
+import itertools
+import os
 import pathlib
+import subprocess
 from collections.abc import Iterable, Sequence
 from typing import Final
 
@@ -10,6 +14,7 @@ from fuzzfarm.harness.crashes import rulings
 from fuzzfarm.harness.gate.file_kinds import Kind, kind_of
 from fuzzfarm.targets.discovery.selection import Selected
 
+_GO_TIMEOUT_S: Final = 120.0
 _CORPORA: Final = frozenset(("corpus", "corpora", "artifacts", "seeds", "seed_corpus"))
 
 
@@ -27,12 +32,11 @@ def own_data(selected: Selected, files: Iterable[pathlib.Path]) -> list[pathlib.
 def used(selected: Selected, files: Sequence[pathlib.Path], root: pathlib.Path) -> list[pathlib.Path]:
     """Return the absolute `files` that may go into the target's binary.
 
-    A file counts unless it is known not to. The settings may list all `sources`, or the files that
-    the compiler has read (`compiled`), which settles it only for files in the same language.
+    A file counts unless it is known not to. The settings may list all `sources`. The compiler's
+    own list settles it only for files in its language, because a build may read any other file.
     """
     settings = selected.subject.described.settings if selected.subject.described else {}
     sources, compiled = (_resolved(settings.get(key, ())) for key in ("sources", "compiled"))
-    languages = {path.suffix for path in compiled} & {".rs", ".go"}
     decisions = rulings.place(selected.found).parent.resolve()
 
     def is_used(file: pathlib.Path) -> bool:
@@ -40,17 +44,43 @@ def used(selected: Selected, files: Sequence[pathlib.Path], root: pathlib.Path) 
             return True
         if sources:
             return file.name == "pyproject.toml"  # it holds the build command
-        if file.suffix in languages and file.name != "build.rs":
-            return file.suffix == ".go" and not file.exists()  # no other file has to change with it
+        if compiled and file.suffix == ".rs":
+            return file.name == "build.rs"
+        if selected.found.name == "gofuzz" and file.suffix == ".go":
+            return _is_in_go_test(file, pathlib.Path(settings["folder"]).resolve())
         path = file.relative_to(root)
         kind = kind_of(path)
         if kind is Kind.DATA and (file.is_relative_to(decisions) or _is_fuzzer_data(path)):
             return False
-        if kind is Kind.CODE:  # only an arbitrary build command is likely to run Python
-            return "build_command" in settings
+        if kind is Kind.CODE:  # it may generate sources for a binary, unlike for cargo and go
+            return selected.subject_name.startswith("file:")
         return kind in (Kind.ALL, Kind.DATA)
 
     return [file for file in files if is_used(file)]
+
+
+def _is_in_go_test(file: pathlib.Path, package: pathlib.Path) -> bool:
+    if file.name.endswith("_test.go"):
+        return file.parent == package
+    folders = _go_dependencies(package)
+    return not folders or file.parent in folders
+
+
+@functools.cache
+def _go_dependencies(package: pathlib.Path) -> set[pathlib.Path]:
+    """Return the folders of the packages that a package's tests import, or none if go fails."""
+    try:
+        done = subprocess.run(
+            ["go", "list", "-deps", "-test", "-f", "{{.Dir}}", "."],
+            cwd=package,
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            timeout=_GO_TIMEOUT_S,
+            check=True,
+        )
+    except (OSError, subprocess.SubprocessError):
+        return set()
+    return _resolved(map(os.fsdecode, done.stdout.splitlines()))
 
 
 def _is_fuzzer_data(path: pathlib.Path) -> bool:
@@ -58,7 +88,7 @@ def _is_fuzzer_data(path: pathlib.Path) -> bool:
     folders = path.parts[:-1]
     if path.suffix in (".dict", ".options") or path.name.endswith("_seed_corpus.zip"):
         return True
-    is_go_seed = ("testdata", "fuzz") in zip(folders, folders[1:], strict=False)
+    is_go_seed = ("testdata", "fuzz") in itertools.pairwise(folders)
     return is_go_seed or any(it in _CORPORA or it.endswith("_seed_corpus") for it in folders)
 
 

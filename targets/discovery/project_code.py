@@ -9,13 +9,13 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any, Final
 
 from fuzzfarm.targets.discovery.own_code import Options, recognized, selections_of, suite_of
-from fuzzfarm.targets.discovery.patterns import names_in
+from fuzzfarm.targets.discovery.patterns import names_in, parse
 from fuzzfarm.targets.discovery.project_functions import TABLE, entries_in
 from fuzzfarm.targets.discovery.registry import BUILT_IN, discover
 from fuzzfarm.targets.discovery.selection import Selected, select
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.project import find_project
-from fuzzfarm.targets.support.user_code import ROOT_MARKERS, portable
+from fuzzfarm.targets.support.user_code import ROOT_MARKERS, portable, split_options
 from fuzzfarm.targets.toolkit.references import load
 
 FINDERS: Final = (
@@ -95,13 +95,15 @@ def named(text: str) -> list[Own]:
     if selections_of(text) in ((text,), (suite_of(text),)):
         return []
     if os.path.lexists(text):
-        return [_harness(path, None) for path in _at(pathlib.Path(text))]
-    return [Own(text, "function", recognized(text), (text,))]
+        return [own for path in _at(pathlib.Path(text)) for own in _harnesses(path, None)]
+    selections = recognized(text)
+    kind = "function" if selections[0].startswith("pyfunction:") else "harness"
+    return [Own(text, kind, selections, (text,))]
 
 
 def harnesses_below(folder: pathlib.Path) -> list[pathlib.Path]:
     """Return the harnesses of all kinds below a folder."""
-    return [path for reference in FINDERS for path in load(reference)(folder)]
+    return [*dict.fromkeys(path for reference in FINDERS for path in load(reference)(folder))]
 
 
 def is_discovered(item: Selected) -> bool:
@@ -118,23 +120,33 @@ def own_harnesses(warn: Warn, options: Options | None = None) -> Iterator[Own]:
     here = pathlib.Path.cwd().resolve()
     project = find_project(here)
     if project is not None and "harnesses" in project[1]:
-        yield from (_harness(path, options) for path in _named(*project))
+        yield from (own for path in _named(*project) for own in _harnesses(path, options))
         return
     if project is None and not any((here / name).exists() for name in _PROJECT_FILES):
         return
     for path in harnesses_below(project[0].parent if project else here):
         try:
-            own = _harness(path, options)
-            select(own.selections, discover(names=names_in(own.selections)))
+            found = _harnesses(path, options)
+            for own in found:
+                select(own.selections, discover(names=names_in(own.selections)))
         except FarmError as error:
             warn(f"left out: {os.path.relpath(path)}: {error}")
         else:
-            yield own
+            yield from found
 
 
-def _harness(path: pathlib.Path, options: Options | None) -> Own:
-    name = os.path.relpath(path)
-    return Own(name, "harness", recognized(str(path), options), (name,))
+def _harnesses(path: pathlib.Path, options: Options | None) -> list[Own]:
+    """Return the harness in a file, or each Fuzz function of the Go package in a folder."""
+    name, selections = os.path.relpath(path), recognized(str(path), options)
+    if not path.is_dir():
+        return [Own(name, "harness", selections, (name,))]
+    found = []
+    for selection in selections:
+        package, given = split_options(parse(selection).argument)
+        if package == portable(path) and "func" in given:  # other packages lie below this one
+            text = f"{name if name.startswith('.') else f'./{name}'}:{given['func'][-1]}"
+            found.append(Own(text, "harness", (selection,), (text,)))
+    return found
 
 
 def _named(file: pathlib.Path, table: Mapping[str, Any]) -> Iterable[pathlib.Path]:

@@ -10,17 +10,19 @@ import shutil
 import sys
 import time
 from collections.abc import Iterator
+from typing import Any
 
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.engines.registry import engine_of
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.interpreter import Environment
-from fuzzfarm.targets.discovery.own_code import named_in
+from fuzzfarm.targets.discovery.patterns import parse
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.discovery.selection import Selected, select
+from fuzzfarm.targets.gofuzz.source import functions_in
 from fuzzfarm.targets.libfuzzer import build_settings
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.support.user_code import ROOT_MARKERS, project_root
+from fuzzfarm.targets.support.user_code import ROOT_MARKERS, project_root, split_options
 from fuzzfarm.targets.toolkit import builds
 from fuzzfarm.triage.bisect.attempts import Attempt, attempt
 from fuzzfarm.triage.bisect.search import Verdict
@@ -81,9 +83,7 @@ class Builder:
 
     def _copy_harness(self, checkout: pathlib.Path) -> None:
         """Add today's fuzz target to a revision that is older than the target."""
-        described = self.current.subject.described
-        folder = _settings(self.current).get("cargo_folder")
-        paths = map(pathlib.Path, [str(folder)] if folder else described.files if described else ())
+        paths = _harness_of(self.current)
         for path in (it for it in paths if it.is_relative_to(self.root) and it != self.root):
             copy = checkout / path.relative_to(self.root)
             if not copy.parent.is_dir() or not copy.resolve().is_relative_to(checkout.resolve()):
@@ -118,7 +118,8 @@ def builder(
 
     Raise FarmError if the target lies outside the project, or if nothing can build it.
     """
-    name, root, settings = named_in(selected.name)[0], project_root(), _settings(selected)
+    name = split_options(parse(selected.name).argument)[0]
+    root, settings = project_root(), _settings(selected)
     if pathlib.Path(name).is_absolute():
         raise FarmError(
             f"{name} lies outside the project {root}, so its revisions cannot be built: run the "
@@ -131,14 +132,23 @@ def builder(
             f"{name} has to be built for each revision: give the command with --build, as in "
             f"--build 'make {name}', or in [[{build_settings.TABLE}]] of pyproject.toml"
         )
-    folder = pathlib.Path(str(settings.get("build_folder", root)))
+    folder = pathlib.Path(settings.get("build_folder", root))
     below = folder.relative_to(root) if folder.is_relative_to(root) else pathlib.Path()
     return Builder(
-        home, crash, registry, selected, root, str(settings.get("build_command", "")), below
+        home, crash, registry, selected, root, settings.get("build_command", ""), below
     )
 
 
-def _settings(selected: Selected) -> dict[str, object]:
+def _harness_of(selected: Selected) -> list[pathlib.Path]:
+    """Return the cargo-fuzz folder or the Go test file that defines a target."""
+    settings = _settings(selected)
+    if selected.found.name == "gofuzz":
+        files = pathlib.Path(settings["folder"]).glob("*_test.go")
+        return [file for file in files if settings["function"] in functions_in(file)]
+    return [pathlib.Path(settings["cargo_folder"])] if "cargo_folder" in settings else []
+
+
+def _settings(selected: Selected) -> dict[str, Any]:
     return dict(selected.subject.described.settings) if selected.subject.described else {}
 
 
