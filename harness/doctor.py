@@ -160,7 +160,9 @@ def _rust() -> Finding:
     toolchain = cargo_toolchain.examined(_output)
     sanitizer = "with" if toolchain.has_address_sanitizer else "without"
     builder = "cargo-fuzz" if cargo_toolchain.has_cargo_fuzz() else "plain cargo"
-    detail = f"rustc {toolchain.release}, {sanitizer} AddressSanitizer; {builder} builds the targets"
+    detail = (
+        f"rustc {toolchain.release}, {sanitizer} AddressSanitizer; {builder} builds the targets"
+    )
     return _tool("rust", toolchain.release and detail, "cargo needs rustc", cargo_toolchain.INSTALL)
 
 

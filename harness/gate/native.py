@@ -29,7 +29,9 @@ def own_data(selected: Selected, files: Iterable[pathlib.Path]) -> list[pathlib.
     return [file for file in files if file.name == options or any(map(file.is_relative_to, own))]
 
 
-def used(selected: Selected, files: Sequence[pathlib.Path], root: pathlib.Path) -> list[pathlib.Path]:
+def used(
+    selected: Selected, files: Sequence[pathlib.Path], root: pathlib.Path
+) -> list[pathlib.Path]:
     """Return the absolute `files` that may go into the target's binary.
 
     A file counts unless it is known not to. The settings may list all `sources`. The compiler's

@@ -143,7 +143,9 @@ def _with_cargo_fuzz(
     target = pathlib.Path(json.loads(builds.run(query, plan.home))["target_directory"])
     arguments = ["fuzz", "build", "--fuzz-dir", str(plan.folder.path), *shared]
     arguments += ["--sanitizer", plan.sanitizer, *([only.name] if only else [])]
-    builds.run(dataclasses.replace(_command(plan, only, (*arguments,)), has_result=False), plan.home)
+    builds.run(
+        dataclasses.replace(_command(plan, only, (*arguments,)), has_result=False), plan.home
+    )
     names = [binary.name for binary in ([only] if only else plan.folder.binaries)]
     paths = (target / plan.toolchain.host / "release" / name for name in names)
     return {path.name: path for path in paths if path.is_file()}

@@ -45,7 +45,9 @@ class Builder:
     folder: pathlib.Path
     """The command's working directory, relative to the root."""
 
-    def look(self, checkout: pathlib.Path, commit: str, scratch: pathlib.Path, deadline_s: float) -> Attempt:
+    def look(
+        self, checkout: pathlib.Path, commit: str, scratch: pathlib.Path, deadline_s: float
+    ) -> Attempt:
         """Return the verdict on the revision whose project root is `checkout`.
 
         `scratch` takes the place of the state directory in builds, and lasts for the whole search.
@@ -134,9 +136,7 @@ def builder(
         )
     folder = pathlib.Path(settings.get("build_folder", root))
     below = folder.relative_to(root) if folder.is_relative_to(root) else pathlib.Path()
-    return Builder(
-        home, crash, registry, selected, root, settings.get("build_command", ""), below
-    )
+    return Builder(home, crash, registry, selected, root, settings.get("build_command", ""), below)
 
 
 def _harness_of(selected: Selected) -> list[pathlib.Path]:

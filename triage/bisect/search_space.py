@@ -92,9 +92,7 @@ def _report_verdict(report: Callable[[str], None], name: str, seen: Attempt, how
     report(f"{name}: {seen.verdict} ({how}){': ' if seen.note else ''}{shortened(seen.note)}")
 
 
-def of_crash(
-    home: Home, crash: Crash, registry: Registry, given: Given, source: Source
-) -> Ground:
+def of_crash(home: Home, crash: Crash, registry: Registry, given: Given, source: Source) -> Ground:
     """Return the versions to search. A native target has no releases, so it needs no `--git`."""
     selected, _ = _selected(crash, registry)
     if native_revisions.is_native(selected):

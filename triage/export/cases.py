@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import pathlib
 from typing import cast
 
 from fuzzfarm.harness.crashes.crash import Crash

@@ -194,7 +194,9 @@ class Fuzzer(_GoProgram):
         if not self._is_ready or "process terminated without fuzzing" in self.output:
             yield self.refusal("ended before it fuzzed")
         elif seed := _SEED.search(self.output):
-            yield self.refusal(f"fails on f.Add's {seed[1]}, which Go cannot skip without the hooks")
+            yield self.refusal(
+                f"fails on f.Add's {seed[1]}, which Go cannot skip without the hooks"
+            )
 
     def _status(self, status: dict[str, Any]) -> Iterator[Message]:
         self._executions = int(status["executions"])

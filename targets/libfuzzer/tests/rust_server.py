@@ -153,7 +153,9 @@ def require(*programs: str) -> None:
 
 def write(root: pathlib.Path, targets: tuple[str, ...] = TARGETS) -> pathlib.Path:
     """Write the server into a new git repository, without committing it. Return its folder."""
-    sources = {name: TYPED_TARGET if name == "range" else BYTES_TARGET.format(name) for name in targets}
+    sources = {
+        name: TYPED_TARGET if name == "range" else BYTES_TARGET.format(name) for name in targets
+    }
     manifest = PACKAGE.format("server-fuzz") + FUZZ_TABLES + "".join(map(BIN.format, targets))
     files = {
         ".gitignore": "target\nCargo.lock\n",

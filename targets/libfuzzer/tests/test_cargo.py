@@ -101,7 +101,10 @@ def test_a_panic_is_found_located_and_fixed(tmp_path):
     assert "cargo fuzz run header " in farm.triage("show", crash).stdout
     (result,) = json.loads(farm.triage("export", "--format", "sarif").stdout)["runs"][0]["results"]
     location = result["locations"][0]["physicalLocation"]
-    assert (location["artifactLocation"]["uri"], location["region"]["startLine"]) == ("src/lib.rs", 5)
+    assert (location["artifactLocation"]["uri"], location["region"]["startLine"]) == (
+        "src/lib.rs",
+        5,
+    )
 
     edit(farm.project / "src/lib.rs", BUG, "missing")
     failed = farm.triage("verify", crash)
