@@ -107,11 +107,12 @@ class Capabilities(NamedTuple):
     searching."""
     tests_project: bool = False
     """Whether all of the user's project is under test. The subject's argument then names tests."""
-    memory_limit: Literal["address-space", "resident"] = "address-space"
+    memory_limit: Literal["address-space", "resident", "engine"] = "address-space"
     """The kind of memory limit.
 
     A worker normally limits its own address space. Where that cannot work, as with
-    AddressSanitizer, the supervisor watches its resident memory instead.
+    AddressSanitizer, the supervisor watches its resident memory instead. With `engine`, the
+    worker enforces the limit on a process that it starts.
     """
     execution_cost: int = 1
     """The number of executions of the gate's budget that one execution uses."""

@@ -16,6 +16,7 @@ if TYPE_CHECKING:
 ENGINES: Final = {
     "atheris": "fuzzfarm.harness.engines.atheris.engine:ENGINE",
     "choices": "fuzzfarm.harness.engines.choices.engine:ENGINE",
+    "libfuzzer": "fuzzfarm.harness.engines.libfuzzer.engine:ENGINE",
     "pytest": "fuzzfarm.harness.engines.choices.engine:PYTEST",
     "scenarios": "fuzzfarm.harness.engines.scenarios.engine:ENGINE",
     "wire": "fuzzfarm.harness.engines.wire.engine:ENGINE",

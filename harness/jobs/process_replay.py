@@ -7,13 +7,14 @@ import pathlib
 import shutil
 import time
 
+from fuzzfarm.harness.exit_status import Broke as BrokeError
 from fuzzfarm.harness.failures.exit_cause import cause_of
 from fuzzfarm.harness.failures.failure import Failure, as_hang, from_death
 from fuzzfarm.harness.failures.fingerprint import fingerprint
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import GRACE_S, START_LIMIT_S, Outcome, Replayer
 from fuzzfarm.harness.jobs.worker import NUDGE_S, Worker, starved_s
-from fuzzfarm.harness.protocol.messages import Begun, Refused
+from fuzzfarm.harness.protocol.messages import Begun, Broke, Progress, Refused
 from fuzzfarm.harness.protocol.outlines import Outline
 
 
@@ -50,10 +51,12 @@ class ProcessReplayer(Replayer):
             return None
         code = worker.ended()
         for message in worker.messages():
-            if isinstance(message, Begun):
+            if isinstance(message, Begun | Progress):  # a program with progress times itself
                 self._deadline_s = time.monotonic() + check.timeout_s + GRACE_S
             elif isinstance(message, Refused):
                 self._refusal = Outcome(refused=message.message, exit_code=message.exit_code)
+            elif isinstance(message, Broke):
+                raise BrokeError(message.text)
         if code is None:
             worker.limit_resident_memory(check.memory_mib)
             self._end_if_late(worker)

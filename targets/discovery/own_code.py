@@ -26,6 +26,7 @@ Recognizer = Callable[[str, Options], Sequence[str]]
 RECOGNIZERS: Final = (
     f"{BUILT_IN}.pyfunction.naming:recognize",
     f"{BUILT_IN}.pyharness.naming:recognize",
+    f"{BUILT_IN}.libfuzzer.naming:recognize",
 )
 _OWN: Final = re.compile(
     r"py(?:harness|function):[\w*]+@(?:file|name)://(.+?)(==[\w.!+-]+)?(#\d+)?"

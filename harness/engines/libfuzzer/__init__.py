@@ -1,0 +1,1 @@
+"""The engine for libFuzzer binaries; see docs/libfuzzer.md and docs/engines.md."""

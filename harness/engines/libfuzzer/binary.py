@@ -1,0 +1,83 @@
+"""A libFuzzer binary with the flags and the sanitizer options under which the farm runs it."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Mapping
+from typing import Any, Final
+
+from fuzzfarm.targets.libfuzzer import elf
+from fuzzfarm.targets.support.errors import MissingError
+from fuzzfarm.targets.toolkit.kinds import Check
+
+_SANITIZERS: Final = ("ASAN", "UBSAN", "MSAN", "TSAN", "LSAN")
+_DEFAULTS: Final = {
+    "ASAN": "detect_odr_violation=0:verify_asan_link_order=0",
+    "UBSAN": "silence_unsigned_overflow=1",
+}
+"""The options that the user's own may override."""
+_REQUIRED: Final = "log_path=stderr:color=never:print_summary=1:abort_on_error=0:strip_path_prefix="
+_FATAL: Final = {
+    "ASAN": "halt_on_error=1",
+    "UBSAN": "halt_on_error=1:print_stacktrace=1:report_error_type=1",
+    "MSAN": "halt_on_error=1",
+    "TSAN": "halt_on_error=1",
+}
+"""The options that end the process at the first report, even if it was built to continue."""
+
+
+class Binary:
+    """The program of one job. Raise MissingError if the file is no executable."""
+
+    def __init__(self, settings: Mapping[str, Any], check: Check) -> None:
+        self.settings, self.check = settings, check
+        self.path: str = settings["binary"]
+        self.flags: Mapping[str, int] = settings.get("flags", {})
+        found = elf.read(self.path)
+        if found is None:
+            raise MissingError(f"{self.path} is missing or damaged: build it again")
+        self.elf = found
+        self.variables: Mapping[str, str] = {**os.environ, **settings.get("environment", {})}
+        self.prints_stacks = found.mentions(b"Sanitizer") and found.mentions(b"    #%n ")
+        """Whether a sanitizer's runtime is linked in, without which libFuzzer prints no stack."""
+        self.prints_stacks |= b"libclang_rt." in found.section(".dynstr")
+        options = ":".join(self.variables.get(f"{name}_OPTIONS", "") for name in _SANITIZERS)
+        self._has_suppressions = "suppressions=" in options or (
+            b"_default_suppressions\0" in found.section(".dynstr") and self._defines_suppressions()
+        )
+        self.wants_leaks = bool(self.flags.get("detect_leaks", 1)) and not any(
+            f"detect_leaks={no}" in options for no in ("0", "false")
+        )
+        self.finds_leaks = self.wants_leaks
+        """Whether leaks are wanted, and LeakSanitizer has not turned out to be unusable."""
+        self.may_return_null = "allocator_may_return_null=" in options
+        self.malloc_limit_mib = self.flags.get("malloc_limit_mb") or check.memory_mib
+
+    def _defines_suppressions(self) -> bool:
+        """Return whether the binary replaces a sanitizer's empty list of suppressions."""
+        return any(
+            it.name.endswith("san_default_suppressions") and it.size > 8 for it in self.elf.symbols
+        )
+
+    def command(self, folder: str, *arguments: str) -> list[str]:
+        """Return the command line with the memory limits. libFuzzer saves failures in `folder`."""
+        return [
+            self.path,
+            f"-rss_limit_mb={self.check.memory_mib}",
+            f"-malloc_limit_mb={self.malloc_limit_mib}",
+            f"-artifact_prefix={folder}/",
+            *arguments,
+        ]
+
+    def environment(self, *, leaks: bool, asan: str = "") -> dict[str, str]:
+        """Return the environment variables. `asan` holds further options for ASan."""
+        variables = {**self.variables, "RUST_BACKTRACE": "0", "LLVM_PROFILE_FILE": os.devnull}
+        # Suppressions match function names, so the sanitizer has to look them up by itself.
+        required = f"{_REQUIRED}:symbolize={self._has_suppressions:d}:stack_trace_format=DEFAULT"
+        if not (leaks and self.finds_leaks):
+            required += ":detect_leaks=0"
+        for name in _SANITIZERS:
+            own = self.variables.get(f"{name}_OPTIONS")
+            options = (_DEFAULTS.get(name), own, required, _FATAL.get(name), name == "ASAN" and asan)
+            variables[f"{name}_OPTIONS"] = ":".join(it for it in options if it)
+        return variables

@@ -1,0 +1,116 @@
+"""The `Engine` record of the libFuzzer engine."""
+
+from __future__ import annotations
+
+import dataclasses
+import hashlib
+import json
+import os
+import pathlib
+import signal
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, Any, Final
+
+from fuzzfarm.harness.engines.interface import Capabilities, Engine
+from fuzzfarm.harness.engines.libfuzzer import compiling
+from fuzzfarm.harness.engines.python_program import PythonProgram
+from fuzzfarm.targets.libfuzzer import elf, naming
+from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.toolkit.references import load
+
+if TYPE_CHECKING:
+    from fuzzfarm.harness.engines.interface import MakeProgram
+    from fuzzfarm.harness.failures.failure import Failure
+    from fuzzfarm.harness.protocol.spec import Spec
+    from fuzzfarm.targets.discovery.selection import Selected
+
+NO_PRELOAD: Final = "FUZZ_NO_PRELOAD"
+"""The environment variable that keeps the preloaded library out of every binary."""
+_PACKAGE: Final = "fuzzfarm.harness.engines.libfuzzer"
+
+
+class _Driver(PythonProgram):
+    """A Python process that runs the binary as its child, and enforces the limits on it."""
+
+    wake_signal = signal.SIGCONT
+
+    def failure(self, spec: Spec, code: int) -> Failure | None:
+        """Return the failure that a replay has stored, or else that of the driver itself."""
+        from fuzzfarm.harness.failures.failure import from_record
+
+        path = pathlib.Path(spec.folder, "failure.json")
+        if path.is_file():
+            return from_record(json.loads(path.read_text(encoding="utf-8")))
+        return super().failure(spec, code)
+
+
+def _driver(module: str) -> MakeProgram:
+    return lambda setting: _Driver(f"{_PACKAGE}.{module}", setting.python)
+
+
+def _settings(selected: Selected) -> Mapping[str, Any]:
+    described = selected.subject.described
+    return described.settings if described else {}
+
+
+def prepare(selected: Selected, home: pathlib.Path) -> Selected:
+    """Build the binary if the subject names a builder, check it, and compile the library."""
+    if reference := _settings(selected).get("build"):
+        selected = load(reference)(selected, home)
+    subject, settings = selected.subject, dict(_settings(selected))
+    if subject.described is None:
+        raise FarmError(f"{selected.name} names no binary: write fuzz run ./build/fuzz_parse")
+    path = pathlib.Path(settings["binary"])
+    if not path.exists():
+        raise MissingError(f"the binary {path} does not exist: build it, or run this in its project")
+    if not naming.is_binary(path):
+        raise FarmError(f"{path} is not a libFuzzer binary: {naming.HOW_TO_BUILD}")
+    if not os.access(path, os.X_OK):
+        raise FarmError(f"{path} is not executable: run chmod +x {path}")
+    # Sanitizers print the real path, and frames are matched with the binary by that path.
+    settings["binary"] = str(path.resolve())
+    if os.environ.get(NO_PRELOAD):
+        settings["no-preload"] = f"{NO_PRELOAD} is set"
+    elif library := compiling.library(home):
+        settings["preload"] = str(library.absolute())
+    else:
+        settings["no-preload"] = "no C compiler was found for the library that avoids it"
+    described = dataclasses.replace(subject.described, settings=settings)
+    return dataclasses.replace(selected, subject=dataclasses.replace(subject, described=described))
+
+
+def digest(selected: Selected) -> str:
+    """Return a digest of the binary and of the shared libraries that were built with it."""
+    path = pathlib.Path(_settings(selected).get("binary", ""))
+    found = elf.read(path)
+    if found is None:
+        return ""
+    folders = _settings(selected).get("environment", {}).get("LD_LIBRARY_PATH", "")
+    folders += f":{os.environ.get('LD_LIBRARY_PATH', '')}"
+    files = [path, *found.own_libraries(path.parent, folders)]
+    return hashlib.sha256(b"".join(map(_file_digest, files))).hexdigest()[:12]
+
+
+_digests: Final[dict[tuple[object, ...], bytes]] = {}
+
+
+def _file_digest(path: pathlib.Path) -> bytes:
+    status = path.stat()
+    version = (path, status.st_ino, status.st_size, status.st_ctime_ns)
+    if version not in _digests:
+        with path.open("rb") as file:
+            _digests[version] = hashlib.file_digest(file, "sha256").digest()
+    return _digests[version]
+
+
+ENGINE = Engine(
+    name="libfuzzer",
+    fuzz=_driver("worker"),
+    replay=_driver("replay"),
+    minimize=_driver("minimize"),
+    measure=_driver("measure"),
+    prepare=prepare,
+    digest=digest,
+    capabilities=Capabilities(memory_limit="engine"),
+    not_exportable="an input for a libFuzzer binary",
+)

@@ -1,0 +1,95 @@
+"""The folders of inputs that one worker gives to libFuzzer, and their exchange with the corpus."""
+
+from __future__ import annotations
+
+import contextlib
+import hashlib
+import pathlib
+import random
+import shutil
+from collections.abc import Iterable
+
+from fuzzfarm.harness.protocol.corpus_index import IDLE, NEEDED, SPENT, Ledger
+from fuzzfarm.harness.protocol.spec import Spec
+
+
+class Inputs:
+    """A worker's private copy of the corpus, which it can change without affecting others."""
+
+    def __init__(self, spec: Spec) -> None:
+        self._spec = spec
+        self._root = pathlib.Path(spec.folder, "inputs")
+        self.kept, self.found, self.unmeasured, self._sample = (
+            self._root / name for name in ("kept", "found", "unmeasured", "sample")
+        )
+        for folder in (self.kept, self.found, self.unmeasured):
+            folder.mkdir(parents=True)
+        self._seen = set(spec.deadly)
+        """The SHA-256 of each input that is in a folder or was excluded."""
+        self._published: set[str] = set()
+        self._index = Ledger(pathlib.Path(spec.ledger)) if spec.store else None
+        files = [path for folder in spec.seeds for path in pathlib.Path(folder).glob("*")]
+        files += map(pathlib.Path, spec.inputs)
+        if self._index is not None:
+            verdicts = self._index.news()
+            stored = pathlib.Path(spec.store).glob("?" * 64)
+            files += (it for it in stored if verdicts.get(it.name) not in (IDLE, SPENT))
+        self._copy(files, self.kept)
+
+    def add(self, data: bytes, folder: pathlib.Path) -> None:
+        """Write an input to a folder, unless it is already known."""
+        name = hashlib.sha256(data).hexdigest()
+        if name not in self._seen:
+            self._seen.add(name)
+            (folder / name).write_bytes(data)
+
+    def exclude(self, data: bytes) -> None:
+        """Keep a failing input out of the next process."""
+        name = hashlib.sha256(data).hexdigest()
+        for folder in (self.kept, self.found) if name in self._seen else ():
+            (folder / name).unlink(missing_ok=True)
+
+    def sample(self, share: float, chance: random.Random) -> pathlib.Path:
+        """Return a folder with a random share of the inputs."""
+        shutil.rmtree(self._sample, ignore_errors=True)
+        self._sample.mkdir()
+        paths = [*self.kept.iterdir()]
+        for path in chance.sample(paths, min(len(paths), int(len(paths) * share) + 2)):
+            shutil.copyfile(path, self._sample / path.name)
+        return self._sample
+
+    def exchange(self) -> None:
+        """Publish libFuzzer's new inputs, and give it those that other workers have found."""
+        for path in self.found.glob("?" * 40):
+            if path.name not in self._published:
+                self.publish(path)
+        if self._index is not None:
+            new = (name for name, verdict in self._index.news().items() if verdict == NEEDED)
+            store = pathlib.Path(self._spec.store)
+            self._copy((store / name for name in new if name not in self._seen), self.found)
+
+    def publish(self, path: pathlib.Path) -> None:
+        """Hand a file that libFuzzer has written to the supervisor, if it is complete."""
+        with contextlib.suppress(FileNotFoundError):  # libFuzzer has found a smaller input
+            data = path.read_bytes()
+            if hashlib.sha1(data, usedforsecurity=False).hexdigest() != path.name:
+                return
+            self._published.add(path.name)
+            self._seen.add(hashlib.sha256(data).hexdigest())
+            # The name has libFuzzer's length, so the supervisor waits until the content matches.
+            pathlib.Path(self._spec.corpus, path.name).write_bytes(data)
+
+    def keep(self, paths: Iterable[pathlib.Path]) -> None:
+        """Move files into the folder that every complete start loads."""
+        for path in paths:
+            path.replace(self.kept / hashlib.sha256(path.read_bytes()).hexdigest())
+
+    def remove(self) -> None:
+        """Delete the folders."""
+        shutil.rmtree(self._root, ignore_errors=True)
+
+    def _copy(self, files: Iterable[pathlib.Path], folder: pathlib.Path) -> None:
+        for path in files:
+            with contextlib.suppress(OSError):  # another run has pruned it
+                if path.is_file():
+                    self.add(path.read_bytes(), folder)

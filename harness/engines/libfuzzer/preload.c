@@ -1,0 +1,415 @@
+/* A library that is preloaded into an unchanged libFuzzer binary on x86-64 Linux.
+ *
+ * It places a breakpoint on libFuzzer's driver, and takes control there in one of three modes:
+ *
+ *   fuzz   wraps the fuzz target. A failing execution is reported and abandoned, and libFuzzer
+ *          continues as if the input had reached nothing.
+ *   watch  changes nothing, but samples the stack, so that a hang can be located.
+ *   serve  forks a watched process for each byte on the request pipe.
+ *
+ * Nothing that it reports is trusted: the driver replays the input in a new process.
+ * preload.py writes the settings and reads the events, and must agree with this file. */
+#define _GNU_SOURCE
+#include <dlfcn.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <link.h>
+#include <setjmp.h>
+#include <signal.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/syscall.h>
+#include <sys/time.h>
+#include <sys/wait.h>
+#include <ucontext.h>
+#include <unistd.h>
+#include <unwind.h>
+
+enum mode { FUZZ, WATCH, SERVE };
+enum event { MODULE, TRAP, SIGNAL, OVERFLOW, HANG, LEAK, SAMPLE, FORKED, EXITED };
+enum {
+  MAX_FRAMES = 64,
+  MAX_TRAPS = 256,
+  MAX_HANGS = 64,
+  RECENT_BLOCKS = 4096,
+  LEAK_SITES = 4096,
+  MAX_LEAKED_FILES = 200,
+  TICK_MS = 10,
+  KNOWN_HANG_TICKS = 5,
+  BREAKPOINT = 0xCC,
+  GIVE_UP = 79, /* the exit code that asks for a new process */
+};
+#define ASAN_SHADOW(address) ((volatile uint8_t *)(((address) >> 3) + 0x7fff8000))
+#define COUNT(array) (sizeof(array) / sizeof *(array))
+
+typedef int (*Target)(const uint8_t *, size_t);
+typedef int (*Driver)(int *, char ***, Target);
+struct stack { uint32_t depth; uintptr_t pcs[MAX_FRAMES], functions[MAX_FRAMES]; };
+struct trap { uintptr_t address; uint8_t original; };
+struct shared { uint64_t executions, is_running, size; uint8_t input[]; };
+
+/* The settings, in the order in which they arrive. Addresses are relative to the binary. */
+static struct {
+  uintptr_t mode, events, shared, requests, capacity, timeout_ms, finds_leaks, reports_signals;
+  uintptr_t driver, coverage, clear_counters, reset_depth, access_error;
+} settings;
+
+static uintptr_t base;
+static struct trap traps[MAX_TRAPS];
+static size_t trap_count;
+static struct sigaction previous[NSIG];
+static volatile struct shared *shared;
+static Target target;
+static long main_thread;
+static int first_free_file;
+static sigjmp_buf after_execution, after_unwinding;
+static volatile sig_atomic_t is_running, is_unwinding;
+
+/* Events */
+
+/* System calls are made directly, because sanitizers intercept the functions of libc. */
+static void write_all(const void *data, size_t size) {
+  while (size) {
+    long written = syscall(SYS_write, settings.events, data, size);
+    if (written < 0 && errno == EINTR) continue;
+    if (written < 0) _exit(GIVE_UP);
+    data = (const char *)data + written;
+    size -= written;
+  }
+}
+
+static void send(enum event kind, uint32_t detail, const uintptr_t *pcs, uint32_t depth,
+                 const volatile void *data, uint32_t size) {
+  struct { uint32_t kind, detail, depth, size; uintptr_t pcs[MAX_FRAMES]; } event;
+  event.kind = kind, event.detail = detail, event.depth = depth, event.size = size;
+  for (uint32_t i = 0; i < depth; i++) event.pcs[i] = pcs[i];
+  write_all(&event, 4 * sizeof(uint32_t) + depth * sizeof *pcs);
+  write_all((const void *)data, size);
+}
+
+static int send_module(struct dl_phdr_info *module, size_t size, void *unused) {
+  for (int i = 0; i < module->dlpi_phnum; i++) {
+    const ElfW(Phdr) *segment = &module->dlpi_phdr[i];
+    if (segment->p_type != PT_LOAD || !(segment->p_flags & PF_X)) continue;
+    uintptr_t start = module->dlpi_addr + segment->p_vaddr;
+    uintptr_t range[] = {start, start + segment->p_memsz, module->dlpi_addr};
+    send(MODULE, 0, range, COUNT(range), module->dlpi_name, strlen(module->dlpi_name));
+  }
+  return 0;
+}
+
+/* Stacks */
+
+static int run_guarded(const uint8_t *data, size_t size);
+
+static _Unwind_Reason_Code add_frame(struct _Unwind_Context *context, void *argument) {
+  struct stack *stack = argument;
+  int was_interrupted = 0;
+  uintptr_t pc = _Unwind_GetIPInfo(context, &was_interrupted);
+  uintptr_t function = _Unwind_GetRegionStart(context);
+  if (!stack->depth && !was_interrupted) return _URC_NO_REASON; /* the signal handler's frames */
+  if (!pc || function == (uintptr_t)run_guarded) return _URC_END_OF_STACK;
+  stack->pcs[stack->depth] = was_interrupted ? pc : pc - 1;
+  stack->functions[stack->depth] = function;
+  return ++stack->depth < MAX_FRAMES ? _URC_NO_REASON : _URC_END_OF_STACK;
+}
+
+/* Records the stack that a signal interrupted. A damaged stack ends where unwinding faults. */
+static void unwind(struct stack *stack) {
+  stack->depth = 0;
+  is_unwinding = 1;
+  if (!sigsetjmp(after_unwinding, 0)) _Unwind_Backtrace(add_frame, stack);
+  is_unwinding = 0;
+}
+
+/* Breakpoints */
+
+static void patch(uintptr_t address, uint8_t byte) {
+  void *page = (void *)(address & -(uintptr_t)getpagesize());
+  if (syscall(SYS_mprotect, page, 1, PROT_READ | PROT_WRITE | PROT_EXEC)) _exit(GIVE_UP);
+  *(volatile uint8_t *)address = byte;
+  syscall(SYS_mprotect, page, 1, PROT_READ | PROT_EXEC);
+}
+
+static void add_trap(uintptr_t offset) {
+  if (trap_count == MAX_TRAPS) return;
+  traps[trap_count++] = (struct trap){base + offset, *(uint8_t *)(base + offset)};
+  patch(base + offset, BREAKPOINT);
+}
+
+static struct trap *trap_at(uintptr_t address) {
+  for (size_t i = 0; i < trap_count; i++)
+    if (traps[i].address == address) return &traps[i];
+  return NULL;
+}
+
+/* Failures */
+
+static int is_main_thread(void) { return syscall(SYS_gettid) == main_thread; }
+
+static void abandon(enum event kind, uint32_t detail, const uintptr_t *pcs, uint32_t depth) {
+  is_running = 0;
+  send(kind, detail, pcs, depth, shared->input, shared->size);
+  siglongjmp(after_execution, 1);
+}
+
+/* Returns ASan's mark for the memory at an address, such as "freed" or "after a heap block". */
+static uint32_t poison_at(uintptr_t address) {
+  volatile uint32_t mark = 0;
+  is_unwinding = 1; /* a wild address has no shadow memory */
+  if (!sigsetjmp(after_unwinding, 0)) {
+    mark = ASAN_SHADOW(address)[0];
+    if (mark < 0x80) mark = ASAN_SHADOW(address)[1];
+  }
+  is_unwinding = 0;
+  return mark;
+}
+
+static int take_control(int *argc, char ***argv, Target callback);
+
+static void on_trap(struct trap *trap, greg_t *registers) {
+  registers[REG_RIP] = trap->address;
+  if (is_running && is_main_thread()) {
+    struct stack stack;
+    unwind(&stack);
+    int is_access = trap->address == base + settings.access_error;
+    abandon(TRAP, is_access ? poison_at(registers[REG_RCX]) : 0, stack.pcs, stack.depth);
+  }
+  patch(trap->address, trap->original);
+  if (trap->address == base + settings.driver) registers[REG_RIP] = (greg_t)take_control;
+}
+
+static void on_signal(int number, siginfo_t *info, void *context) {
+  greg_t *registers = ((ucontext_t *)context)->uc_mcontext.gregs;
+  struct trap *trap = number == SIGTRAP ? trap_at(registers[REG_RIP] - 1) : NULL;
+  if (is_unwinding && is_main_thread()) siglongjmp(after_unwinding, 1);
+  if (trap) {
+    on_trap(trap, registers);
+    return;
+  }
+  if (settings.mode != FUZZ ? settings.reports_signals : is_running && is_main_thread()) {
+    struct stack stack;
+    uintptr_t distance = (uintptr_t)info->si_addr - registers[REG_RSP] + 4096;
+    enum event kind = number == SIGSEGV && distance < 65536 ? OVERFLOW : SIGNAL;
+    unwind(&stack);
+    if (settings.mode == FUZZ) abandon(kind, number, stack.pcs, stack.depth);
+    send(kind, number, stack.pcs, stack.depth, NULL, 0);
+  }
+  /* The binary's own handler takes over. A faulting instruction raises its signal again. */
+  sigaction(number, &previous[number], NULL);
+  if (info->si_code <= 0 || number == SIGTRAP) raise(number);
+}
+
+/* Hangs */
+
+static int contains(const uintptr_t *values, size_t count, uintptr_t value) {
+  while (count--)
+    if (values[count] == value) return 1;
+  return 0;
+}
+
+/* Abandons an execution that exceeds its CPU time, or that loops where an earlier one did.
+ * The looping function is the innermost one that was on the stack at every tick. */
+static void check_for_hang(void) {
+  static uintptr_t known[MAX_HANGS];
+  static struct stack common, now;
+  static uint64_t execution, ticks, known_count;
+  if (execution != shared->executions) {
+    execution = shared->executions, ticks = 0;
+    return;
+  }
+  unwind(&now);
+  /* The samples restart halfway, so that the work before the loop does not count. */
+  if (!ticks++ || !common.depth || ticks == settings.timeout_ms / TICK_MS / 2) common = now;
+  uint32_t kept = 0;
+  for (uint32_t i = 0; i < common.depth; i++)
+    if (contains(now.functions, now.depth, common.functions[i]))
+      common.functions[kept++] = common.functions[i];
+  common.depth = kept;
+  uintptr_t looping = kept ? common.functions[0] : 0;
+  int is_known = contains(known, known_count, looping);
+  if (ticks < (is_known ? KNOWN_HANG_TICKS : settings.timeout_ms / TICK_MS)) return;
+  /* Other code may be inside the allocator, whose locks would stay held. */
+  if (now.depth && now.functions[0] != looping && ticks % 8) return;
+  if (!is_known && known_count < MAX_HANGS) known[known_count++] = looping;
+  abandon(HANG, 0, &looping, 1);
+}
+
+static void on_tick(int number, siginfo_t *info, void *context) {
+  int saved_errno = errno;
+  if (!is_main_thread()) {
+    syscall(SYS_tgkill, getpid(), main_thread, SIGPROF);
+  } else if (!is_unwinding && settings.mode != FUZZ) {
+    struct stack stack;
+    unwind(&stack);
+    send(SAMPLE, 0, stack.pcs, stack.depth, NULL, 0);
+  } else if (!is_unwinding && is_running) {
+    check_for_hang();
+  }
+  errno = saved_errno;
+}
+
+/* Leaks */
+
+static const void *recent_blocks[RECENT_BLOCKS];
+static size_t allocated, freed;
+static int (*is_allocated)(const void *);
+static size_t (*allocation_stack)(const void *, uintptr_t *, size_t, int *);
+
+static void on_malloc(const void *block, size_t size) {
+  recent_blocks[allocated++ % RECENT_BLOCKS] = block;
+}
+
+static void on_free(const void *block) { freed++; }
+
+static void watch_allocations(void) {
+  int (*install)(void (*)(const void *, size_t), void (*)(const void *));
+  install = dlsym(RTLD_DEFAULT, "__sanitizer_install_malloc_and_free_hooks");
+  is_allocated = dlsym(RTLD_DEFAULT, "__sanitizer_get_ownership");
+  allocation_stack = dlsym(RTLD_DEFAULT, "__asan_get_alloc_stack");
+  if (install && is_allocated) install(on_malloc, on_free);
+}
+
+/* Reports where the oldest block that outlived the execution was allocated. It may belong to a
+ * cache, so each site is reported only at its 1st, 2nd, 4th, 8th... occurrence. */
+static void report_survivor(void) {
+  static uint32_t occurrences[LEAK_SITES];
+  uintptr_t pcs[6], site = 0;
+  size_t depth = 0, count = allocated < RECENT_BLOCKS ? allocated : RECENT_BLOCKS;
+  int thread;
+  for (size_t i = 0; i < count && allocation_stack && !depth; i++)
+    if (is_allocated(recent_blocks[i]))
+      depth = allocation_stack(recent_blocks[i], pcs, COUNT(pcs), &thread);
+  for (size_t i = 0; i < depth; i++) site = site * 31 + (pcs[i] & 0xFFF);
+  uint32_t seen = ++occurrences[site % LEAK_SITES];
+  if (!(seen & (seen - 1))) send(LEAK, 0, pcs, depth, shared->input, shared->size);
+}
+
+/* Modes */
+
+static void handle(int number, void (*handler)(int, siginfo_t *, void *), int flags) {
+  struct sigaction action = {.sa_sigaction = handler}, old;
+  action.sa_flags = SA_SIGINFO | SA_NODEFER | SA_RESTART | flags;
+  if (!sigaction(number, &action, &old) && old.sa_sigaction != handler) previous[number] = old;
+}
+
+static int lowest_free_file(void) {
+  int file = syscall(SYS_dup, settings.events);
+  syscall(SYS_close, file);
+  return file;
+}
+
+/* Runs before the first execution, when libFuzzer has installed its own signal handlers. */
+static void begin_executing(void) {
+  static char spare_stack[1 << 17];
+  static const int fatal[] = {SIGBUS, SIGABRT, SIGFPE, SIGILL, SIGTRAP};
+  struct stack unused;
+  stack_t current;
+  main_thread = syscall(SYS_gettid);
+  unwind(&unused); /* the unwinder initializes itself, which a signal handler must not do */
+  dl_iterate_phdr(send_module, NULL);
+  if (settings.mode == FUZZ || settings.reports_signals) {
+    if (!sigaltstack(NULL, &current) && current.ss_flags & SS_DISABLE)
+      sigaltstack(&(stack_t){.ss_sp = spare_stack, .ss_size = sizeof spare_stack}, NULL);
+    handle(SIGSEGV, on_signal, SA_ONSTACK);
+    for (size_t i = 0; i < COUNT(fatal); i++) handle(fatal[i], on_signal, 0);
+  }
+  if (settings.finds_leaks) watch_allocations();
+  first_free_file = lowest_free_file();
+  handle(SIGPROF, on_tick, 0);
+  struct timeval tick = {0, TICK_MS * 1000};
+  setitimer(ITIMER_PROF, &(struct itimerval){tick, tick}, NULL);
+}
+
+/* Erases the coverage of an abandoned execution, or libFuzzer would keep mutating its input. */
+static void recover(void) {
+  void *coverage = (void *)(base + settings.coverage);
+  ((void (*)(void *))(base + settings.clear_counters))(coverage);
+  if (settings.reset_depth) ((void (*)(void *))(base + settings.reset_depth))(coverage);
+  int file = lowest_free_file();
+  if (file < 0 || file > first_free_file + MAX_LEAKED_FILES) _exit(GIVE_UP);
+}
+
+static int run_guarded(const uint8_t *data, size_t size) {
+  volatile int result = 0;
+  if (!main_thread) begin_executing();
+  shared->size = size < settings.capacity ? size : settings.capacity;
+  memcpy((void *)shared->input, data, shared->size);
+  shared->executions++;
+  shared->is_running = 1;
+  allocated = freed = 0;
+  if (sigsetjmp(after_execution, 0)) {
+    recover();
+  } else {
+    is_running = 1;
+    result = target(data, size);
+    is_running = 0;
+    if (allocated > freed) report_survivor();
+  }
+  shared->is_running = 0;
+  return result;
+}
+
+static int run_watched(const uint8_t *data, size_t size) {
+  static const struct itimerval never;
+  if (!main_thread) begin_executing();
+  int result = target(data, size);
+  setitimer(ITIMER_PROF, &never, NULL);
+  return result;
+}
+
+/* Returns in each child. The parent reports how the child ended, and waits for the next request. */
+static void serve(void) {
+  char request;
+  while (syscall(SYS_read, settings.requests, &request, 1) == 1) {
+    int status;
+    pid_t child = fork();
+    if (child < 0) break;
+    if (!child) {
+      prctl(PR_SET_PDEATHSIG, SIGKILL);
+      return;
+    }
+    send(FORKED, child, NULL, 0, NULL, 0);
+    while (waitpid(child, &status, 0) < 0)
+      if (errno != EINTR) _exit(GIVE_UP);
+    send(EXITED, status, NULL, 0, NULL, 0);
+  }
+  _exit(GIVE_UP);
+}
+
+static int take_control(int *argc, char ***argv, Target callback) {
+  target = callback;
+  sigaction(SIGTRAP, &previous[SIGTRAP], NULL);
+  if (settings.mode == FUZZ) handle(SIGTRAP, on_signal, 0);
+  if (settings.mode == SERVE) serve();
+  Driver driver = (Driver)(base + settings.driver);
+  return driver(argc, argv, settings.mode == FUZZ ? run_guarded : run_watched);
+}
+
+static int find_base(struct dl_phdr_info *module, size_t size, void *unused) {
+  base = module->dlpi_addr;
+  return 1; /* the first module is the binary */
+}
+
+__attribute__((constructor)) static void install(void) {
+  char *text = getenv("FUZZFARM_PRELOAD"), *others = getenv("FUZZFARM_OTHER_PRELOADS");
+  if (!text) return;
+  uintptr_t *fields = (uintptr_t *)&settings;
+  for (size_t i = 0; i < sizeof settings / sizeof *fields; i++) fields[i] = strtoul(text, &text, 10);
+  dl_iterate_phdr(find_base, NULL);
+  handle(SIGTRAP, on_signal, 0);
+  add_trap(settings.driver);
+  for (uintptr_t offset; (offset = strtoul(text, &text, 10));) add_trap(offset);
+  fcntl(settings.events, F_SETFD, FD_CLOEXEC);
+  if (settings.mode == FUZZ) {
+    size_t size = sizeof *shared + settings.capacity;
+    shared = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED, settings.shared, 0);
+    if (shared == MAP_FAILED) _exit(GIVE_UP);
+  }
+  /* Programs that the binary starts must not load this library. */
+  unsetenv("FUZZFARM_PRELOAD");
+  if (others) setenv("LD_PRELOAD", others, 1); else unsetenv("LD_PRELOAD");
+}

@@ -1,0 +1,157 @@
+"""The settings and the events of the preloaded library. They must agree with `preload.c`."""
+
+from __future__ import annotations
+
+import enum
+import mmap
+import os
+import pathlib
+import re
+import struct
+from collections.abc import Iterator
+from typing import Final, NamedTuple
+
+from fuzzfarm.harness.engines.libfuzzer.binary import Binary
+from fuzzfarm.targets.libfuzzer.elf import Elf
+
+GIVE_UP: Final = 79
+"""The exit code with which the library asks for a new process."""
+_X86_64: Final = 62
+_DRIVER: Final = "_ZN6fuzzer12FuzzerDriverEPiPPPcPFiPKhmE"
+_COVERAGE: Final = ("_ZN6fuzzer3TPCE", "_ZN6fuzzer7TracePC19ClearInlineCountersEv")
+_RESET_DEPTH: Final = "_ZN6fuzzer7TracePC18RecordInitialStackEv"
+_ACCESS_ERROR: Final = "_ZN6__asan18ReportGenericErrorEmmmmbmjb"
+_ASAN_ERRORS: Final = re.compile(
+    r"_ZN6__asan\d+Report(?:GenericError|DoubleFree|FreeNotMalloced|AllocTypeMismatch"
+    r"|NewDeleteTypeMismatch|StringFunction\w+?|CallocOverflow|AllocationSizeTooBig)E\w+"
+)
+_SUPPRESSIBLE_ERRORS: Final = re.compile(
+    r"__ubsan_handle_(?!dynamic_type|cfi|function_type)\w+|(?:_R\w+)?rust_begin_unwind"
+)
+"""The functions that report an error which the binary may turn out to ignore or to catch."""
+_HEADER: Final = struct.Struct("<4I")
+_SHARED: Final = struct.Struct("<3Q")
+
+
+class Mode(enum.IntEnum):
+    """The task of the library in one process."""
+
+    FUZZ = 0
+    WATCH = 1
+    SERVE = 2
+
+
+class Kind(enum.IntEnum):
+    """The kind of an event."""
+
+    MODULE = 0
+    TRAP = 1
+    SIGNAL = 2
+    OVERFLOW = 3
+    HANG = 4
+    LEAK = 5
+    SAMPLE = 6
+    FORKED = 7
+    EXITED = 8
+
+
+class Event(NamedTuple):
+    """One report of the library. `stack` holds addresses, the innermost first."""
+
+    kind: int
+    detail: int
+    stack: tuple[int, ...]
+    data: bytes
+
+
+def obstacle(elf: Elf) -> str:
+    """Return why the library cannot be loaded into a binary, or "" if it can."""
+    if elf.machine != _X86_64 or not elf.is_dynamic:
+        return "it is not a dynamically linked x86-64 program"
+    if not elf.symbols:
+        return "it is stripped"
+    names = {symbol.name for symbol in elf.symbols}
+    # These runtimes keep state about the stack and signals, which a jump would invalidate.
+    if not names.isdisjoint(("__msan_init", "__tsan_init", "__hwasan_init", "runtime.main")):
+        return "it uses MSan, TSan, HWASan or Go"
+    return "" if names >= {_DRIVER, *_COVERAGE} else "libFuzzer's symbols are missing"
+
+
+class Preload:
+    """The library and the addresses that it needs in one binary."""
+
+    def __init__(self, binary: Binary, library: str) -> None:
+        self._binary = binary
+        # LD_PRELOAD cannot hold a path with a space or a colon, so it names this descriptor.
+        self.fd = os.open(library, os.O_RDONLY)
+        addresses = {symbol.name: symbol.address for symbol in binary.elf.symbols}
+        needed = (_DRIVER, *_COVERAGE, _RESET_DEPTH, _ACCESS_ERROR)
+        self._addresses = [addresses.get(name, 0) for name in needed]
+        self._traps = {at for name, at in addresses.items() if _ASAN_ERRORS.fullmatch(name)}
+        self.optional_traps = {
+            at for name, at in addresses.items() if _SUPPRESSIBLE_ERRORS.fullmatch(name)
+        }
+        """The breakpoints to remove if the binary survives their errors."""
+
+    @classmethod
+    def of(cls, binary: Binary) -> Preload | None:
+        """Return the library for a binary, or None if it cannot be used."""
+        library = binary.settings.get("preload")
+        if not library or not pathlib.Path(library).is_file() or obstacle(binary.elf):
+            return None
+        return cls(binary, library)
+
+    def variables(self, mode: Mode, events: int, shared: int, requests: int) -> dict[str, str]:
+        """Return the environment variables that load the library, given its descriptors."""
+        binary, is_fuzzing = self._binary, mode == Mode.FUZZ
+        numbers = [
+            *(mode, events, shared, requests, binary.check.max_size_bytes),
+            int(binary.check.timeout_s * 1000),
+            is_fuzzing and binary.finds_leaks,
+            not binary.prints_stacks,
+            *self._addresses,
+            *sorted(self._traps | self.optional_traps if is_fuzzing else ()),
+        ]
+        others = binary.variables.get("LD_PRELOAD", "")
+        return {
+            "LD_PRELOAD": f"{others} /proc/self/fd/{self.fd}".strip(),
+            "FUZZFARM_PRELOAD": " ".join(str(int(number)) for number in numbers),
+            **({"FUZZFARM_OTHER_PRELOADS": others} if others else {}),
+        }
+
+
+class Shared:
+    """The memory in which a fuzzing process counts its executions and keeps its current input."""
+
+    def __init__(self, capacity: int) -> None:
+        self.fd = os.memfd_create("input")
+        os.ftruncate(self.fd, _SHARED.size + capacity)
+        self._memory = mmap.mmap(self.fd, 0)
+
+    def reset(self) -> None:
+        """Prepare the memory for a new process."""
+        _SHARED.pack_into(self._memory, 0, 0, 0, 0)
+
+    @property
+    def executions(self) -> int:
+        """The number of executions that have begun."""
+        return int(_SHARED.unpack_from(self._memory)[0])
+
+    @property
+    def input(self) -> bytes | None:
+        """The input that is running, or None between executions."""
+        _, is_running, size = _SHARED.unpack_from(self._memory)
+        return self._memory[_SHARED.size : _SHARED.size + size] if is_running else None
+
+
+def take_events(buffer: bytearray) -> Iterator[Event]:
+    """Remove the complete events from the start of a buffer, and yield them."""
+    while len(buffer) >= _HEADER.size:
+        kind, detail, depth, size = _HEADER.unpack_from(buffer)
+        start = _HEADER.size + 8 * depth
+        if len(buffer) < start + size:
+            return
+        stack = struct.unpack_from(f"<{depth}Q", buffer, _HEADER.size)
+        data = bytes(buffer[start : start + size])
+        del buffer[: start + size]
+        yield Event(kind, detail, stack, data)

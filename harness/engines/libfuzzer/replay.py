@@ -1,0 +1,31 @@
+"""The process that runs one input in a binary, and stores the failure for the supervisor."""
+
+from __future__ import annotations
+
+import json
+import pathlib
+from typing import Final
+
+from fuzzfarm.harness.engines.libfuzzer import driver
+from fuzzfarm.harness.engines.libfuzzer.binary import Binary
+from fuzzfarm.harness.engines.libfuzzer.runner import Runner
+from fuzzfarm.harness.failures.failure import to_record
+from fuzzfarm.harness.protocol.channel import Channel
+from fuzzfarm.harness.protocol.spec import Spec
+
+FAILURE: Final = "failure.json"
+
+
+def _replay(spec: Spec, channel: Channel, binary: Binary) -> int:
+    folder = pathlib.Path(spec.folder)
+    runner = Runner(binary, folder, driver.Heartbeat(channel))
+    failure = runner.run(pathlib.Path(spec.inputs[0]).read_bytes(), binary.check.timeout_s)
+    if failure is None:
+        return 0
+    (folder / FAILURE).write_text(json.dumps(to_record(failure)), encoding="utf-8")
+    return 1
+
+
+def main(arguments: list[str]) -> int:
+    """Replay the input of the specification file that is the only argument."""
+    return driver.main(arguments, _replay)

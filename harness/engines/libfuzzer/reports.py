@@ -1,0 +1,87 @@
+"""Turns the end of a binary's process into a named failure."""
+
+from __future__ import annotations
+
+import dataclasses
+import re
+import signal
+from collections.abc import Sequence
+from typing import Final
+
+from fuzzfarm.harness.engines.libfuzzer import stacks, symbolizer
+from fuzzfarm.harness.engines.libfuzzer.binary import Binary
+from fuzzfarm.harness.engines.libfuzzer.preload import Event, Kind
+from fuzzfarm.harness.engines.libfuzzer.stacks import Location
+from fuzzfarm.harness.failures.exit_cause import cause_of
+from fuzzfarm.harness.failures.failure import MAX_TEXT, Failure
+from fuzzfarm.harness.failures.native_reports import failure_from_output
+
+_DEADLY: Final = re.compile(r"==\d+== ?ERROR: libFuzzer: deadly signal\n")
+_ERROR: Final = re.compile(r"SUMMARY: \w+: [\w-]+|panicked at \S+|: Assertion .*")
+_ADVICE: Final = re.compile(r"(?m)^(?:MS: \d+ |artifact_prefix=|stat::)(?s:.*)")
+"""The lines that libFuzzer prints after a report, which name files that do not last."""
+
+
+class Reports:
+    """The reports of one binary."""
+
+    def __init__(self, binary: Binary) -> None:
+        self._binary = binary
+        self.functions = stacks.Functions(binary.path, binary.elf)
+        self._symbolizer = symbolizer.Symbolizer(binary.path, self.functions)
+
+    def key(self, output: str, code: int) -> tuple[object, ...]:
+        """Return a value that is equal for repeats of one failure, without symbolizing."""
+        errors = tuple(_ERROR.findall(output)[-2:])
+        is_overflow = any(error.endswith("stack-overflow") for error in errors)
+        return code, errors, self.functions.key(stacks.first_stack(output), is_overflow=is_overflow)
+
+    def of_exit(self, output: str, code: int) -> Failure:
+        """Return the failure that the output of an ended process describes."""
+        text = self._symbolizer.symbolized(_ADVICE.sub("", output))
+        return failure_from_output(text) or Failure("death", cause_of(code), text=text[-MAX_TEXT:])
+
+    def of_event(self, output: str, event: Event, stack: Sequence[Location]) -> Failure:
+        """Return the failure for a stack from the preloaded library, in a sanitizer's words."""
+        error = "libFuzzer: deadly signal"
+        if event.kind == Kind.OVERFLOW:
+            error = "AddressSanitizer: stack-overflow"
+        elif event.kind == Kind.SIGNAL and event.detail == signal.SIGSEGV:
+            error = "AddressSanitizer: SEGV on unknown address"
+        before = _DEADLY.split(output)[0]
+        failure = self.of_exit(f"{before}==0==ERROR: {error}\n{stacks.written(stack)}", 1)
+        if self._binary.prints_stacks:
+            return failure
+        return dataclasses.replace(failure, text=failure.text.replace("AddressSanitizer: ", ""))
+
+    def of_hang(self, output: str, samples: Sequence[Sequence[Location]], limit_s: float) -> Failure:
+        """Return a hang in the innermost function that all samples of the stack contain.
+
+        Without samples, the output has the stack that libFuzzer printed when it was aborted.
+        """
+        samples = samples or [stacks.first_stack(_DEADLY.split(output)[-1])]
+        calls = [
+            [(location, call) for location in sample for call in self._symbolizer.calls(location)]
+            for sample in samples
+        ]
+        common = set.intersection(*({call.function for _, call in it} for it in calls))
+        start = next((at for at, (_, call) in enumerate(calls[-1]) if call.function in common), 0)
+        lines = (symbolizer.line(number, *it) for number, it in enumerate(calls[-1][start:]))
+        header = f"==0== ERROR: libFuzzer: timeout after {max(round(limit_s), 1)} seconds"
+        return self._limit("hang", "Hang", "\n".join((header, *lines, "")))
+
+    def of_memory(self, used_mib: int) -> Failure:
+        """Return the failure of a process that exceeded the limit before libFuzzer noticed."""
+        sizes = f"used: {used_mib}Mb; limit: {self._binary.check.memory_mib}Mb"
+        report = f"==0== ERROR: libFuzzer: out-of-memory ({sizes})\n"
+        return self._limit("memory", "MemoryError", report)
+
+    def _limit(self, kind: str, type_: str, report: str) -> Failure:
+        return failure_from_output(report) or Failure(kind, type_, text=report)
+
+
+def last_words(output: str) -> str:
+    """Return the line of a process's output that best explains why it ended."""
+    lines = [line.strip() for line in output.splitlines() if line.strip()]
+    errors = [line for line in lines if re.search("ERROR|FATAL|[Ee]rror|panicked|Assert", line)]
+    return (errors[:1] or lines[-1:] or ["it printed nothing"])[0][:300]

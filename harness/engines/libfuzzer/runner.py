@@ -1,0 +1,171 @@
+"""Runs single inputs in clean processes of a binary."""
+
+from __future__ import annotations
+
+import collections
+import contextlib
+import os
+import pathlib
+import signal
+from collections.abc import Callable
+from typing import Final
+
+from fuzzfarm.harness.engines.libfuzzer.binary import Binary
+from fuzzfarm.harness.engines.libfuzzer.preload import Event, Kind, Mode, Preload
+from fuzzfarm.harness.engines.libfuzzer.process import Process, Stopwatch
+from fuzzfarm.harness.engines.libfuzzer.reports import Reports, last_words
+from fuzzfarm.harness.failures.exit_cause import cause_of
+from fuzzfarm.harness.failures.failure import Failure
+from fuzzfarm.targets.support.errors import FarmError
+
+START_LIMIT_S: Final = 60.0
+"""The time that a binary has to initialize itself."""
+REPORT_LIMIT_S: Final = 30.0
+"""The time that a sanitizer has to write its report, or to search for leaks at the exit."""
+_SAMPLES: Final = 24
+_STARTED: Final = b"Running: "
+_ENDING: Final = (b"\nExecuted ", b"==ERROR: ", b"== ERROR: ", b": runtime error: ")
+NO_PTRACE: Final = "LeakSanitizer has encountered a fatal error"
+"""The message of a leak check that may not use ptrace, as under a debugger or in some containers."""
+
+
+class DoesNotStart(FarmError):
+    """The binary ends before it runs an input."""
+
+    def __init__(self, binary: Binary, code: int, output: str) -> None:
+        super().__init__(
+            f"{binary.path} ends before it runs an input ({cause_of(code)}: {last_words(output)}); "
+            "run it by itself to see why"
+        )
+
+
+class _Execution:
+    """The observations of one process that runs one input."""
+
+    def __init__(self, process: Process, pid: int | None) -> None:
+        self.process, self.pid = process, pid
+        self.code: int | None = None
+        self.samples = collections.deque[tuple[int, ...]](maxlen=_SAMPLES)
+        self.signal: Event | None = None
+        self.has_started = self.is_ending = self.is_late = False
+        self.excess_mib = 0
+
+    def observe(self, *, is_fork: bool) -> None:
+        """Wait briefly, and take in the new output and events."""
+        self.code = self.process.wait(for_events=is_fork)
+        output, events = self.process.read()
+        for event in events:
+            if event.kind == Kind.FORKED:
+                self.pid = event.detail
+            elif event.kind == Kind.EXITED:
+                self.code = os.waitstatus_to_exitcode(event.detail)
+                output += self.process.read()[0]
+            elif event.kind == Kind.SAMPLE:
+                self.samples.append(event.stack)
+            else:
+                self.signal = self.signal or event
+        self.has_started |= _STARTED in output or _STARTED in self.process.output
+        self.is_ending |= any(text in output for text in _ENDING)
+
+    def send(self, number: int) -> None:
+        """Send a signal to the process that runs the input."""
+        if self.pid is not None:
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(self.pid, number)
+
+
+class Runner:
+    """Runs inputs one at a time. `on_poll` is called regularly while it waits."""
+
+    def __init__(self, binary: Binary, folder: pathlib.Path, on_poll: Callable[[], None]) -> None:
+        self._binary, self._on_poll = binary, on_poll
+        self.reports = Reports(binary)
+        self.preload = Preload.of(binary)
+        """The library, or None if it is unavailable or has failed."""
+        self._can_fork = True
+        self._server: Process | None = None
+        folder.mkdir(parents=True, exist_ok=True)
+        self._input = folder / "candidate"
+        # libFuzzer's timer measures wall time, so the stopwatch replaces it.
+        self._command = binary.command(str(folder), "-timeout=0", str(self._input))
+
+    def run(self, data: bytes, limit_s: float, *, leaks: bool = True) -> Failure | None:
+        """Return the failure of an input in a new process, or None if it passes."""
+        self._input.write_bytes(data)
+        variables = self._binary.environment(leaks=leaks)
+        if self.preload is None and not self._binary.prints_stacks:
+            variables["RUST_BACKTRACE"] = "1"
+        with contextlib.closing(Process(self._command, variables, self.preload)) as process:
+            execution = self._watch(_Execution(process, process.pid), limit_s, is_fork=False)
+        if not execution.has_started and self.preload is not None:
+            self.preload = None
+        elif not execution.has_started:
+            raise DoesNotStart(self._binary, execution.code or 0, process.text)
+        elif NO_PTRACE in process.text and self._binary.finds_leaks:
+            self._binary.finds_leaks = False
+        else:
+            return self._failure(execution, limit_s)
+        return self.run(data, limit_s, leaks=leaks)
+
+    def run_quickly(self, data: bytes, limit_s: float) -> Failure | None:
+        """Run an input in a fork of a process that has only loaded the binary, if possible.
+
+        It finds no leaks, because LeakSanitizer does not recognize the thread of a fork.
+        """
+        if self.preload is not None and self._can_fork:
+            if self._server is None:
+                variables = self._binary.environment(leaks=False)
+                self._server = Process(self._command, variables, self.preload, Mode.SERVE)
+            self._input.write_bytes(data)
+            self._server.request_fork()
+            execution = self._watch(_Execution(self._server, None), limit_s, is_fork=True)
+            # A fork lacks the threads that the binary's constructors have started.
+            threads = pathlib.Path(f"/proc/{self._server.pid}/task").glob("*")
+            if execution.has_started and len([*threads]) == 1:
+                return self._failure(execution, limit_s)
+            self._can_fork = False
+            self._server.close()
+        return self.run(data, limit_s, leaks=False)
+
+    def _watch(self, execution: _Execution, limit_s: float, *, is_fork: bool) -> _Execution:
+        """Wait for the end of an execution, and end it if it exceeds a limit."""
+        phase, watch = None, None
+        while True:
+            execution.observe(is_fork=is_fork)
+            if execution.code is not None:
+                return execution
+            self._on_poll()
+            now = (execution.pid, execution.has_started, execution.is_ending or execution.is_late)
+            if watch is None or now != phase:
+                phase, watch = now, Stopwatch(execution.pid or execution.process.pid)
+            used_s = watch.read()
+            if watch.resident_mib > self._binary.check.memory_mib and not execution.is_ending:
+                execution.excess_mib = watch.resident_mib
+                execution.send(signal.SIGKILL)
+            elif execution.is_ending or execution.is_late:
+                if used_s > max(REPORT_LIMIT_S, limit_s):
+                    execution.is_late = True
+                    execution.send(signal.SIGKILL)
+            elif not execution.has_started:
+                if used_s > START_LIMIT_S:
+                    execution.process.send(signal.SIGKILL)
+            elif used_s > limit_s:
+                execution.is_late = True
+                if watch.asleep_s > watch.cpu_s:  # the samples show where it computed before
+                    execution.samples.clear()
+                execution.send(signal.SIGKILL if execution.samples else signal.SIGABRT)
+
+    def _failure(self, execution: _Execution, limit_s: float) -> Failure | None:
+        output, locate = execution.process.text, execution.process.modules.locate
+        output = output.partition(f"Running: {self._input}\n")[2] or output
+        event = execution.signal
+        if execution.excess_mib:
+            return self.reports.of_memory(execution.excess_mib)
+        if execution.is_late:
+            samples = [event.stack] if event else execution.samples
+            return self.reports.of_hang(output, [*map(locate, samples)], limit_s)
+        if not execution.code:
+            return None
+        if event is not None:
+            return self.reports.of_event(output, event, locate(event.stack))
+        return self.reports.of_exit(output, execution.code)

@@ -1,0 +1,109 @@
+"""Stacks without symbols: how they are written in reports, and which part identifies a failure."""
+
+from __future__ import annotations
+
+import bisect
+import collections
+import re
+from collections.abc import Iterable, Sequence
+from typing import Final, NamedTuple
+
+from fuzzfarm.targets.libfuzzer.elf import Elf
+
+FRAME: Final = re.compile(
+    r"^ *#(?P<number>\d+) (?:0x[0-9a-f]+ +|<null> <null> )"
+    r"\((?P<module>.+?)\+0x(?P<offset>[0-9a-f]+)\)(?: \(BuildId: \w+\))?$",
+    re.MULTILINE,
+)
+"""A frame as the sanitizers print it with `symbolize=0`."""
+RUNTIME: Final = re.compile(
+    r"_Z[A-Z]*\d+(?:fuzzer|__(?:[almt]san|ubsan|sanitizer|interception|cxxabiv1))|_ZN?K?St"
+    r"|_+(?:[almt]san|ubsan|sanitizer|interceptor|rust)_|rust_|_Z(?:n[wa]|d[la])"
+    r"|_ZN(?:3std|4core|5alloc|13libfuzzer_sys)|_R\w*?(?:3std|4core|5alloc|7___rustc)"
+)
+"""The start of the mangled names of libFuzzer, the sanitizers and the standard libraries."""
+_SYSTEM: Final = re.compile(r"/lib(?:c|m|pthread|gcc_s|stdc\+\+|c\+\+\w*|clang_rt\..*)\.so[.\d]*$")
+_OWN_FRAMES: Final = 3
+"""The number of innermost frames of the code under test that distinguish two failures."""
+
+
+class Location(NamedTuple):
+    """An instruction, as an offset in the binary or in a shared library."""
+
+    module: str
+    offset: int
+
+
+class Modules:
+    """The addresses at which one process has loaded its binary and libraries."""
+
+    def __init__(self, binary: str) -> None:
+        self._binary = binary
+        self._ranges: set[tuple[int, int, int, str]] = set()
+
+    def __bool__(self) -> bool:
+        """Return whether the preloaded library has reported them, at the first execution."""
+        return bool(self._ranges)
+
+    def add(self, name: str, *addresses: int) -> None:
+        """Record the start, the end and the base of a module's code. The binary has no name."""
+        start, end, base = addresses
+        self._ranges.add((start, end, base, name or self._binary))
+
+    def locate(self, stack: Iterable[int]) -> list[Location]:
+        """Return the locations of the addresses that lie in a known module."""
+        return [
+            Location(name, address - base)
+            for address in stack
+            for start, end, base, name in self._ranges
+            if start <= address < end
+        ]
+
+
+class Functions:
+    """The functions of a binary, by address."""
+
+    def __init__(self, path: str, elf: Elf) -> None:
+        self._path, self._elf = path, elf
+
+    def names_at(self, offset: int) -> list[str]:
+        """Return the mangled names of the function that contains an offset."""
+        symbols = self._elf.symbols
+        end = bisect.bisect_right(symbols, offset, key=lambda symbol: symbol.address)
+        aliases = symbols[max(end - 4, 0) : end]
+        return [it.name for it in aliases if offset < it.address + it.size]
+
+    def is_own(self, location: Location) -> bool:
+        """Return whether a location is known to be in the code under test."""
+        if location.module != self._path:
+            return not _SYSTEM.search(location.module)
+        names = self.names_at(location.offset)
+        return bool(names) and not any(map(RUNTIME.match, names))
+
+    def key(self, stack: Sequence[Location], *, is_overflow: bool) -> tuple[Location, ...]:
+        """Return the part of a stack that is the same whenever one failure repeats.
+
+        Failures with different keys may still get the same crash ID.
+        """
+        if is_overflow:
+            return tuple(sorted(it for it, n in collections.Counter(stack).items() if n > 2))
+        own = [index for index, location in enumerate(stack) if self.is_own(location)]
+        return tuple(stack[: own[_OWN_FRAMES - 1] + 1] if len(own) >= _OWN_FRAMES else stack)
+
+
+def first_stack(report: str) -> list[Location]:
+    """Return the first stack in a report."""
+    stack: list[Location] = []
+    for frame in FRAME.finditer(report):
+        if stack and frame["number"] == "0":
+            break
+        stack.append(Location(frame["module"], int(frame["offset"], 16)))
+    return stack
+
+
+def written(stack: Iterable[Location]) -> str:
+    """Return a stack as the sanitizers print it."""
+    return "".join(
+        f"    #{number} {offset:#x}  ({module}+{offset:#x})\n"
+        for number, (module, offset) in enumerate(stack)
+    )

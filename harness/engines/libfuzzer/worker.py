@@ -1,0 +1,264 @@
+"""The worker, which keeps a binary fuzzing and starts it again whenever it ends."""
+
+from __future__ import annotations
+
+import contextlib
+import math
+import os
+import pathlib
+import random
+import signal
+import time
+from typing import Final
+
+from fuzzfarm.harness.engines.libfuzzer import driver, measure, notes, words
+from fuzzfarm.harness.engines.libfuzzer.binary import Binary
+from fuzzfarm.harness.engines.libfuzzer.inputs import Inputs
+from fuzzfarm.harness.engines.libfuzzer.preload import GIVE_UP, Mode, Shared
+from fuzzfarm.harness.engines.libfuzzer.process import Process
+from fuzzfarm.harness.engines.libfuzzer.reports import last_words
+from fuzzfarm.harness.engines.libfuzzer.runner import NO_PTRACE, DoesNotStart, Runner
+from fuzzfarm.harness.engines.libfuzzer.session import Session
+from fuzzfarm.harness.engines.libfuzzer.sightings import Sightings
+from fuzzfarm.harness.engines.libfuzzer.verdicts import Verdicts
+from fuzzfarm.harness.failures.exit_cause import EXTERNAL, cause_of
+from fuzzfarm.harness.protocol.channel import Channel
+from fuzzfarm.harness.protocol.messages import Progress
+from fuzzfarm.harness.protocol.spec import Spec
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit.companions import SEARCH_FLAGS
+
+EXCHANGE_S: Final = 1.0
+QUICK_LOAD_S: Final = 0.1
+"""The time that a restart may spend on the corpus while crashes are frequent."""
+LOAD_FACTOR: Final = 10
+"""The fuzzing time, as a multiple of the time for the whole corpus, that pays for running it."""
+REFRESH_S: Final = 30.0
+"""The time after which a process with abandoned executions is replaced, in case it is damaged."""
+DEADLOCK_S: Final = 1.0
+"""The sleep after which such a process is suspected of waiting for a lock that was left held."""
+MAX_LOG_BYTES: Final = 1 << 20
+MAX_EMPTY_STARTS: Final = 3
+_NO_INPUTS: Final = "no interesting inputs were found"
+
+
+class _Stopped(BaseException):
+    """The supervisor has asked the worker to stop."""
+
+
+class _Worker:
+    def __init__(self, spec: Spec, channel: Channel, binary: Binary) -> None:
+        self._spec, self._channel, self._binary = spec, channel, binary
+        self._folder = pathlib.Path(spec.folder)
+        self._is_stopping = self._is_ready = False
+        signal.signal(signal.SIGTERM, lambda *_: setattr(self, "_is_stopping", True))
+        self._chance = random.Random(spec.seed)
+        self._inputs = Inputs(spec)
+        self._runner = Runner(binary, self._folder / "replay", self._while_waiting)
+        self._sightings = Sightings(self._folder, channel)
+        self._verdicts = Verdicts(binary, self._runner, self._sightings)
+        self._shared = Shared(binary.check.max_size_bytes)
+        self._dictionary = words.dictionary(spec, binary)
+        self._session: Session | None = None
+        self._earlier_executions = self._logged_bytes = self._empty_starts = 0
+        self._reported_s = self._exchanged_s = 0.0
+        self._load_s = self._credit_s = 0.0
+        """The time that the whole corpus takes, and the fuzzing time since it last ran."""
+        self._lost = ""
+        """The cause of a crash that left no input, if there was one."""
+
+    def run(self) -> int:
+        """Fuzz until the executions are used up or the supervisor stops the worker."""
+        try:
+            with contextlib.suppress(_Stopped):
+                while not self._is_stopping and not 0 <= self._spec.executions <= self._executions:
+                    self._fuzz_once()
+        finally:
+            self._report()
+            self._inputs.remove()
+        if self._lost:
+            raise FarmError(
+                f"the binary crashed ({self._lost}) without saving the input, as after a stack "
+                "overflow: build it with AddressSanitizer"
+            )
+        return 0
+
+    @property
+    def _executions(self) -> int:
+        return self._earlier_executions + (self._session.executions if self._session else 0)
+
+    def _fuzz_once(self) -> None:
+        """Run one process to its end, with the whole corpus if there is time for that."""
+        is_slow = self._load_s > 2 * QUICK_LOAD_S and not self._spec.steady
+        is_whole = not is_slow or self._credit_s >= LOAD_FACTOR * self._load_s
+        if is_whole:
+            self._measure_finds()
+            self._credit_s = 0.0
+        session = self._session = self._start(is_whole=is_whole)
+        try:
+            with contextlib.closing(session.process):
+                code = self._follow(session, is_whole=is_whole)
+        finally:
+            self._session, self._earlier_executions = None, self._executions
+            self._inputs.exchange()
+        self._inputs.keep([*self._inputs.found.iterdir()])
+        if is_whole and session.load_s is not None:
+            self._load_s = session.load_s
+        self._credit_s += max(session.clock.read() - (session.load_s or 0.0), QUICK_LOAD_S / 4)
+        if not self._is_stopping:
+            self._explain_end(session, code)
+
+    def _start(self, *, is_whole: bool) -> Session:
+        spec, binary, inputs = self._spec, self._binary, self._inputs
+        flags = {name: binary.flags[name] for name in SEARCH_FLAGS if name in binary.flags}
+        flags |= {"seed": self._chance.randrange(1, 1 << 31), "print_final_stats": 1}
+        flags |= {"print_funcs": 0, "reload": int(is_whole and not spec.steady)}
+        flags |= {"report_slow_units": 1 << 30}
+        if spec.executions >= 0:
+            flags["runs"] = spec.executions - self._executions
+        folders = [inputs.found, inputs.kept]
+        if not is_whole:
+            folders = [inputs.unmeasured / "new", inputs.sample(self._share(), self._chance)]
+            folders[0].mkdir(exist_ok=True)
+            flags["max_total_time"] = math.ceil(LOAD_FACTOR * self._load_s)
+        preload = self._runner.preload if self._verdicts.can_continue else None
+        if preload is None:
+            flags["timeout"] = 1 if self._verdicts.has_hung else math.ceil(binary.check.timeout_s)
+            flags["detect_leaks"] = int(binary.finds_leaks)
+            variables = binary.environment(leaks=True, asan="leak_check_at_exit=0")
+        else:
+            flags |= {"timeout": 0, "detect_leaks": 0}
+            # ASan then rejects a huge block before it spends a third of a second on marking it.
+            limit = f"max_allocation_size_mb={binary.malloc_limit_mib}"
+            variables = binary.environment(leaks=False, asan="" if binary.may_return_null else limit)
+        arguments = [f"-{name}={value}" for name, value in flags.items()]
+        arguments += [f"-dict={self._dictionary}"] if self._dictionary else []
+        command = binary.command(spec.folder, *arguments, *map(str, folders))
+        self._shared.reset()
+        process = Process(command, variables, preload, Mode.FUZZ, self._shared.fd)
+        return Session(process, self._shared if preload else None)
+
+    def _share(self) -> float:
+        return QUICK_LOAD_S / 2 / self._load_s
+
+    def _measure_finds(self) -> None:
+        """Keep those finds of processes with a part of the corpus that add to the whole corpus."""
+        inputs = self._inputs
+        finds = measure.by_size(inputs.unmeasured.iterdir())
+        if not finds:
+            return
+        files = [*inputs.kept.iterdir(), *finds]
+        counts = measure.new_features(self._binary, files, self._folder, self._while_waiting)
+        for path, count in zip(finds, counts[-len(finds) :], strict=True):
+            if count:
+                inputs.publish(path)
+                inputs.keep([path])
+            path.unlink(missing_ok=True)
+
+    def _follow(self, session: Session, *, is_whole: bool) -> int | None:
+        """Relay a process's progress. Return its exit code, or None if it has to be replaced."""
+        timeout_s = self._binary.check.timeout_s
+        while True:
+            code = session.process.wait()
+            self._read(session)
+            if code is not None:
+                break
+            stalled_s, asleep_s = session.stalled_s()
+            sleep_limit_s = min(DEADLOCK_S, timeout_s) if session.abandoned else timeout_s
+            if asleep_s > sleep_limit_s or stalled_s > 2 * timeout_s + 1:
+                data = self._shared.input or b""
+                session.process.send(signal.SIGKILL)
+                self._inputs.exclude(data)
+                self._verdicts.judge_stall(session, data)
+                break
+            if session.clock.resident_mib > 2 * self._binary.check.memory_mib:
+                session.process.send(signal.SIGKILL)  # libFuzzer checks only once a second
+            if session.must_end or self._is_due_for_refresh(session):
+                break
+            if self._is_stopping:
+                session.process.send(signal.SIGTERM)
+            self._report_if_due()
+        if not is_whole:
+            for path in [*(self._inputs.unmeasured / "new").iterdir()]:
+                path.replace(self._inputs.unmeasured / path.name)
+        return code
+
+    def _is_due_for_refresh(self, session: Session) -> bool:
+        limit_s = max(REFRESH_S, 5 * LOAD_FACTOR * (session.load_s or math.inf))
+        return bool(session.abandoned) and not self._spec.steady and session.clock.cpu_s > limit_s
+
+    def _read(self, session: Session) -> None:
+        output, coverage, events = session.read()
+        if self._logged_bytes < MAX_LOG_BYTES:
+            self._logged_bytes += os.write(1, output)
+        if session.executions and not session.has_coverage:
+            raise FarmError(
+                f"{self._binary.path} records no coverage: compile its sources with "
+                "-fsanitize=fuzzer or -fsanitize=fuzzer-no-link"
+            )
+        if session.executions and not self._is_ready:
+            self._is_ready = True
+            self._channel.say_ready()
+            self._report()
+        for message in coverage:
+            self._channel.say(message)
+        for event in events:
+            if session.load_s is None or session.abandoned < 1000:
+                self._inputs.exclude(event.data)
+            self._verdicts.judge_event(session, event, self._executions)
+
+    def _explain_end(self, session: Session, code: int | None) -> None:
+        """Handle the end of a process. Raise FarmError if another start would end the same way."""
+        data, output = session.last_input(self._folder), session.process.text
+        if code is None or (code == 0 and data is None and session.executions):
+            return
+        if session.shared is not None and not session.executions:
+            self._runner.preload = None  # the next start shows whether the library was the cause
+        elif not session.has_started:
+            raise DoesNotStart(self._binary, code, output)
+        elif NO_PTRACE in output and self._binary.finds_leaks:
+            self._binary.finds_leaks = False
+        elif data is not None and (code != GIVE_UP or session.shared is None):
+            self._inputs.exclude(data)
+            self._verdicts.judge_exit(session, code, data)
+            if not data and session.executions <= 1:
+                raise FarmError("the binary fails on the empty input, which libFuzzer runs first")
+        elif _NO_INPUTS in output:
+            self._start_from_nothing()
+        elif code != GIVE_UP and cause_of(code) not in EXTERNAL:
+            if session.load_s is None:
+                raise FarmError(f"libFuzzer ended with {cause_of(code)}: {last_words(output)}")
+            if not session.abandoned and "out-of-memory" not in output:
+                self._lost = cause_of(code)
+
+    def _start_from_nothing(self) -> None:
+        """Add random inputs, because libFuzzer needs one that passes."""
+        self._empty_starts += 1
+        if self._empty_starts > MAX_EMPTY_STARTS:
+            raise FarmError("the binary fails on every input: fix that crash, or add a valid seed")
+        for size in range(1, 33):
+            self._inputs.add(self._chance.randbytes(size), self._inputs.kept)
+
+    def _while_waiting(self) -> None:
+        if self._is_stopping:
+            raise _Stopped
+        self._report_if_due()
+
+    def _report_if_due(self) -> None:
+        now_s = time.monotonic()
+        if now_s - self._reported_s >= driver.REPORT_S:
+            self._report()
+        if now_s - self._exchanged_s >= EXCHANGE_S:
+            self._exchanged_s = now_s
+            self._inputs.exchange()
+
+    def _report(self) -> None:
+        self._reported_s = time.monotonic()
+        note = notes.note(self._binary, can_continue=self._verdicts.can_continue)
+        counts = self._sightings.take_counts()
+        self._channel.say(Progress(self._executions, 0.0, counts, (), 0, 0, 0, note=note))
+
+
+def main(arguments: list[str]) -> int:
+    """Fuzz the job whose specification file is the only argument."""
+    return driver.main(arguments, lambda *parts: _Worker(*parts).run())

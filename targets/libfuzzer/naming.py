@@ -1,0 +1,63 @@
+"""Recognizes libFuzzer binaries, and folders of them, by their content."""
+
+from __future__ import annotations
+
+import os
+import pathlib
+from typing import Final
+
+from fuzzfarm.targets.discovery.hypothesis_files import is_foreign
+from fuzzfarm.targets.discovery.own_code import Options
+from fuzzfarm.targets.libfuzzer import elf
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.user_code import portable, with_options
+from fuzzfarm.targets.toolkit import companions
+
+_MARK: Final = b"ERROR: libFuzzer: deadly signal"
+"""A message that every version of libFuzzer contains, even in a stripped binary."""
+HOW_TO_BUILD: Final = "build it with clang -g -fsanitize=fuzzer,address"
+
+
+def recognize(text: str, options: Options) -> list[str]:
+    """Return the selections for a libFuzzer binary, or for those in a folder.
+
+    Raise FarmError if the text names a compiled file without libFuzzer.
+    """
+    path = pathlib.Path(text)
+    if os.path.isdir(path):  # noqa: PTH112 - pathlib raises an error for a very long text
+        files = binaries_in(path)
+    elif elf.read(path) is None:
+        return []
+    elif is_binary(path):
+        files = [path]
+    elif os.access(path, os.X_OK):
+        raise FarmError(f"{text} is not a libFuzzer binary: {HOW_TO_BUILD}")
+    else:  # it may be an input for a parser of executables
+        return []
+    own = {name: options[name] for name in companions.FLAGS if options.get(name)}
+    return [f"libfuzzer:fuzz@file://{with_options(portable(it), own)}" for it in files]
+
+
+def is_binary(path: pathlib.Path) -> bool:
+    """Return whether a file is a program that was linked with libFuzzer."""
+    found = elf.read(path)
+    return found is not None and found.is_program and found.mentions(_MARK)
+
+
+def binaries_in(folder: pathlib.Path) -> list[pathlib.Path]:
+    """Return the libFuzzer binaries below a folder.
+
+    Cargo's output is left out, because those targets are built from their sources.
+    """
+    found: list[pathlib.Path] = []
+    for parent, folders, names in os.walk(folder):
+        folders[:] = [name for name in folders if not _is_skipped(pathlib.Path(parent, name))]
+        files = (pathlib.Path(parent, name) for name in names if not name.endswith(".py"))
+        found += (it for it in files if os.access(it, os.X_OK) and is_binary(it))
+    return sorted(found)
+
+
+def _is_skipped(folder: pathlib.Path) -> bool:
+    if folder.name == "target" and folder.with_name("Cargo.toml").exists():
+        return True
+    return folder.name == "CMakeFiles" or (folder.name != "build" and is_foreign(folder))
