@@ -10,6 +10,7 @@ from typing import Final
 _OWN_CODE: Final = re.compile(
     r"py\w+:\w+@(?:name|file)://([^?=#]+)(?:\?[^#]*?)?(==[^=&#]+)?(#\d+)?"
 )
+_GO: Final = re.compile(r"gofuzz:\w+@package://([^?]+)\?(?:.*&)?func=(\w+)[^#]*(#\d+)?")
 
 
 def shortened(jobs: Sequence[str]) -> dict[str, str]:
@@ -19,5 +20,6 @@ def shortened(jobs: Sequence[str]) -> dict[str, str]:
     {'pyfunction:call@name://mylib:loads?format=toml&package=mylib==1.2#2': 'mylib:loads==1.2#2'}
     """
     short = {job: it.expand(r"\1\2\3") if (it := _OWN_CODE.fullmatch(job)) else job for job in jobs}
+    short |= {job: it.expand(r"\1:\2\3") for job in jobs if (it := _GO.fullmatch(job))}
     counts = collections.Counter(short.values())
     return {job: name if counts[name] == 1 else job for job, name in short.items()}

@@ -16,12 +16,13 @@ _HOOKS: Final = pathlib.Path(__file__).with_name("hooks")
 _EDITS: Final = {
     "testing/fuzz.go": (
         ("f.inFuzzFn = true, true", "{}; farmBegin()"),
-        ("f.inFuzzFn = false, false", "{}; farmEnd()"),
+        ("f.inFuzzFn = false, false", "{}; farmEnd(t)"),
     ),
     "testing/testing.go": (("func (c *common) Fail() {", "{} farmFail(c);"),),
     "internal/fuzz/fuzz.go": (
         ("c.updateStats(result)", "{}; c.farmResult(&result)"),
         ("var inputC chan fuzzInput", "c.farmPrint(false); {}"),
+        ("warmup:  c.warmupRun()", "{} || farmIsDeferred(entry)"),
         ("defer c.logStats()", "{}; defer c.farmPrint(true)"),
     ),
     "internal/fuzz/worker.go": (

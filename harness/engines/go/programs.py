@@ -30,6 +30,8 @@ from fuzzfarm.targets.toolkit import dictionaries
 
 STACK_MIB: Final = 64
 """The stack limit. Go's own is 1 GB, which an endless recursion takes many seconds to fill."""
+DEFER_S: Final = 3.0
+"""The time at the start of a job in which slow inputs are postponed instead of awaited."""
 _STATUS: Final = "fuzzfarm: {"
 _EXECUTIONS: Final = re.compile(r"fuzz: elapsed: \S+, execs: (\d+) ")
 _SEED: Final = re.compile(r"failure while testing seed corpus entry: \S+/(\S+)")
@@ -165,7 +167,10 @@ class Fuzzer(_GoProgram):
 
     def variables(self, spec: Spec) -> dict[str, str]:
         """Return the variables of the coordinator's hooks, too."""
+        # A run with a number of executions must not end while a slow input is postponed.
+        defers = spec.executions < 0 and not spec.steady
         return super().variables(spec) | {
+            "FUZZFARM_DEFER_UNTIL_MS": str(round(1000 * (time.time() + DEFER_S)) * defers),
             "FUZZFARM_FOLDER": str(self.root),
             "FUZZFARM_SEED": str(spec.seed),
             "FUZZFARM_STEADY": "1" * spec.steady,
@@ -206,7 +211,11 @@ class Fuzzer(_GoProgram):
         for group, count in status.get("counts", {}).items():
             if mark := self._marks.get(int(group)):
                 counts[mark] += count
-        self._progress = self._progress._replace(slowest_s=float(status["slowest_s"]))
+        has_tested = self._smallest or (self.root / "tested").exists()
+        self._progress = self._progress._replace(
+            slowest_s=float(status["slowest_s"]),
+            untested=None if has_tested else {"t.Skip ended all of them": self._executions},
+        )
         yield self._progress._replace(executions=self._executions, counts=dict(counts))
         origin = messages.SEARCH
         if self._is_warming:

@@ -62,6 +62,7 @@ var (
 	farmMessages = map[string]int{}
 	farmHangs    = map[string]int{}
 	farmOverflow bool
+	farmDeferred []CorpusEntry
 )
 
 // A farmTail keeps the end of a worker's stderr, which Go discards.
@@ -125,13 +126,28 @@ func farmDeadline(usual time.Duration) time.Duration {
 	return 1000 * time.Hour
 }
 
+// farmLimit runs in the worker before each batch of executions.
 func farmLimit(args *fuzzArgs) {
+	if farmFolder != "" {
+		os.Setenv("FUZZFARM_DEFER", strconv.FormatBool(!args.Warmup && farmIsEarly()))
+	}
 	if farmIsSteady {
 		args.Timeout = 0
 		if args.Limit == 0 || args.Limit > farmSteadyExecutions {
 			args.Limit = farmSteadyExecutions
 		}
 	}
+}
+
+// farmIsEarly returns whether slow inputs are postponed, so that a hang cannot hide quick finds.
+func farmIsEarly() bool {
+	until, _ := strconv.ParseInt(os.Getenv("FUZZFARM_DEFER_UNTIL_MS"), 10, 64)
+	return time.Now().UnixMilli() < until
+}
+
+// farmIsDeferred returns whether an entry of the queue must run unchanged, and only once.
+func farmIsDeferred(entry any) bool {
+	return entry.(CorpusEntry).Parent == "deferred"
 }
 
 // farmStartWorker passes on what earlier workers have found, and gives the worker a new seed.
@@ -163,12 +179,24 @@ func (c *coordinator) farmResult(result *fuzzResult) {
 		return
 	}
 	added := 0
-	if result.crasherMsg != "" {
+	if !result.canMinimize && strings.Contains(string(farmOutput.data), "\nfuzzfarm: deferred") {
+		result.entry.Parent, result.crasherMsg = "deferred", ""
+		farmDeferred = append(farmDeferred, result.entry)
+	} else if result.crasherMsg != "" {
 		added = -1
 		c.farmFailed(result)
 		result.crasherMsg, result.coverageData = "", nil
 	} else if c.warmupRun() && result.coverageData != nil {
 		added = countNewCoverageBits(c.coverageMask, result.coverageData)
+	} else if result.entry.Data == nil { // a deferred input may have passed
+		result.coverageData = nil
+	}
+	if farmDeferred != nil && !farmIsEarly() {
+		c.inputQueue.clear()
+		for _, entry := range farmDeferred {
+			c.inputQueue.enqueue(entry)
+		}
+		farmDeferred = nil
 	}
 	if seconds := result.entryDuration.Seconds(); seconds > farmNext.Slowest {
 		farmNext.Slowest = seconds

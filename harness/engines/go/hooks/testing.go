@@ -22,6 +22,8 @@ const (
 	farmTick = 20 * time.Millisecond
 	// An execution in a known hang is abandoned after this time.
 	farmKnownAfter = 40 * time.Millisecond
+	// In the first seconds of a run, a slow execution is postponed after this time.
+	farmDeferAfter = 60 * time.Millisecond
 	farmExitCode   = 3
 )
 
@@ -34,6 +36,7 @@ var (
 	// The counter is odd while an execution runs.
 	farmExecution atomic.Int64
 	farmHasFailed atomic.Bool
+	farmHasTested bool
 	farmReporting sync.Mutex
 	farmHeap      = []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
 )
@@ -58,9 +61,13 @@ func farmBegin() {
 	farmExecution.Add(1)
 }
 
-func farmEnd() {
+func farmEnd(t *T) {
 	if farmTimeout == 0 {
 		return
+	}
+	if !farmHasTested && *isFuzzWorker && !t.Skipped() { // the health check looks for this file
+		farmHasTested = true
+		os.WriteFile(os.Getenv("FUZZFARM_FOLDER")+"/tested", nil, 0o600)
 	}
 	// A huge slice that is never written to does not show in the resident memory.
 	metrics.Read(farmHeap)
@@ -127,6 +134,9 @@ func farmWatch() {
 		spent := busy + idle
 		if len(farmKnown) > 0 && spent >= farmKnownAfter && spent < farmTimeout/2 {
 			farmAbandonIfKnown()
+		}
+		if spent >= farmDeferAfter && os.Getenv("FUZZFARM_DEFER") == "true" {
+			farmReport("deferred", nil)
 		}
 		if spent >= farmTimeout/2 {
 			common = farmCommonCalls(common, farmCalls())
