@@ -16,7 +16,7 @@ _FLAGS = ("timeout", "rss_limit_mb", "malloc_limit_mb")
 
 
 def command(crash: Crash, file: pathlib.Path, folder: pathlib.Path) -> str:
-    """Return the command to run in `folder`, where `file` holds the input, or "" if there is none."""
+    """Return the command to run in `folder`, where `file` holds the input, or else ""."""
     if crash.target not in TARGETS or crash.example.has_secret:
         return ""
     pattern = parse(crash.example.selection)

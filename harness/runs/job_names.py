@@ -10,7 +10,9 @@ from typing import Final
 _OWN_CODE: Final = re.compile(
     r"py\w+:\w+@(?:name|file)://([^?=#]+)(?:\?[^#]*?)?(==[^=&#]+)?(#\d+)?"
 )
-_GO: Final = re.compile(r"gofuzz:\w+@package://([^?]+)\?(?:.*&)?func=(\w+)[^#]*(#\d+)?")
+_IN_FOLDER: Final = re.compile(
+    r"\w+:fuzz@(?:package|cargo)://([^?]+)\?(?:.*&)?(?:func|bin)=([\w-]+)[^#]*(#\d+)?"
+)
 
 
 def shortened(jobs: Sequence[str]) -> dict[str, str]:
@@ -20,6 +22,6 @@ def shortened(jobs: Sequence[str]) -> dict[str, str]:
     {'pyfunction:call@name://mylib:loads?format=toml&package=mylib==1.2#2': 'mylib:loads==1.2#2'}
     """
     short = {job: it.expand(r"\1\2\3") if (it := _OWN_CODE.fullmatch(job)) else job for job in jobs}
-    short |= {job: it.expand(r"\1:\2\3") for job in jobs if (it := _GO.fullmatch(job))}
+    short |= {job: it.expand(r"\1:\2\3") for job in jobs if (it := _IN_FOLDER.fullmatch(job))}
     counts = collections.Counter(short.values())
     return {job: name if counts[name] == 1 else job for job, name in short.items()}

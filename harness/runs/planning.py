@@ -23,7 +23,7 @@ from fuzzfarm.targets.discovery import attached_servers
 from fuzzfarm.targets.discovery.own_code import Options as CodeOptions
 from fuzzfarm.targets.discovery.own_code import suite_of
 from fuzzfarm.targets.discovery.patterns import names_in, with_fault
-from fuzzfarm.targets.discovery.project_code import is_discovered, own_code, with_settings
+from fuzzfarm.targets.discovery.project_code import buildable, is_discovered, own_code, with_settings
 from fuzzfarm.targets.discovery.project_targets import own_targets, own_tests
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.errors import FarmError
@@ -109,9 +109,15 @@ def selected(
     Paths and names of functions become the selections that run them, with `options`.
     """
     if not selections and not suites:
-        code = (text for own in own_code(warn, options) for text in own.selections)
-        selections = (*own_targets(discover()), *code)
-        suites = own_tests()
+        code = [text for own in own_code(warn, options) for text in own.selections]
+        selections, suites = own_targets(discover()), own_tests()
+        skipped: list[str] = []
+        usable = buildable(code, skipped.append)
+        if selections or suites or usable:  # otherwise the build reports the missing compiler
+            code = usable
+            for line in skipped:
+                warn(line)
+        selections = (*selections, *code)
     if not selections and not suites:
         raise FarmError(
             "nothing is selected, and this project has no targets: name a built-in target (fuzz "

@@ -25,6 +25,7 @@ Recognizer = Callable[[str, Options], Sequence[str]]
 
 RECOGNIZERS: Final = (
     f"{BUILT_IN}.gofuzz.naming:recognize",
+    f"{BUILT_IN}.libfuzzer.cargo_naming:recognize",
     f"{BUILT_IN}.pyfunction.naming:recognize",
     f"{BUILT_IN}.pyharness.naming:recognize",
     f"{BUILT_IN}.libfuzzer.naming:recognize",
@@ -32,7 +33,8 @@ RECOGNIZERS: Final = (
 _OWN: Final = re.compile(
     r"py(?:harness|function):[\w*]+@(?:file|name)://(.+?)(==[\w.!+-]+)?(#\d+)?"
 )
-_GO: Final = re.compile(r"gofuzz:[\w*]+@package://(.+?)()(#\d+)?")
+_IN_FOLDER: Final = re.compile(r"(?:gofuzz:[\w*]+@package|libfuzzer:[\w*]+@cargo)://(.+?)()(#\d+)?")
+"""A Go function or a cargo-fuzz target, which users write as `./FOLDER:NAME`."""
 
 
 def selections_of(text: str, options: Options | None = None) -> tuple[str, ...]:
@@ -77,7 +79,7 @@ def selection_of(text: str, like: str = "") -> str:
 
 def named_in(selection: str) -> tuple[str, dict[str, list[str]]]:
     """Return the harness or function of a selection and its options, or "" and none."""
-    found = _OWN.fullmatch(selection)
+    found = _OWN.fullmatch(selection) or _IN_FOLDER.fullmatch(selection)
     return split_options(found[1]) if found else ("", {})
 
 
@@ -93,15 +95,15 @@ def short_form(selection: str) -> str:
     >>> short_form("resp:parse@redis-py")
     'resp:parse@redis-py'
     """
-    found = _OWN.fullmatch(selection) or _GO.fullmatch(selection)
+    found = _OWN.fullmatch(selection) or _IN_FOLDER.fullmatch(selection)
     if found is None:
         return selection
     from fuzzfarm.targets.toolkit.companions import FLAGS
 
     name, options = split_options(found[1])
-    if found.re is _GO:
+    if found.re is _IN_FOLDER:
         folder = name if name.startswith((".", "/")) else f"./{name}"
-        name = ":".join((folder, *options.pop("func", ())))
+        name = ":".join((folder, *options.pop("func", ()), *options.pop("bin", ())))
     package = "".join(f"@{it}" for it in options.pop("package", ()))
     options.pop("in", None)  # the folder of a function follows from the path that was typed
     words = [shlex.quote(name + (package + found[2] if package and found[2] else ""))]

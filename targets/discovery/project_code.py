@@ -5,10 +5,11 @@ from __future__ import annotations
 import dataclasses
 import os
 import pathlib
-from collections.abc import Callable, Iterable, Iterator, Mapping
+import shutil
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final
 
-from fuzzfarm.targets.discovery.own_code import Options, recognized, selections_of, suite_of
+from fuzzfarm.targets.discovery.own_code import Options, recognized, selections_of, short_form, suite_of
 from fuzzfarm.targets.discovery.patterns import names_in, parse
 from fuzzfarm.targets.discovery.project_functions import TABLE, entries_in
 from fuzzfarm.targets.discovery.registry import BUILT_IN, discover
@@ -20,6 +21,9 @@ from fuzzfarm.targets.toolkit.references import load
 
 FINDERS: Final = (
     f"{BUILT_IN}.gofuzz.naming:packages_in",
+    f"{BUILT_IN}.libfuzzer.build_settings:binaries_in",
+    f"{BUILT_IN}.libfuzzer.cargo_naming:sources_in",
+    f"{BUILT_IN}.libfuzzer.naming:binaries_in",
     f"{BUILT_IN}.pyharness.naming:harnesses_in",
 )
 """References to functions that take a folder and return the paths of the harnesses below it.
@@ -27,6 +31,7 @@ FINDERS: Final = (
 One of `own_code.RECOGNIZERS` must accept each path.
 """
 _PROJECT_FILES: Final = (*ROOT_MARKERS, "Cargo.toml", "go.mod", "CMakeLists.txt", "Makefile")
+_COMPILERS: Final = {"libfuzzer:fuzz@cargo:": "cargo", "gofuzz:": "go"}
 Warn = Callable[[str], object]
 
 
@@ -101,6 +106,22 @@ def named(text: str) -> list[Own]:
     return [Own(text, kind, selections, (text,))]
 
 
+def buildable(selections: Sequence[str], warn: Warn) -> list[str]:
+    """Return the default selections without those whose compiler is not installed.
+
+    A Python project may contain fuzz targets in other languages that its users never build. The
+    setting `harnesses` makes them required.
+    """
+    project = find_project(pathlib.Path.cwd())
+    kept = list(selections)
+    for prefix, program in _COMPILERS.items():
+        needing = [text for text in kept if text.startswith(prefix)]
+        if needing and not shutil.which(program) and not (project and "harnesses" in project[1]):
+            warn(f"left out: {', '.join(map(short_form, needing))}: {program} is not on PATH")
+            kept = [text for text in kept if text not in needing]
+    return kept
+
+
 def harnesses_below(folder: pathlib.Path) -> list[pathlib.Path]:
     """Return the harnesses of all kinds below a folder."""
     return [*dict.fromkeys(path for reference in FINDERS for path in load(reference)(folder))]
@@ -108,8 +129,8 @@ def harnesses_below(folder: pathlib.Path) -> list[pathlib.Path]:
 
 def is_discovered(item: Selected) -> bool:
     """Return whether a default selection is a harness that the settings do not name."""
-    if item.subject.described is None:
-        return False
+    if item.subject.described is None or "build" in item.subject.described.settings:
+        return False  # a manifest or the settings name whatever has a build
     project = find_project(pathlib.Path.cwd())
     functions = names_in(text for own in own_functions() for text in own.selections) or ()
     return item.found.name not in functions and (project is None or "harnesses" not in project[1])

@@ -12,6 +12,12 @@ TARGET = Target(
             argument="PATH",
             describe="fuzzfarm.targets.libfuzzer.describing:describe",
         ),
+        "cargo": Subject(
+            adapter="fuzzfarm.targets.libfuzzer.elf:read",
+            summary="a target of a cargo-fuzz folder, which fuzzfarm builds",
+            argument="FOLDER?bin=NAME",
+            describe="fuzzfarm.targets.libfuzzer.cargo_naming:describe",
+        ),
     },
     checks={"fuzz": Binary("the fuzz target neither crashes, hangs nor leaks")},
     # Many harnesses write each input to a fixed file in /tmp.

@@ -58,8 +58,8 @@ def entries() -> list[Entry]:
 
 def binaries_in(folder: pathlib.Path) -> list[pathlib.Path]:
     """Return the binaries at or below a path that have a build command. They need not exist."""
-    start = pathlib.Path(os.path.realpath(folder))
-    paths = (path for entry in entries() for path in entry.paths(entry.binaries))
+    paths = [path for entry in entries() for path in entry.paths(entry.binaries)]
+    start = pathlib.Path(os.path.realpath(folder)) if paths else folder
     return [path for path in paths if path.resolve().is_relative_to(start)]
 
 

@@ -46,7 +46,7 @@ def describe(argument: str) -> Subject:
     next_to_source = binary.source.with_suffix(".dict")
     dictionary = found.dictionary or (next_to_source if next_to_source.is_file() else None)
     return Subject(
-        adapter="fuzzfarm.targets.libfuzzer.cargo_naming:describe",
+        adapter="fuzzfarm.targets.libfuzzer.elf:read",
         summary=f"the cargo-fuzz target {binary.name} in {name}",
         argument="FOLDER?bin=NAME",
         inputs=Inputs(
@@ -66,15 +66,6 @@ def describe(argument: str) -> Subject:
             files=(str(binary.source),),
         ),
     )
-
-
-def source_of(argument: str) -> pathlib.Path | None:
-    """Return the source file of the target `FOLDER?bin=NAME`, or None if it does not exist."""
-    name, options = user_code.split_options(argument)
-    try:
-        return _required(name, options.get("bin", [""])[-1])[1].source
-    except FarmError:
-        return None
 
 
 def _required(name: str, target: str) -> tuple[Folder, Binary]:
@@ -123,7 +114,11 @@ def _below(start: pathlib.Path) -> Found:
 
 
 def _named(text: str) -> Found:
-    """Return the project's targets with this name, as `cargo fuzz run NAME` accepts it."""
+    """Return the target `./FOLDER:NAME`, or those of the project whose name is the text."""
+    path, colon, name = text.rpartition(":")
+    if colon:
+        folder = cargo_folders.read(pathlib.Path(path)) if "/" in path or path == "." else None
+        return [_required(user_code.portable(folder.path), name)] if folder else []
     root = user_code.project_root()
     markers = (MANIFEST, *user_code.ROOT_MARKERS)
     if not _NAME.fullmatch(text) or not any((root / name).exists() for name in markers):

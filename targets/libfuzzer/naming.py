@@ -8,7 +8,7 @@ from typing import Final
 
 from fuzzfarm.targets.discovery.hypothesis_files import is_foreign
 from fuzzfarm.targets.discovery.own_code import Options
-from fuzzfarm.targets.libfuzzer import elf
+from fuzzfarm.targets.libfuzzer import build_settings, elf
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.user_code import portable, with_options
 from fuzzfarm.targets.toolkit import companions
@@ -24,8 +24,11 @@ def recognize(text: str, options: Options) -> list[str]:
     Raise FarmError if the text names a compiled file without libFuzzer.
     """
     path = pathlib.Path(text)
+    to_build = build_settings.binaries_in(path)
     if os.path.isdir(path):  # noqa: PTH112 - pathlib raises an error for a very long text
-        files = binaries_in(path)
+        files = [*{it.resolve(): it for it in (*binaries_in(path), *to_build)}.values()]
+    elif to_build:
+        files = to_build
     elif elf.read(path) is None:
         return []
     elif is_binary(path):

@@ -100,7 +100,7 @@ def of_crash(home: Home, crash: Crash, registry: Registry, given: Given, source:
         return _of_native(builder, source.git or builder.root, given)
     if source.build is not None:
         raise FarmError(
-            "--build applies only to libFuzzer binaries, cargo-fuzz targets and Go packages: omit it"
+            "--build applies only to libFuzzer binaries, cargo-fuzz targets and Go: omit it"
         )
     if source.git is None:
         return of_package(home, crash, registry, given)

@@ -6,7 +6,7 @@ import json
 import pathlib
 from typing import Final
 
-from fuzzfarm.harness.engines.libfuzzer import driver
+from fuzzfarm.harness.engines.libfuzzer import driver, typed_input
 from fuzzfarm.harness.engines.libfuzzer.binary import Binary
 from fuzzfarm.harness.engines.libfuzzer.runner import Runner
 from fuzzfarm.harness.failures.failure import to_record
@@ -19,9 +19,11 @@ FAILURE: Final = "failure.json"
 def _replay(spec: Spec, channel: Channel, binary: Binary) -> int:
     folder = pathlib.Path(spec.folder)
     runner = Runner(binary, folder, driver.Heartbeat(channel))
-    failure = runner.run(pathlib.Path(spec.inputs[0]).read_bytes(), binary.check.timeout_s)
+    data = pathlib.Path(spec.inputs[0]).read_bytes()
+    failure = runner.run(data, binary.check.timeout_s)
     if failure is None:
         return 0
+    failure = typed_input.added_to(failure, data, binary, runner, folder)
     (folder / FAILURE).write_text(json.dumps(to_record(failure)), encoding="utf-8")
     return 1
 

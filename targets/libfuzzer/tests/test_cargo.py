@@ -9,6 +9,7 @@ import shutil
 
 import pytest
 
+from fuzzfarm.harness.runs import planning
 from fuzzfarm.harness.tests.farm import Farm
 from fuzzfarm.reports.nightly import jobs
 from fuzzfarm.targets.discovery.own_code import selections_of
@@ -41,7 +42,7 @@ def test_a_folder_stands_for_all_its_targets(server, text):
     assert selections_of(text) == tuple(HEADER.replace("header", name) for name in TARGETS)
 
 
-@pytest.mark.parametrize("text", ["header", "../fuzz/fuzz_targets/header.rs"])
+@pytest.mark.parametrize("text", ["header", "../fuzz:header", "../fuzz/fuzz_targets/header.rs"])
 def test_one_target_is_named_from_any_folder(server, monkeypatch, text):
     monkeypatch.chdir("src")
     assert selections_of(text) == (HEADER,)
@@ -206,3 +207,13 @@ def test_bisect_reaches_revisions_that_are_older_than_the_fuzz_folder(tmp_path):
     (crash,) = farm.crashes
     done = farm.triage("bisect", crash, "--json")
     assert json.loads(done.stdout)["first_bad"] == bad, done.stderr
+
+
+def test_a_project_without_cargo_still_runs_its_python_harness(server, monkeypatch):
+    monkeypatch.setenv("PATH", str(server))
+    assert HEADER in planning.selected((), ())
+    (server / "fuzz_x.py").write_text("import atheris\natheris.Setup([], len)\natheris.Fuzz()\n")
+    warnings = []
+    chosen = planning.selected((), (), warn=warnings.append)
+    assert chosen == ("pyharness:atheris@file://fuzz_x.py",)
+    assert warnings[0].endswith("./fuzz:range: cargo is not on PATH")
