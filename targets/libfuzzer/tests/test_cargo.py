@@ -109,7 +109,7 @@ def test_a_panic_is_found_located_and_fixed(tmp_path):
 
     edit(farm.project / "src/lib.rs", BUG, "missing")
     failed = farm.triage("verify", crash)
-    assert failed.code == 2
+    assert failed.code == 3  # the crash could not be verified
     assert "cannot find value `missing`" in failed.stderr
     assert "error[E0425]" in pathlib.Path(failed.stderr.split()[-1]).read_text()
     edit(farm.project / "src/lib.rs", "missing", FIX)
