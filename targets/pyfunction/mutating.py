@@ -80,7 +80,7 @@ class Mutator:
         if draw.chance(MATCHES) and self._patterns:
             at = draw.integer(0, len(data))
             head, tail = draw.choice(((b"", b""), (data[:at], b""), (data[:at], data[at:])))
-            return head + self._patterns.sample(draw) + tail
+            return head + self._patterns.sample(rng) + tail
         made = any_text.GRAMMAR.mutate(data, max_size, rng)
         if len(made) > LONG_BYTES and not draw.chance(LONG):
             return any_text.GRAMMAR.mutate(data[:LONG_BYTES], 2 * LONG_BYTES, rng)
