@@ -24,7 +24,11 @@ MOST_DETAIL: Final = 450
 """The number of characters that are shown of a note, or of a line of a violation."""
 MOST_CAUSES: Final = 8
 """The number of errors inside an exception group that are shown."""
-_MACHINERY: Final = ("fuzzfarm.harness.", "fuzzfarm.targets.toolkit.")
+_MACHINERY: Final = (
+    "fuzzfarm.harness.",
+    "fuzzfarm.targets.toolkit.",
+    "fuzzfarm.targets.pyfunction.",
+)
 _PACKAGES: Final = re.compile(r".*[/\\](?:site|dist)-packages[/\\]")
 
 
@@ -181,10 +185,10 @@ def lines(found: CrashTold, state: str) -> Sequence[str]:
 
 def _attribution(found: CrashTold) -> str:
     """Return what the finding means for the package. Only an exception or a crash proves a bug."""
-    if found.kind == "oracle":
+    if found.kind == "oracle" and not found.title.startswith("not linear"):
         return injection.attribution(found.title, found.whose) or (
             f"a disagreement between {found.whose} and the check's oracle; either may be wrong"
         )
-    if found.kind in ("hang", "memory", "leak"):
+    if found.kind in ("hang", "memory", "leak", "oracle"):
         return f"found in {found.whose}"
     return f"a bug in {found.whose}, not a problem with your installation"

@@ -176,7 +176,9 @@ def _of_function(
         return
     readers: dict[Inputs, list[str]] = {}
     for subject in applicable(found, check):
-        readers.setdefault(check.inputs(found.target.subjects[subject]), []).append(subject)
+        declared = found.target.subjects[subject]
+        if declared.describe is None:  # otherwise the inputs come with the user's code
+            readers.setdefault(check.inputs(declared), []).append(subject)
     for inputs, subjects in readers.items():
         yield from of_inputs(inputs, where)
         for subject in subjects:
