@@ -9,7 +9,7 @@ from collections.abc import Iterable
 
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.rulings import NONE, Accepted, Rulings, place, read
-from fuzzfarm.harness.failures.failure import Frame
+from fuzzfarm.harness.failures.failure import NATIVE, Frame
 from fuzzfarm.harness.failures.fingerprint import blamed
 from fuzzfarm.targets.discovery.patterns import parse
 from fuzzfarm.targets.discovery.registry import Registry
@@ -36,7 +36,7 @@ class Entry:
         """The subject's innermost frame, or else any innermost frame; None without a stack."""
         failure, own = self.crash.example.failure, self.crash.example.own
         frames = [frame for link in (failure, *failure.chain) for frame in reversed(link.frames)]
-        if failure.members or any(frame.project for frame in frames):
+        if failure.tool or failure.members or any(frame.project for frame in frames):
             return blamed(failure, own) or next(iter(frames), None)
         inside = [frame for frame in frames if _is_below(frame.module, own)]
         foreign = [frame for frame in frames if not _is_below(frame.module, ("fuzzfarm.harness",))]
@@ -75,6 +75,8 @@ def path_of(frame: Frame, root: pathlib.Path) -> str:
         return "/".join(parts[installed[-1] + 1 :])
     if path.is_absolute() and path.is_relative_to(root):
         return str(path.relative_to(root))
+    if frame.module.startswith(NATIVE) and frame.file and not path.is_absolute():
+        return str(path)
     if frame.module.replace(".", "").isidentifier():
         package = path.name == "__init__.py"
         return frame.module.replace(".", "/") + ("/__init__.py" if package else ".py")

@@ -29,6 +29,8 @@ Version 1 stored the state instead of the facts that determine it.
 
 SPLIT = "|split "
 """The separator in a fingerprint before the text by which a user split off a part of a crash."""
+REPORT_TARGET = "report"
+"""The target of a crash that was imported from a log, and that no check can replay."""
 AS = " as "
 """The separator between a run's name and the original crash ID of occurrences that were merged
 in."""

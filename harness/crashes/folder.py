@@ -195,6 +195,8 @@ def _decoded(record: dict[str, Any], files: Files) -> Crash:
         )
     if version < 8:
         example = migration.named_by_project(example, str(record["target"]))
+    if version < 9:
+        example = migration.with_native_report(example)
     crash = Crash(
         id=str(record["id"]),
         target=str(record["target"]),

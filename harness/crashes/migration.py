@@ -49,6 +49,24 @@ def named_by_project(example: Example, target: str) -> Example:
     return dataclasses.replace(example, failure=failure, title=shown)
 
 
+def with_native_report(example: Example) -> Example:
+    """Return an example from before fingerprint version 9 with its sanitizer report parsed again.
+
+    An abort is left as it is, because the stored text lacks the message that caused it. So is a
+    report with masked secrets. Such a crash is renamed when it occurs again.
+    """
+    old = example.failure
+    if "Sanitizer " not in old.type or old.type.endswith("ABRT") or old.masking:
+        return example
+    # Few stored crashes need the parsers, and importing them would delay every start.
+    from fuzzfarm.harness.failures.native_reports import failure_from_output
+
+    failure = failure_from_output(old.text)
+    if failure is None or not failure.tool:
+        return example
+    return dataclasses.replace(example, failure=failure, title=title(failure, example.own))
+
+
 def _frames(failure: Failure) -> Iterator[Frame]:
     yield from failure.frames
     for link in (*failure.chain, *failure.members):

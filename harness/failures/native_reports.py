@@ -21,7 +21,6 @@ NEAR = 400
 """The maximum number of lines between the starts of two reports of the same crash."""
 
 _UNCAUGHT = "=== Uncaught Python exception: ==="
-_SANITIZERS = ("Address", "Leak", "Memory", "Thread", "UndefinedBehavior", "HWAddress")
 _FATAL = re.compile(
     r"(?P<before>.*?)(?:Fatal Python error: (?P<error>.+)|(?P<late>Timeout \(.+\)!)"
     r"|==\d+==\s*ERROR: (?P<tool>\w+Sanitizer): (?P<found>[\w-]+).*"
@@ -63,19 +62,14 @@ def last_death(lines: Sequence[str]) -> tuple[int, Failure] | None:
     if native is None or dump is None:
         return native or dump
     at, failure = native
-    if not failure.frames and dump[1].frames and not dump[1].frames[-1].module.startswith(NATIVE):
+    in_python = any(not frame.module.startswith(NATIVE) for frame in dump[1].frames)
+    if not failure.frames and in_python and abs(dump[0] - at) < NEAR:
         return dump  # without symbols, the Python frames are the best name
-    if failure.tool == LIBFUZZER and not dump[1].type.startswith(_SANITIZERS):
-        return (
-            dump if dump[1].frames and abs(dump[0] - at) < NEAR else max(native, dump, key=_index)
-        )
+    if failure.tool == LIBFUZZER and in_python and abs(dump[0] - at) < NEAR:
+        return dump  # under atheris, faulthandler has the signal and the Python frames
     # When a report ends in an abort, faulthandler or gdb reports that as well.
     is_effect = dump[1].type in ("SIGABRT", "unknown") and dump[0] - at < NEAR
     return (max(at, dump[0]), failure) if dump[0] <= at or is_effect else dump
-
-
-def _index(found: tuple[int, Failure]) -> int:
-    return found[0]
 
 
 def as_version_8(failure: Failure) -> Failure | None:

@@ -32,9 +32,10 @@ from fuzzfarm.triage.tracebacks.text import read
 def command(files: tuple[pathlib.Path, ...], died: str | None) -> int:
     """Print the fingerprint of the last failure in each FILE.
 
-    A file holds a traceback or faulthandler output, possibly inside a log. Each output line has the
-    file's name, a tab and the fingerprint, in the order of the arguments. With --died, a log
-    without a stack is fingerprinted by its last message.
+    A file holds a traceback, a Rust or Go panic, or a report of a sanitizer, libFuzzer or
+    faulthandler, possibly inside a log. Each output line has the file's name, a tab and the
+    fingerprint, in the order of the arguments. With --died, a log without a report is fingerprinted
+    by its last message.
 
     A file without a failure gets `none`, the reason goes to stderr, and the exit code is 2. If the
     text lacks something that the fingerprint depends on, stderr shows "not sure" and the reason.

@@ -66,9 +66,10 @@ def command(
     """Import crashes from other machines or other fuzzers.
 
     Each PATH is a state directory, a crash folder, a zip or tar archive of either, a JSON export,
-    or crash files of libFuzzer, atheris, ClusterFuzz or AFL. The type is detected automatically,
-    and PATH is never changed. Crash files of other fuzzers are replayed on the selection given with
-    --on, and stored if they fail.
+    crash files of libFuzzer, atheris, ClusterFuzz or AFL, or a log with a failure report. The type
+    is detected automatically, and PATH is never changed. Crash files of other fuzzers, and the
+    inputs that reports quote, are replayed on the selection given with --on, and stored if they
+    fail. Any other report is stored as a crash that cannot be replayed.
 
     Repeating an import changes nothing, and the order of imports does not matter. New crashes and
     then changed crashes are printed in the format of `triage list`.

@@ -8,7 +8,9 @@ from __future__ import annotations
 import pathlib
 import re
 
-from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.crashes.crash import REPORT_TARGET, Crash
+from fuzzfarm.harness.failures.failure import Failure
+from fuzzfarm.harness.failures.native import go, report, sanitizers
 from fuzzfarm.harness.home import Home, write_atomic
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.support.errors import FarmError
@@ -39,6 +41,15 @@ _WORDS = re.compile(
 A check can also declare itself with `Fuzz.sensitive`.
 """
 _SANITIZER = re.compile(r"\b(?:Address|Memory|Thread|Leak|HWAddress|UndefinedBehavior)Sanitizer\b")
+_UNSAFE = re.compile(
+    r"fault$|unexpected signal|checkptr|found (?:bad )?pointer|invalid pointer|unsafe precondition"
+)
+"""The messages with which Go and Rust report a misuse of unsafe code."""
+_HARMLESS_REPORTS = re.compile(
+    r".* (?:FPE|(?:un)?signed-integer-overflow|division-by-zero|invalid-shift|float-cast-overflow"
+    r"|implicit-conversion|null-pointer-use|misaligned-pointer-use|invalid-value)"
+)
+"""The types of the sanitizer reports that show no access to memory outside an object."""
 
 
 def reason(crash: Crash, registry: Registry, *, trust_unknown: bool = False) -> str:
@@ -52,15 +63,19 @@ def reason(crash: Crash, registry: Registry, *, trust_unknown: bool = False) -> 
     failure = crash.example.failure
     kind = failure.type
     by_signal = kind.startswith("SIG") and kind not in HARMLESS_SIGNALS
+    if failure.tool and (why := _native_reason(failure)):
+        return why
     if failure.kind == "death" and (by_signal or kind in DEADLY_EXITS):
         return f"native code crashed with {kind}, which may be a memory error"
-    if _SANITIZER.search(failure.text):
+    if not failure.tool and _SANITIZER.search(failure.text):
         return "a sanitizer reported it"
     if failure.kind == "oracle" and (detector := detector_of(failure.about)):
         return f"the injection detector `{detector}` reported it"
     if failure.kind == "oracle" and (found := _WORDS.search(failure.about)):
         return f"the violation concerns a security boundary ({found[0]})"
     target = registry.found.get(crash.target)
+    if target is None and crash.target == REPORT_TARGET:
+        return "it was imported from a log, which may contain private data"
     if target is None:
         unknown = f"target {crash.target!r} was not found, so the crash may be sensitive"
         return "" if trust_unknown else unknown
@@ -70,6 +85,21 @@ def reason(crash: Crash, registry: Registry, *, trust_unknown: bool = False) -> 
             return f"check {crash.target}:{check} was not found, so the crash may be sensitive"
         if getattr(known, "sensitive", False):
             return f"check {crash.target}:{check} is declared sensitive"
+    return ""
+
+
+def _native_reason(failure: Failure) -> str:
+    """Return why a native report may be a memory error, or an empty string if it is none."""
+    if failure.type == report.DATA_RACE or failure.about == go.MAP_RACE:
+        return "it is a data race, which may corrupt memory"
+    is_fault = failure.type == sanitizers.DEADLY_SIGNAL or _UNSAFE.match(failure.message)
+    if is_fault and failure.kind == "death":
+        return "native code crashed in a way that may be a memory error"
+    is_null = failure.message.endswith(sanitizers.NULL_PAGE)
+    if _SANITIZER.match(failure.type) and not (
+        is_null or _HARMLESS_REPORTS.fullmatch(failure.type)
+    ):
+        return "a sanitizer reported a memory error"
     return ""
 
 

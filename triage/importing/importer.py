@@ -13,9 +13,10 @@ from fuzzfarm.harness.crashes.rulings import Rulings
 from fuzzfarm.harness.crashes.store import Problem, advice, bring_up_to_date, crashes, join
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.jobs.replay_cases import replaying
+from fuzzfarm.harness.jobs.replay import Replayer
+from fuzzfarm.harness.jobs.replay_cases import replaying, sighting
 from fuzzfarm.targets.discovery.registry import Registry
-from fuzzfarm.triage.importing import stored
+from fuzzfarm.triage.importing import logs, stored
 from fuzzfarm.triage.importing.archives import Unpacker
 from fuzzfarm.triage.importing.entry import Budget, Entry, Refused, RefusedError
 from fuzzfarm.triage.importing.inputs import crash_of, run_of
@@ -59,6 +60,7 @@ class Intake:
         self._unpacker = Unpacker(scratch, budget)
         self._rulings: dict[str, Rulings] = {}
         self._inputs: list[Entry] = []
+        self._reports: list[logs.Report] = []
         self._up_to_date = False
         """Whether the stored crashes have been migrated to the current fingerprint version."""
 
@@ -77,6 +79,7 @@ class Intake:
             self._take_file(entries[0], as_input)
         else:
             found = self._take_found(sort(entries))
+            found = found or (not _is_home(source) and self._take_logs(entries, as_input))
             if not found and len(self.account.refused) == refused and not _is_home(source):
                 reason = "nothing to import: it contains no state directory, crash files or export"
                 self.account.refused.append(Refused(str(source), reason))
@@ -86,15 +89,32 @@ class Intake:
             self._inputs.append(entry)
         elif self._exported(entry):
             return
+        elif (report := logs.report_in(entry)) and (report.failure.tool or not as_input):
+            self._take_report(report, as_input)
         elif as_input:
             self._inputs.append(entry)
         else:
             name = shlex.quote(entry.label)
             reason = (
-                "not recognized as a state directory, archive, export or crash file; "
+                "not recognized as a state directory, archive, export or crash file, "
+                "and contains no failure report; "
                 f"if it is a raw input, select a check, as in: triage import {name} --on resp:parse"
             )
             self.account.refused.append(Refused(entry.label, reason))
+
+    def _take_logs(self, entries: Iterable[Entry], has_job: bool) -> bool:
+        """Take the native reports among the files, and return whether there were any."""
+        found = (logs.report_in(it) for it in entries if it.name.endswith(logs.SUFFIXES))
+        reports = [report for report in found if report and report.failure.tool]
+        for report in reports:
+            self._take_report(report, has_job)
+        return bool(reports)
+
+    def _take_report(self, report: logs.Report, has_job: bool) -> None:
+        if has_job:
+            self._reports.append(report)
+        else:
+            self._merged(logs.crash_of_report(report))
 
     def _take_found(self, found: Found) -> bool:
         """Merge or queue the classified files, and return whether there were any."""
@@ -138,6 +158,24 @@ class Intake:
                     known |= _occurrences(self._merged(found))
                 else:
                     account.passed.append(entry.label)
+            for report in self._reports:
+                self._replay_report(job, replayer, report)
+
+    def _replay_report(self, job: Job, replayer: Replayer, report: logs.Report) -> None:
+        """Store a report as a crash of the job if its input fails, and otherwise on its own.
+
+        A report of a crash that the job already has is not stored.
+        """
+        data = report.data
+        if data is not None and (found := crash_of(job, replayer, report.entry, data)):
+            self._merged(found)
+            return
+        name = sighting(job, report.failure, b"", report.run, report.entry.time_s).crash
+        stored_crashes = (it for it in crashes(self._home) if isinstance(it, Crash))
+        if known := next((it for it in stored_crashes if name in (it.id, *it.aliases)), None):
+            self.account.tell(known.id)
+        else:
+            self._merged(logs.crash_of_report(report))
 
     @property
     def waiting(self) -> list[Entry]:

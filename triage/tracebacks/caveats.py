@@ -6,6 +6,8 @@ import re
 
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.frames import Sieve
+from fuzzfarm.harness.failures.native.sanitizers import UBSAN
+from fuzzfarm.harness.failures.native.stacks import UNKNOWN
 from fuzzfarm.harness.failures.origin import origin, resolved
 from fuzzfarm.triage.tracebacks.unmarked import is_guess
 
@@ -13,6 +15,8 @@ from fuzzfarm.triage.tracebacks.unmarked import is_guess
 def doubt(failure: Failure, text: str) -> str:
     """Return why the fingerprint of a failure parsed from `text` is uncertain; empty if it is
     not."""
+    if failure.tool:
+        return _native_doubt(failure)
     whole = resolved(failure)
     sieve = Sieve(whole, ())
     link = origin(whole, sieve)
@@ -35,3 +39,12 @@ def doubt(failure: Failure, text: str) -> str:
     if is_unmarked and is_guess(source, f"{link.type}: {link.message}"):
         return "nothing marks which part of the line has failed"
     return ""
+
+
+def _native_doubt(failure: Failure) -> str:
+    if not failure.frames:
+        return "the report has no stack with function names"
+    if failure.frames[-1].function != UNKNOWN:
+        return ""
+    setting = "UBSAN_OPTIONS=print_stacktrace=1" if failure.tool == UBSAN else "RUST_BACKTRACE=1"
+    return f"the report names no function; run the program with {setting}"

@@ -17,7 +17,12 @@ from xml.etree import ElementTree
 Record = dict[str, str]
 """The text of each field, by the field's path."""
 
-_FAILURE: Final = re.compile(r"\(most recent call (?:last|first)\)|^E {3,}\S", re.MULTILINE)
+_FAILURE: Final = re.compile(
+    r"\(most recent call (?:last|first)\)|^E {3,}\S|==\d+== ?(?:ERROR|WARNING): | panicked at "
+    r"|goroutine \d+ .{0,60}\]:|:\d+: runtime error: |--- FAIL: |WARNING: (?:ThreadSan|DATA RACE)"
+    r"|: Assertion `|terminate called after |has overflowed its stack",
+    re.MULTILINE,
+)
 _SOURCE: Final = re.compile(r"(?i)(?:stream|container|pod|host|unit|service|pid)(?:_?name|_?id)?$")
 """The pattern of the field names that identify which service or process wrote a record."""
 _DEEPEST: Final = 12

@@ -28,6 +28,7 @@ from fuzzfarm.harness.failures.log_prefixes import MAX_LINE, plain_lines, shape,
 from fuzzfarm.harness.failures.native_reports import hung, last_death
 from fuzzfarm.harness.failures.statement import failing
 from fuzzfarm.targets.toolkit.oracles import KEY_NOTE, Violation
+from fuzzfarm.triage.tracebacks.error_line import ERROR, MAX_FOREIGN, error_index
 from fuzzfarm.triage.tracebacks.layouts import as_printed, unescaped
 from fuzzfarm.triage.tracebacks.records import unwrapped
 from fuzzfarm.triage.tracebacks.tools import as_interpreter
@@ -47,9 +48,6 @@ _HEADER = re.compile(r"(?:Exception Group )?Traceback \(most recent call last\):
 _START = re.compile(rf"(?P<before>.*?)(?P<margin>  \+ )?{_HEADER.pattern}")
 _FRAME = re.compile(r'  File "(?P<file>.+?)", line (?P<line>\d+), in (?P<name>.+)')
 _REPEATED = re.compile(r" *\[Previous line repeated (?P<times>\d+) more times?\]")
-_ERROR = re.compile(
-    r"(?P<type>[^\W\d]\w*(?:\.(?:[^\W\d]\w*|<locals>))*)(?::(?: (?P<message>.*))?)?"
-)
 _ERROR_NAME = re.compile(r"[\w.]*(?:Error|Exception|Warning|Interrupt|Exit|Group)(?:: |$)")
 _BETWEEN = {
     "The above exception was the direct cause of the following exception:": "cause",
@@ -88,9 +86,13 @@ def read(text: str) -> Failure | None:
 def _of_log(text: str) -> Failure | None:
     """Return the last failure, parsed from its writer's lines alone or else from all lines."""
     lines = [line[:MAX_LINE].rstrip() for line in unescaped(plain_lines(text))]
-    own = None if last_death(lines) else of_last_writer(lines)
+    death = last_death(lines)
+    is_superseded = death and death[1].tool and any(map(_HEADER.search, lines[death[0] :]))
+    own = of_last_writer(lines) if death is None or is_superseded else None
     found = _of_lines(own) if own else None
-    return found if found is not None and found.frames else _of_lines(lines)
+    if found is not None and found.frames and not (death and _reports_child_death(found)):
+        return found
+    return _of_lines(lines)
 
 
 def _of_lines(printed: Sequence[str]) -> Failure | None:
@@ -100,9 +102,14 @@ def _of_lines(printed: Sequence[str]) -> Failure | None:
     if found is None or death is None:
         last = found or death
         return last and last[1]
-    if death[0] > found[0] or _reports_child_death(found[1]):
-        return death[1]
-    return found[1]
+    end = _end(lines, *found) if death[1].tool else found[0]
+    return death[1] if death[0] > end or _reports_child_death(found[1]) else found[1]
+
+
+def _end(lines: Sequence[str], start: int, failure: Failure) -> int:
+    """Return the index of a traceback's last line. A report before it is only quoted or foreign."""
+    name = re.compile(rf"\b{re.escape(failure.type.rpartition('.')[2])}(?::|$)")
+    return next((at for at in range(start, len(lines)) if name.search(lines[at])), start)
 
 
 def _script(lines: Sequence[str]) -> tuple[int, Failure] | None:
@@ -166,7 +173,7 @@ def _links(lines: Sequence[str], depth: int = 0) -> tuple[int, list[Failure]]:
     while at < len(lines):
         line = lines[at]
         if line in _BETWEEN:
-            bare = _ERROR.fullmatch(printed)
+            bare = ERROR.fullmatch(printed)
             if bare is not None:  # never raised, so it has no traceback
                 links = _joined(_failure(bare, ()), links, via)
             via, printed = _BETWEEN[line] if links else "", ""
@@ -212,13 +219,26 @@ def _one(lines: Sequence[str], at: int, depth: int) -> tuple[Failure | None, int
             frames += frames[-1:] * min(int(again["times"][:4]), MAX_REPEATS)
         elif not line or line[0].isspace() or _goes_on(lines[at : at + 3]):
             continue  # source, carets, or output of another thread
-        elif error := _ERROR.fullmatch(line + location * line.startswith(SYNTAX)):
-            failure = _with_key(_failure(error, frames), lines[at : at + KEY_LINES])
-            members, at = _members(lines, at, depth)
-            return dataclasses.replace(failure, members=tuple(members)), at
         else:
-            break
+            own = _error_line(lines, at - 1, frames[-1].source if frames else "")
+            line = "" if own is None else lines[own]
+            error = ERROR.fullmatch(line + location * line.startswith(SYNTAX))
+            if own is None or error is None:
+                break
+            failure = _with_key(_failure(error, frames), lines[own + 1 : own + 1 + KEY_LINES])
+            members, at = _members(lines, own + 1, depth)
+            return dataclasses.replace(failure, members=tuple(members)), at
     return None, at
+
+
+def _error_line(lines: Sequence[str], at: int, source: str) -> int | None:
+    """Return the index of the exception that ends a traceback, at line `at` or soon after it."""
+    rest = itertools.takewhile(
+        lambda line: line not in _BETWEEN and not _HEADER.search(line),
+        lines[at : at + MAX_FOREIGN + 1],
+    )
+    index = error_index(list(rest), source)
+    return None if index is None else at + index
 
 
 def _statement(lines: Sequence[str], at: int) -> tuple[str, str]:
@@ -266,7 +286,7 @@ def _member(lines: Sequence[str], depth: int) -> Failure | None:
     if links:
         return dataclasses.replace(links[0], chain=tuple(links[1:]))
     for index, line in enumerate(lines):  # never raised, so it has no traceback
-        if bare := _ERROR.fullmatch(line):
+        if bare := ERROR.fullmatch(line):
             members = _members(lines, index + 1, depth)[0]
             return dataclasses.replace(_failure(bare, ()), members=tuple(members))
     return None

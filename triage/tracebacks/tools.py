@@ -10,6 +10,8 @@ import re
 from collections.abc import Iterator, Sequence
 from typing import Final
 
+from fuzzfarm.triage.tracebacks.error_line import ERROR, error_index
+
 HEADER: Final = "Traceback (most recent call last):"
 
 _NOTEBOOK: Final = re.compile(r"[\w.]+ *Traceback \(most recent call last\)")
@@ -25,6 +27,11 @@ _BOX: Final = re.compile(r"[╭┌+][─-]+ Traceback \(most recent call last\) 
 _BOXED_CALL: Final = re.compile(r"(?P<file>\S.*):(?P<line>\d+) ?in ?(?P<name>[\w<>.]+)")
 _BOXED_ARROW: Final = re.compile(r"[❱>] +\d+ [ │]*(?P<source>.*)")
 _ERROR_FIRST: Final = re.compile(r"\[ERROR\] (?P<error>[\w.]+(?:: .*)?)")
+_ATHERIS: Final = "=== Uncaught Python exception: ==="
+_PLAIN_CALL: Final = re.compile(
+    r"  (?:File|Cell) (?P<file>[^\"]+?)(?::|, line )(?P<line>\d+)(?:,? in (?P<name>\S+))?"
+)
+"""The pattern of a frame in IPython's plain mode."""
 _DJANGO: Final = re.compile(r"Exception Type: (?P<type>[\w.]+)(?: at .*)?")
 _SHELL: Final = re.compile(r"\S+ : (?=Traceback \()")
 _NOISE: Final = re.compile(
@@ -35,7 +42,7 @@ _NOISE: Final = re.compile(
 
 def as_interpreter(lines: Sequence[str]) -> list[str]:
     """Return the lines with the tracebacks of all supported tools rewritten."""
-    for rewrite in (_of_boxes, _of_listings, _of_functions, _of_single_lines):
+    for rewrite in (_of_boxes, _of_listings, _of_functions, _of_atheris, _of_single_lines):
         lines = list(rewrite(lines))
     return list(lines)
 
@@ -94,8 +101,23 @@ def _of_functions(lines: Sequence[str]) -> Iterator[str]:
         yield line
 
 
+def _of_atheris(lines: Sequence[str]) -> Iterator[str]:
+    """Rewrite the tracebacks of older atheris versions, in which the error precedes the frames."""
+    error, inside = "", False
+    for at, line in enumerate([*lines, ""]):
+        if inside and not line.startswith(" "):
+            # Newer versions repeat the error below the frames.
+            is_repeated = error_index([line], "") is not None
+            yield from [] if is_repeated else [error]
+            error, inside = "", False
+        if at and lines[at - 1].strip() == _ATHERIS and ERROR.fullmatch(line):
+            error = line
+        inside = inside or (bool(error) and line == HEADER)
+        yield line
+
+
 def _of_single_lines(lines: Sequence[str]) -> Iterator[str]:
-    """Rewrite or drop the single lines in which Django, loguru, Twisted and PowerShell differ."""
+    """Rewrite or drop the single lines in which Django, loguru, IPython and others differ."""
     in_noise = False
     for line, following in itertools.pairwise([*lines, ""]):
         in_noise = bool(_NOISE.fullmatch(line)) or (in_noise and line.startswith("+ "))
@@ -105,6 +127,8 @@ def _of_single_lines(lines: Sequence[str]) -> Iterator[str]:
             yield f"{django['type']}: {following.removeprefix('Exception Value:').strip()}"
         elif line.startswith('> File "'):
             yield f" {line[1:]}"
+        elif plain := _PLAIN_CALL.fullmatch(line):
+            yield _call(plain)
         elif shell := _SHELL.match(line):
             yield line[shell.end() :]
         else:

@@ -37,11 +37,13 @@ _PANICS = {
     "unwrap of None": r"called `Option::unwrap\(\)`",
     "unwrap of Err": r"called `Result::unwrap\(\)`",
     "slice lengths differ": r"(?:copy_from_slice: )?source slice length",
+    "assert_eq": r"assertion (?:failed: )?`\(?left == right",
+    "assert_ne": r"assertion (?:failed: )?`\(?left != right",
     "unreachable": r"internal error: entered unreachable code",
     "already borrowed": r"(?:RefCell )?already (?:mutably )?borrowed",
 }
 _CONSTANT = re.compile(
-    r"attempt to [a-z ]+|assertion failed: [^\n]+|assertion `left \S+ right`|capacity overflow"
+    r"attempt to [a-z ]+|assertion failed: [^\n]+|capacity overflow"
     r"|not (?:yet )?implemented|explicit panic|unsafe precondition\(s\) violated: [\w:]+"
 )
 """The messages of the standard library that contain no values."""

@@ -36,7 +36,7 @@ SANITIZER = re.compile(
 )
 FUZZER = re.compile(r"(?:==\d+== ?|^)ERROR: libFuzzer: (?P<error>.+)")
 UNDEFINED = re.compile(
-    r"(?<!\S)(?P<file>[^\s:]+?)(?::(?P<line>\d{1,9})(?::\d+)?|(?<=<unknown>)|(?<=\))): "
+    r"(?<!\S)(?P<file>[^\s:]+?)(?:(?<!\.go)(?<!\.py):(?P<line>\d{1,9})(?::\d+)?|(?<=<unknown>)|(?<=\))): "
     r"runtime error: (?P<error>.+)"
 )
 ASSERTION = re.compile(
@@ -165,8 +165,7 @@ def undefined(found: re.Match[str], lines: Sequence[str]) -> Failure:
     name = report.classified(error, _UNDEFINED_ERRORS) or "undefined-behavior"
     is_near = any(line.startswith("#0 ") for line in lines[:12])
     stacks = sanitizer_stacks(lines) if is_near else []
-    # The stack of an object's allocation may precede the stack of the error.
-    frames = own_frames(stacks[-1][1]) if stacks else ()
+    frames = own_frames(stacks[0][1]) if stacks else ()
     if not frames and found["line"]:
         frames = (frame_of(Call(UNKNOWN, found["file"], int(found["line"]))),)
     return report.failure(UBSAN, f"{UBSAN} {name}", error, frames)

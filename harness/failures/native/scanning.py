@@ -17,7 +17,7 @@ MAX_DISTANCE = 1000
 MAX_HEADER = 2000
 """The number of characters of a line in which the start of a report is looked for."""
 
-HINT = re.compile(
+_HINT = re.compile(
     r"Sanitizer: |ERROR: libFuzzer: |: runtime error: |Assertion (?:[`']|failed: )|terminate called "
     r"|uncaught exception of | panicked at |has overflowed its stack|memory allocation of "
     r"|panic(?: serving \S+)?: |fatal error: |SIG[A-Z]+: |WARNING: DATA RACE|--- FAIL: "
@@ -46,6 +46,11 @@ _ABORTING = (
 )
 """The parsers of the messages that a program prints before it aborts."""
 _GO_CRASHES = (go.panic, go.fatal)
+_SANITIZER_EXIT = re.compile(r" in __sanitizer::(?:Abort|Die)\b")
+_STACK = re.compile(r"(?: {4})?#0 +(?:0x|\S+ \S+ \()|stack backtrace:$")
+_OF_STACK = re.compile(r"#\d+ +0x|\d+: +\S|at \S+:\d|\S+\.(?:go|s):\d|SUMMARY: ")
+TRAILING_LINES = 4
+"""The number of lines after a report's last frame that are kept as its text."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -75,7 +80,7 @@ def last_report(lines: Sequence[str]) -> tuple[int, Failure] | None:
         best, later = (best[0] if best else start.at, failure), start
         if start.parser not in _GO_CRASHES:
             next_at = start.at
-        if start.parser is rust.panic and not any(map(sanitizers.is_abort, lines[start.at : end])):
+        if start.parser is rust.panic:
             end = start.at
     return best
 
@@ -85,7 +90,7 @@ def _starts(lines: Sequence[str]) -> Iterator[_Start]:
     count = 0
     for at in reversed(range(len(lines))):
         line = lines[at][:MAX_HEADER]
-        if not HINT.search(line):
+        if not _HINT.search(line):
             continue
         matches = ((pattern.search(line), parser) for pattern, parser in _PARSERS)
         for match, parser in matches:
@@ -104,51 +109,60 @@ def _causes(start: _Start, failure: Failure, later: _Start, effect: Failure) -> 
     """Return whether the report at `later` only follows from the one at `start`."""
     between = later.at - start.at
     if later.parser is go.failed_test:
-        # After a race or inside a subtest, the test's own failure says nothing new.
-        is_race = effect.message.startswith("race detected")
-        return start.parser is go.race if is_race else False
+        return start.parser is go.race and effect.message.startswith("race detected")
     if later.parser is go.panic:
         return start.parser is go.panic and between <= 2  # a recovered panic was raised again
     if between > MAX_DISTANCE:
         return False
     if rust.is_secondary(effect):
         return failure.tool == rust.RUST
-    return sanitizers.is_abort(later.match.string) and start.parser in _ABORTING
+    aborts = start.parser in _ABORTING or _SANITIZER_EXIT.search(effect.text) is not None
+    return aborts and sanitizers.is_abort(later.match.string)
 
 
 def _parsed(start: _Start, lines: Sequence[str], end: int) -> Failure | None:
     """Parse a report from the first reading of the log's prefixes that yields a stack."""
     failures = []
-    for own in _readings(start, lines[start.at + 1 : end]):
-        shown = [start.match.string[start.match.start() :], *own]
+    following = lines[start.at + 1 : end]
+    if start.parser is go.failed_test:
+        earlier = lines[max(start.at - MAX_DISTANCE, 0) : start.at]
+        following = [*go.logged_before(start.match, earlier), *following]
+    for own in _readings(start, following):
+        shown = _cut([start.match.string[start.match.start() :], *own])
         bare = [line.strip() for line in shown]
         if start.parser in _GO_CRASHES and not go.has_stack(bare):
             continue
         failure = start.parser(start.match, bare)
-        failures.append(dataclasses.replace(failure, text="\n".join(shown)[:MAX_TEXT]))
-    return next((it for it in failures if len(it.frames) > 1), None) or max(
-        failures, key=lambda it: len(it.frames), default=None
-    )
+        last = max((at for at, line in enumerate(bare) if _OF_STACK.match(line)), default=0)
+        text = "\n".join(shown[: last + 1 + TRAILING_LINES])
+        failures.append(dataclasses.replace(failure, text=text[:MAX_TEXT]))
+        if len(failure.frames) > 1:
+            break
+    return max(failures, key=lambda it: (len(it.frames), bool(it.message)), default=None)
+
+
+def _cut(lines: list[str]) -> list[str]:
+    """Return the lines up to a sanitizer's summary, after which libFuzzer prints the input."""
+    ends = (at for at, line in enumerate(lines) if line.lstrip().startswith("SUMMARY: "))
+    return lines[: next(ends, len(lines)) + 1]
 
 
 def _readings(start: _Start, lines: Sequence[str]) -> Iterator[list[str]]:
     """Yield the lines after a report's first one, without their log prefix.
 
-    The first reading has only the lines of the same writer. The second allows the prefix to vary.
+    The first reading has only the lines of the same writer. Later ones allow the prefix to vary.
     """
-    before = start.match.string[: start.match.start()]
-    if start.parser in _GO_CRASHES:
-        # A logger or the test runner may put words of its own before the message.
-        before = _prefix_of_goroutine(before, lines)
-    before = before.rstrip()
-    if before and len(before) <= MAX_PREFIX:
+    is_go = start.parser in _GO_CRASHES
+    stack = go.GOROUTINE if is_go else _STACK
+    first = next(filter(None, map(stack.search, lines[: go.MAX_PREAMBLE])), start.match)
+    # A logger or a test runner may put words of its own before the first line.
+    anchors = (first,) if is_go else (start.match, first)
+    prefixes = dict.fromkeys(it.string[: it.start()].rstrip() for it in anchors)
+    for before in prefixes:
+        if not before or len(before) > MAX_PREFIX:
+            continue
         for pattern in (writer_pattern(before), shape(before, ())):
             prefix = re.compile(f"{pattern} ?")
             if own := [line[found.end() :] for line in lines if (found := prefix.match(line))]:
                 yield own
     yield list(lines)
-
-
-def _prefix_of_goroutine(before: str, lines: Sequence[str]) -> str:
-    found = next(filter(None, map(go.GOROUTINE.search, lines[: go.MAX_PREAMBLE])), None)
-    return found.string[: found.start()] if found else before

@@ -27,11 +27,15 @@ _RUST_SOURCE = re.compile(r"at (?P<file>.+?):(?P<line>\d{1,9})(?::\d+)?")
 
 _RESERVED = re.compile(
     r"(?:std|__gnu_cxx|__cxxabiv1|fuzzer|libfuzzer_sys|atheris|pybind11)::.*|_start"
-    r"|__(?!pyx_|libfuzzer_sys_run)\w.*|_(?:IO|Unwind|dl)_.*|_?Py(?!Init)[A-Z_].*"
+    r"|_+(?:[almt]san|ubsan|hwasan|sanitizer|interceptor|GI|libc|pthread|cxa|assert|Pyx|rust)\w*.*"
+    r"|operator\(\)|_(?:IO|Unwind|dl)_.*|_?Py(?!Init)[A-Z_].*"
     r"|operator (?:new|delete).*|rust_(?:begin_unwind|panic)|FuzzedDataProvider::.*"
 )
 """The names that belong to a runtime or a standard library, wherever they were compiled."""
-_RUST_LIBRARY = re.compile(r"(?:core|alloc|hashbrown|test|panic_abort|panic_unwind)::.*")
+_LIKELY_RESERVED = re.compile(
+    r"(?:core|alloc|hashbrown|test|panic_abort|panic_unwind)::.*|__(?!libfuzzer_sys_run).*"
+)
+"""The names that belong to a runtime unless a source file shows otherwise."""
 _C_LIBRARY = re.compile(
     r"(?:mem|str|stp|wcs|wmem)(?:[nl]?(?:case)?(?:cpy|cmp|len|cat|dup)|move|set|r?chr|str|mem|c?spn"
     r"|pbrk|to(?:k|u?ll?|d|f))|b(?:cmp|copy|zero|search)|ato(?:i|ll?|f)|qsort(?:_r)?"
@@ -44,8 +48,8 @@ _SYSTEM_FILE = re.compile(
     r"^/rustc/|/rustlib/src/|^library/(?:core|std|alloc)/|^/rust/deps/|/libfuzzer-sys-[\d.]+/"
     r"|compiler-rt/|libsanitizer/|sanitizer_common|libstdc\+\+|/libcxx(?:abi)?/|/include/c\+\+/"
     r"|^/usr/include/(?:[\w-]+/)?bits/|sysdeps/|/glibc-[\d.]+/|(?:^|/)Fuzzer[A-Z]\w+\.cpp$"
-    r"|^(?:\./)?(nptl|stdlib|assert|csu|malloc|libio|stdio-common|string|debug|elf)/\.\.?/"
-    r"|^\./(?:nptl|stdlib|assert|csu|libio)/|/include/python3"
+    r"|^(?:\./)?([a-z-]+)/\.\.?/\1/|^\./(?:nptl|stdlib|assert|csu|libio|malloc|stdio-common)/"
+    r"|/include/python3"
     r"|(?:^|/)(?:Objects|Python|Include|Programs)/[\w/.]+\.[ch]$|(?:^|/)Modules/main\.c$"
 )
 _SYSTEM_BINARY = re.compile(
@@ -124,6 +128,8 @@ def own_frames(calls: Sequence[Call]) -> tuple[Frame, ...]:
     if any(call.line and not _HARNESS.fullmatch(call.function) for call in own):
         # The program has debug information, so code without it was linked in from a runtime.
         own = [call for call in own if call.file or ".so" in call.binary]
+    if len(own) > 1 and own[-1].function == "main":
+        own.pop()
     return tuple(frame_of(call) for call in reversed(own))
 
 
@@ -131,7 +137,7 @@ def is_system(call: Call) -> bool:
     """Return whether a call is in a sanitizer, a fuzzer, an interpreter or a standard library."""
     if _RESERVED.fullmatch(call.function) or _SYSTEM_FILE.search(call.file):
         return True
-    if _RUST_LIBRARY.fullmatch(call.function) and not call.file:
+    if _LIKELY_RESERVED.fullmatch(call.function) and not call.file:
         return True
     return bool(
         _SYSTEM_BINARY.fullmatch(call.binary)

@@ -14,6 +14,7 @@ _BUILD_DETAILS = re.compile(
 _OPERATOR = re.compile(r"\boperator(?: ?(?:\(\)|\[\]|[-+*/%^&|~!=<>,]{1,3})|(?: \w+)+(?:\[\])?)")
 _CLOSURE = re.compile(r"\$_\d+|'(?:lambda|unnamed)\d*'|")
 _IMPLEMENTATION = re.compile(r"<(?:impl (?:.+? for )?)?(?:&|mut |dyn |\*const |\*mut )*([\w:]+)")
+_CYTHON = re.compile(r"__pyx_(?:pf|pw|f|gb)_(?P<name>\w+)")
 _LENGTH = re.compile(r"L?(\d{1,4})")
 
 
@@ -25,6 +26,8 @@ def function_name(symbol: str) -> str:
     >>> function_name("<rows::Row as core::fmt::Display>::fmt::{{closure}}::h0123456789abcdef")
     'rows::Row::fmt'
     """
+    if cython := _CYTHON.match(symbol):  # its names contain counters
+        return re.sub(r"(?:^|(?<=_))\d+", "", cython["name"])
     name = _BUILD_DETAILS.sub("", _unescaped(_demangled(symbol)))
     operators = _OPERATOR.findall(name)
     name = _OPERATOR.sub("operator", name).replace("->", "")
