@@ -340,6 +340,8 @@ def _is_another(known: Crash, crash: Crash) -> bool:
     call = where(failure, own)
     if call is None or known.fingerprint != coarser(failure, own):
         return False
+    if failure.tool:  # older versions did not parse the names of C++ and Rust
+        return call.function.rpartition("::")[2] not in known.example.failure.text
     frames = (frame for link in links(known.example.failure) for frame in link.frames)
     location = (original_name(call.module), call.function)
     return all((original_name(frame.module), frame.function) != location for frame in frames)

@@ -13,7 +13,7 @@ HANG = "Hang"
 LEAK = "memory leak"
 DATA_RACE = "data race"
 _KINDS = {OUT_OF_MEMORY: "memory", HANG: "hang", LEAK: "leak"}
-_WORDS = re.compile(r"(?:[A-Za-z][A-Za-z_'-]*+(?![\w.]\w|\d) *)*")
+_WORDS = re.compile(r"(?:[A-Za-z][A-Za-z_'-]*+(?= |[:,;.!]?(?: |$)|::) *)*")
 
 
 def failure(
@@ -30,10 +30,10 @@ def leading_words(message: str, limit: int) -> str:
     The last word is left out unless a value or punctuation follows it, as in "bad name alice".
 
     >>> leading_words("unknown command foo", 3), leading_words("Bad length: 12", 3)
-    ('unknown command', 'bad length')
+    ('unknown command', 'Bad length')
     """
     found = _WORDS.match(message)
-    words = found[0].lower().split() if found else []
+    words = found[0].split() if found else []
     if found and found.end() == len(message) and len(words) > 1:
         words.pop()
     return " ".join(words[:limit])

@@ -36,7 +36,8 @@ SANITIZER = re.compile(
 )
 FUZZER = re.compile(r"(?:==\d+== ?|^)ERROR: libFuzzer: (?P<error>.+)")
 UNDEFINED = re.compile(
-    r"(?<!\S)(?P<file>[^\s:]+?)(?:(?<!\.go)(?<!\.py):(?P<line>\d{1,9})(?::\d+)?|(?<=<unknown>)|(?<=\))): "
+    r"(?<!\S)(?P<file>[^\s:]+?)"
+    r"(?:(?<!\.go)(?<!\.py):(?P<line>\d{1,9})(?::\d+)?|(?<=<unknown>)|(?<=\))): "
     r"runtime error: (?P<error>.+)"
 )
 ASSERTION = re.compile(

@@ -18,9 +18,10 @@ MAX_HEADER = 2000
 """The number of characters of a line in which the start of a report is looked for."""
 
 _HINT = re.compile(
-    r"Sanitizer: |ERROR: libFuzzer: |: runtime error: |Assertion (?:[`']|failed: )|terminate called "
-    r"|uncaught exception of | panicked at |has overflowed its stack|memory allocation of "
-    r"|panic(?: serving \S+)?: |fatal error: |SIG[A-Z]+: |WARNING: DATA RACE|--- FAIL: "
+    r"Sanitizer: |ERROR: libFuzzer: |: runtime error: |Assertion (?:[`']|failed: )"
+    r"|terminate called |uncaught exception of | panicked at |has overflowed its stack"
+    r"|memory allocation of |panic(?: serving \S+)?: |fatal error: |SIG[A-Z]+: |WARNING: DATA RACE"
+    r"|--- FAIL: "
 )
 """A quick test for the lines that may begin a report."""
 
@@ -87,17 +88,18 @@ def last_report(lines: Sequence[str]) -> tuple[int, Failure] | None:
 
 def _starts(lines: Sequence[str]) -> Iterator[_Start]:
     """Yield the lines that look like the start of a report, the last one first."""
-    count = 0
+    count, goroutine_at = 0, len(lines) + go.MAX_PREAMBLE
     for at in reversed(range(len(lines))):
         line = lines[at][:MAX_HEADER]
+        if "goroutine " in line and go.GOROUTINE.search(line):
+            goroutine_at = at
         if not _HINT.search(line):
             continue
         matches = ((pattern.search(line), parser) for pattern, parser in _PARSERS)
         for match, parser in matches:
             if match is None:
                 continue
-            following = lines[at : at + go.MAX_PREAMBLE]
-            if parser not in _GO_CRASHES or any(map(go.GOROUTINE.search, following)):
+            if parser not in _GO_CRASHES or goroutine_at - at < go.MAX_PREAMBLE:
                 yield _Start(at, match, parser)
                 count += 1
             break
@@ -111,7 +113,9 @@ def _causes(start: _Start, failure: Failure, later: _Start, effect: Failure) -> 
     if later.parser is go.failed_test:
         return start.parser is go.race and effect.message.startswith("race detected")
     if later.parser is go.panic:
-        return start.parser is go.panic and between <= 2  # a recovered panic was raised again
+        # A panic in a deferred function is printed, indented, below the one that it interrupted.
+        is_nested = later.match.start() > start.match.start() or "[recovered" in start.match[0]
+        return start.parser is go.panic and between <= 2 and is_nested
     if between > MAX_DISTANCE:
         return False
     if rust.is_secondary(effect):

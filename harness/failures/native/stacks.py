@@ -13,6 +13,8 @@ MAX_CALLS = 300
 """The maximum number of innermost frames that are read from one stack."""
 MAX_GAP = 20
 """The maximum number of other lines between two frames of one stack."""
+MAX_PATH = 1000
+"""The number of characters at the end of a frame in which its source file is looked for."""
 UNKNOWN = "?"
 """The name of a source file or function that a report does not show."""
 
@@ -98,7 +100,7 @@ def _call(text: str) -> Call:
     binary = _BINARY.search(text)
     text = text[: binary.start()] if binary else text
     library = (binary["binary"] or "").rpartition("/")[2] if binary else ""
-    source = _SOURCE.search(text)
+    source = _SOURCE.search(text, max(len(text) - MAX_PATH, 0))
     if source is None or not (source.start() or source["line"]):
         return Call(function_name(text), binary=library)
     file = "" if source["file"] == "<null>" or "-cgu." in source["file"] else source["file"]
