@@ -28,6 +28,8 @@ def main(arguments: list[str], task: Callable[[Spec, Channel, Binary], int]) -> 
     limits.no_core_file()
     spec = read(pathlib.Path(arguments[0]))
     channel = Channel(spec.event_fd)
+    # Symbolizers would download debug information. LLVM 14 even takes an empty value for a URL.
+    os.environ.pop("DEBUGINFOD_URLS", None)
     try:
         check, subject = check_and_subject(spec)
         confinement.begin_loading(spec)

@@ -100,7 +100,6 @@ class Symbolizer:
                 stdin=subprocess.PIPE,
                 stdout=subprocess.PIPE,
                 stderr=subprocess.DEVNULL,
-                env={**os.environ, "DEBUGINFOD_URLS": ""},  # a lookup must not use the network
                 encoding="utf-8",
                 errors="replace",
             )
