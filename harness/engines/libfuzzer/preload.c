@@ -39,6 +39,8 @@ enum {
   MAX_LEAKED_FILES = 200,
   TICK_MS = 10,
   KNOWN_HANG_TICKS = 5,
+  RED_ZONE = 128,
+  MAX_STACK = 1 << 30,
   BREAKPOINT = 0xCC,
   GIVE_UP = 79, /* the exit code that asks for a new process */
 };
@@ -66,6 +68,8 @@ static Target target;
 static long main_thread;
 static int first_free_file;
 static sigjmp_buf after_execution, after_unwinding;
+static uintptr_t guard_frame;
+static void (*plain_longjmp)(sigjmp_buf, int), (*unpoison)(uintptr_t, size_t), (*skipped_frames)(void);
 static volatile sig_atomic_t is_running, is_unwinding;
 
 /* Events */
@@ -150,10 +154,16 @@ static struct trap *trap_at(uintptr_t address) {
 
 static int is_main_thread(void) { return syscall(SYS_gettid) == main_thread; }
 
-static void abandon(enum event kind, uint32_t detail, const uintptr_t *pcs, uint32_t depth) {
+/* ASan's own siglongjmp would clear the skipped frames too, but from a signal stack it reads
+ * /proc/self/maps, which takes as long as a hundred executions. */
+static void abandon(const greg_t *registers, enum event kind, uint32_t detail,
+                    const uintptr_t *pcs, uint32_t depth) {
+  uintptr_t lowest = (registers[REG_RSP] - RED_ZONE) & -8, size = guard_frame - lowest;
   is_running = 0;
   send(kind, detail, pcs, depth, shared->input, shared->size);
-  siglongjmp(after_execution, 1);
+  if (size > MAX_STACK) _exit(GIVE_UP); /* the target has switched to a stack of its own */
+  if (unpoison) unpoison(lowest, size);
+  plain_longjmp(after_execution, 1);
 }
 
 /* Returns ASan's mark for the memory at an address, such as "freed" or "after a heap block". */
@@ -176,7 +186,8 @@ static void on_trap(struct trap *trap, greg_t *registers) {
     struct stack stack;
     unwind(&stack);
     int is_access = trap->address == base + settings.access_error;
-    abandon(TRAP, is_access ? poison_at(registers[REG_RCX]) : 0, stack.pcs, stack.depth);
+    uint32_t poison = is_access ? poison_at(registers[REG_RCX]) : 0;
+    abandon(registers, TRAP, poison, stack.pcs, stack.depth);
   }
   patch(trap->address, trap->original);
   if (trap->address == base + settings.driver) registers[REG_RIP] = (greg_t)take_control;
@@ -195,7 +206,7 @@ static void on_signal(int number, siginfo_t *info, void *context) {
     uintptr_t distance = (uintptr_t)info->si_addr - registers[REG_RSP] + 4096;
     enum event kind = number == SIGSEGV && distance < 65536 ? OVERFLOW : SIGNAL;
     unwind(&stack);
-    if (settings.mode == FUZZ) abandon(kind, number, stack.pcs, stack.depth);
+    if (settings.mode == FUZZ) abandon(registers, kind, number, stack.pcs, stack.depth);
     send(kind, number, stack.pcs, stack.depth, NULL, 0);
   }
   /* The binary's own handler takes over. A faulting instruction raises its signal again. */
@@ -213,7 +224,7 @@ static int contains(const uintptr_t *values, size_t count, uintptr_t value) {
 
 /* Abandons an execution that exceeds its CPU time, or that loops where an earlier one did.
  * The looping function is the innermost one that was on the stack at every tick. */
-static void check_for_hang(void) {
+static void check_for_hang(const greg_t *registers) {
   static uintptr_t known[MAX_HANGS];
   static struct stack common, now;
   static uint64_t execution, ticks, known_count;
@@ -235,7 +246,7 @@ static void check_for_hang(void) {
   /* Other code may be inside the allocator, whose locks would stay held. */
   if (now.depth && now.functions[0] != looping && ticks % 8) return;
   if (!is_known && known_count < MAX_HANGS) known[known_count++] = looping;
-  abandon(HANG, 0, &looping, 1);
+  abandon(registers, HANG, 0, &looping, 1);
 }
 
 static void on_tick(int number, siginfo_t *info, void *context) {
@@ -247,7 +258,7 @@ static void on_tick(int number, siginfo_t *info, void *context) {
     unwind(&stack);
     send(SAMPLE, 0, stack.pcs, stack.depth, NULL, 0);
   } else if (!is_unwinding && is_running) {
-    check_for_hang();
+    check_for_hang(((ucontext_t *)context)->uc_mcontext.gregs);
   }
   errno = saved_errno;
 }
@@ -309,6 +320,9 @@ static void begin_executing(void) {
   struct stack unused;
   stack_t current;
   main_thread = syscall(SYS_gettid);
+  plain_longjmp = dlsym(RTLD_NEXT, "siglongjmp");
+  unpoison = dlsym(RTLD_DEFAULT, "__asan_unpoison_memory_region");
+  skipped_frames = dlsym(RTLD_DEFAULT, "__asan_handle_no_return");
   unwind(&unused); /* the unwinder initializes itself, which a signal handler must not do */
   dl_iterate_phdr(send_module, NULL);
   if (settings.mode == FUZZ || settings.reports_signals) {
@@ -329,6 +343,7 @@ static void recover(void) {
   void *coverage = (void *)(base + settings.coverage);
   ((void (*)(void *))(base + settings.clear_counters))(coverage);
   if (settings.reset_depth) ((void (*)(void *))(base + settings.reset_depth))(coverage);
+  if (skipped_frames) skipped_frames();
   int file = lowest_free_file();
   if (file < 0 || file > first_free_file + MAX_LEAKED_FILES) _exit(GIVE_UP);
 }
@@ -341,6 +356,7 @@ static int run_guarded(const uint8_t *data, size_t size) {
   shared->executions++;
   shared->is_running = 1;
   allocated = freed = 0;
+  guard_frame = (uintptr_t)__builtin_frame_address(0);
   if (sigsetjmp(after_execution, 0)) {
     recover();
   } else {
