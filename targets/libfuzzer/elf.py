@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import functools
+import itertools
 import mmap
 import pathlib
 import re
@@ -17,6 +18,7 @@ _SECTION: Final = struct.Struct("<II8xQQQI")
 _SYMBOL: Final = struct.Struct("<IBxHQQ")
 _RELOCATION: Final = struct.Struct("<Q8xQ")
 _PAIR: Final = struct.Struct("<QQ")
+_USUAL_UNWIND_TABLE: Final = b"\x01\x1b\x03\x3b"
 _EXECUTABLE, _INTERPRETER, _NEEDED, _RUN_PATHS = 2, 3, 1, (15, 29)
 
 
@@ -78,6 +80,22 @@ class Elf:
         relocations = _RELOCATION.iter_unpack(self.section(".rela.dyn"))
         fixed = (address for address, _ in _PAIR.iter_unpack(self.section("__sancov_pcs")))
         return {*fixed, *(address for place, address in relocations if place in table)}
+
+    @functools.cached_property
+    def unnamed_functions(self) -> list[Symbol]:
+        """The instrumented functions of a stripped file, named by their addresses.
+
+        Their bounds come from the table with which exceptions unwind the stack.
+        """
+        table, base = self.section(".eh_frame_hdr"), self.addresses(".eh_frame_hdr").start
+        if not table.startswith(_USUAL_UNWIND_TABLE):
+            return []
+        starts = [base + offset for offset, _ in struct.iter_unpack("<ii", table[12:])]
+        return [
+            Symbol(start, end - start, f"function_at_{start:x}")
+            for start, end in itertools.pairwise([*starts, self.addresses(".text").stop])
+            if start in self.instrumented
+        ]
 
     def own_libraries(self, origin: pathlib.Path, search_path: str) -> list[pathlib.Path]:
         """Return the needed libraries that the file's run path or `search_path` leads to."""

@@ -5,7 +5,7 @@
  *   fuzz   wraps the fuzz target. A failing execution is reported and abandoned, and libFuzzer
  *          continues as if the input had reached nothing.
  *   watch  changes nothing, but samples the stack, so that a hang can be located.
- *   serve  forks a watched process for each byte on the request pipe.
+ *   serve  runs the shared input in a watched fork, for each byte on the request pipe.
  *
  * Nothing that it reports is trusted: the driver replays the input in a new process.
  * preload.py writes the settings and reads the events, and must agree with this file. */
@@ -69,7 +69,8 @@ static long main_thread;
 static int first_free_file;
 static sigjmp_buf after_execution, after_unwinding;
 static uintptr_t guard_frame;
-static void (*plain_longjmp)(sigjmp_buf, int), (*unpoison)(uintptr_t, size_t), (*skipped_frames)(void);
+static void (*plain_longjmp)(sigjmp_buf, int);
+static void (*unpoison)(uintptr_t, size_t), (*skipped_frames)(void);
 static volatile sig_atomic_t is_running, is_unwinding;
 
 /* Events */
@@ -307,6 +308,11 @@ static void handle(int number, void (*handler)(int, siginfo_t *, void *), int fl
   if (!sigaction(number, &action, &old) && old.sa_sigaction != handler) previous[number] = old;
 }
 
+static void set_timer(int interval_ms) {
+  struct timeval tick = {0, interval_ms * 1000};
+  setitimer(ITIMER_PROF, &(struct itimerval){tick, tick}, NULL);
+}
+
 static int lowest_free_file(void) {
   int file = syscall(SYS_dup, settings.events);
   syscall(SYS_close, file);
@@ -334,8 +340,7 @@ static void begin_executing(void) {
   if (settings.finds_leaks) watch_allocations();
   first_free_file = lowest_free_file();
   handle(SIGPROF, on_tick, 0);
-  struct timeval tick = {0, TICK_MS * 1000};
-  setitimer(ITIMER_PROF, &(struct itimerval){tick, tick}, NULL);
+  if (settings.mode == FUZZ) set_timer(TICK_MS);
 }
 
 /* Erases the coverage of an abandoned execution, or libFuzzer would keep mutating its input. */
@@ -370,24 +375,31 @@ static int run_guarded(const uint8_t *data, size_t size) {
 }
 
 static int run_watched(const uint8_t *data, size_t size) {
-  static const struct itimerval never;
   if (!main_thread) begin_executing();
+  set_timer(TICK_MS);
   int result = target(data, size);
-  setitimer(ITIMER_PROF, &never, NULL);
+  set_timer(0);
   return result;
 }
 
-/* Returns in each child. The parent reports how the child ended, and waits for the next request. */
-static void serve(void) {
+static void run_shared_input(void) {
+  uint8_t *copy = malloc(shared->size); /* with the exact size, so that ASan sees an overflow */
+  prctl(PR_SET_PDEATHSIG, SIGKILL);
+  main_thread = syscall(SYS_gettid);
+  memcpy(copy, (const void *)shared->input, shared->size);
+  run_watched(copy, shared->size);
+  _exit(0);
+}
+
+/* Takes the place of the first execution, when the binary has initialized itself. */
+static int serve(const uint8_t *data, size_t size) {
   char request;
+  begin_executing();
   while (syscall(SYS_read, settings.requests, &request, 1) == 1) {
     int status;
     pid_t child = fork();
     if (child < 0) break;
-    if (!child) {
-      prctl(PR_SET_PDEATHSIG, SIGKILL);
-      return;
-    }
+    if (!child) run_shared_input();
     send(FORKED, child, NULL, 0, NULL, 0);
     while (waitpid(child, &status, 0) < 0)
       if (errno != EINTR) _exit(GIVE_UP);
@@ -397,12 +409,12 @@ static void serve(void) {
 }
 
 static int take_control(int *argc, char ***argv, Target callback) {
+  static const Target wrappers[] = {[FUZZ] = run_guarded, [WATCH] = run_watched, [SERVE] = serve};
   target = callback;
   sigaction(SIGTRAP, &previous[SIGTRAP], NULL);
   if (settings.mode == FUZZ) handle(SIGTRAP, on_signal, 0);
-  if (settings.mode == SERVE) serve();
   Driver driver = (Driver)(base + settings.driver);
-  return driver(argc, argv, settings.mode == FUZZ ? run_guarded : run_watched);
+  return driver(argc, argv, wrappers[settings.mode]);
 }
 
 static int find_base(struct dl_phdr_info *module, size_t size, void *unused) {
@@ -414,13 +426,14 @@ __attribute__((constructor)) static void install(void) {
   char *text = getenv("FUZZFARM_PRELOAD"), *others = getenv("FUZZFARM_OTHER_PRELOADS");
   if (!text) return;
   uintptr_t *fields = (uintptr_t *)&settings;
-  for (size_t i = 0; i < sizeof settings / sizeof *fields; i++) fields[i] = strtoul(text, &text, 10);
+  for (size_t i = 0; i < sizeof settings / sizeof *fields; i++)
+    fields[i] = strtoul(text, &text, 10);
   dl_iterate_phdr(find_base, NULL);
   handle(SIGTRAP, on_signal, 0);
   add_trap(settings.driver);
   for (uintptr_t offset; (offset = strtoul(text, &text, 10));) add_trap(offset);
   fcntl(settings.events, F_SETFD, FD_CLOEXEC);
-  if (settings.mode == FUZZ) {
+  if (settings.mode != WATCH) {
     size_t size = sizeof *shared + settings.capacity;
     shared = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED, settings.shared, 0);
     if (shared == MAP_FAILED) _exit(GIVE_UP);

@@ -128,9 +128,10 @@ class Shared:
         os.ftruncate(self.fd, _SHARED.size + capacity)
         self._memory = mmap.mmap(self.fd, 0)
 
-    def reset(self) -> None:
-        """Prepare the memory for a new process."""
-        _SHARED.pack_into(self._memory, 0, 0, 0, 0)
+    def reset(self, data: bytes = b"") -> None:
+        """Prepare the memory for a new process, which may take its input from there."""
+        _SHARED.pack_into(self._memory, 0, 0, 0, len(data))
+        self._memory[_SHARED.size : _SHARED.size + len(data)] = data
 
     @property
     def executions(self) -> int:

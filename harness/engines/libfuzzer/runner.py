@@ -11,7 +11,7 @@ from collections.abc import Callable
 from typing import Final
 
 from fuzzfarm.harness.engines.libfuzzer.binary import Binary
-from fuzzfarm.harness.engines.libfuzzer.preload import Event, Kind, Mode, Preload
+from fuzzfarm.harness.engines.libfuzzer.preload import Event, Kind, Mode, Preload, Shared
 from fuzzfarm.harness.engines.libfuzzer.process import Process, Stopwatch
 from fuzzfarm.harness.engines.libfuzzer.reports import Reports, last_words
 from fuzzfarm.harness.failures.exit_cause import cause_of
@@ -56,7 +56,7 @@ class _Execution:
         output, events = self.process.read()
         for event in events:
             if event.kind == Kind.FORKED:
-                self.pid = event.detail
+                self.pid, self.has_started = event.detail, True
             elif event.kind == Kind.EXITED:
                 self.code = os.waitstatus_to_exitcode(event.detail)
                 output += self.process.read()[0]
@@ -64,7 +64,8 @@ class _Execution:
                 self.samples.append(event.stack)
             else:
                 self.signal = self.signal or event
-        self.has_started |= _STARTED in output or _STARTED in self.process.output
+        if not is_fork:
+            self.has_started |= _STARTED in output or _STARTED in self.process.output
         self.is_ending |= any(text in output for text in _ENDING)
 
     def send(self, number: int) -> None:
@@ -82,7 +83,8 @@ class Runner:
         self.reports = Reports(binary)
         self.preload = Preload.of(binary)
         """The library, or None if it is unavailable or has failed."""
-        self._can_fork = True
+        self._can_fork, self._capacity = True, binary.check.max_size_bytes
+        self._shared = Shared(self._capacity)
         self._server: Process | None = None
         folder.mkdir(parents=True, exist_ok=True)
         self._input = folder / "candidate"
@@ -108,18 +110,21 @@ class Runner:
         return self.run(data, limit_s, leaks=leaks)
 
     def run_quickly(self, data: bytes, limit_s: float) -> Failure | None:
-        """Run an input in a fork of a process that has only loaded the binary, if possible.
+        """Run an input in a fork of a process that has initialized itself, if possible.
 
         It finds no leaks, because LeakSanitizer does not recognize the thread of a fork.
         """
-        if self.preload is not None and self._can_fork:
+        if self.preload is not None and self._can_fork and len(data) <= self._capacity:
             if self._server is None:
+                self._input.write_bytes(b"")
+                # libFuzzer's memory limit needs a thread, so the stopwatch replaces it as well.
+                command = [*self._command, "-rss_limit_mb=0"]
                 variables = self._binary.environment(leaks=False)
-                self._server = Process(self._command, variables, self.preload, Mode.SERVE)
-            self._input.write_bytes(data)
+                self._server = Process(command, variables, self.preload, Mode.SERVE, self._shared.fd)
+            self._shared.reset(data)
             self._server.request_fork()
             execution = self._watch(_Execution(self._server, None), limit_s, is_fork=True)
-            # A fork lacks the threads that the binary's constructors have started.
+            # A fork lacks the threads that the binary has started.
             threads = pathlib.Path(f"/proc/{self._server.pid}/task").glob("*")
             if execution.has_started and len([*threads]) == 1:
                 return self._failure(execution, limit_s)

@@ -65,10 +65,11 @@ class Functions:
 
     def __init__(self, path: str, elf: Elf) -> None:
         self._path, self._elf = path, elf
+        self.are_unnamed = not elf.addresses(".symtab") and not elf.section(".gnu_debuglink")
 
     def names_at(self, offset: int) -> list[str]:
         """Return the mangled names of the function that contains an offset."""
-        symbols = self._elf.symbols
+        symbols = self._elf.symbols or self._elf.unnamed_functions
         end = bisect.bisect_right(symbols, offset, key=lambda symbol: symbol.address)
         aliases = symbols[max(end - 4, 0) : end]
         return [it.name for it in aliases if offset < it.address + it.size]

@@ -49,9 +49,10 @@ class Symbolizer:
     def calls(self, location: Location) -> list[Call]:
         """Return the calls at a location, the innermost inlined one first."""
         if location not in self._known:
-            calls = self._look_up(location)
+            is_binary = location.module == self._binary
+            # In a stripped binary, the tools would name the nearest exported function.
+            calls = [] if is_binary and self._functions.are_unnamed else self._look_up(location)
             if not any(call.function for call in calls):
-                is_binary = location.module == self._binary
                 names = self._functions.names_at(location.offset) if is_binary else []
                 calls = [Call(min(names, default=""), "")]
             self._known[location] = calls

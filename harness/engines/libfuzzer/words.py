@@ -39,7 +39,7 @@ def strings(elf: Elf) -> Iterator[bytes]:
     """Yield the short strings whose addresses the instrumented functions load."""
     code, code_start = elf.section(".text")[:_MAX_CODE_BYTES], elf.addresses(".text").start
     constants, constants_at = elf.section(".rodata"), elf.addresses(".rodata")
-    for symbol in elf.symbols:
+    for symbol in elf.symbols or elf.unnamed_functions:
         start = symbol.address - code_start
         if symbol.address not in elf.instrumented or RUNTIME.match(symbol.name):
             continue
