@@ -24,6 +24,8 @@ Recognizer = Callable[[str, Options], Sequence[str]]
 """A function that returns the selections for a text, or none if the text is not of its kind."""
 
 RECOGNIZERS: Final = (
+    f"{BUILT_IN}.gofuzz.naming:recognize",
+    f"{BUILT_IN}.libfuzzer.cargo_naming:recognize",
     f"{BUILT_IN}.pyfunction.naming:recognize",
     f"{BUILT_IN}.pyharness.naming:recognize",
     f"{BUILT_IN}.libfuzzer.naming:recognize",
@@ -31,6 +33,8 @@ RECOGNIZERS: Final = (
 _OWN: Final = re.compile(
     r"py(?:harness|function):[\w*]+@(?:file|name)://(.+?)(==[\w.!+-]+)?(#\d+)?"
 )
+_IN_FOLDER: Final = re.compile(r"(?:gofuzz:[\w*]+@package|libfuzzer:[\w*]+@cargo)://(.+?)()(#\d+)?")
+"""A Go function or a cargo-fuzz target, which users write as `./FOLDER:NAME`."""
 
 
 def selections_of(text: str, options: Options | None = None) -> tuple[str, ...]:
@@ -75,7 +79,7 @@ def selection_of(text: str, like: str = "") -> str:
 
 def named_in(selection: str) -> tuple[str, dict[str, list[str]]]:
     """Return the harness or function of a selection and its options, or "" and none."""
-    found = _OWN.fullmatch(selection)
+    found = _OWN.fullmatch(selection) or _IN_FOLDER.fullmatch(selection)
     return split_options(found[1]) if found else ("", {})
 
 
@@ -86,15 +90,20 @@ def short_form(selection: str) -> str:
     'fuzz/fuzz_x.py -max_len=64 #2'
     >>> short_form("pyfunction:call@name://lib:loads?format=toml&package=lib==1.0")
     'lib:loads@lib==1.0 --format toml'
+    >>> short_form("gofuzz:fuzz@package://parser?func=FuzzParse")
+    './parser:FuzzParse'
     >>> short_form("resp:parse@redis-py")
     'resp:parse@redis-py'
     """
-    found = _OWN.fullmatch(selection)
+    found = _OWN.fullmatch(selection) or _IN_FOLDER.fullmatch(selection)
     if found is None:
         return selection
     from fuzzfarm.targets.toolkit.companions import FLAGS
 
     name, options = split_options(found[1])
+    if found.re is _IN_FOLDER:
+        folder = name if name.startswith((".", "/")) else f"./{name}"
+        name = ":".join((folder, *options.pop("func", ()), *options.pop("bin", ())))
     package = "".join(f"@{it}" for it in options.pop("package", ()))
     options.pop("in", None)  # the folder of a function follows from the path that was typed
     words = [shlex.quote(name + (package + found[2] if package and found[2] else ""))]

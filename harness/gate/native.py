@@ -1,0 +1,98 @@
+"""Determines which changed files affect a target that is compiled, such as a libFuzzer binary."""
+
+from __future__ import annotations
+
+import functools
+import itertools
+import os
+import pathlib
+import subprocess
+from collections.abc import Iterable, Sequence
+from typing import Final
+
+from fuzzfarm.harness.crashes import rulings
+from fuzzfarm.harness.gate.file_kinds import Kind, kind_of
+from fuzzfarm.targets.discovery.selection import Selected
+
+_GO_TIMEOUT_S: Final = 120.0
+_CORPORA: Final = frozenset(("corpus", "corpora", "artifacts", "seeds", "seed_corpus"))
+
+
+def own_data(selected: Selected, files: Iterable[pathlib.Path]) -> list[pathlib.Path]:
+    """Return the absolute `files` that are the target's seeds, dictionary or options."""
+    subject = selected.subject
+    settings = subject.described.settings if subject.described else {}
+    paths = [*settings.get("seeds", ())]
+    paths += [subject.inputs.dictionary] if subject.inputs and subject.inputs.dictionary else []
+    options = f"{pathlib.Path(settings.get('binary', '')).name}.options"
+    own = _resolved(paths)
+    return [file for file in files if file.name == options or any(map(file.is_relative_to, own))]
+
+
+def used(
+    selected: Selected, files: Sequence[pathlib.Path], root: pathlib.Path
+) -> list[pathlib.Path]:
+    """Return the absolute `files` that may go into the target's binary.
+
+    A file counts unless it is known not to. The settings may list all `sources`. The compiler's
+    own list settles it only for files in its language, because a build may read any other file.
+    """
+    settings = selected.subject.described.settings if selected.subject.described else {}
+    sources, compiled = (_resolved(settings.get(key, ())) for key in ("sources", "compiled"))
+    decisions = rulings.place(selected.found).parent.resolve()
+
+    def is_used(file: pathlib.Path) -> bool:
+        if any(map(file.is_relative_to, (*sources, *compiled))):
+            return True
+        if sources:
+            return file.name == "pyproject.toml"  # it holds the build command
+        if compiled and file.suffix == ".rs":
+            return file.name == "build.rs"
+        if selected.found.name == "gofuzz" and file.suffix == ".go":
+            return _is_in_go_test(file, pathlib.Path(settings["folder"]).resolve())
+        path = file.relative_to(root)
+        kind = kind_of(path)
+        if kind is Kind.DATA and (file.is_relative_to(decisions) or _is_fuzzer_data(path)):
+            return False
+        if kind is Kind.CODE:  # it may generate sources for a binary, unlike for cargo and go
+            return selected.subject_name.startswith("file:")
+        return kind in (Kind.ALL, Kind.DATA)
+
+    return [file for file in files if is_used(file)]
+
+
+def _is_in_go_test(file: pathlib.Path, package: pathlib.Path) -> bool:
+    if file.name.endswith("_test.go"):
+        return file.parent == package
+    folders = _go_dependencies(package)
+    return not folders or file.parent in folders
+
+
+@functools.cache
+def _go_dependencies(package: pathlib.Path) -> set[pathlib.Path]:
+    """Return the folders of the packages that a package's tests import, or none if go fails."""
+    try:
+        done = subprocess.run(
+            ["go", "list", "-deps", "-test", "-f", "{{.Dir}}", "."],
+            cwd=package,
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            timeout=_GO_TIMEOUT_S,
+            check=True,
+        )
+    except (OSError, subprocess.SubprocessError):
+        return set()
+    return _resolved(map(os.fsdecode, done.stdout.splitlines()))
+
+
+def _is_fuzzer_data(path: pathlib.Path) -> bool:
+    """Return whether a file is a seed, a dictionary or the options of some fuzz target."""
+    folders = path.parts[:-1]
+    if path.suffix in (".dict", ".options") or path.name.endswith("_seed_corpus.zip"):
+        return True
+    is_go_seed = ("testdata", "fuzz") in itertools.pairwise(folders)
+    return is_go_seed or any(it in _CORPORA or it.endswith("_seed_corpus") for it in folders)
+
+
+def _resolved(paths: Iterable[str]) -> set[pathlib.Path]:
+    return {pathlib.Path(path).resolve() for path in paths}
