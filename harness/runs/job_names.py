@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from typing import Final
 
 _OWN_CODE: Final = re.compile(
-    r"py\w+:\w+@(?:name|file)://([^?=#]+)(?:\?[^#]*?)?(==[^=&#]+)?(#\d+)?"
+    r"(?:py\w+|libfuzzer):\w+@(?:name|file)://([^?=#]+)(?:\?[^#]*?)?(==[^=&#]+)?(#\d+)?"
 )
 _IN_FOLDER: Final = re.compile(
     r"\w+:fuzz@(?:package|cargo)://([^?]+)\?(?:.*&)?(?:func|bin)=([\w-]+)[^#]*(#\d+)?"

@@ -27,6 +27,8 @@ from fuzzfarm.harness.runs.omissions import Omissions
 
 WHOLE: Final = 5
 """The number of crashes that are shown with location and input. Further ones get one line each."""
+MANY_EXECUTIONS = 10_000
+"""The count from which a missing estimate means that the engine takes no samples."""
 LIKELY: Final = 0.995
 """The probability from which new coverage is reported as almost certain."""
 
@@ -232,6 +234,8 @@ def _more(end: JobFinished) -> str:
             f"no input was run: the worker was still starting after {end.active_s:.0f} s; give it "
             "more time"
         )
+    if end.chance_next_hour is None and end.executions >= MANY_EXECUTIONS:
+        return "no estimate of whether more fuzzing would find new coverage is available"
     if end.chance_next_hour is None:
         return "too few executions to estimate whether more fuzzing would find new coverage"
     if end.chance_next_hour >= LIKELY:

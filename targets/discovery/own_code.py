@@ -31,7 +31,7 @@ RECOGNIZERS: Final = (
     f"{BUILT_IN}.libfuzzer.naming:recognize",
 )
 _OWN: Final = re.compile(
-    r"py(?:harness|function):[\w*]+@(?:file|name)://(.+?)(==[\w.!+-]+)?(#\d+)?"
+    r"(?:pyharness|pyfunction|libfuzzer):[\w*]+@(?:file|name)://(.+?)(==[\w.!+-]+)?(#\d+)?"
 )
 _IN_FOLDER: Final = re.compile(r"(?:gofuzz:[\w*]+@package|libfuzzer:[\w*]+@cargo)://(.+?)()(#\d+)?")
 """A Go function or a cargo-fuzz target, which users write as `./FOLDER:NAME`."""
@@ -101,6 +101,8 @@ def short_form(selection: str) -> str:
     from fuzzfarm.targets.toolkit.companions import FLAGS
 
     name, options = split_options(found[1])
+    if selection.startswith("libfuzzer:") and found.re is _OWN and "/" not in name:
+        name = f"./{name}"
     if found.re is _IN_FOLDER:
         folder = name if name.startswith((".", "/")) else f"./{name}"
         name = ":".join((folder, *options.pop("func", ()), *options.pop("bin", ())))

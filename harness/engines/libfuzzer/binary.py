@@ -78,6 +78,12 @@ class Binary:
             required += ":detect_leaks=0"
         for name in _SANITIZERS:
             own = self.variables.get(f"{name}_OPTIONS")
-            options = (_DEFAULTS.get(name), own, required, _FATAL.get(name), name == "ASAN" and asan)
+            options = (
+                _DEFAULTS.get(name),
+                own,
+                required,
+                _FATAL.get(name),
+                name == "ASAN" and asan,
+            )
             variables[f"{name}_OPTIONS"] = ":".join(it for it in options if it)
         return variables

@@ -62,7 +62,9 @@ def prepare(selected: Selected, home: pathlib.Path) -> Selected:
         raise FarmError(f"{selected.name} names no binary: write fuzz run ./build/fuzz_parse")
     path = pathlib.Path(settings["binary"])
     if not path.exists():
-        raise MissingError(f"the binary {path} does not exist: build it, or run this in its project")
+        raise MissingError(
+            f"the binary {path} does not exist: build it, or run this in its project"
+        )
     if not naming.is_binary(path):
         raise FarmError(f"{path} is not a libFuzzer binary: {naming.HOW_TO_BUILD}")
     if not os.access(path, os.X_OK):

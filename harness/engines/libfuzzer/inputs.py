@@ -7,10 +7,15 @@ import hashlib
 import pathlib
 import random
 import shutil
+import time
 from collections.abc import Iterable
+from typing import Final
 
 from fuzzfarm.harness.protocol.corpus_index import IDLE, NEEDED, SPENT, Ledger
 from fuzzfarm.harness.protocol.spec import Spec
+
+ADOPTION_S: Final = 3.0
+"""The time within which the supervisor moves a published input to the corpus."""
 
 
 class Inputs:
@@ -26,7 +31,8 @@ class Inputs:
             folder.mkdir(parents=True)
         self._seen = set(spec.deadly)
         """The SHA-256 of each input that is in a folder or was excluded."""
-        self._published: set[str] = set()
+        self._published: dict[str, tuple[str, float]] = {}
+        """The SHA-256 and the time of each input that was published, by libFuzzer's name."""
         self._index = Ledger(pathlib.Path(spec.ledger)) if spec.store else None
         files = [path for folder in spec.seeds for path in pathlib.Path(folder).glob("*")]
         files += map(pathlib.Path, spec.inputs)
@@ -74,14 +80,24 @@ class Inputs:
             data = path.read_bytes()
             if hashlib.sha1(data, usedforsecurity=False).hexdigest() != path.name:
                 return
-            self._published.add(path.name)
-            self._seen.add(hashlib.sha256(data).hexdigest())
+            name = hashlib.sha256(data).hexdigest()
+            self._published[path.name] = (name, time.monotonic())
+            self._seen.add(name)
             # The name has libFuzzer's length, so the supervisor waits until the content matches.
             pathlib.Path(self._spec.corpus, path.name).write_bytes(data)
+
+    def take_replaced(self) -> list[str]:
+        """Return the SHA-256 of the published inputs that libFuzzer has replaced by smaller ones."""
+        present = {path.name for path in self.found.iterdir()}
+        # A verdict must not arrive before the supervisor has added the input to the corpus.
+        latest_s = time.monotonic() - ADOPTION_S
+        gone = [it for it, (_, at_s) in self._published.items() if at_s < latest_s]
+        return [self._published.pop(name)[0] for name in gone if name not in present]
 
     def keep(self, paths: Iterable[pathlib.Path]) -> None:
         """Move files into the folder that every complete start loads."""
         for path in paths:
+            self._published.pop(path.name, None)
             path.replace(self.kept / hashlib.sha256(path.read_bytes()).hexdigest())
 
     def remove(self) -> None:

@@ -51,7 +51,7 @@ typedef int (*Target)(const uint8_t *, size_t);
 typedef int (*Driver)(int *, char ***, Target);
 struct stack { uint32_t depth; uintptr_t pcs[MAX_FRAMES], functions[MAX_FRAMES]; };
 struct trap { uintptr_t address; uint8_t original; };
-struct shared { uint64_t executions, is_running, size; uint8_t input[]; };
+struct shared { uint64_t executions, is_running, size, slowest_ms; uint8_t input[]; };
 
 /* The settings, in the order in which they arrive. Addresses are relative to the binary. */
 static struct {
@@ -217,6 +217,8 @@ static void on_signal(int number, siginfo_t *info, void *context) {
 
 /* Hangs */
 
+static volatile uint64_t ticked_execution, ticks;
+
 static int contains(const uintptr_t *values, size_t count, uintptr_t value) {
   while (count--)
     if (values[count] == value) return 1;
@@ -228,9 +230,9 @@ static int contains(const uintptr_t *values, size_t count, uintptr_t value) {
 static void check_for_hang(const greg_t *registers) {
   static uintptr_t known[MAX_HANGS];
   static struct stack common, now;
-  static uint64_t execution, ticks, known_count;
-  if (execution != shared->executions) {
-    execution = shared->executions, ticks = 0;
+  static size_t known_count;
+  if (ticked_execution != shared->executions) {
+    ticked_execution = shared->executions, ticks = 0;
     return;
   }
   unwind(&now);
@@ -368,6 +370,8 @@ static int run_guarded(const uint8_t *data, size_t size) {
     is_running = 1;
     result = target(data, size);
     is_running = 0;
+    if (ticked_execution == shared->executions && ticks * TICK_MS > shared->slowest_ms)
+      shared->slowest_ms = ticks * TICK_MS;
     if (allocated > freed) report_survivor();
   }
   shared->is_running = 0;

@@ -30,7 +30,7 @@ _SUPPRESSIBLE_ERRORS: Final = re.compile(
 )
 """The functions that report an error which the binary may turn out to ignore or to catch."""
 _HEADER: Final = struct.Struct("<4I")
-_SHARED: Final = struct.Struct("<3Q")
+_SHARED: Final = struct.Struct("<4Q")
 
 
 class Mode(enum.IntEnum):
@@ -130,7 +130,7 @@ class Shared:
 
     def reset(self, data: bytes = b"") -> None:
         """Prepare the memory for a new process, which may take its input from there."""
-        _SHARED.pack_into(self._memory, 0, 0, 0, len(data))
+        _SHARED.pack_into(self._memory, 0, 0, 0, len(data), 0)
         self._memory[_SHARED.size : _SHARED.size + len(data)] = data
 
     @property
@@ -139,9 +139,14 @@ class Shared:
         return int(_SHARED.unpack_from(self._memory)[0])
 
     @property
+    def slowest_s(self) -> float:
+        """The CPU seconds of the slowest execution that passed, in steps of the library's timer."""
+        return int(_SHARED.unpack_from(self._memory)[3]) / 1000
+
+    @property
     def input(self) -> bytes | None:
         """The input that is running, or None between executions."""
-        _, is_running, size = _SHARED.unpack_from(self._memory)
+        _, is_running, size, _ = _SHARED.unpack_from(self._memory)
         return self._memory[_SHARED.size : _SHARED.size + size] if is_running else None
 
 

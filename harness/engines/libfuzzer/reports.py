@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import math
 import re
 import signal
 from collections.abc import Sequence
@@ -54,7 +55,7 @@ class Reports:
             return failure
         return dataclasses.replace(failure, text=failure.text.replace("AddressSanitizer: ", ""))
 
-    def of_hang(self, output: str, samples: Sequence[Sequence[Location]], limit_s: float) -> Failure:
+    def of_hang(self, output: str, samples: Sequence[Sequence[Location]]) -> Failure:
         """Return a hang in the innermost function that all samples of the stack contain.
 
         Without samples, the output has the stack that libFuzzer printed when it was aborted.
@@ -67,7 +68,7 @@ class Reports:
         common = set.intersection(*({call.function for _, call in it} for it in calls))
         start = next((at for at, (_, call) in enumerate(calls[-1]) if call.function in common), 0)
         lines = (symbolizer.line(number, *it) for number, it in enumerate(calls[-1][start:]))
-        header = f"==0== ERROR: libFuzzer: timeout after {max(round(limit_s), 1)} seconds"
+        header = f"==0== ERROR: libFuzzer: timeout after {math.ceil(self._binary.check.timeout_s)} seconds"
         return self._limit("hang", "Hang", "\n".join((header, *lines, "")))
 
     def of_memory(self, used_mib: int) -> Failure:

@@ -106,7 +106,7 @@ class Runner:
         elif NO_PTRACE in process.text and self._binary.finds_leaks:
             self._binary.finds_leaks = False
         else:
-            return self._failure(execution, limit_s)
+            return self._failure(execution)
         return self.run(data, limit_s, leaks=leaks)
 
     def run_quickly(self, data: bytes, limit_s: float) -> Failure | None:
@@ -120,14 +120,16 @@ class Runner:
                 # libFuzzer's memory limit needs a thread, so the stopwatch replaces it as well.
                 command = [*self._command, "-rss_limit_mb=0"]
                 variables = self._binary.environment(leaks=False)
-                self._server = Process(command, variables, self.preload, Mode.SERVE, self._shared.fd)
+                self._server = Process(
+                    command, variables, self.preload, Mode.SERVE, self._shared.fd
+                )
             self._shared.reset(data)
             self._server.request_fork()
             execution = self._watch(_Execution(self._server, None), limit_s, is_fork=True)
             # A fork lacks the threads that the binary has started.
             threads = pathlib.Path(f"/proc/{self._server.pid}/task").glob("*")
             if execution.has_started and len([*threads]) == 1:
-                return self._failure(execution, limit_s)
+                return self._failure(execution)
             self._can_fork = False
             self._server.close()
         return self.run(data, limit_s, leaks=False)
@@ -160,7 +162,7 @@ class Runner:
                     execution.samples.clear()
                 execution.send(signal.SIGKILL if execution.samples else signal.SIGABRT)
 
-    def _failure(self, execution: _Execution, limit_s: float) -> Failure | None:
+    def _failure(self, execution: _Execution) -> Failure | None:
         output, locate = execution.process.text, execution.process.modules.locate
         output = output.partition(f"Running: {self._input}\n")[2] or output
         event = execution.signal
@@ -168,7 +170,7 @@ class Runner:
             return self.reports.of_memory(execution.excess_mib)
         if execution.is_late:
             samples = [event.stack] if event else execution.samples
-            return self.reports.of_hang(output, [*map(locate, samples)], limit_s)
+            return self.reports.of_hang(output, [*map(locate, samples)])
         if not execution.code:
             return None
         if event is not None:

@@ -23,7 +23,8 @@ from fuzzfarm.harness.engines.libfuzzer.sightings import Sightings
 from fuzzfarm.harness.engines.libfuzzer.verdicts import Verdicts
 from fuzzfarm.harness.failures.exit_cause import EXTERNAL, cause_of
 from fuzzfarm.harness.protocol.channel import Channel
-from fuzzfarm.harness.protocol.messages import Progress
+from fuzzfarm.harness.protocol.corpus_index import IDLE
+from fuzzfarm.harness.protocol.messages import Measured, Progress
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit.companions import SEARCH_FLAGS
@@ -130,7 +131,9 @@ class _Worker:
             flags |= {"timeout": 0, "detect_leaks": 0}
             # ASan then rejects a huge block before it spends a third of a second on marking it.
             limit = f"max_allocation_size_mb={binary.malloc_limit_mib}"
-            variables = binary.environment(leaks=False, asan="" if binary.may_return_null else limit)
+            variables = binary.environment(
+                leaks=False, asan="" if binary.may_return_null else limit
+            )
         arguments = [f"-{name}={value}" for name, value in flags.items()]
         arguments += [f"-dict={self._dictionary}"] if self._dictionary else []
         command = binary.command(spec.folder, *arguments, *map(str, folders))
@@ -251,12 +254,15 @@ class _Worker:
         if now_s - self._exchanged_s >= EXCHANGE_S:
             self._exchanged_s = now_s
             self._inputs.exchange()
+            if self._spec.store and (replaced := self._inputs.take_replaced()):
+                self._channel.say(Measured(dict.fromkeys(replaced, IDLE), ()))
 
     def _report(self) -> None:
         self._reported_s = time.monotonic()
         note = notes.note(self._binary, can_continue=self._verdicts.can_continue)
         counts = self._sightings.take_counts()
-        self._channel.say(Progress(self._executions, 0.0, counts, (), 0, 0, 0, note=note))
+        slowest_s = self._shared.slowest_s
+        self._channel.say(Progress(self._executions, slowest_s, counts, (), 0, 0, 0, note=note))
 
 
 def main(arguments: list[str]) -> int:
