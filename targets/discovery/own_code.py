@@ -5,6 +5,7 @@ A path is recognized by its content. Text that is already a selection keeps its 
 
 from __future__ import annotations
 
+import os
 import pathlib
 import re
 import shlex
@@ -55,6 +56,8 @@ def recognized(text: str, options: Options | None = None) -> tuple[str, ...]:
     for reference in RECOGNIZERS:
         recognize: Recognizer = load(reference)
         found += recognize(text, options or {})
+        if found and ":" in text and not os.path.lexists(text):
+            break  # the folder in `parser:FuzzParse` could also be read as a Python package
     return tuple(found)
 
 

@@ -31,6 +31,8 @@ def recognize(text: str, options: Options) -> list[str]:
         sources = [path] if wanted and is_go and not is_pattern else packages_in(path)
     elif text.endswith(".go") and os.path.isfile(path):  # noqa: PTH113 - as above
         is_go, sources = True, [path]
+    elif is_pattern:
+        raise FarmError(f"the folder {path} does not exist: correct the path")
     else:
         return []
     functions = [(it, name) for it in sources for name in functions_in(it)]

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from fuzzfarm.harness.engines.go import building, programs
 from fuzzfarm.harness.engines.interface import Capabilities, Engine, InputFormat
+from fuzzfarm.harness.engines.python_program import python_program
 from fuzzfarm.targets.discovery.selection import Selected
 
 
@@ -17,6 +18,7 @@ ENGINE = Engine(
     name="go",
     fuzz=programs.Fuzzer,
     replay=programs.Replay,
+    minimize=python_program("fuzzfarm.harness.engines.go.minimize"),
     measure=programs.Measure,
     prepare=building.prepare,
     digest=digest,

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import abc
 import collections
 import contextlib
 import hashlib
@@ -9,6 +10,7 @@ import json
 import pathlib
 import re
 import shutil
+import signal
 import tempfile
 import time
 import weakref
@@ -16,7 +18,7 @@ from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
 from fuzzfarm.harness.engines.external_program import ExternalProgram
-from fuzzfarm.harness.engines.go import reports, scratch
+from fuzzfarm.harness.engines.go import launching, reports, scratch
 from fuzzfarm.harness.engines.interface import Command, Setting
 from fuzzfarm.harness.failures.failure import Failure, to_record
 from fuzzfarm.harness.failures.fingerprint import fingerprint
@@ -28,8 +30,6 @@ from fuzzfarm.targets.gofuzz import source
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import dictionaries
 
-STACK_MIB: Final = 64
-"""The stack limit. Go's own is 1 GB, which an endless recursion takes many seconds to fill."""
 DEFER_S: Final = 3.0
 """The time at the start of a job in which slow inputs are postponed instead of awaited."""
 _STATUS: Final = "fuzzfarm: {"
@@ -48,45 +48,32 @@ class _GoProgram(ExternalProgram):
         self.root = self.testdata = pathlib.Path()
         """The scratch folder, and the mirror's `testdata/fuzz/NAME`. `command` creates them."""
 
+    @abc.abstractmethod
     def flags(self, spec: Spec) -> Sequence[str]:
         """Put the inputs in place, and return the test binary's flags."""
-        raise NotImplementedError
 
     def variables(self, spec: Spec) -> dict[str, str]:
         """Return the environment variables that control the hooks."""
         del spec
-        return {
-            "FUZZFARM_TIMEOUT_MS": str(round(1000 * self.setting.selected.check.timeout_s)),
-            "FUZZFARM_MEMORY_MIB": str(self.settings["memory_mib"]),
-            "FUZZFARM_STACK_MIB": str(STACK_MIB),
-            "GOTRACEBACK": "single",
-            "TMPDIR": str(self.root),
-        }
+        return launching.variables(self.settings, self.setting.selected.check.timeout_s, self.root)
 
     def arguments(self, spec: Spec) -> Sequence[str]:
         """Return a command that runs the binary in the mirror of its package."""
-        binary = [self.settings["binary"], "-test.paniconexit0", *self.flags(spec)]
+        binary = [*launching.binary(self.settings), *self.flags(spec)]
         return ["/bin/sh", "-c", 'cd "$0" && exec "$@"', str(self.testdata.parents[2]), *binary]
 
     def command(self, spec: Spec, spec_file: pathlib.Path) -> Command:
         """Create the scratch folder, and return the command."""
         self.root = pathlib.Path(tempfile.mkdtemp(prefix=".go-", dir=spec.folder)).absolute()
         weakref.finalize(self, shutil.rmtree, self.root, ignore_errors=True)
-        inputs = pathlib.Path(self.settings["folder"], "testdata", "fuzz", self.function)
-        module = pathlib.Path(self.settings["module"])
-        self.testdata = scratch.mirror(module, inputs, self.root / "module")
+        self.testdata = scratch.mirror(self.settings, self.root)
         arguments, variables = super().command(spec, spec_file)
-        # A job has one core, and Go switches goroutines much faster within one thread.
-        return Command(arguments, {"GOMAXPROCS": "1", **variables, **self.variables(spec)})
+        return Command(arguments, {**variables, **self.variables(spec)})
 
     def failure(self, spec: Spec, code: int) -> Failure | None:
         """Return the failure in the output."""
         del spec
-        return self.parsed(self.output, code)
-
-    def parsed(self, text: str, code: int) -> Failure:
-        """Return the failure in the output of a process that exited with `code`."""
-        return reports.failure_of(text, code, self.function, pathlib.Path(self.settings["folder"]))
+        return reports.failure_of(self.output, code, self.settings)
 
     def refusal(self, problem: str) -> Refused:
         """Return the message for a function that cannot run, with the reason that Go printed."""
@@ -100,19 +87,20 @@ class _GoProgram(ExternalProgram):
 class Replay(_GoProgram):
     """Runs one input as `go test` does."""
 
+    abort_signal = signal.SIGQUIT
     _has_run = False
 
     def flags(self, spec: Spec) -> Sequence[str]:
         """Put the input into `testdata`, and select it."""
         data = pathlib.Path(spec.inputs[0]).read_bytes()
-        (self.testdata / "input").write_bytes(data)
-        return ["-test.v", f"-test.run=^{self.function}$/^input$"]
+        (self.testdata / launching.INPUT).write_bytes(data)
+        return launching.replay_flags(self.function)
 
     def messages(self, line: str) -> Iterator[Message]:
         """Extend the deadline while the hooks watch the time, and reject an input that never ran."""
-        self._has_run |= line.endswith(f"=== RUN   {self.function}/input")
-        if running := re.fullmatch(r"fuzzfarm: running (\d+)", line):
-            yield messages.Begun(int(running[1]))
+        self._has_run |= line.endswith(f"=== RUN   {self.function}/{launching.INPUT}")
+        if line.endswith("fuzzfarm: running"):
+            yield Progress(1, 0.0, {}, (), 0, 0, 0)
         elif line in ("PASS", "FAIL") and not self._has_run:
             yield self.refusal("did not run the input")
 
@@ -226,7 +214,7 @@ class Fuzzer(_GoProgram):
 
     def _sighting(self, group: int, path: pathlib.Path) -> Iterator[Message]:
         text = path.with_suffix(".txt").read_text(encoding="utf-8", errors="replace")
-        failure, size = self.parsed(text, 1), path.stat().st_size
+        failure, size = reports.failure_of(text, 1, self.settings), path.stat().st_size
         mark = self._marks[group] = fingerprint(failure, ())
         if size < self._smallest.get(mark, size + 1):
             self._smallest[mark] = size

@@ -9,7 +9,8 @@ import dataclasses
 import pathlib
 import re
 import textwrap
-from typing import Final
+from collections.abc import Mapping
+from typing import Any, Final
 
 from fuzzfarm.harness.failures.exit_cause import cause_of
 from fuzzfarm.harness.failures.failure import MAX_TEXT, Failure, Frame
@@ -21,10 +22,17 @@ _HOOK: Final = re.compile(r"^ *fuzzfarm: (hang|memory|exit|failed)\b.*\n", re.MU
 _WORKER_EXIT: Final = re.compile(r"terminated unexpectedly: exit status (\d+)")
 _NOISE: Final = re.compile(r"^(?:fuzzfarm: running|fuzz: elapsed:|=== [A-Z]+ ).*\n", re.MULTILINE)
 _OWN_CALLS: Final = re.compile(r"^(?:runtime/debug\.Stack|testing\.farm\w+)\(.*\n.*\n", re.MULTILINE)
+_TEST_RUNNER: Final = re.compile(
+    r"^ *(?:reflect\.Value\.call\(.*\n.*\n *reflect\.Value\.Call\(.*\n.*\n)"
+    r"(?: *(?:created by )?(?:testing|runtime)\..*\n.*\n?)+",
+    re.MULTILINE,
+)
+"""The calls by which Go runs the function. They are the same in every stack."""
 
 
-def failure_of(text: str, code: int, function: str, package: pathlib.Path) -> Failure:
+def failure_of(text: str, code: int, settings: Mapping[str, Any]) -> Failure:
     """Return the failure in the output of a test binary or of a worker, which exited with `code`."""
+    function, package = settings["function"], pathlib.Path(settings["folder"])
     text = _NOISE.sub("", text)
     code = int(found[1]) if (found := _WORKER_EXIT.search(text)) else code
     # The parser drops the frames of the standard library, to which the package may belong.
@@ -33,7 +41,7 @@ def failure_of(text: str, code: int, function: str, package: pathlib.Path) -> Fa
     return dataclasses.replace(
         failure,
         frames=tuple(_located(frame, package) for frame in failure.frames),
-        text=failure.text.replace(disguised, f"{package}/")[-MAX_TEXT:],
+        text=_TEST_RUNNER.sub("", failure.text.replace(disguised, f"{package}/"))[-MAX_TEXT:],
     )
 
 

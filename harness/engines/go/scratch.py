@@ -6,8 +6,8 @@ import contextlib
 import hashlib
 import os
 import pathlib
-from collections.abc import Iterator
-from typing import Final
+from collections.abc import Iterator, Mapping
+from typing import Any, Final
 
 from fuzzfarm.harness.protocol.corpus_index import IDLE, NEEDED, SPENT, Ledger
 from fuzzfarm.harness.protocol.spec import Spec
@@ -16,11 +16,13 @@ from fuzzfarm.targets.gofuzz import values
 _PREFIX: Final = "initial-"
 
 
-def mirror(module: pathlib.Path, inputs: pathlib.Path, into: pathlib.Path) -> pathlib.Path:
-    """Mirror a module with symbolic links, and return the empty folder that stands for `inputs`.
+def mirror(settings: Mapping[str, Any], root: pathlib.Path) -> pathlib.Path:
+    """Mirror a module with symbolic links, and return the empty `testdata/fuzz/NAME` in it.
 
     Tests then find their files by relative paths, and Go writes failing inputs to the mirror.
     """
+    module, into = pathlib.Path(settings["module"]), root / "module"
+    inputs = pathlib.Path(settings["folder"], "testdata", "fuzz", settings["function"])
     for part in inputs.relative_to(module).parts:
         into.mkdir()
         with contextlib.suppress(FileNotFoundError, NotADirectoryError):

@@ -31,14 +31,14 @@ class GoValues:
         return write(shape)
 
     def order(self, case: bytes) -> Any:
-        """Return a sort key that prefers short strings and numbers near 0, or None if invalid."""
+        """Return a sort key that prefers a short file and numbers near 0, or None if invalid."""
         try:
             values = read(case)
         except ValueError:
             return None
         texts = [it.content for it in values if isinstance(it.content, bytes)]
         others = [_rank(it.content) for it in values if isinstance(it.content, str)]
-        return sum(map(len, texts)), others, [text.translate(RANKS) for text in texts]
+        return len(case), others, [text.translate(RANKS) for text in texts]
 
     def passes(self) -> tuple[Pass[bytes], ...]:
         """Return the passes for numbers, and those for bytes, which apply to each string."""
@@ -47,7 +47,7 @@ class GoValues:
 
 
 def scalars(problem: Problem[Values]) -> None:
-    """Move each number towards 0, each character to `a`, and each boolean to false."""
+    """Move each number towards 0, and each character to `a`."""
     for index in range(len(problem.current)):
         while isinstance(literal := problem.current[index].content, str):
             values = problem.current
@@ -59,7 +59,6 @@ def scalars(problem: Problem[Values]) -> None:
 
 def _simpler(kind: str, literal: str) -> Iterator[str]:
     if kind == "bool":
-        yield "false"
         return
     yield "0"
     if literal.startswith("'"):
@@ -85,8 +84,8 @@ def _number(literal: str) -> float:
     return math.inf
 
 
-def _rank(literal: str) -> tuple[float, bool, int, str]:
-    return abs(_number(literal)), literal not in ("false", "'a'"), len(literal), literal
+def _rank(literal: str) -> tuple[float, bool, str]:
+    return abs(_number(literal)), literal != "'a'", literal
 
 
 def _with(values: Values, index: int, content: bytes | str) -> Values:

@@ -129,7 +129,7 @@ func farmWatch() {
 			farmReportMemory()
 		}
 		if ticks%25 == 0 && !*isFuzzWorker {
-			fmt.Fprintf(os.Stderr, "fuzzfarm: running %d\n", os.Getpid())
+			os.Stderr.WriteString("fuzzfarm: running\n")
 		}
 		spent := busy + idle
 		if len(farmKnown) > 0 && spent >= farmKnownAfter && spent < farmTimeout/2 {
@@ -182,8 +182,11 @@ func farmFunction(call string) string {
 // farmCommonCalls returns the calls that have not returned between two samples.
 // The innermost of them holds the endless loop, whichever function the loop is calling.
 func farmCommonCalls(earlier, later []string) []string {
-	if earlier == nil {
+	if earlier == nil || farmIsEntering(earlier, later) {
 		return later
+	}
+	if farmIsEntering(later, earlier) {
+		return earlier
 	}
 	for at := range earlier {
 		if at == len(later) || farmFunction(earlier[at]) != farmFunction(later[at]) {
@@ -191,6 +194,22 @@ func farmCommonCalls(earlier, later []string) []string {
 		}
 	}
 	return earlier
+}
+
+// farmIsEntering returns whether a sample ends on the line where another has an inlined call.
+// Some instructions of an inlined loop are attributed to the line of its call.
+func farmIsEntering(short, long []string) bool {
+	last := len(short) - 1
+	if last < 0 || len(long) <= len(short) || !strings.Contains(long[last+1], "(...)\n") {
+		return false
+	}
+	return farmLine(short[last]) == farmLine(long[last])
+}
+
+func farmLine(call string) string {
+	_, line, _ := strings.Cut(call, "\n")
+	line, _, _ = strings.Cut(line, " +0x")
+	return line
 }
 
 func farmPath(calls []string) (path string) {

@@ -1,0 +1,108 @@
+"""The minimizer's child process, which starts the test binary once for each candidate.
+
+Each failure gets its full crash ID, so a candidate that hits another bug is never accepted.
+"""
+
+from __future__ import annotations
+
+import json
+import mmap
+import os
+import pathlib
+import signal
+import subprocess
+import tempfile
+from collections.abc import Iterator, Mapping
+from typing import Any, Final
+
+from fuzzfarm.harness.engines.go import launching, reports, scratch
+from fuzzfarm.harness.protocol import batches
+from fuzzfarm.harness.protocol.batches import Batch, Want
+from fuzzfarm.harness.protocol.channel import Channel
+from fuzzfarm.harness.protocol.messages import Message, Other, Tried
+from fuzzfarm.harness.protocol.spec import read
+from fuzzfarm.harness.protocol.subjects import check_and_subject
+from fuzzfarm.harness.workers import confinement, limits
+
+QUICK_STACK_MIB: Final = 8
+"""The stack limit of the quick search, whose result is confirmed with the usual limit."""
+SET_UP_S: Final = 60.0
+"""The wall-clock time that the hooks get in addition to their own limit."""
+MOST_OUTPUT_BYTES: Final = 1 << 20
+
+
+class Candidates:
+    """The runner of candidates for one Fuzz function, in the scratch folder `root`."""
+
+    def __init__(self, settings: Mapping[str, Any], root: pathlib.Path) -> None:
+        self._settings, self._root = settings, root
+        self._testdata = scratch.mirror(settings, root)
+
+    def name_of(self, data: bytes, want: Want, *, is_quick: bool) -> str:
+        """Run an input, and return the name of its failure, or "" if it passes."""
+        settings = self._settings
+        (self._testdata / launching.INPUT).write_bytes(data)
+        variables = {**os.environ, **launching.variables(settings, want.limit_s, self._root)}
+        if is_quick:
+            variables["FUZZFARM_STACK_MIB"] = str(QUICK_STACK_MIB)
+        command = [*launching.binary(settings), *launching.replay_flags(settings["function"])]
+        folder = self._testdata.parents[2]
+        with tempfile.TemporaryFile(dir=self._root) as log:
+            process = subprocess.Popen(
+                command, cwd=folder, env=variables, stdin=subprocess.DEVNULL, stdout=log, stderr=log
+            )
+            code = _wait(process, want.limit_s + (SET_UP_S if settings["has_hooks"] else 0))
+            if code == 0:
+                return ""
+            log.seek(max(os.fstat(log.fileno()).st_size - MOST_OUTPUT_BYTES, 0))
+            text = log.read().decode(errors="replace")
+        return want.name_of(reports.failure_of(text, code, settings), ())
+
+    def answer(self, batch: Batch, want: Want, cancelled: pathlib.Path) -> Iterator[Message]:
+        """Yield the other crashes in a batch, and then its result."""
+        found, count = None, 0
+        for data in batch.candidates(0):
+            if found is not None or int.from_bytes(cancelled.read_bytes(), "little") > batch.number:
+                break
+            name = self.name_of(data, want, is_quick=batch.order == batches.TRY)
+            if name not in ("", want.fingerprint):
+                yield Other(batch.number, count, name)
+            found = count if (name == want.fingerprint) == bool(batch.until) else None
+            count += 1
+        yield Tried(batch.number, found, count)
+
+
+def _wait(process: subprocess.Popen[bytes], limit_s: float) -> int:
+    """Return the exit code. A process that is late has to print its stacks, and is then killed."""
+    for number in (signal.SIGQUIT, signal.SIGKILL):
+        try:
+            return process.wait(limit_s)
+        except subprocess.TimeoutExpired:
+            process.send_signal(number)
+    return process.wait()
+
+
+def main(arguments: list[str]) -> int:
+    """Execute the commands on stdin for the specification file that is the only argument."""
+    limits.die_with_parent()
+    limits.no_core_file()
+    spec = read(pathlib.Path(arguments[0]))
+    folder, channel = pathlib.Path(spec.folder).absolute(), Channel(spec.event_fd)
+    described = check_and_subject(spec)[1].described
+    root = pathlib.Path(tempfile.mkdtemp(prefix=".go-", dir=folder))
+    candidates = Candidates(described.settings if described else {}, root)
+    confinement.begin_loading(spec)
+    confinement.begin_executing(spec, folder)
+    channel.say_ready()
+    memory, header, want = mmap.mmap(-1, batches.CAPACITY), bytearray(batches.HEADER.size), Want()
+    while batches.read_into(memoryview(header), 0):
+        numbers = batches.HEADER.unpack(header)
+        batches.read_into(memoryview(memory)[: numbers[3]], 0)
+        batch = Batch(memory, numbers)
+        if batch.order == batches.WANT:
+            fields = json.loads(memory[: batch.size_bytes])
+            want = Want(**fields | {"splits": tuple(fields["splits"])})
+        elif batch.order != batches.LEAVE:
+            for message in candidates.answer(batch, want, folder / batches.CANCELLED):
+                channel.say(message)
+    return 0
