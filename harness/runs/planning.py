@@ -23,7 +23,12 @@ from fuzzfarm.targets.discovery import attached_servers
 from fuzzfarm.targets.discovery.own_code import Options as CodeOptions
 from fuzzfarm.targets.discovery.own_code import suite_of
 from fuzzfarm.targets.discovery.patterns import names_in, with_fault
-from fuzzfarm.targets.discovery.project_code import buildable, is_discovered, own_code, with_settings
+from fuzzfarm.targets.discovery.project_code import (
+    buildable,
+    is_discovered,
+    own_code,
+    with_settings,
+)
 from fuzzfarm.targets.discovery.project_targets import own_targets, own_tests
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.errors import FarmError

@@ -133,7 +133,7 @@ def test_a_workspace_with_features_and_flags_is_built(server, monkeypatch):
     binary = pathlib.Path(built(server, "range")["binary"])
     assert binary.is_relative_to(server / "my output")
     assert b"__libfuzzer_sys_run" in binary.read_bytes()
-    assert b"AddressSanitizer" not in binary.read_bytes()
+    assert b"__asan_init" not in binary.read_bytes()
     assert str(server / "src/range.rs") in built(server)["compiled"]
     with pytest.raises(FarmError, match=r"build of fuzz/fuzz_targets/frame\.rs failed: error"):
         built(server, "frame")
@@ -153,7 +153,7 @@ def test_cargo_fuzz_builds_all_targets_once_if_it_is_installed(server, monkeypat
     (tmp_path / "cargo-fuzz").chmod(0o755)
     monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
     for name in TARGETS:
-        assert b"AddressSanitizer" in pathlib.Path(built(server, name)["binary"]).read_bytes()
+        assert b"__asan_init" in pathlib.Path(built(server, name)["binary"]).read_bytes()
     (call,) = (tmp_path / "calls").read_text().splitlines()
     assert call.startswith(f"fuzz build --fuzz-dir {server / 'fuzz'} --target ")
 
