@@ -36,6 +36,7 @@ from fuzzfarm.reports.command import follow
 from fuzzfarm.reports.journals import journals
 from fuzzfarm.targets.release.project import FILES
 from fuzzfarm.targets.support import masking
+from fuzzfarm.targets.toolkit import builds
 from fuzzfarm.triage.minimize.stored import ORIGINAL, UNFINISHED
 
 EARLIER: Final = "FUZZFARM_EARLIER"
@@ -206,6 +207,9 @@ def _export(asked: Asked, home: Home, earlier: set[str]) -> None:
         folder = Home(asked.shown / "home").run(name)
         folder.mkdir(parents=True, exist_ok=True)
         shutil.copy(journal, folder)
+    for log in (home.root / builds.FOLDER).glob("*.log"):  # their secrets are already masked
+        (asked.shown / builds.FOLDER).mkdir(parents=True, exist_ok=True)
+        shutil.copy(log, asked.shown / builds.FOLDER)
     # These logs hold the output of the apps that a suite started.
     for log in (asked.shown / "files").rglob("log.txt"):
         scrub(log)
