@@ -48,6 +48,13 @@ def test_this_machine_is_examined(tmp_path: pathlib.Path, monkeypatch: pytest.Mo
     assert text.stdout.startswith("ok       python")
 
 
+def test_missing_toolchains_are_reported_but_not_required(tmp_path, monkeypatch) -> None:
+    monkeypatch.setenv("PATH", str(tmp_path))
+    findings = doctor.of_toolchains()
+    assert [item.what for item in findings] == ["clang", "symbolizer", "rust", "go"]
+    assert all(item.state == "missing" and item.remedy and not item.required for item in findings)
+
+
 def test_a_broken_target_fails_where_everything_is_required(
     tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -139,6 +139,21 @@ def test_a_workspace_with_features_and_flags_is_built(server, monkeypatch):
         built(server, "frame")
 
 
+RUSTC_WITHOUT_SANITIZERS = """#!/bin/sh
+if [ "$*" = "--print sysroot" ]; then dirname "$0"; else exec rustc "$@"; fi
+"""
+
+
+@pytest.mark.nightly
+def test_a_toolchain_without_the_sanitizer_builds_with_a_warning(server, monkeypatch, capsys):
+    require("cargo", "clang")
+    (server / "rustc").write_text(RUSTC_WITHOUT_SANITIZERS)
+    (server / "rustc").chmod(0o755)
+    monkeypatch.setenv("RUSTC", str(server / "rustc"))
+    assert b"__asan_init" not in pathlib.Path(built(server)["binary"]).read_bytes()
+    assert "building fuzz without AddressSanitizer" in capsys.readouterr().err
+
+
 CARGO_FUZZ = """#!/bin/sh
 echo "$@" >> "$(dirname "$0")/calls"
 export RUSTFLAGS="-Zsanitizer=$8 $RUSTFLAGS"
