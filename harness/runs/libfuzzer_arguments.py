@@ -29,7 +29,7 @@ def divided(arguments: Sequence[str]) -> Arguments:
     Raise FarmError if an input file follows the target, which makes libFuzzer run just that file.
     """
     first, *rest = arguments or [""]
-    if not rest or not os.path.isfile(first) or _is_other(first):  # noqa: PTH113 - never raises
+    if not any(map(os.path.lexists, rest)) or not _is_one_target(first):
         return Arguments(tuple(arguments), ())
     selections, folders = [first], []
     for text in rest:
@@ -44,6 +44,13 @@ def divided(arguments: Sequence[str]) -> Arguments:
                 f"{text} is an input, not a corpus folder: to run it once, use {replay}"
             )
     return Arguments(tuple(selections), tuple(folders))
+
+
+def _is_one_target(text: str) -> bool:
+    """Return whether a text is a fuzz target's file, or names a binary that is yet to be built."""
+    if os.path.lexists(text):
+        return os.path.isfile(text) and not _is_other(text)  # noqa: PTH113 - never raises
+    return "://" not in text and selections_of(text)[0].startswith("libfuzzer:fuzz@")
 
 
 def _is_other(text: str) -> bool:

@@ -93,7 +93,8 @@ class Builder:
             if path.is_dir():
                 results = shutil.ignore_patterns("target", "corpus", "artifacts", "coverage")
                 shutil.rmtree(copy, ignore_errors=True)
-                shutil.copytree(path, copy, symlinks=True, ignore=results)
+                # cargo would take files with their old times for those of the previous build.
+                shutil.copytree(path, copy, True, results, copy_function=shutil.copy)
             else:
                 shutil.copyfile(path, copy)
 

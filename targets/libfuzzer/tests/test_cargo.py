@@ -9,7 +9,7 @@ import shutil
 
 import pytest
 
-from fuzzfarm.harness.runs import planning
+from fuzzfarm.harness.runs import libfuzzer_arguments, planning
 from fuzzfarm.harness.tests.farm import Farm
 from fuzzfarm.reports.nightly import jobs
 from fuzzfarm.targets.discovery.own_code import selections_of
@@ -46,6 +46,12 @@ def test_a_folder_stands_for_all_its_targets(server, text):
 def test_one_target_is_named_from_any_folder(server, monkeypatch, text):
     monkeypatch.chdir("src")
     assert selections_of(text) == (HEADER,)
+
+
+@pytest.mark.parametrize("text", ["header", "fuzz/fuzz_targets/header.rs"])
+def test_a_corpus_folder_may_follow_a_target(server, text):
+    divided = libfuzzer_arguments.divided([text, "fuzz/corpus/header"])
+    assert divided == ((text,), (pathlib.Path("fuzz/corpus/header"),))
 
 
 def test_a_target_has_its_own_corpus_and_dictionary(server):
