@@ -107,7 +107,7 @@ def in_syslog(text: str) -> str:
 
 
 def after_an_edit(text: str) -> str:
-    moved = re.sub(r"(\.(?:c|cc|rs|go)):(\d+)", r"\1:1\2", text).replace(" /src/", " /home/a/b/")
+    moved = re.sub(r"(\.(?:c|cc|rs|go)):(\d+)", r"\1:1\2", text).replace(" /src/", " /build/b/")
     return re.sub(r"\.func\d", ".func7", moved).replace("$_0", "$_4")
 
 
@@ -172,7 +172,7 @@ def test_the_message_format_before_rust_1_73_gives_the_same_name() -> None:
 
 def test_two_callers_that_misuse_a_dependency_are_two_crashes() -> None:
     failure = parsed(report("rust-debug-entry"))
-    file = "/home/a/.cargo/registry/src/index-6f17/bytes-1.5.0/src/buf.rs"
+    file = "/build/.cargo/registry/src/index-6f17/bytes-1.5.0/src/buf.rs"
     inner = dataclasses.replace(
         failure.frames[-1], module="native buf", function="bytes::get_u32", file=file
     )

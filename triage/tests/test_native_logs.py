@@ -9,7 +9,7 @@ import pathlib
 import pytest
 
 from fuzzfarm.harness.crashes.crash import Crash, of
-from fuzzfarm.harness.crashes.store import crashes, join, load
+from fuzzfarm.harness.crashes.store import absorb, crashes, join, load
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.fingerprint import VERSION, fingerprint
 from fuzzfarm.harness.failures.native_reports import last_dump
@@ -57,6 +57,7 @@ def test_a_folder_of_logs_is_imported_as_one_crash_for_each_bug(
     assert "0 new, 0 changed, 1 already known" in again[1]
     assert {crash.fingerprint for crash in stored(home)} == {EXPECTED[name] for name in names}
     assert sum(crash.count for crash in stored(home)) == len(names)
+    assert "imported from a report" not in ran(capsys, "verify", "--all")[2]
     code, _, error = ran(capsys, "minimize", stored(home)[0].id)
     assert code == 2
     assert "imported from a report" in error
@@ -143,7 +144,7 @@ def test_a_crash_of_version_8_keeps_its_id_as_an_alias(home: Home, name: str) ->
     version = '"fingerprint_version": '
     file.write_text(file.read_text().replace(f"{version}{VERSION}", f"{version}8"))
     assert old.id in (load(home, old.id).id, *load(home, old.id).aliases)
-    join(home, of(sighting(failure=parsed(report(name)))))
+    absorb(home, of(sighting(failure=parsed(report(name)))))
     (crash,) = stored(home)
     assert crash.fingerprint == EXPECTED[name] != old.fingerprint
     assert old.id in crash.aliases

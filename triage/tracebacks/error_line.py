@@ -55,5 +55,5 @@ def _is_possible(name: str, source: str) -> bool:
     """Return whether a name such as `Failed` may be an exception, although it does not look so."""
     if _FOREIGN.fullmatch(name) or _RAISED.match(source):
         return False
-    is_word = "." not in name
-    return not is_word or name == "error" or not (name.isupper() or name.islower())
+    is_word = re.fullmatch(r"[A-Z_]+|[a-z_][a-z_\d]*", name)  # a log level or a program's name
+    return not is_word or name == "error"

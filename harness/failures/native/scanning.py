@@ -95,7 +95,9 @@ def _starts(lines: Sequence[str]) -> Iterator[_Start]:
             goroutine_at = at
         if not _HINT.search(line):
             continue
-        matches = ((pattern.search(line), parser) for pattern, parser in _PARSERS)
+        # The pattern of an assertion is slow on a long line that it does not match.
+        skipped = None if line.endswith("' failed.") else sanitizers.ASSERTION
+        matches = ((it.search(line), parser) for it, parser in _PARSERS if it is not skipped)
         for match, parser in matches:
             if match is None:
                 continue

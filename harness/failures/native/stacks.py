@@ -11,9 +11,11 @@ from fuzzfarm.harness.failures.native.symbols import function_name
 
 MAX_CALLS = 300
 """The maximum number of innermost frames that are read from one stack."""
+MAX_STACKS = 100
+"""The maximum number of stacks that are read from one report."""
 MAX_GAP = 20
 """The maximum number of other lines between two frames of one stack."""
-MAX_PATH = 1000
+MAX_PATH = 500
 """The number of characters at the end of a frame in which its source file is looked for."""
 UNKNOWN = "?"
 """The name of a source file or function that a report does not show."""
@@ -85,6 +87,8 @@ def sanitizer_stacks(lines: Sequence[str]) -> list[tuple[str, list[Call]]]:
             heading = line or heading
             continue
         number = int(found["number"])
+        if number == 0 and len(stacks) == MAX_STACKS:
+            break
         if number == 0:
             stacks.append((heading, []))
         elif not stacks or number <= last_number or at - last_at > MAX_GAP:
