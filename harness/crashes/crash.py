@@ -29,8 +29,8 @@ Version 1 stored the state instead of the facts that determine it.
 
 SPLIT = "|split "
 """The separator in a fingerprint before the text by which a user split off a part of a crash."""
-REPORT_TARGET = "report"
-"""The target of a crash that was imported from a log, and that no check can replay."""
+REPORT_TARGET, REPORT_PACKAGE = "report", "imported"
+"""The target and package of a crash that was imported from a log."""
 AS = " as "
 """The separator between a run's name and the original crash ID of occurrences that were merged
 in."""
@@ -161,6 +161,11 @@ class Crash:
     def last_s(self) -> float:
         """The time of the last occurrence, in Unix seconds."""
         return max(seen.last_s for seen in self.runs.values())
+
+    @property
+    def is_report(self) -> bool:
+        """Whether the crash was imported from a log, so that no check can replay it."""
+        return self.target == REPORT_TARGET and self.package == REPORT_PACKAGE
 
     @property
     def replay(self) -> str:

@@ -6,7 +6,7 @@ import contextlib
 import dataclasses
 from collections.abc import Iterator
 
-from fuzzfarm.harness.crashes.crash import REPORT_TARGET, Crash, Sighting, exact_fingerprint
+from fuzzfarm.harness.crashes.crash import Crash, Sighting, exact_fingerprint
 from fuzzfarm.harness.crashes.lifecycle import is_local
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.home import Home
@@ -59,7 +59,7 @@ def of_crash(crash: Crash, registry: Registry, selection: str | None = None) -> 
 
 def target_of(crash: Crash, registry: Registry) -> Found:
     """Return the target of a crash. Raise FarmError if that target is not available here."""
-    if crash.target == REPORT_TARGET and crash.target not in registry.found:
+    if crash.is_report:
         raise FarmError(
             f"{crash.id} was imported from a report, so it has no program to run: import its "
             "input with `triage import FILE --on SELECTION`"

@@ -63,7 +63,7 @@ def command(
     store = open_home(home or default_root())
     registry = discover()
     chosen = (
-        damaged_folders.readable(store)
+        [it for it in damaged_folders.readable(store) if not it.is_report]
         if everything
         else [crashes.load(store, item) for item in crash_ids]
     )

@@ -8,7 +8,7 @@ from __future__ import annotations
 import pathlib
 import re
 
-from fuzzfarm.harness.crashes.crash import REPORT_TARGET, Crash
+from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.native import go, report, sanitizers
 from fuzzfarm.harness.home import Home, write_atomic
@@ -74,7 +74,7 @@ def reason(crash: Crash, registry: Registry, *, trust_unknown: bool = False) -> 
     if failure.kind == "oracle" and (found := _WORDS.search(failure.about)):
         return f"the violation concerns a security boundary ({found[0]})"
     target = registry.found.get(crash.target)
-    if target is None and crash.target == REPORT_TARGET:
+    if crash.is_report:
         return "it was imported from a log, which may contain private data"
     if target is None:
         unknown = f"target {crash.target!r} was not found, so the crash may be sensitive"

@@ -8,7 +8,7 @@ import dataclasses
 import hashlib
 import re
 
-from fuzzfarm.harness.crashes.crash import REPORT_TARGET, Crash, Sighting, of
+from fuzzfarm.harness.crashes.crash import REPORT_PACKAGE, REPORT_TARGET, Crash, Sighting, of
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.triage.importing.entry import Entry
 from fuzzfarm.triage.tracebacks.files import end
@@ -58,8 +58,8 @@ def crash_of_report(report: Report) -> Crash:
     seen = Sighting(
         target=REPORT_TARGET,
         check="log",
-        subject="imported",
-        package="imported",
+        subject=REPORT_PACKAGE,
+        package=REPORT_PACKAGE,
         subject_version=None,
         failure=report.failure,
         own=(),

@@ -9,7 +9,7 @@ import pathlib
 import pytest
 
 from fuzzfarm.harness.crashes.crash import Crash, of
-from fuzzfarm.harness.crashes.store import absorb, crashes, join, load
+from fuzzfarm.harness.crashes.store import crashes, join, load, record
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.fingerprint import VERSION, fingerprint
 from fuzzfarm.harness.failures.native_reports import last_dump
@@ -144,7 +144,7 @@ def test_a_crash_of_version_8_keeps_its_id_as_an_alias(home: Home, name: str) ->
     version = '"fingerprint_version": '
     file.write_text(file.read_text().replace(f"{version}{VERSION}", f"{version}8"))
     assert old.id in (load(home, old.id).id, *load(home, old.id).aliases)
-    absorb(home, of(sighting(failure=parsed(report(name)))))
+    record(home, sighting(failure=parsed(report(name))))
     (crash,) = stored(home)
     assert crash.fingerprint == EXPECTED[name] != old.fingerprint
     assert old.id in crash.aliases
