@@ -41,6 +41,8 @@ _WORDS = re.compile(
 A check can also declare itself with `Fuzz.sensitive`.
 """
 _SANITIZER = re.compile(r"\b(?:Address|Memory|Thread|Leak|HWAddress|UndefinedBehavior)Sanitizer\b")
+NATIVE_TARGETS = ("libfuzzer", "gofuzz")
+"""The targets whose harmless sanitizer reports are public. Elsewhere, all of them are private."""
 _UNSAFE = re.compile(
     r"fault$|unexpected signal|checkptr|found (?:bad )?pointer|invalid pointer|unsafe precondition"
 )
@@ -67,7 +69,8 @@ def reason(crash: Crash, registry: Registry, *, trust_unknown: bool = False) -> 
         return why
     if failure.kind == "death" and (by_signal or kind in DEADLY_EXITS):
         return f"native code crashed with {kind}, which may be a memory error"
-    if not failure.tool and _SANITIZER.search(failure.text):
+    is_classified = failure.tool and crash.target in NATIVE_TARGETS
+    if not is_classified and _SANITIZER.search(failure.text):
         return "a sanitizer reported it"
     if failure.kind == "oracle" and (detector := detector_of(failure.about)):
         return f"the injection detector `{detector}` reported it"

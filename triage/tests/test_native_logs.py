@@ -125,9 +125,14 @@ def test_memory_errors_and_races_are_private() -> None:
     withheld = [
         name
         for name in (*private.split(), *public.split())
-        if sensitive.reason(of(sighting(failure=parsed(report(name)))), registry)
+        if sensitive.reason(
+            of(sighting(target="libfuzzer", failure=parsed(report(name)))),
+            registry,
+            trust_unknown=True,
+        )
     ]
     assert withheld == private.split()
+    assert sensitive.reason(of(sighting(failure=parsed(report("clang-O0-null")))), registry)
 
 
 def as_version_8(name: str) -> Failure:
