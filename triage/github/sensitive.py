@@ -8,7 +8,7 @@ from __future__ import annotations
 import pathlib
 import re
 
-from fuzzfarm.harness.crashes.crash import REPORT_TARGET, Crash
+from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.native import go, report, sanitizers
 from fuzzfarm.harness.home import Home, write_atomic
@@ -41,6 +41,8 @@ _WORDS = re.compile(
 A check can also declare itself with `Fuzz.sensitive`.
 """
 _SANITIZER = re.compile(r"\b(?:Address|Memory|Thread|Leak|HWAddress|UndefinedBehavior)Sanitizer\b")
+NATIVE_TARGETS = ("libfuzzer", "gofuzz")
+"""The targets whose harmless sanitizer reports are public. Elsewhere, all of them are private."""
 _UNSAFE = re.compile(
     r"fault$|unexpected signal|checkptr|found (?:bad )?pointer|invalid pointer|unsafe precondition"
 )
@@ -67,14 +69,15 @@ def reason(crash: Crash, registry: Registry, *, trust_unknown: bool = False) -> 
         return why
     if failure.kind == "death" and (by_signal or kind in DEADLY_EXITS):
         return f"native code crashed with {kind}, which may be a memory error"
-    if not failure.tool and _SANITIZER.search(failure.text):
+    is_classified = failure.tool and crash.target in NATIVE_TARGETS
+    if not is_classified and _SANITIZER.search(failure.text):
         return "a sanitizer reported it"
     if failure.kind == "oracle" and (detector := detector_of(failure.about)):
         return f"the injection detector `{detector}` reported it"
     if failure.kind == "oracle" and (found := _WORDS.search(failure.about)):
         return f"the violation concerns a security boundary ({found[0]})"
     target = registry.found.get(crash.target)
-    if target is None and crash.target == REPORT_TARGET:
+    if crash.is_report:
         return "it was imported from a log, which may contain private data"
     if target is None:
         unknown = f"target {crash.target!r} was not found, so the crash may be sensitive"
