@@ -138,6 +138,8 @@ class Farm:
 
     home: pathlib.Path
     project: pathlib.Path
+    variables: dict[str, str] = dataclasses.field(default_factory=dict, hash=False)
+    """Additional environment variables for all commands."""
 
     def start(self, *arguments: str, room: str = "harness") -> subprocess.Popen[str]:
         """`fuzz arguments…` (or a room's own command), running; its process group is its own.
@@ -156,6 +158,7 @@ class Farm:
                 "COLUMNS": "80",
                 **FEW_PLUGINS,
                 **places_of_code(),
+                **self.variables,
             },
             stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE,

@@ -9,7 +9,13 @@ import shutil
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final
 
-from fuzzfarm.targets.discovery.own_code import Options, recognized, selections_of, short_form, suite_of
+from fuzzfarm.targets.discovery.own_code import (
+    Options,
+    recognized,
+    selections_of,
+    short_form,
+    suite_of,
+)
 from fuzzfarm.targets.discovery.patterns import names_in, parse
 from fuzzfarm.targets.discovery.project_functions import TABLE, entries_in
 from fuzzfarm.targets.discovery.registry import BUILT_IN, discover

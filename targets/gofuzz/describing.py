@@ -29,7 +29,9 @@ def _described(argument: str, root: pathlib.Path) -> Subject:
         raise FarmError(f"the Go package {name} does not exist in {root}: run this in its project")
     if function not in (functions := source.functions_in(folder)):
         fix = f"name one of {', '.join(functions)}" if functions else "run this in its project"
-        raise FarmError(f"the Go package {name} has no function {function or 'of this name'}: {fix}")
+        raise FarmError(
+            f"the Go package {name} has no function {function or 'of this name'}: {fix}"
+        )
     module, path = source.module_of(folder)
     given = companions.given_flags(options)
     if "dict" in given:

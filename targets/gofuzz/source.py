@@ -16,7 +16,9 @@ MOST_WORD_BYTES: Final = 32
 _NOT_CODE: Final = re.compile(
     r"""//[^\n]*|/\*.*?\*/|`[^`]*`|"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'""", re.DOTALL
 )
-_FUNCTION: Final = re.compile(r"^func\s+(Fuzz\w*)\s*\(\s*(?:\w+\s*)?\*\s*(?:\w+\.)?F\s*,?\s*\)", re.M)
+_FUNCTION: Final = re.compile(
+    r"^func\s+(Fuzz\w*)\s*\(\s*(?:\w+\s*)?\*\s*(?:\w+\.)?F\s*,?\s*\)", re.M
+)
 _IGNORED: Final = re.compile(r"^//go:build\s+ignore\s*$", re.MULTILINE)
 _IMPORTS: Final = re.compile(r"^import\s*(?:\([^)]*\)|.*)", re.MULTILINE)
 _MODULE: Final = re.compile(r"""^\s*module\s+(?:\(\s*)?["`]?([^\s"`]+)""", re.MULTILINE)

@@ -97,7 +97,7 @@ class Replay(_GoProgram):
         return launching.replay_flags(self.function)
 
     def messages(self, line: str) -> Iterator[Message]:
-        """Extend the deadline while the hooks watch the time, and reject an input that never ran."""
+        """Extend the deadline while the hooks watch the time, and reject an input that is unfit."""
         self._has_run |= line.endswith(f"=== RUN   {self.function}/{launching.INPUT}")
         if line.endswith("fuzzfarm: running"):
             yield Progress(1, 0.0, {}, (), 0, 0, 0)
@@ -187,7 +187,9 @@ class Fuzzer(_GoProgram):
         if not self._is_ready or "process terminated without fuzzing" in self.output:
             yield self.refusal("ended before it fuzzed")
         elif seed := _SEED.search(self.output):
-            yield self.refusal(f"fails on f.Add's {seed[1]}, which Go cannot skip without the hooks")
+            yield self.refusal(
+                f"fails on f.Add's {seed[1]}, which Go cannot skip without the hooks"
+            )
 
     def _status(self, status: dict[str, Any]) -> Iterator[Message]:
         self._executions = int(status["executions"])

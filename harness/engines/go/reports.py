@@ -21,7 +21,9 @@ _REASON: Final = re.compile(r"^\s+(\S+\.go:\d+: .+|fuzzing process .+)|^(panic: 
 _HOOK: Final = re.compile(r"^ *fuzzfarm: (hang|memory|exit|failed)\b.*\n", re.MULTILINE)
 _WORKER_EXIT: Final = re.compile(r"terminated unexpectedly: exit status (\d+)")
 _NOISE: Final = re.compile(r"^(?:fuzzfarm: running|fuzz: elapsed:|=== [A-Z]+ ).*\n", re.MULTILINE)
-_OWN_CALLS: Final = re.compile(r"^(?:runtime/debug\.Stack|testing\.farm\w+)\(.*\n.*\n", re.MULTILINE)
+_OWN_CALLS: Final = re.compile(
+    r"^(?:runtime/debug\.Stack|testing\.farm\w+)\(.*\n.*\n", re.MULTILINE
+)
 _TEST_RUNNER: Final = re.compile(
     r"^ *(?:reflect\.Value\.call\(.*\n.*\n *reflect\.Value\.Call\(.*\n.*\n)"
     r"(?: *(?:created by )?(?:testing|runtime)\..*\n.*\n?)+",
@@ -31,7 +33,7 @@ _TEST_RUNNER: Final = re.compile(
 
 
 def failure_of(text: str, code: int, settings: Mapping[str, Any]) -> Failure:
-    """Return the failure in the output of a test binary or of a worker, which exited with `code`."""
+    """Return the failure in the output of a test binary or a worker that exited with `code`."""
     function, package = settings["function"], pathlib.Path(settings["folder"])
     text = _NOISE.sub("", text)
     code = int(found[1]) if (found := _WORKER_EXIT.search(text)) else code
