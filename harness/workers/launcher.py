@@ -28,8 +28,9 @@ def main(arguments: list[str]) -> int:
     channel.say(Begun(os.getpid()))
     for fd in (1, 2):
         os.dup2(spec.stats_fd, fd)
-    for fd in (spec.event_fd, spec.stats_fd):
-        os.set_inheritable(fd, False)
+    os.set_inheritable(spec.stats_fd, False)
+    # A pipe without a writer is always readable, and the supervisor's wait would never block.
+    os.set_inheritable(spec.event_fd, True)
     for number in (signal.SIGPIPE, signal.SIGXFSZ):  # Python ignores them, and exec keeps that
         signal.signal(number, signal.SIG_DFL)
     limits.configure(spec.memory_limit)

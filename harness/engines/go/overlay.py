@@ -27,6 +27,7 @@ _EDITS: Final = {
     ),
     "internal/fuzz/worker.go": (
         ("10*time.Second", "farmDeadline({})"),
+        ("canMinimize = false", "{}; resp.Err = farmDied(resp.Err)"),
         ("setWorkerComm(cmd, ", "farmStartWorker(cmd); {}"),
         ("args fuzzArgs) (resp fuzzResponse) {", "{} farmLimit(&args);"),
     ),

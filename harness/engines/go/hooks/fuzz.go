@@ -55,14 +55,18 @@ var (
 
 	farmNext     = farmStatus{Counts: map[int]int{}, Added: map[string]int{}}
 	farmPrinted  time.Time
-	farmOutput   farmTail
-	farmStarts   int
 	farmReports  int
 	farmFailures = map[string]*farmFailure{}
 	farmMessages = map[string]int{}
+	farmDeferred []CorpusEntry
+)
+
+// These belong to the goroutine that starts the workers, and not to the coordinator's loop.
+var (
+	farmOutput   farmTail
+	farmStarts   int
 	farmHangs    = map[string]int{}
 	farmOverflow bool
-	farmDeferred []CorpusEntry
 )
 
 // A farmTail keeps the end of a worker's stderr, which Go discards.
@@ -156,7 +160,7 @@ func farmStartWorker(cmd *exec.Cmd) {
 		return
 	}
 	farmOutput.data = nil
-	cmd.Stderr, cmd.WaitDelay = &farmOutput, time.Second
+	cmd.Stderr, cmd.WaitDelay = &farmOutput, 5*time.Second
 	seed, _ := strconv.Atoi(os.Getenv("FUZZFARM_SEED"))
 	known := ""
 	for path, count := range farmHangs {
@@ -173,13 +177,37 @@ func farmStartWorker(cmd *exec.Cmd) {
 	farmStarts++
 }
 
+// farmDied returns the report of a worker that has died, and remembers hangs and overflows.
+func farmDied(message string) string {
+	if farmFolder == "" {
+		return message
+	}
+	text := string(farmOutput.data) + "\n" + message
+	farmOverflow = farmOverflow || strings.Contains(text, "fatal error: stack overflow")
+	if path := farmHangIn(text); path != "" {
+		farmHangs[path]++
+	}
+	return text
+}
+
+// farmHangIn returns the calls of the hang in a report, or "" if there is none.
+func farmHangIn(text string) string {
+	for _, heading := range []string{"\nfuzzfarm: hang ", "\nfuzzfarm: known "} {
+		if _, rest, isFound := strings.Cut(text, heading); isFound {
+			path, _, _ := strings.Cut(rest, "\n")
+			return path
+		}
+	}
+	return ""
+}
+
 // farmResult records a worker's result, and removes a failure from it so that fuzzing continues.
 func (c *coordinator) farmResult(result *fuzzResult) {
 	if farmFolder == "" {
 		return
 	}
 	added := 0
-	if !result.canMinimize && strings.Contains(string(farmOutput.data), "\nfuzzfarm: deferred") {
+	if !result.canMinimize && strings.Contains(result.crasherMsg, "\nfuzzfarm: deferred") {
 		result.entry.Parent, result.crasherMsg = "deferred", ""
 		farmDeferred = append(farmDeferred, result.entry)
 	} else if result.crasherMsg != "" {
@@ -242,25 +270,19 @@ func (c *coordinator) farmPrint(isForced bool) {
 		Counts: map[int]int{}, Added: map[string]int{}}
 }
 
-var farmPatterns struct{ location, variable, hang *regexp.Regexp }
+var farmPatterns struct{ location, variable *regexp.Regexp }
 
 func (c *coordinator) farmFailed(result *fuzzResult) {
-	if farmPatterns.hang == nil {
+	if farmPatterns.location == nil {
 		farmPatterns.location = regexp.MustCompile(`\.go:\d+`)
 		farmPatterns.variable = regexp.MustCompile(`"(\\.|[^"\\])*"|0x[0-9a-f]+|\d+`)
-		farmPatterns.hang = regexp.MustCompile(`(?m)^fuzzfarm: (hang|known) (\S*)$`)
 	}
 	text, key := result.crasherMsg, ""
 	if !result.canMinimize { // the worker has died
-		text = string(farmOutput.data) + "\n" + text
-		farmOverflow = farmOverflow || strings.Contains(text, "fatal error: stack overflow")
 		if c.warmupRun() {
 			c.farmDrop(result.entry.Parent)
 		}
-		if hang := farmPatterns.hang.FindStringSubmatch(text); hang != nil {
-			key = "hang " + hang[2]
-			farmHangs[hang[2]]++
-		}
+		key = farmHangIn(text)
 	}
 	if key == "" {
 		key = farmKey(text)
