@@ -27,7 +27,7 @@ def _described(argument: str, root: pathlib.Path) -> Subject:
     folder, function = root / name, options.get("func", [""])[-1]
     if not folder.is_dir():
         raise FarmError(f"the Go package {name} does not exist in {root}: run this in its project")
-    if function not in (functions := source.functions_in(folder)):
+    if function not in (functions := source.functions_in(folder, all_builds=True)):
         fix = f"name one of {', '.join(functions)}" if functions else "run this in its project"
         raise FarmError(
             f"the Go package {name} has no function {function or 'of this name'}: {fix}"

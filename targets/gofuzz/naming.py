@@ -9,7 +9,7 @@ from typing import Final
 
 from fuzzfarm.targets.discovery.hypothesis_files import is_foreign
 from fuzzfarm.targets.discovery.own_code import Options
-from fuzzfarm.targets.gofuzz.source import functions_in, is_test_file
+from fuzzfarm.targets.gofuzz.source import TAGS_ADVICE, functions_in, is_test_file
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.user_code import portable, with_options
 
@@ -37,11 +37,14 @@ def recognize(text: str, options: Options) -> list[str]:
         return []
     functions = [(it, name) for it in sources for name in functions_in(it)]
     chosen = [(it, name) for it, name in functions if wanted in ("", name)]
+    if not chosen and wanted in functions_in(path, all_builds=True):
+        raise FarmError(f"{wanted} in {text} is not in this build: {TAGS_ADVICE}")
     if not chosen and functions:
         names = ", ".join(name for _, name in functions[:8])
         raise FarmError(f"{text} has no function {wanted}: name one of {names}")
     if not chosen and is_go and (wanted or is_pattern or not _has_other_code(path)):
-        raise FarmError(f"{text} has no Fuzz function: {_EXAMPLE}")
+        fix = TAGS_ADVICE if functions_in(path, all_builds=True) else _EXAMPLE
+        raise FarmError(f"{text} has no Fuzz function in this build: {fix}")
     own = {name: options[name] for name in FLAGS if options.get(name)}
     return [
         "gofuzz:fuzz@package://"

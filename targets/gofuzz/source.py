@@ -8,6 +8,7 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
+from fuzzfarm.targets.gofuzz import constraints
 from fuzzfarm.targets.support.errors import FarmError
 
 TAGS_ADVICE: Final = "if its file has a //go:build line, set GOFLAGS=-tags=TAG"
@@ -19,7 +20,6 @@ _NOT_CODE: Final = re.compile(
 _FUNCTION: Final = re.compile(
     r"^func\s+(Fuzz\w*)\s*\(\s*(?:\w+\s*)?\*\s*(?:\w+\.)?F\s*,?\s*\)", re.M
 )
-_IGNORED: Final = re.compile(r"^//go:build\s+ignore\s*$", re.MULTILINE)
 _IMPORTS: Final = re.compile(r"^import\s*(?:\([^)]*\)|.*)", re.MULTILINE)
 _MODULE: Final = re.compile(r"""^\s*module\s+(?:\(\s*)?["`]?([^\s"`]+)""", re.MULTILINE)
 
@@ -29,12 +29,15 @@ def is_test_file(path: pathlib.Path) -> bool:
     return path.name.endswith("_test.go") and not path.name.startswith(("_", "."))
 
 
-def functions_in(path: pathlib.Path) -> list[str]:
-    """Return the names of the Fuzz functions in a test file, or in those of a folder."""
+def functions_in(path: pathlib.Path, *, all_builds: bool = False) -> list[str]:
+    """Return the names of the Fuzz functions in a test file, or in those of a folder.
+
+    Files that a build constraint excludes count only with `all_builds`.
+    """
     names: list[str] = []
     for file in filter(is_test_file, sorted(path.glob("*_test.go")) or [path]):
         text = _text(file)
-        if "Fuzz" in text and not _IGNORED.search(text):
+        if "Fuzz" in text and (all_builds or constraints.is_built(file.name, text)):
             names += _FUNCTION.findall(_NOT_CODE.sub(" ", text))
     return [name for name in dict.fromkeys(names) if not name[4:5].islower()]
 

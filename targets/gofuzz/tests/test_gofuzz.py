@@ -7,7 +7,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from fuzzfarm.targets.discovery.own_code import selections_of, short_form
-from fuzzfarm.targets.gofuzz import source, values
+from fuzzfarm.targets.gofuzz import constraints, source, values
 from fuzzfarm.targets.gofuzz.describing import describe
 from fuzzfarm.targets.support.errors import FarmError
 
@@ -35,6 +35,7 @@ def module(tmp_path, monkeypatch):
         "go.mod": "// the module\nmodule example.test/app\n",
         "parser/parser_test.go": TESTS,
         "parser/old_test.go": f"//go:build ignore\n\n{OTHER}",
+        "parser/io_windows_test.go": OTHER,
         "parser/parser.go": 'import "fmt"\nvar a, b = "BEGIN\\n", "bad %q" // "note"\n',
         "build/lexer/any_test.go": OTHER,
         "build/build.go": "package build\n",
@@ -77,6 +78,23 @@ def test_functions_are_found_by_content(text, functions):
 def test_a_wrong_name_is_explained(text, message):
     with pytest.raises(FarmError, match=message):
         selections_of(text)
+
+
+@pytest.mark.parametrize(
+    ("line", "is_built"),
+    [
+        ("slow", True),
+        ("other", False),
+        ("!slow || other", False),
+        ("slow || other && other", True),
+        ("other && other || slow", True),
+        ("(slow || other) && other", False),
+        ("!(slow && other) && unix", True),
+    ],
+)
+def test_build_constraints_follow_the_tags(monkeypatch, line, is_built):
+    monkeypatch.setenv("GOFLAGS", "-mod=mod -tags=big,slow")
+    assert constraints.is_built("a_test.go", f"//go:build {line}\n\npackage a\n") == is_built
 
 
 def test_the_project_is_the_module_path(module):
