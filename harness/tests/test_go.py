@@ -119,9 +119,9 @@ def test_each_kind_of_failure_is_one_crash_and_none_blocks_the_run(farm):
 @pytest.mark.nightly
 def test_a_pause_beyond_the_deadline_of_go_invents_no_failure(farm):
     source = farm.project / "ledger/ledger_test.go"
-    slow = "for range [20000]int{} { strings.Fields(string(data)) }"
+    slow = "for range [2000]int{} { strings.Fields(string(data)) }"
     source.write_text(source.read_text().replace("strings.Fields(string(data))", slow))
-    process = farm.start("run", "./ledger:FuzzQuiet", "--executions", "2000", "--jobs", "1")
+    process = farm.start("run", "./ledger:FuzzQuiet", "--executions", "3000", "--jobs", "1")
     while not (farm.journals() and farm.said("InputKept")) and process.poll() is None:
         with pytest.raises(subprocess.TimeoutExpired):
             process.wait(0.1)

@@ -24,7 +24,9 @@ const (
 	farmKnownAfter = 40 * time.Millisecond
 	// In the first seconds of a run, a slow execution is postponed after this time.
 	farmDeferAfter = 60 * time.Millisecond
-	farmExitCode   = 3
+	// The size of the buffer that Go's mutator allocates.
+	farmMutatorBytes = 100 << 20
+	farmExitCode     = 3
 )
 
 var (
@@ -52,6 +54,9 @@ func farmBegin() {
 	}
 	farmStart.Do(func() {
 		debug.SetMaxStack(int(farmNumber("FUZZFARM_STACK_MIB") << 20))
+		if *isFuzzWorker {
+			farmMemory += farmMutatorBytes
+		}
 		// Garbage must be collected before it can count against the limit.
 		debug.SetMemoryLimit(farmMemory / 4 * 3)
 		farmWatchExit()
@@ -241,7 +246,7 @@ func farmReportMemory() {
 	most := farmMemory / 16 // anything less means that C code holds the memory
 	for at := range records {
 		record := &records[at]
-		if at < count && record.AllocObjects > 0 {
+		if at < count && record.AllocObjects > 0 && !farmIsMutator(record.Stack()) {
 			if size := record.InUseBytes() + record.AllocBytes/record.AllocObjects; size > most {
 				most, stack = size, record.Stack()
 			}
@@ -258,6 +263,15 @@ func farmReportMemory() {
 		calls = farmCalls()
 	}
 	farmReport("memory", calls)
+}
+
+func farmIsMutator(stack []uintptr) bool {
+	for _, counter := range stack {
+		if strings.HasPrefix(runtime.FuncForPC(counter).Name(), "internal/fuzz.(*mutator)") {
+			return true
+		}
+	}
+	return false
 }
 
 func farmReport(heading string, calls []string) {
