@@ -5,7 +5,7 @@
  *   fuzz   wraps the fuzz target. A failing execution is reported and abandoned, and libFuzzer
  *          continues as if the input had reached nothing.
  *   watch  changes nothing, but samples the stack, so that a hang can be located.
- *   serve  forks a watched process for each byte on the request pipe.
+ *   serve  runs the shared input in a watched fork, for each byte on the request pipe.
  *
  * Nothing that it reports is trusted: the driver replays the input in a new process.
  * preload.py writes the settings and reads the events, and must agree with this file. */
@@ -39,6 +39,8 @@ enum {
   MAX_LEAKED_FILES = 200,
   TICK_MS = 10,
   KNOWN_HANG_TICKS = 5,
+  RED_ZONE = 128,
+  MAX_STACK = 1 << 30,
   BREAKPOINT = 0xCC,
   GIVE_UP = 79, /* the exit code that asks for a new process */
 };
@@ -49,7 +51,7 @@ typedef int (*Target)(const uint8_t *, size_t);
 typedef int (*Driver)(int *, char ***, Target);
 struct stack { uint32_t depth; uintptr_t pcs[MAX_FRAMES], functions[MAX_FRAMES]; };
 struct trap { uintptr_t address; uint8_t original; };
-struct shared { uint64_t executions, is_running, size; uint8_t input[]; };
+struct shared { uint64_t executions, is_running, size, slowest_ms; uint8_t input[]; };
 
 /* The settings, in the order in which they arrive. Addresses are relative to the binary. */
 static struct {
@@ -66,6 +68,9 @@ static Target target;
 static long main_thread;
 static int first_free_file;
 static sigjmp_buf after_execution, after_unwinding;
+static uintptr_t guard_frame;
+static void (*plain_longjmp)(sigjmp_buf, int);
+static void (*unpoison)(uintptr_t, size_t), (*skipped_frames)(void);
 static volatile sig_atomic_t is_running, is_unwinding;
 
 /* Events */
@@ -150,10 +155,16 @@ static struct trap *trap_at(uintptr_t address) {
 
 static int is_main_thread(void) { return syscall(SYS_gettid) == main_thread; }
 
-static void abandon(enum event kind, uint32_t detail, const uintptr_t *pcs, uint32_t depth) {
+/* ASan's own siglongjmp would clear the skipped frames too, but from a signal stack it reads
+ * /proc/self/maps, which takes as long as a hundred executions. */
+static void abandon(const greg_t *registers, enum event kind, uint32_t detail,
+                    const uintptr_t *pcs, uint32_t depth) {
+  uintptr_t lowest = (registers[REG_RSP] - RED_ZONE) & -8, size = guard_frame - lowest;
   is_running = 0;
   send(kind, detail, pcs, depth, shared->input, shared->size);
-  siglongjmp(after_execution, 1);
+  if (size > MAX_STACK) _exit(GIVE_UP); /* the target has switched to a stack of its own */
+  if (unpoison) unpoison(lowest, size);
+  plain_longjmp(after_execution, 1);
 }
 
 /* Returns ASan's mark for the memory at an address, such as "freed" or "after a heap block". */
@@ -176,7 +187,8 @@ static void on_trap(struct trap *trap, greg_t *registers) {
     struct stack stack;
     unwind(&stack);
     int is_access = trap->address == base + settings.access_error;
-    abandon(TRAP, is_access ? poison_at(registers[REG_RCX]) : 0, stack.pcs, stack.depth);
+    uint32_t poison = is_access ? poison_at(registers[REG_RCX]) : 0;
+    abandon(registers, TRAP, poison, stack.pcs, stack.depth);
   }
   patch(trap->address, trap->original);
   if (trap->address == base + settings.driver) registers[REG_RIP] = (greg_t)take_control;
@@ -195,7 +207,7 @@ static void on_signal(int number, siginfo_t *info, void *context) {
     uintptr_t distance = (uintptr_t)info->si_addr - registers[REG_RSP] + 4096;
     enum event kind = number == SIGSEGV && distance < 65536 ? OVERFLOW : SIGNAL;
     unwind(&stack);
-    if (settings.mode == FUZZ) abandon(kind, number, stack.pcs, stack.depth);
+    if (settings.mode == FUZZ) abandon(registers, kind, number, stack.pcs, stack.depth);
     send(kind, number, stack.pcs, stack.depth, NULL, 0);
   }
   /* The binary's own handler takes over. A faulting instruction raises its signal again. */
@@ -205,6 +217,8 @@ static void on_signal(int number, siginfo_t *info, void *context) {
 
 /* Hangs */
 
+static volatile uint64_t ticked_execution, ticks;
+
 static int contains(const uintptr_t *values, size_t count, uintptr_t value) {
   while (count--)
     if (values[count] == value) return 1;
@@ -213,12 +227,12 @@ static int contains(const uintptr_t *values, size_t count, uintptr_t value) {
 
 /* Abandons an execution that exceeds its CPU time, or that loops where an earlier one did.
  * The looping function is the innermost one that was on the stack at every tick. */
-static void check_for_hang(void) {
+static void check_for_hang(const greg_t *registers) {
   static uintptr_t known[MAX_HANGS];
   static struct stack common, now;
-  static uint64_t execution, ticks, known_count;
-  if (execution != shared->executions) {
-    execution = shared->executions, ticks = 0;
+  static size_t known_count;
+  if (ticked_execution != shared->executions) {
+    ticked_execution = shared->executions, ticks = 0;
     return;
   }
   unwind(&now);
@@ -235,7 +249,7 @@ static void check_for_hang(void) {
   /* Other code may be inside the allocator, whose locks would stay held. */
   if (now.depth && now.functions[0] != looping && ticks % 8) return;
   if (!is_known && known_count < MAX_HANGS) known[known_count++] = looping;
-  abandon(HANG, 0, &looping, 1);
+  abandon(registers, HANG, 0, &looping, 1);
 }
 
 static void on_tick(int number, siginfo_t *info, void *context) {
@@ -247,7 +261,7 @@ static void on_tick(int number, siginfo_t *info, void *context) {
     unwind(&stack);
     send(SAMPLE, 0, stack.pcs, stack.depth, NULL, 0);
   } else if (!is_unwinding && is_running) {
-    check_for_hang();
+    check_for_hang(((ucontext_t *)context)->uc_mcontext.gregs);
   }
   errno = saved_errno;
 }
@@ -296,6 +310,11 @@ static void handle(int number, void (*handler)(int, siginfo_t *, void *), int fl
   if (!sigaction(number, &action, &old) && old.sa_sigaction != handler) previous[number] = old;
 }
 
+static void set_timer(int interval_ms) {
+  struct timeval tick = {0, interval_ms * 1000};
+  setitimer(ITIMER_PROF, &(struct itimerval){tick, tick}, NULL);
+}
+
 static int lowest_free_file(void) {
   int file = syscall(SYS_dup, settings.events);
   syscall(SYS_close, file);
@@ -309,6 +328,9 @@ static void begin_executing(void) {
   struct stack unused;
   stack_t current;
   main_thread = syscall(SYS_gettid);
+  plain_longjmp = dlsym(RTLD_NEXT, "siglongjmp");
+  unpoison = dlsym(RTLD_DEFAULT, "__asan_unpoison_memory_region");
+  skipped_frames = dlsym(RTLD_DEFAULT, "__asan_handle_no_return");
   unwind(&unused); /* the unwinder initializes itself, which a signal handler must not do */
   dl_iterate_phdr(send_module, NULL);
   if (settings.mode == FUZZ || settings.reports_signals) {
@@ -320,8 +342,7 @@ static void begin_executing(void) {
   if (settings.finds_leaks) watch_allocations();
   first_free_file = lowest_free_file();
   handle(SIGPROF, on_tick, 0);
-  struct timeval tick = {0, TICK_MS * 1000};
-  setitimer(ITIMER_PROF, &(struct itimerval){tick, tick}, NULL);
+  if (settings.mode == FUZZ) set_timer(TICK_MS);
 }
 
 /* Erases the coverage of an abandoned execution, or libFuzzer would keep mutating its input. */
@@ -329,6 +350,7 @@ static void recover(void) {
   void *coverage = (void *)(base + settings.coverage);
   ((void (*)(void *))(base + settings.clear_counters))(coverage);
   if (settings.reset_depth) ((void (*)(void *))(base + settings.reset_depth))(coverage);
+  if (skipped_frames) skipped_frames();
   int file = lowest_free_file();
   if (file < 0 || file > first_free_file + MAX_LEAKED_FILES) _exit(GIVE_UP);
 }
@@ -341,12 +363,15 @@ static int run_guarded(const uint8_t *data, size_t size) {
   shared->executions++;
   shared->is_running = 1;
   allocated = freed = 0;
+  guard_frame = (uintptr_t)__builtin_frame_address(0);
   if (sigsetjmp(after_execution, 0)) {
     recover();
   } else {
     is_running = 1;
     result = target(data, size);
     is_running = 0;
+    if (ticked_execution == shared->executions && ticks * TICK_MS > shared->slowest_ms)
+      shared->slowest_ms = ticks * TICK_MS;
     if (allocated > freed) report_survivor();
   }
   shared->is_running = 0;
@@ -354,24 +379,31 @@ static int run_guarded(const uint8_t *data, size_t size) {
 }
 
 static int run_watched(const uint8_t *data, size_t size) {
-  static const struct itimerval never;
   if (!main_thread) begin_executing();
+  set_timer(TICK_MS);
   int result = target(data, size);
-  setitimer(ITIMER_PROF, &never, NULL);
+  set_timer(0);
   return result;
 }
 
-/* Returns in each child. The parent reports how the child ended, and waits for the next request. */
-static void serve(void) {
+static void run_shared_input(void) {
+  uint8_t *copy = malloc(shared->size); /* with the exact size, so that ASan sees an overflow */
+  prctl(PR_SET_PDEATHSIG, SIGKILL);
+  main_thread = syscall(SYS_gettid);
+  memcpy(copy, (const void *)shared->input, shared->size);
+  run_watched(copy, shared->size);
+  _exit(0);
+}
+
+/* Takes the place of the first execution, when the binary has initialized itself. */
+static int serve(const uint8_t *data, size_t size) {
   char request;
+  begin_executing();
   while (syscall(SYS_read, settings.requests, &request, 1) == 1) {
     int status;
     pid_t child = fork();
     if (child < 0) break;
-    if (!child) {
-      prctl(PR_SET_PDEATHSIG, SIGKILL);
-      return;
-    }
+    if (!child) run_shared_input();
     send(FORKED, child, NULL, 0, NULL, 0);
     while (waitpid(child, &status, 0) < 0)
       if (errno != EINTR) _exit(GIVE_UP);
@@ -381,12 +413,12 @@ static void serve(void) {
 }
 
 static int take_control(int *argc, char ***argv, Target callback) {
+  static const Target wrappers[] = {[FUZZ] = run_guarded, [WATCH] = run_watched, [SERVE] = serve};
   target = callback;
   sigaction(SIGTRAP, &previous[SIGTRAP], NULL);
   if (settings.mode == FUZZ) handle(SIGTRAP, on_signal, 0);
-  if (settings.mode == SERVE) serve();
   Driver driver = (Driver)(base + settings.driver);
-  return driver(argc, argv, settings.mode == FUZZ ? run_guarded : run_watched);
+  return driver(argc, argv, wrappers[settings.mode]);
 }
 
 static int find_base(struct dl_phdr_info *module, size_t size, void *unused) {
@@ -398,13 +430,14 @@ __attribute__((constructor)) static void install(void) {
   char *text = getenv("FUZZFARM_PRELOAD"), *others = getenv("FUZZFARM_OTHER_PRELOADS");
   if (!text) return;
   uintptr_t *fields = (uintptr_t *)&settings;
-  for (size_t i = 0; i < sizeof settings / sizeof *fields; i++) fields[i] = strtoul(text, &text, 10);
+  for (size_t i = 0; i < sizeof settings / sizeof *fields; i++)
+    fields[i] = strtoul(text, &text, 10);
   dl_iterate_phdr(find_base, NULL);
   handle(SIGTRAP, on_signal, 0);
   add_trap(settings.driver);
   for (uintptr_t offset; (offset = strtoul(text, &text, 10));) add_trap(offset);
   fcntl(settings.events, F_SETFD, FD_CLOEXEC);
-  if (settings.mode == FUZZ) {
+  if (settings.mode != WATCH) {
     size_t size = sizeof *shared + settings.capacity;
     shared = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED, settings.shared, 0);
     if (shared == MAP_FAILED) _exit(GIVE_UP);

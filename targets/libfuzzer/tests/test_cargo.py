@@ -9,7 +9,7 @@ import shutil
 
 import pytest
 
-from fuzzfarm.harness.runs import planning
+from fuzzfarm.harness.runs import libfuzzer_arguments, planning
 from fuzzfarm.harness.tests.farm import Farm
 from fuzzfarm.reports.nightly import jobs
 from fuzzfarm.targets.discovery.own_code import selections_of
@@ -46,6 +46,12 @@ def test_a_folder_stands_for_all_its_targets(server, text):
 def test_one_target_is_named_from_any_folder(server, monkeypatch, text):
     monkeypatch.chdir("src")
     assert selections_of(text) == (HEADER,)
+
+
+@pytest.mark.parametrize("text", ["header", "fuzz/fuzz_targets/header.rs"])
+def test_a_corpus_folder_may_follow_a_target(server, text):
+    divided = libfuzzer_arguments.divided([text, "fuzz/corpus/header"])
+    assert divided == ((text,), (pathlib.Path("fuzz/corpus/header"),))
 
 
 def test_a_target_has_its_own_corpus_and_dictionary(server):
@@ -109,7 +115,7 @@ def test_a_panic_is_found_located_and_fixed(tmp_path):
 
     edit(farm.project / "src/lib.rs", BUG, "missing")
     failed = farm.triage("verify", crash)
-    assert failed.code == 2
+    assert failed.code == 3  # the crash could not be verified
     assert "cannot find value `missing`" in failed.stderr
     assert "error[E0425]" in pathlib.Path(failed.stderr.split()[-1]).read_text()
     edit(farm.project / "src/lib.rs", "missing", FIX)
@@ -133,10 +139,25 @@ def test_a_workspace_with_features_and_flags_is_built(server, monkeypatch):
     binary = pathlib.Path(built(server, "range")["binary"])
     assert binary.is_relative_to(server / "my output")
     assert b"__libfuzzer_sys_run" in binary.read_bytes()
-    assert b"AddressSanitizer" not in binary.read_bytes()
+    assert b"__asan_init" not in binary.read_bytes()
     assert str(server / "src/range.rs") in built(server)["compiled"]
     with pytest.raises(FarmError, match=r"build of fuzz/fuzz_targets/frame\.rs failed: error"):
         built(server, "frame")
+
+
+RUSTC_WITHOUT_SANITIZERS = """#!/bin/sh
+if [ "$*" = "--print sysroot" ]; then dirname "$0"; else exec rustc "$@"; fi
+"""
+
+
+@pytest.mark.nightly
+def test_a_toolchain_without_the_sanitizer_builds_with_a_warning(server, monkeypatch, capsys):
+    require("cargo", "clang")
+    (server / "rustc").write_text(RUSTC_WITHOUT_SANITIZERS)
+    (server / "rustc").chmod(0o755)
+    monkeypatch.setenv("RUSTC", str(server / "rustc"))
+    assert b"__asan_init" not in pathlib.Path(built(server)["binary"]).read_bytes()
+    assert "building fuzz without AddressSanitizer" in capsys.readouterr().err
 
 
 CARGO_FUZZ = """#!/bin/sh
@@ -153,7 +174,7 @@ def test_cargo_fuzz_builds_all_targets_once_if_it_is_installed(server, monkeypat
     (tmp_path / "cargo-fuzz").chmod(0o755)
     monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
     for name in TARGETS:
-        assert b"AddressSanitizer" in pathlib.Path(built(server, name)["binary"]).read_bytes()
+        assert b"__asan_init" in pathlib.Path(built(server, name)["binary"]).read_bytes()
     (call,) = (tmp_path / "calls").read_text().splitlines()
     assert call.startswith(f"fuzz build --fuzz-dir {server / 'fuzz'} --target ")
 
