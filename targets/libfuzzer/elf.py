@@ -128,14 +128,23 @@ class Elf:
         return self._data[start : self._data.find(b"\0", start)].decode("utf-8", "replace")
 
 
-def read(path: str | pathlib.Path) -> Elf | None:
-    """Return the ELF file at a path, or None if it is something else or cannot be read."""
+def is_elf(path: str | pathlib.Path) -> bool:
+    """Return whether a file begins like an ELF file."""
     try:
         if not pathlib.Path(path).is_file():  # opening a named pipe would block
-            return None
+            return False
         with pathlib.Path(path).open("rb") as file:
-            if file.read(len(_MAGIC)) != _MAGIC:
-                return None
+            return file.read(len(_MAGIC)) == _MAGIC
+    except (OSError, ValueError):
+        return False
+
+
+def read(path: str | pathlib.Path) -> Elf | None:
+    """Return the ELF file at a path, or None if it is something else or is damaged."""
+    if not is_elf(path):
+        return None
+    try:
+        with pathlib.Path(path).open("rb") as file:
             return Elf(mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ))
     except (OSError, ValueError, IndexError, OverflowError, struct.error):
         return None

@@ -29,7 +29,7 @@ def recognize(text: str, options: Options) -> list[str]:
         files = [*{it.resolve(): it for it in (*binaries_in(path), *to_build)}.values()]
     elif to_build:
         files = to_build
-    elif elf.read(path) is None:
+    elif not elf.is_elf(path):
         return []
     elif is_binary(path):
         files = [path]
