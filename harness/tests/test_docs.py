@@ -27,7 +27,7 @@ from fuzzfarm.targets.support import credentials, project
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-OWN_CODE = ("pytest", "pyharness", "pyfunction", "gofuzz")
+OWN_CODE = ("pytest", "pyharness", "pyfunction", "gofuzz", "libfuzzer")
 """The targets that run the user's own code. Each has a page of the manual instead."""
 BUILT_IN = [found for found in discover().found.values() if found.built_in]
 NOT_SETTINGS = {"name"}

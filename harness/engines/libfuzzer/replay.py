@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import json
 import pathlib
 from typing import Final
@@ -20,10 +21,11 @@ def _replay(spec: Spec, channel: Channel, binary: Binary) -> int:
     folder = pathlib.Path(spec.folder)
     runner = Runner(binary, folder, driver.Heartbeat(channel))
     data = pathlib.Path(spec.inputs[0]).read_bytes()
-    failure = runner.run(data, binary.check.timeout_s)
-    if failure is None:
-        return 0
-    failure = typed_input.added_to(failure, data, binary, runner, folder)
+    with contextlib.closing(runner):
+        failure = runner.run(data, binary.check.timeout_s)
+        if failure is None:
+            return 0
+        failure = typed_input.added_to(failure, data, binary, runner, folder)
     (folder / FAILURE).write_text(json.dumps(to_record(failure)), encoding="utf-8")
     return 1
 

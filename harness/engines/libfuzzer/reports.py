@@ -77,6 +77,10 @@ class Reports:
         report = f"==0== ERROR: libFuzzer: out-of-memory ({sizes})\n"
         return self._limit("memory", "MemoryError", report)
 
+    def close(self) -> None:
+        """End the symbolizer."""
+        self._symbolizer.close()
+
     def _limit(self, kind: str, type_: str, report: str) -> Failure:
         return failure_from_output(report) or Failure(kind, type_, text=report)
 

@@ -131,8 +131,13 @@ class Runner:
             if execution.has_started and len([*threads]) == 1:
                 return self._failure(execution)
             self._can_fork = False
-            self._server.close()
         return self.run(data, limit_s, leaks=False)
+
+    def close(self) -> None:
+        """End the helper processes."""
+        self.reports.close()
+        if self._server is not None:
+            self._server.close()
 
     def _watch(self, execution: _Execution, limit_s: float, *, is_fork: bool) -> _Execution:
         """Wait for the end of an execution, and end it if it exceeds a limit."""

@@ -22,7 +22,9 @@ RUNTIME: Final = re.compile(
     r"|_ZN(?:3std|4core|5alloc|13libfuzzer_sys)|_R\w*?(?:3std|4core|5alloc|7___rustc)"
 )
 """The start of the mangled names of libFuzzer, the sanitizers and the standard libraries."""
-_SYSTEM: Final = re.compile(r"/lib(?:c|m|pthread|gcc_s|stdc\+\+|c\+\+\w*|clang_rt\..*)\.so[.\d]*$")
+_SYSTEM: Final = re.compile(
+    r"/lib(?:c|m|pthread|gcc_s|stdc\+\+|c\+\+\w*|clang_rt\..*)\.so[.\d]*$|/ld-linux|^/proc/self/fd/"
+)
 _OWN_FRAMES: Final = 3
 """The number of innermost frames of the code under test that distinguish two failures."""
 

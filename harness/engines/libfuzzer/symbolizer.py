@@ -71,6 +71,12 @@ class Symbolizer:
 
         return FRAME.sub(replace, report)
 
+    def close(self) -> None:
+        """End the tools that were started."""
+        while self._processes:
+            with self._processes.popitem()[1] as process:
+                process.kill()
+
     def _look_up(self, location: Location) -> list[Call]:
         if not pathlib.Path(location.module).is_file() or location.module.startswith("/proc/"):
             return []

@@ -77,6 +77,7 @@ class _Worker:
         finally:
             self._report()
             self._inputs.remove()
+            self._runner.close()
         if self._lost:
             raise FarmError(
                 f"the binary crashed ({self._lost}) without saving the input, as after a stack "

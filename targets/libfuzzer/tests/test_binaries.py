@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import functools
 import json
 import os
@@ -87,9 +88,17 @@ def functions(farm):
     return sorted(event["title"].split(" in ")[1].partition(":")[0] for event in found)
 
 
-def runner_of(path, folder, *, preload=True):
-    settings = {"binary": str(path), "preload": preload and str(compiling.library(folder))}
-    return Runner(Binary(settings, TARGET.checks["fuzz"]), folder, lambda: None)
+@pytest.fixture
+def runner_of(tmp_path, monkeypatch):
+    monkeypatch.delenv("DEBUGINFOD_URLS", raising=False)
+    with contextlib.ExitStack() as stack:
+
+        def make(path, *, preload=True):
+            library = preload and str(compiling.library(tmp_path))
+            binary = Binary({"binary": str(path), "preload": library}, TARGET.checks["fuzz"])
+            return stack.enter_context(contextlib.closing(Runner(binary, tmp_path, lambda: None)))
+
+        yield make
 
 
 def test_binaries_are_recognized_by_content(farm, build):
@@ -124,9 +133,9 @@ def test_the_dictionary_has_the_words_of_the_instrumented_code_alone(build):
     assert len(found) < 5
 
 
-def test_every_way_to_run_an_input_gives_the_same_name(build, tmp_path):
+def test_every_way_to_run_an_input_gives_the_same_name(build, runner_of, tmp_path):
     moved = shutil.copy(build(), tmp_path / "other name")
-    usual, plain = runner_of(build(), tmp_path), runner_of(moved, tmp_path, preload=False)
+    usual, plain = runner_of(build()), runner_of(moved, preload=False)
     for data, function in BUGS.items():
         name = fingerprint(usual.run(data, 5), ())
         assert function in name
@@ -139,12 +148,12 @@ def test_every_way_to_run_an_input_gives_the_same_name(build, tmp_path):
             assert (failure.kind, failure.frames[-1].function) == ("hang", function)
 
 
-def test_bugs_stay_apart_without_symbols_or_a_symbolizer(build, tmp_path, monkeypatch):
-    stripped = runner_of(build("-s"), tmp_path)
+def test_bugs_stay_apart_without_symbols_or_a_symbolizer(build, runner_of, tmp_path, monkeypatch):
+    stripped = runner_of(build("-s"))
     assert len({fingerprint(stripped.run(data, 5), ()) for data in (KEY, VALUE)}) == 2
     path = build()
     monkeypatch.setenv("PATH", str(tmp_path))
-    assert "copy_key" in fingerprint(runner_of(path, tmp_path, preload=False).run(KEY, 5), ())
+    assert "copy_key" in fingerprint(runner_of(path, preload=False).run(KEY, 5), ())
 
 
 def test_a_run_continues_after_crashes_and_triage_works(farm, build):
@@ -167,9 +176,9 @@ def test_a_run_continues_after_crashes_and_triage_works(farm, build):
     assert (replayed["size_bytes"], replayed["same"]) == (9, True)
 
 
-def test_a_binary_that_cannot_start_is_no_crash(build, tmp_path):
+def test_a_binary_that_cannot_start_is_no_crash(build, runner_of):
     with pytest.raises(DoesNotStart, match="ends before it runs an input"):
-        runner_of(build("-DSTART=abort()"), tmp_path).run(b"", 5)
+        runner_of(build("-DSTART=abort()")).run(b"", 5)
 
 
 @pytest.mark.usefixtures("without_library")
@@ -214,7 +223,9 @@ def test_a_lock_that_stays_held_is_no_hang(farm, build):
 def test_a_crash_that_needs_earlier_inputs_is_flaky(farm, build):
     install(farm, build(), b"wWw!", b"wWw!!")
     run(farm, 4)
-    assert any("wear_out" in it["title"] and it["state"] == "flaky" for it in farm.said("CrashFound"))
+    assert any(
+        "wear_out" in it["title"] and it["state"] == "flaky" for it in farm.said("CrashFound")
+    )
 
 
 @pytest.mark.nightly
