@@ -11,7 +11,9 @@ _SYSTEMS: Final = (
     "aix|android|darwin|dragonfly|freebsd|illumos|ios|js|linux|netbsd|openbsd|plan9|solaris|wasip1"
     "|windows|zos"
 )
-_PROCESSORS: Final = "386|amd64|arm|arm64|loong64|mips(?:64)?(?:le)?|ppc64(?:le)?|riscv64|s390x|wasm"
+_PROCESSORS: Final = (
+    "386|amd64|arm|arm64|loong64|mips(?:64)?(?:le)?|ppc64(?:le)?|riscv64|s390x|wasm"
+)
 _SUFFIX: Final = re.compile(rf"(?:_({_SYSTEMS}))?(?:_({_PROCESSORS}))?_test\.go$")
 _LINE: Final = re.compile(r"^//go:build (.+)", re.MULTILINE)
 _PROCESSOR_NAMES: Final = {"x86_64": "amd64", "aarch64": "arm64", "i686": "386"}
