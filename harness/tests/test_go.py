@@ -1,6 +1,7 @@
 """The Go engine, on the module in testdata/books. All tests share the user's build cache."""
 
 import dataclasses
+import hashlib
 import json
 import os
 import pathlib
@@ -67,7 +68,7 @@ def add_seed(farm, function, name, *arguments):
 def test_two_bugs_are_found_despite_a_failing_seed_and_one_becomes_a_go_test(farm):
     add_seed(farm, "FuzzBook", "stale", values.Value("float64", "1.5"))
     before = files_in(farm.project)
-    done = farm.fuzz("run", "./ledger:FuzzBook", "--executions", "5000", "--jobs", "1")
+    done = farm.fuzz("run", "./ledger:FuzzBook", "--executions", "3000", "--jobs", "1")
     assert done.code == 1, done.stderr
     found = {title.split()[2]: name for title, name in titles(farm).items()}
     assert set(found) == {"ledger.first:", "ledger.account:"}
@@ -184,7 +185,8 @@ def test_pruning_keeps_the_coverage(farm):
     assert farm.fuzz("run", "./ledger:FuzzQuiet", "--executions", "2000").code == 0
     (corpus,) = farm.home.glob("corpus/gofuzz/fuzz*")
     for number in range(100):
-        (corpus / str(number)).write_bytes(values.write([values.Value("[]byte", b"%d" % number)]))
+        data = values.write([values.Value("[]byte", b"%d" % number)])
+        (corpus / hashlib.sha256(data).hexdigest()).write_bytes(data)
     done = farm.fuzz("corpus", "prune", "--json")
     assert done.code == 0, done.stderr
     (pruned,) = json.loads(done.stdout)

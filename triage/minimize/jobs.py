@@ -370,7 +370,7 @@ def _cases(job: Job, data: bytes, outline: Outlines | None) -> Cases | Dialogs |
     if inputs.name == "go":
         from fuzzfarm.triage.minimize.formats.go_values import GoValues
 
-        return GoValues(_hints(job))
+        return GoValues(passes(_hints(job)))
     if inputs.name == "messages":
         from fuzzfarm.triage.minimize.formats.dialogs import Dialogs
 

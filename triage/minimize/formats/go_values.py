@@ -8,8 +8,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from fuzzfarm.targets.gofuzz.values import Value, read, write
-from fuzzfarm.triage.minimize import reducer
-from fuzzfarm.triage.minimize.problem import Hints, Pass, Problem, compose
+from fuzzfarm.triage.minimize.problem import Pass, Problem, compose
 from fuzzfarm.triage.minimize.search import RANKS
 
 Values = tuple[Value, ...]
@@ -19,7 +18,8 @@ Values = tuple[Value, ...]
 class GoValues:
     """The `Format` of Go's corpus files."""
 
-    hints: Hints
+    for_bytes: tuple[Pass[bytes], ...]
+    """The passes that reduce one `string` or `[]byte`."""
     name: str = "go"
 
     def parse(self, case: bytes) -> Values:
@@ -42,7 +42,7 @@ class GoValues:
 
     def passes(self) -> tuple[Pass[bytes], ...]:
         """Return the passes for numbers, and those for bytes, which apply to each string."""
-        inside = map(_in_each_string, reducer.passes(self.hints))
+        inside = map(_in_each_string, self.for_bytes)
         return tuple(compose(self, pass_) for pass_ in (scalars, *inside))
 
 
