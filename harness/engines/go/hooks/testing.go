@@ -24,7 +24,9 @@ const (
 	farmKnownAfter = 40 * time.Millisecond
 	// In the first seconds of a run, a slow execution is postponed after this time.
 	farmDeferAfter = 60 * time.Millisecond
-	farmExitCode   = 3
+	// The size of the buffer that Go's mutator allocates.
+	farmMutatorBytes = 100 << 20
+	farmExitCode     = 3
 )
 
 var (
@@ -52,6 +54,9 @@ func farmBegin() {
 	}
 	farmStart.Do(func() {
 		debug.SetMaxStack(int(farmNumber("FUZZFARM_STACK_MIB") << 20))
+		if *isFuzzWorker {
+			farmMemory += farmMutatorBytes
+		}
 		// Garbage must be collected before it can count against the limit.
 		debug.SetMemoryLimit(farmMemory / 4 * 3)
 		farmWatchExit()
@@ -129,7 +134,7 @@ func farmWatch() {
 			farmReportMemory()
 		}
 		if ticks%25 == 0 && !*isFuzzWorker {
-			fmt.Fprintf(os.Stderr, "fuzzfarm: running %d\n", os.Getpid())
+			os.Stderr.WriteString("fuzzfarm: running\n")
 		}
 		spent := busy + idle
 		if len(farmKnown) > 0 && spent >= farmKnownAfter && spent < farmTimeout/2 {
@@ -182,8 +187,11 @@ func farmFunction(call string) string {
 // farmCommonCalls returns the calls that have not returned between two samples.
 // The innermost of them holds the endless loop, whichever function the loop is calling.
 func farmCommonCalls(earlier, later []string) []string {
-	if earlier == nil {
+	if earlier == nil || farmIsEntering(earlier, later) {
 		return later
+	}
+	if farmIsEntering(later, earlier) {
+		return earlier
 	}
 	for at := range earlier {
 		if at == len(later) || farmFunction(earlier[at]) != farmFunction(later[at]) {
@@ -191,6 +199,22 @@ func farmCommonCalls(earlier, later []string) []string {
 		}
 	}
 	return earlier
+}
+
+// farmIsEntering returns whether a sample ends on the line where another has an inlined call.
+// Some instructions of an inlined loop are attributed to the line of its call.
+func farmIsEntering(short, long []string) bool {
+	last := len(short) - 1
+	if last < 0 || len(long) <= len(short) || !strings.Contains(long[last+1], "(...)\n") {
+		return false
+	}
+	return farmLine(short[last]) == farmLine(long[last])
+}
+
+func farmLine(call string) string {
+	_, line, _ := strings.Cut(call, "\n")
+	line, _, _ = strings.Cut(line, " +0x")
+	return line
 }
 
 func farmPath(calls []string) (path string) {
@@ -222,7 +246,7 @@ func farmReportMemory() {
 	most := farmMemory / 16 // anything less means that C code holds the memory
 	for at := range records {
 		record := &records[at]
-		if at < count && record.AllocObjects > 0 {
+		if at < count && record.AllocObjects > 0 && !farmIsMutator(record.Stack()) {
 			if size := record.InUseBytes() + record.AllocBytes/record.AllocObjects; size > most {
 				most, stack = size, record.Stack()
 			}
@@ -239,6 +263,15 @@ func farmReportMemory() {
 		calls = farmCalls()
 	}
 	farmReport("memory", calls)
+}
+
+func farmIsMutator(stack []uintptr) bool {
+	for _, counter := range stack {
+		if strings.HasPrefix(runtime.FuncForPC(counter).Name(), "internal/fuzz.(*mutator)") {
+			return true
+		}
+	}
+	return false
 }
 
 func farmReport(heading string, calls []string) {
