@@ -126,11 +126,12 @@ def preview(data: bytes) -> str:
 def _shown(crash: Crash, is_bytes: bool) -> tuple[str, ...]:
     """Return the input as lines of text. A test case is shown as the steps from its replay."""
     inputs = input_sequences.split(crash.example.shown)
-    if crash.kind == "leak" and (len(inputs) > 1 or not is_bytes):
+    is_repeated = crash.kind == "leak" and not crash.example.failure.tool
+    if is_repeated and (len(inputs) > 1 or not is_bytes):
         what = "input" if is_bytes else "test case"
         return (f"{len(inputs)} {what}{'' if len(inputs) == 1 else 's'}, run repeatedly",)
     if is_bytes:
-        return (preview(inputs[-1]) + (", run repeatedly" if crash.kind == "leak" else ""),)
+        return (preview(inputs[-1]) + (", run repeatedly" if is_repeated else ""),)
     program, _, rest = crash.example.failure.text.partition("\n\n")
     lines = [line for line in program.splitlines() if rest and not line.startswith("# at ")]
     return tuple(line.rstrip()[: 2 * MOST_LETTERS] for line in lines[-MOST_LINES:])

@@ -70,7 +70,7 @@ def minimize_crash(
     with temporary_folder("minimize-", home.runs) as folder:
         try:
             mark = exact_fingerprint(crash)
-            if crash.kind == "leak":
+            if crash.kind == "leak" and not crash.example.failure.tool:  # LSan needs one execution
                 result = minimize_leak(home, job, crash, mark)
             else:
                 result = minimize_job(job, crash.data, folder, mark, options, save.take)

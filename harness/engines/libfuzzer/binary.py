@@ -24,6 +24,8 @@ _FATAL: Final = {
     "TSAN": "halt_on_error=1",
 }
 """The options that end the process at the first report, even if it was built to continue."""
+_LIBFUZZER_MIB: Final = 64
+"""A bound for the blocks that libFuzzer itself allocates."""
 
 
 class Binary:
@@ -50,7 +52,7 @@ class Binary:
         )
         self.finds_leaks = self.wants_leaks
         """Whether leaks are wanted, and LeakSanitizer has not turned out to be unusable."""
-        self.may_return_null = "allocator_may_return_null=" in options
+        self._may_return_null = "allocator_may_return_null=" in options
         self.malloc_limit_mib = self.flags.get("malloc_limit_mb") or check.memory_mib
 
     def _defines_suppressions(self) -> bool:
@@ -76,6 +78,9 @@ class Binary:
         required = f"{_REQUIRED}:symbolize={self._has_suppressions:d}:stack_trace_format=DEFAULT"
         if not (leaks and self.finds_leaks):
             required += ":detect_leaks=0"
+        if not self._may_return_null:
+            # ASan then rejects a huge block at once, instead of first marking it for seconds.
+            asan += f":max_allocation_size_mb={max(self.malloc_limit_mib, _LIBFUZZER_MIB)}"
         for name in _SANITIZERS:
             own = self.variables.get(f"{name}_OPTIONS")
             options = (

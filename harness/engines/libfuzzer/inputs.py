@@ -33,6 +33,7 @@ class Inputs:
         """The SHA-256 of each input that is in a folder or was excluded."""
         self._published: dict[str, tuple[str, float]] = {}
         """The SHA-256 and the time of each input that was published, by libFuzzer's name."""
+        self._verdicts: dict[str, str] = {}
         self._index = Ledger(pathlib.Path(spec.ledger)) if spec.store else None
         files = [path for folder in spec.seeds for path in pathlib.Path(folder).glob("*")]
         files += map(pathlib.Path, spec.inputs)
@@ -86,13 +87,18 @@ class Inputs:
             # The name has libFuzzer's length, so the supervisor waits until the content matches.
             pathlib.Path(self._spec.corpus, path.name).write_bytes(data)
 
-    def take_replaced(self) -> list[str]:
-        """Return the SHA-256 of the published inputs that libFuzzer has replaced by smaller ones."""
+    def take_verdicts(self) -> dict[str, str]:
+        """Return the new verdicts on published inputs: whether libFuzzer has replaced them."""
         present = {path.name for path in self.found.iterdir()}
         # A verdict must not arrive before the supervisor has added the input to the corpus.
         latest_s = time.monotonic() - ADOPTION_S
-        gone = [it for it, (_, at_s) in self._published.items() if at_s < latest_s]
-        return [self._published.pop(name)[0] for name in gone if name not in present]
+        verdicts = {
+            name: NEEDED if file in present else IDLE
+            for file, (name, published_s) in self._published.items()
+            if published_s < latest_s
+        }
+        new, self._verdicts = dict(verdicts.items() - self._verdicts.items()), verdicts
+        return new
 
     def keep(self, paths: Iterable[pathlib.Path]) -> None:
         """Move files into the folder that every complete start loads."""

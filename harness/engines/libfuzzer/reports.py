@@ -56,7 +56,21 @@ class Reports:
         return dataclasses.replace(failure, text=failure.text.replace("AddressSanitizer: ", ""))
 
     def of_hang(self, output: str, samples: Sequence[Sequence[Location]]) -> Failure:
-        """Return a hang in the innermost function that all samples of the stack contain.
+        """Return the failure of a process that was ended for exceeding the time limit."""
+        error = f"timeout after {math.ceil(self._binary.check.timeout_s)} seconds"
+        return self._of_limit(error, output, samples)
+
+    def of_memory(self, output: str, samples: Sequence[Sequence[Location]], mib: int) -> Failure:
+        """Return the failure of a process that was ended for exceeding the memory limit."""
+        error = f"out-of-memory (used: {mib}Mb; limit: {self._binary.check.memory_mib}Mb)"
+        return self._of_limit(error, output, samples)
+
+    def close(self) -> None:
+        """End the symbolizer."""
+        self._symbolizer.close()
+
+    def _of_limit(self, error: str, output: str, samples: Sequence[Sequence[Location]]) -> Failure:
+        """Return a failure in the innermost function that all samples of the stack contain.
 
         Without samples, the output has the stack that libFuzzer printed when it was aborted.
         """
@@ -68,21 +82,7 @@ class Reports:
         common = set.intersection(*({call.function for _, call in it} for it in calls))
         start = next((at for at, (_, call) in enumerate(calls[-1]) if call.function in common), 0)
         lines = (symbolizer.line(number, *it) for number, it in enumerate(calls[-1][start:]))
-        header = f"==0== ERROR: libFuzzer: timeout after {math.ceil(self._binary.check.timeout_s)} seconds"
-        return self._limit("hang", "Hang", "\n".join((header, *lines, "")))
-
-    def of_memory(self, used_mib: int) -> Failure:
-        """Return the failure of a process that exceeded the limit before libFuzzer noticed."""
-        sizes = f"used: {used_mib}Mb; limit: {self._binary.check.memory_mib}Mb"
-        report = f"==0== ERROR: libFuzzer: out-of-memory ({sizes})\n"
-        return self._limit("memory", "MemoryError", report)
-
-    def close(self) -> None:
-        """End the symbolizer."""
-        self._symbolizer.close()
-
-    def _limit(self, kind: str, type_: str, report: str) -> Failure:
-        return failure_from_output(report) or Failure(kind, type_, text=report)
+        return self.of_exit("\n".join((f"==0== ERROR: libFuzzer: {error}", *lines, "")), 1)
 
 
 def last_words(output: str) -> str:

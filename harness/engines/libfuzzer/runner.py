@@ -26,7 +26,7 @@ _SAMPLES: Final = 24
 _STARTED: Final = b"Running: "
 _ENDING: Final = (b"\nExecuted ", b"==ERROR: ", b"== ERROR: ", b": runtime error: ")
 NO_PTRACE: Final = "LeakSanitizer has encountered a fatal error"
-"""The message of a leak check that may not use ptrace, as under a debugger or in some containers."""
+"""The message of a leak check that may not use ptrace, as in some containers."""
 
 
 class DoesNotStart(FarmError):
@@ -88,8 +88,9 @@ class Runner:
         self._server: Process | None = None
         folder.mkdir(parents=True, exist_ok=True)
         self._input = folder / "candidate"
-        # libFuzzer's timer measures wall time, so the stopwatch replaces it.
-        self._command = binary.command(str(folder), "-timeout=0", str(self._input))
+        # libFuzzer's limits use wall time and a thread, so the stopwatch replaces them.
+        flags = ("-timeout=0", "-rss_limit_mb=0")
+        self._command = binary.command(str(folder), *flags, str(self._input))
 
     def run(self, data: bytes, limit_s: float, *, leaks: bool = True) -> Failure | None:
         """Return the failure of an input in a new process, or None if it passes."""
@@ -117,8 +118,6 @@ class Runner:
         if self.preload is not None and self._can_fork and len(data) <= self._capacity:
             if self._server is None:
                 self._input.write_bytes(b"")
-                # libFuzzer's memory limit needs a thread, so the stopwatch replaces it as well.
-                command = [*self._command, "-rss_limit_mb=0"]
                 variables = self._binary.environment(leaks=False)
                 self._server = Process(
                     command, variables, self.preload, Mode.SERVE, self._shared.fd

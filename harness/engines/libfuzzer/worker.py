@@ -23,7 +23,6 @@ from fuzzfarm.harness.engines.libfuzzer.sightings import Sightings
 from fuzzfarm.harness.engines.libfuzzer.verdicts import Verdicts
 from fuzzfarm.harness.failures.exit_cause import EXTERNAL, cause_of
 from fuzzfarm.harness.protocol.channel import Channel
-from fuzzfarm.harness.protocol.corpus_index import IDLE
 from fuzzfarm.harness.protocol.messages import Measured, Progress
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.targets.support.errors import FarmError
@@ -130,11 +129,7 @@ class _Worker:
             variables = binary.environment(leaks=True, asan="leak_check_at_exit=0")
         else:
             flags |= {"timeout": 0, "detect_leaks": 0}
-            # ASan then rejects a huge block before it spends a third of a second on marking it.
-            limit = f"max_allocation_size_mb={binary.malloc_limit_mib}"
-            variables = binary.environment(
-                leaks=False, asan="" if binary.may_return_null else limit
-            )
+            variables = binary.environment(leaks=False)
         arguments = [f"-{name}={value}" for name, value in flags.items()]
         arguments += [f"-dict={self._dictionary}"] if self._dictionary else []
         command = binary.command(spec.folder, *arguments, *map(str, folders))
@@ -255,8 +250,8 @@ class _Worker:
         if now_s - self._exchanged_s >= EXCHANGE_S:
             self._exchanged_s = now_s
             self._inputs.exchange()
-            if self._spec.store and (replaced := self._inputs.take_replaced()):
-                self._channel.say(Measured(dict.fromkeys(replaced, IDLE), ()))
+            if self._spec.store and (verdicts := self._inputs.take_verdicts()):
+                self._channel.say(Measured(verdicts, ()))
 
     def _report(self) -> None:
         self._reported_s = time.monotonic()
