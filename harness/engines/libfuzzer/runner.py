@@ -120,7 +120,7 @@ class Runner:
                 self._input.write_bytes(b"")
                 variables = self._binary.environment(leaks=False)
                 self._server = Process(
-                    command, variables, self.preload, Mode.SERVE, self._shared.fd
+                    self._command, variables, self.preload, Mode.SERVE, self._shared.fd
                 )
             self._shared.reset(data)
             self._server.request_fork()
@@ -150,18 +150,17 @@ class Runner:
             if watch is None or now != phase:
                 phase, watch = now, Stopwatch(execution.pid or execution.process.pid)
             used_s = watch.read()
-            if watch.resident_mib > self._binary.check.memory_mib and not execution.is_ending:
-                execution.excess_mib = watch.resident_mib
-                execution.send(signal.SIGKILL)
-            elif execution.is_ending or execution.is_late:
+            is_too_big = watch.resident_mib > self._binary.check.memory_mib
+            if execution.is_ending or execution.is_late:
                 if used_s > max(REPORT_LIMIT_S, limit_s):
                     execution.is_late = True
                     execution.send(signal.SIGKILL)
             elif not execution.has_started:
-                if used_s > START_LIMIT_S:
+                if used_s > START_LIMIT_S or is_too_big:
                     execution.process.send(signal.SIGKILL)
-            elif used_s > limit_s:
+            elif used_s > limit_s or is_too_big:
                 execution.is_late = True
+                execution.excess_mib = watch.resident_mib if is_too_big else 0
                 if watch.asleep_s > watch.cpu_s:  # the samples show where it computed before
                     execution.samples.clear()
                 execution.send(signal.SIGKILL if execution.samples else signal.SIGABRT)
@@ -170,11 +169,11 @@ class Runner:
         output, locate = execution.process.text, execution.process.modules.locate
         output = output.partition(f"Running: {self._input}\n")[2] or output
         event = execution.signal
-        if execution.excess_mib:
-            return self.reports.of_memory(execution.excess_mib)
         if execution.is_late:
-            samples = [event.stack] if event else execution.samples
-            return self.reports.of_hang(output, [*map(locate, samples)])
+            samples = [*map(locate, [event.stack] if event else execution.samples)]
+            if execution.excess_mib:
+                return self.reports.of_memory(output, samples, execution.excess_mib)
+            return self.reports.of_hang(output, samples)
         if not execution.code:
             return None
         if event is not None:

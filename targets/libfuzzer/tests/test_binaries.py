@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import functools
+import hashlib
 import json
 import os
 import pathlib
@@ -200,7 +201,7 @@ def test_all_kinds_of_failures_are_found_and_verified(farm, build, request, has_
     assert run(farm, 300, "-timeout=2").code == 1
     assert functions(farm) == sorted([*BUGS.values(), *more.values()])
     install(farm, build("-DFIXED"))
-    farm.triage("verify")
+    farm.triage("verify", "--all", "--times", "1")
     assert {crash["state"] for crash in farm.crashes.values()} == {"fixed"}
 
 
@@ -208,7 +209,7 @@ def test_all_kinds_of_failures_are_found_and_verified(farm, build, request, has_
 def test_growing_memory_is_limited(farm, build):
     install(farm, build(), b"plain", b"oOo!")
     assert run(farm, 3, "-rss_limit_mb=200").code == 1
-    assert "memory" in {event["kind"] for event in farm.said("CrashFound")}
+    assert any("out-of-memory in hoard" in event["title"] for event in farm.said("CrashFound"))
 
 
 @pytest.mark.nightly
@@ -284,7 +285,8 @@ def test_pruning_keeps_the_coverage(farm, build):
     assert run(farm, 300).code == 0
     (corpus,) = farm.home.glob("corpus/libfuzzer/fuzz*")
     for number in range(100):
-        (corpus / f"extra-{number}").write_bytes(b"the same path %d" % number)
+        data = b"the same path %d" % number
+        (corpus / hashlib.sha256(data).hexdigest()).write_bytes(data)
     done = farm.fuzz("corpus", "prune", "./commands")
     assert done.code == 0, done.stderr
     assert 0 < len([*corpus.iterdir()]) < 10
