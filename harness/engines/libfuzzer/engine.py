@@ -26,6 +26,8 @@ if TYPE_CHECKING:
 
 NO_PRELOAD: Final = "FUZZ_NO_PRELOAD"
 """The environment variable that keeps the preloaded library out of every binary."""
+FAILURE_FILE: Final = "failure.json"
+"""The file in which a replay leaves its failure for the supervisor."""
 _PACKAGE: Final = "fuzzfarm.harness.engines.libfuzzer"
 
 
@@ -38,7 +40,7 @@ class _Driver(PythonProgram):
         """Return the failure that a replay has stored, or else that of the driver itself."""
         from fuzzfarm.harness.failures.failure import from_record
 
-        path = pathlib.Path(spec.folder, "failure.json")
+        path = pathlib.Path(spec.folder, FAILURE_FILE)
         if path.is_file():
             return from_record(json.loads(path.read_text(encoding="utf-8")))
         return super().failure(spec, code)

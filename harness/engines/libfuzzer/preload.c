@@ -246,7 +246,7 @@ static void check_for_hang(const greg_t *registers) {
   uintptr_t looping = kept ? common.functions[0] : 0;
   int is_known = contains(known, known_count, looping);
   if (ticks < (is_known ? KNOWN_HANG_TICKS : settings.timeout_ms / TICK_MS)) return;
-  /* Other code may be inside the allocator, whose locks would stay held. */
+  /* A callee may hold a lock, so a few ticks are spent waiting for the loop itself. */
   if (now.depth && now.functions[0] != looping && ticks % 8) return;
   if (!is_known && known_count < MAX_HANGS) known[known_count++] = looping;
   abandon(registers, HANG, 0, &looping, 1);

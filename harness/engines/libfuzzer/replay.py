@@ -5,16 +5,14 @@ from __future__ import annotations
 import contextlib
 import json
 import pathlib
-from typing import Final
 
 from fuzzfarm.harness.engines.libfuzzer import driver, typed_input
 from fuzzfarm.harness.engines.libfuzzer.binary import Binary
+from fuzzfarm.harness.engines.libfuzzer.engine import FAILURE_FILE
 from fuzzfarm.harness.engines.libfuzzer.runner import Runner
 from fuzzfarm.harness.failures.failure import to_record
 from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.spec import Spec
-
-FAILURE: Final = "failure.json"
 
 
 def _replay(spec: Spec, channel: Channel, binary: Binary) -> int:
@@ -26,7 +24,7 @@ def _replay(spec: Spec, channel: Channel, binary: Binary) -> int:
         if failure is None:
             return 0
         failure = typed_input.added_to(failure, data, binary, runner, folder)
-    (folder / FAILURE).write_text(json.dumps(to_record(failure)), encoding="utf-8")
+    (folder / FAILURE_FILE).write_text(json.dumps(to_record(failure)), encoding="utf-8")
     return 1
 
 

@@ -19,6 +19,9 @@ from fuzzfarm.harness.failures.native_reports import failure_from_output
 
 _DEADLY: Final = re.compile(r"==\d+== ?ERROR: libFuzzer: deadly signal\n")
 _ERROR: Final = re.compile(r"SUMMARY: \w+: [\w-]+|panicked at \S+|: Assertion .*")
+_NAMED_FRAME: Final = re.compile(r"#\d+ 0x[0-9a-f]+ in (.+)")
+"""A frame that the sanitizer has symbolized by itself, in order to apply suppressions."""
+_NAMED_FRAMES: Final = 12
 _ADVICE: Final = re.compile(r"(?m)^(?:MS: \d+ |artifact_prefix=|stat::)(?s:.*)")
 """The lines that libFuzzer prints after a report, which name files that do not last."""
 
@@ -35,7 +38,8 @@ class Reports:
         """Return a value that is equal for repeats of one failure, without symbolizing."""
         errors = tuple(_ERROR.findall(output)[-2:])
         is_overflow = any(error.endswith("stack-overflow") for error in errors)
-        return code, errors, self.functions.key(stacks.first_stack(output), is_overflow=is_overflow)
+        stack = self.functions.key(stacks.first_stack(output), is_overflow=is_overflow)
+        return code, errors, stack or tuple(_NAMED_FRAME.findall(output)[:_NAMED_FRAMES])
 
     def of_exit(self, output: str, code: int) -> Failure:
         """Return the failure that the output of an ended process describes."""

@@ -107,7 +107,9 @@ class Runner:
         elif NO_PTRACE in process.text and self._binary.finds_leaks:
             self._binary.finds_leaks = False
         else:
-            return self._failure(execution)
+            failure = self._failure(execution)
+            self._on_poll()  # a request to stop also ends the binary and the symbolizer
+            return failure
         return self.run(data, limit_s, leaks=leaks)
 
     def run_quickly(self, data: bytes, limit_s: float) -> Failure | None:
@@ -143,9 +145,9 @@ class Runner:
         phase, watch = None, None
         while True:
             execution.observe(is_fork=is_fork)
+            self._on_poll()
             if execution.code is not None:
                 return execution
-            self._on_poll()
             now = (execution.pid, execution.has_started, execution.is_ending or execution.is_late)
             if watch is None or now != phase:
                 phase, watch = now, Stopwatch(execution.pid or execution.process.pid)

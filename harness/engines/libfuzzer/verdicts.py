@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import functools
+import signal
 from collections.abc import Hashable
 from typing import Final
 
@@ -100,7 +101,7 @@ class Verdicts:
         def name() -> Failure | None:
             failure = self._runner.run(data, self._binary.check.timeout_s)
             # libFuzzer's time limit includes pauses, and its memory limit includes earlier inputs.
-            if failure is not None or code in (_TIMEOUT, _OUT_OF_MEMORY) or code == -9:
+            if failure is not None or code in (_TIMEOUT, _OUT_OF_MEMORY, -signal.SIGKILL):
                 return failure
             if session.abandoned:
                 self._false_alarms += 1
