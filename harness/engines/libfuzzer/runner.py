@@ -26,7 +26,7 @@ _SAMPLES: Final = 24
 _STARTED: Final = b"Running: "
 _ENDING: Final = (b"\nExecuted ", b"==ERROR: ", b"== ERROR: ", b": runtime error: ")
 NO_PTRACE: Final = "LeakSanitizer has encountered a fatal error"
-"""The message of a leak check that may not use ptrace, as under a debugger or in some containers."""
+"""The message of a leak check that may not use ptrace, as in some containers."""
 
 
 class DoesNotStart(FarmError):
@@ -88,8 +88,9 @@ class Runner:
         self._server: Process | None = None
         folder.mkdir(parents=True, exist_ok=True)
         self._input = folder / "candidate"
-        # libFuzzer's timer measures wall time, so the stopwatch replaces it.
-        self._command = binary.command(str(folder), "-timeout=0", str(self._input))
+        # libFuzzer's limits use wall time and a thread, so the stopwatch replaces them.
+        flags = ("-timeout=0", "-rss_limit_mb=0")
+        self._command = binary.command(str(folder), *flags, str(self._input))
 
     def run(self, data: bytes, limit_s: float, *, leaks: bool = True) -> Failure | None:
         """Return the failure of an input in a new process, or None if it passes."""
@@ -106,7 +107,9 @@ class Runner:
         elif NO_PTRACE in process.text and self._binary.finds_leaks:
             self._binary.finds_leaks = False
         else:
-            return self._failure(execution)
+            failure = self._failure(execution)
+            self._on_poll()  # a request to stop also ends the binary and the symbolizer
+            return failure
         return self.run(data, limit_s, leaks=leaks)
 
     def run_quickly(self, data: bytes, limit_s: float) -> Failure | None:
@@ -117,11 +120,9 @@ class Runner:
         if self.preload is not None and self._can_fork and len(data) <= self._capacity:
             if self._server is None:
                 self._input.write_bytes(b"")
-                # libFuzzer's memory limit needs a thread, so the stopwatch replaces it as well.
-                command = [*self._command, "-rss_limit_mb=0"]
                 variables = self._binary.environment(leaks=False)
                 self._server = Process(
-                    command, variables, self.preload, Mode.SERVE, self._shared.fd
+                    self._command, variables, self.preload, Mode.SERVE, self._shared.fd
                 )
             self._shared.reset(data)
             self._server.request_fork()
@@ -144,25 +145,24 @@ class Runner:
         phase, watch = None, None
         while True:
             execution.observe(is_fork=is_fork)
+            self._on_poll()
             if execution.code is not None:
                 return execution
-            self._on_poll()
             now = (execution.pid, execution.has_started, execution.is_ending or execution.is_late)
             if watch is None or now != phase:
                 phase, watch = now, Stopwatch(execution.pid or execution.process.pid)
             used_s = watch.read()
-            if watch.resident_mib > self._binary.check.memory_mib and not execution.is_ending:
-                execution.excess_mib = watch.resident_mib
-                execution.send(signal.SIGKILL)
-            elif execution.is_ending or execution.is_late:
+            is_too_big = watch.resident_mib > self._binary.check.memory_mib
+            if execution.is_ending or execution.is_late:
                 if used_s > max(REPORT_LIMIT_S, limit_s):
                     execution.is_late = True
                     execution.send(signal.SIGKILL)
             elif not execution.has_started:
-                if used_s > START_LIMIT_S:
+                if used_s > START_LIMIT_S or is_too_big:
                     execution.process.send(signal.SIGKILL)
-            elif used_s > limit_s:
+            elif used_s > limit_s or is_too_big:
                 execution.is_late = True
+                execution.excess_mib = watch.resident_mib if is_too_big else 0
                 if watch.asleep_s > watch.cpu_s:  # the samples show where it computed before
                     execution.samples.clear()
                 execution.send(signal.SIGKILL if execution.samples else signal.SIGABRT)
@@ -171,11 +171,11 @@ class Runner:
         output, locate = execution.process.text, execution.process.modules.locate
         output = output.partition(f"Running: {self._input}\n")[2] or output
         event = execution.signal
-        if execution.excess_mib:
-            return self.reports.of_memory(execution.excess_mib)
         if execution.is_late:
-            samples = [event.stack] if event else execution.samples
-            return self.reports.of_hang(output, [*map(locate, samples)])
+            samples = [*map(locate, [event.stack] if event else execution.samples)]
+            if execution.excess_mib:
+                return self.reports.of_memory(output, samples, execution.excess_mib)
+            return self.reports.of_hang(output, samples)
         if not execution.code:
             return None
         if event is not None:
