@@ -7,14 +7,16 @@ import functools
 import os
 import pathlib
 from collections.abc import Mapping
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
-from fuzzfarm.targets.discovery.selection import Selected
 from fuzzfarm.targets.support import settings_tables
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.project import find_project
 from fuzzfarm.targets.support.user_code import portable
 from fuzzfarm.targets.toolkit import builds
+
+if TYPE_CHECKING:
+    from fuzzfarm.targets.discovery.selection import Selected
 
 TABLE: Final = "tool.fuzzfarm.builds"
 
