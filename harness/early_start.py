@@ -42,15 +42,18 @@ def end() -> None:
         os.close(log_fd)
 
 
-def start(python: str) -> Started:
-    """Start a fork server with this interpreter, in its own process group and without a job."""
+def start(python: str, more: dict[str, str] | None = None) -> Started:
+    """Start a fork server with this interpreter, in its own process group and without a job.
+
+    `more` are further environment variables.
+    """
     ours, theirs = _socket.socketpair(_socket.AF_UNIX, _socket.SOCK_SEQPACKET)
     log_fd = descriptors.of_memory("log")
     os.set_inheritable(theirs.fileno(), True)
     pid = os.posix_spawn(
         python,
         [python, "-P", "-c", CODE, "fuzzfarm.harness.workers.fork_server", str(theirs.fileno())],
-        variables(python),
+        variables(python) | (more or {}),
         file_actions=[
             (os.POSIX_SPAWN_OPEN, 0, os.devnull, os.O_RDONLY, 0),
             (os.POSIX_SPAWN_DUP2, log_fd, 1),

@@ -53,6 +53,11 @@ class Home:
         return self.root / "envs"
 
     @property
+    def instrumented(self) -> pathlib.Path:
+        """The folder of the packages that `fuzz instrument` has built."""
+        return self.root / "instrumented"
+
+    @property
     def seeds(self) -> pathlib.Path:
         """The folder of the seeds that were collected for harnesses and functions."""
         return self.root / "seeds"

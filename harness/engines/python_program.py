@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING
 
 from fuzzfarm.harness.early_start import CODE, variables
 from fuzzfarm.harness.engines.interface import Command, MakeProgram
-from fuzzfarm.harness.failures.exit_cause import cause_of
 from fuzzfarm.harness.protocol import last_input
 
 if TYPE_CHECKING:
@@ -37,9 +36,8 @@ class PythonProgram:
 
     def command(self, spec: Spec, spec_file: pathlib.Path) -> Command:
         """Return the command that runs the module in the job's interpreter."""
-        del spec
         arguments = [self._python, "-P", "-c", CODE, self._module, str(spec_file)]
-        return Command(arguments, variables(self._python))
+        return Command(arguments, variables(self._python) | spec.variables)
 
     def parse(self, spec: Spec, line: bytes) -> Iterable[Message]:
         """Return the messages for a line of the embedded fuzzer."""
@@ -47,17 +45,13 @@ class PythonProgram:
         return self._parser(line) if self._parser else ()
 
     def failure(self, spec: Spec, code: int) -> Failure | None:
-        """Return the failure with the stack that faulthandler wrote."""
+        """Return the failure with the report of faulthandler or of a sanitizer."""
         # Few workers die, and importing this module would delay the start of every run.
-        from fuzzfarm.harness.failures.failure import from_death
+        from fuzzfarm.harness.failures.extension_reports import failure_in
 
         if code == last_input.REPLACED and self.last_input(spec) is None:
             return None
-        try:
-            stack = pathlib.Path(spec.folder, "fault.txt").read_text("utf-8", errors="replace")
-        except FileNotFoundError:
-            stack = ""
-        return from_death(cause_of(code), stack, spec.sys_path)
+        return failure_in(pathlib.Path(spec.folder), code, spec.sys_path)
 
     def last_input(self, spec: Spec) -> bytes | None:
         """Return the input that the worker recorded before its last execution."""

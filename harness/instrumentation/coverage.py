@@ -13,7 +13,7 @@ import pathlib
 import sys
 from typing import Any
 
-from fuzzfarm.harness.instrumentation import branch_counts, sys_monitoring
+from fuzzfarm.harness.instrumentation import branch_counts, native_counters, sys_monitoring
 from fuzzfarm.targets.discovery.registry import BUILT_IN
 
 _COUNTERS = "_ZN7atheris8countersE"
@@ -58,7 +58,7 @@ class Incidence:
 
 
 class Counters:
-    """A view of the 8-bit edge counters in atheris's native library."""
+    """A view of the 8-bit edge counters in atheris's native library and in C extensions."""
 
     is_complete = True
     """Whether every branch is being counted; see `TracedCounters`."""
@@ -74,7 +74,8 @@ class Counters:
     def copy(self) -> bytes:
         """Return a copy of the counters of the current execution so far."""
         branch_counts.write()
-        return ctypes.string_at(self._address, self._used.value)
+        # Python's counters come last, because lazy imports add to them.
+        return native_counters.copy() + ctypes.string_at(self._address, self._used.value)
 
     def forget(self) -> None:
         """Clear the coverage of the current execution, so that libFuzzer does not keep its input.
@@ -83,6 +84,7 @@ class Counters:
         on.
         """
         branch_counts.clear()
+        native_counters.clear()
         ctypes.memset(self._address, 0, self._used.value)
 
 
@@ -90,6 +92,7 @@ def find_counters() -> Counters | None:
     """Return atheris's counters, or None if fuzzing has not started or this release hides them."""
     # Do not import it here. If it is loaded before `atheris.Setup`, it misses the custom mutator.
     core = sys.modules.get("atheris.core_with_libfuzzer")
+    core = core or sys.modules.get("atheris.core_without_libfuzzer")  # libFuzzer is preloaded
     if core is None or core.__file__ is None:
         return None
     library = ctypes.CDLL(core.__file__)
@@ -98,8 +101,8 @@ def find_counters() -> Counters | None:
         used = ctypes.c_int.in_dll(library, "_ZN7atheris13counter_indexE")
     except ValueError:
         return None
-    if not start:
-        return None
+    if not start:  # no Python code is instrumented
+        return Counters(0, ctypes.c_int(0)) if native_counters.copy() else None
     branch_counts.begin(start)
     return Counters(start, used)
 

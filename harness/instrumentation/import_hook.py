@@ -15,12 +15,15 @@ import types
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any, Final
 
-from fuzzfarm.harness.instrumentation import late_imports, omissions
+from fuzzfarm.harness.instrumentation import late_imports, native_counters, omissions
 from fuzzfarm.harness.instrumentation.patch_cache import CALLS, Hooks
 from fuzzfarm.harness.instrumentation.variants import Source
 from fuzzfarm.targets.support.unpatched import unpatched
 
-COMPILED: Final = "compiled extensions have no Python bytecode, so they give no coverage"
+COMPILED: Final = (
+    "compiled extensions have no Python bytecode, so they give no coverage "
+    "unless `fuzz instrument` builds them"
+)
 FOREIGN: Final = "code that is loaded without source or by another import hook gives no coverage"
 Rewrite = Callable[[bytes, str], ast.Module]
 """A function that takes a module's source and path, and returns the syntax tree to compile
@@ -162,6 +165,8 @@ def report_without_source(name: str, path: str) -> None:
     """Report a module of the subject that cannot be instrumented because its source is not
     available.
     """
+    if native_counters.covers(path):
+        return
     is_compiled = not path or path.endswith(tuple(importlib.machinery.EXTENSION_SUFFIXES))
     omissions.report("module", [name], COMPILED if is_compiled else FOREIGN)
 

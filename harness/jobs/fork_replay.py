@@ -13,7 +13,8 @@ import signal
 import time
 
 from fuzzfarm.harness.failures.exit_cause import EXTERNAL, cause_of
-from fuzzfarm.harness.failures.failure import Failure, as_hang, from_death, from_record
+from fuzzfarm.harness.failures.extension_reports import failure_in
+from fuzzfarm.harness.failures.failure import Failure, as_hang, from_record
 from fuzzfarm.harness.failures.fingerprint import fingerprint
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import GRACE_S, START_LIMIT_S, Outcome, Replayer
@@ -22,6 +23,7 @@ from fuzzfarm.harness.protocol import messages, outlines
 from fuzzfarm.harness.protocol.messages import Begun, Broke, Ended, Loading, Message, Refused
 from fuzzfarm.harness.workers.fork_watchdog import BEYOND_S
 from fuzzfarm.harness.workers.import_time import SILENCE_S
+from fuzzfarm.harness.workers.limits import SANITIZER_MIB
 from fuzzfarm.harness.workers.replay import NOTES, PROBE_LIMIT_S, PROGRAM, SMALLER
 from fuzzfarm.harness.workers.watchdog import SWALLOWED
 from fuzzfarm.targets.support.masking import mask
@@ -70,7 +72,7 @@ class ForkReplayer(Replayer):
         point."""
         self._nudges: list[signal.Signals] = []
         self._outcome: Outcome | None = None
-        self._is_loading = False
+        self._is_loading = self._used_too_much = False
         self._loaded_s = 0.0
         """CPU seconds that the execution had used when it last imported or compiled code."""
 
@@ -83,6 +85,8 @@ class ForkReplayer(Replayer):
         self._watchdog_limit_s = (SWALLOWED + 1) * check.timeout_s
         """The CPU seconds after which the child's own watchdog has stopped trying to end a hang."""
         self._memory_bytes = 2 * check.memory_mib << 20
+        if self._spec.variables:
+            self._memory_bytes = check.memory_mib + SANITIZER_MIB << 20
 
     def poll_loaded(self) -> bool | None:
         """Return whether the child from `prepare` loaded the job, or None while it is loading."""
@@ -123,7 +127,7 @@ class ForkReplayer(Replayer):
         request = {"input": str(self._input), "folder": str(self._folder), "limited": limited}
         job = {"job": self._spec.job, "check": self._spec.check}
         worker.request({**request, **job, "spare": self._spare})
-        self._pid, self._outcome = None, None
+        self._pid, self._outcome, self._used_too_much = None, None, False
         self._is_loading, self._loaded_s = False, 0.0
         self._began_s, self._starved_s = time.monotonic(), starved_s(worker.pid)
 
@@ -174,6 +178,8 @@ class ForkReplayer(Replayer):
         """
         failure = outcome.failure
         if self._death_within_limit is not None or failure is None or failure.kind != "death":
+            return False
+        if self._spec.variables:  # under a sanitizer, no allocation fails without a report
             return False
         if failure.type in EXTERNAL or self._pid == worker.pid:  # without a fork, the child is gone
             return False
@@ -240,12 +246,11 @@ class ForkReplayer(Replayer):
                 self._outcome = Outcome(failure, fingerprint(failure, self._own))
 
     def _death(self, code: int, folder: pathlib.Path) -> Failure:
-        fault = folder / "fault.txt"
-        text = fault.read_text(encoding="utf-8", errors="replace") if fault.exists() else ""
-        failure = from_death(cause_of(code), text, self._spec.sys_path)
-        if len(self._nudges) >= 2:
-            return failure
-        return as_hang(failure)
+        hung = len(self._nudges) < 2
+        failure = failure_in(folder, code, self._spec.sys_path, hung=hung)
+        if self._spec.variables and self._used_too_much:
+            return dataclasses.replace(failure, kind="memory", type="MemoryError")
+        return as_hang(failure) if hung else failure
 
     def _enforce_limits(self, worker: Worker) -> None:
         """Signal an execution that has exceeded its time limit, like `Worker.nudge_if_silent`."""
@@ -292,5 +297,6 @@ class ForkReplayer(Replayer):
         This is the only memory limit for a process whose address space is unlimited.
         """
         if resident_bytes(pid) > self._memory_bytes:
+            self._used_too_much = True
             with contextlib.suppress(ProcessLookupError):
                 os.kill(pid, signal.SIGKILL)

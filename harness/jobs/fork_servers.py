@@ -156,7 +156,9 @@ def subject_of(job: Job) -> Hashable:
     found, subject = job.selected.found, job.selected.subject_name
     permissions = job.selected.check.permissions  # a process cannot leave its sandbox
     engines = job.engine.name, job.usual_engine.name
-    return job.environment.python, engines, found.module, subject, found.sys_path, permissions
+    # The options of a sanitizer's runtime are fixed when the process starts.
+    interpreter = job.environment.python, job.environment.builds, tuple(job.variables.values())
+    return interpreter, engines, found.module, subject, found.sys_path, permissions
 
 
 class Stock:
@@ -181,15 +183,15 @@ class Stock:
             if subject in self._of:
                 with contextlib.suppress(ConnectionError):  # it accepts no more jobs, or has exited
                     return self._of[subject].fork(module, spec, fds)
-            prepared = self._of[subject] = self._new(python)
+            prepared = self._of[subject] = self._new(python, job.variables)
             return prepared.fork(module, spec, fds)
 
         return begin
 
-    def _new(self, python: str) -> Prepared:
-        started = (
-            early_start.first.pop() if python == sys.executable and early_start.first else None
-        )
+    def _new(self, python: str, variables: dict[str, str]) -> Prepared:
+        # The early fork server has no sanitizer, and remains available for another subject.
+        fits = python == sys.executable and not variables and early_start.first
+        started = early_start.first.pop() if fits else early_start.start(python, variables)
         self._all.append(Prepared(python, started))
         return self._all[-1]
 

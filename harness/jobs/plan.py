@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from fuzzfarm.harness.engines.interface import Engine, Forking, Setting
 from fuzzfarm.harness.engines.registry import engine_named, engine_of, require_usable
 from fuzzfarm.harness.home import Home
-from fuzzfarm.harness.jobs import confinement
+from fuzzfarm.harness.jobs import confinement, extensions
 from fuzzfarm.harness.jobs.interpreter import Environment
 from fuzzfarm.harness.jobs.other_release import with_other_release
 from fuzzfarm.harness.protocol import subjects
@@ -82,7 +82,28 @@ class Job:
         package = self.selected.subject.package
         if package is None:
             return None
-        return self.environment.version or installed(package)
+        name = extensions.normalized(package)
+        built = (it.version for it in self.environment.builds if it.package == name)
+        return next(built, None) or self.environment.version or installed(package)
+
+    @property
+    def extensions(self) -> tuple[str, ...]:
+        """The paths of the subject's C extensions that need a sanitizer's runtime."""
+        if self.usual_engine.forking is None:
+            return ()
+        folders = [str(build.folder) for build in self.environment.builds]
+        if self.usual_engine.capabilities.tests_project and not folders:
+            folders.append(str(pathlib.Path.cwd()))
+        return extensions.find(extensions.code_of(self.selected, self.environment), tuple(folders))
+
+    @property
+    def variables(self) -> dict[str, str]:
+        """The environment variables that the job's Python processes need for `extensions`."""
+        if not (found := self.extensions):
+            return {}
+        from fuzzfarm.harness.jobs import sanitizer_runtime
+
+        return sanitizer_runtime.variables(found, self.selected.check.memory_mib)
 
     @property
     def is_reference(self) -> bool:
@@ -104,6 +125,8 @@ class Job:
         is_pinned = self.environment.version is not None
         code = "" if is_pinned else self.usual_engine.digest(self.selected)
         described = self.selected.subject.described
+        # The name of a build's folder ends with a digest of its sources.
+        code += "".join(it.folder.name[-12:] for it in self.environment.builds if not it.is_release)
         if code or described is None or not described.files:
             return code
         from fuzzfarm.harness.crashes.lifecycle import RELEASED
@@ -124,6 +147,7 @@ class Job:
             sys_path = (*sys_path, *subject.described.folders)
             described = dataclasses.replace(subject.described, folders=())
             subject = dataclasses.replace(subject, described=described)
+        variables = self.variables
         return Spec(
             job=self.name,
             package=self.selected.found.module,
@@ -135,7 +159,10 @@ class Job:
             uninstrumented=self.uninstrumented,
             loader=forking.loader,
             waits_for_server=forking.waits_for_server,
-            memory_limit=engine.capabilities.memory_limit,
+            memory_limit="resident" if variables else engine.capabilities.memory_limit,
+            extensions=self.extensions if variables else (),
+            builds=tuple(str(build.folder) for build in self.environment.builds),
+            variables=variables,
             tests_project=engine.capabilities.tests_project,
             described=subjects.to_json(with_other_release(subject, self.home)),
         )
@@ -197,6 +224,7 @@ def make_jobs(
         Job(item, _environment(item, home, extra), extra, asked_engine=engine, home=home.root)
         for item in selected
     ]
+    single = [with_instrumented_builds(job, release=job.selected.version) for job in single]
     for job in single:
         with_other_release(job.selected.subject, job.home)  # report a wrong version only once
     for job in single[:1]:
@@ -211,6 +239,26 @@ def make_jobs(
         for lane in range(lanes if job.runs_in_parallel else 1)
     ]
     return jobs, missing
+
+
+def with_instrumented_builds(
+    job: Job, *, release: str | None = None, checkout: pathlib.Path | None = None
+) -> Job:
+    """Return the job with the packages of `fuzz instrument` that it uses, built if necessary.
+
+    `release` or `checkout` is the source of the subject's own package, if it is not the usual one.
+    Raise FarmError or MissingError if a build fails.
+    """
+    home = None if job.home is None else Home(job.home)
+    if home is None or job.usual_engine.forking is None or not home.instrumented.is_dir():
+        return job
+    from fuzzfarm.harness.jobs.instrumented_packages import applied
+
+    uses_all = job.usual_engine.capabilities.tests_project
+    environment = applied(
+        job.environment, job.selected, home, release=release, checkout=checkout, uses_all=uses_all
+    )
+    return dataclasses.replace(job, environment=environment)
 
 
 def _prepared(item: Selected, home: Home) -> Selected:

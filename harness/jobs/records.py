@@ -10,7 +10,7 @@ import json
 import pathlib
 from typing import Any
 
-from fuzzfarm.harness.jobs.interpreter import Environment
+from fuzzfarm.harness.jobs.interpreter import Environment, InstrumentedBuild
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.targets.discovery.registry import open_target
 from fuzzfarm.targets.discovery.selection import Selected, resolved
@@ -34,6 +34,7 @@ def to_json(job: Job) -> str:
             "python": str(environment.python),
             "version": environment.version,
             "created": environment.created,
+            "builds": environment.builds,
         },
         "with_": job.with_,
         "lane": job.lane,
@@ -41,7 +42,7 @@ def to_json(job: Job) -> str:
         "home": None if job.home is None else str(job.home),
         "uninstrumented": job.uninstrumented,
     }
-    return json.dumps(record)
+    return json.dumps(record, default=str)
 
 
 def from_json(text: str) -> Job:
@@ -55,7 +56,13 @@ def from_json(text: str) -> Job:
         return Job(
             selected=_selected(record["selected"]),
             environment=Environment(
-                pathlib.Path(environment["python"]), environment["version"], environment["created"]
+                pathlib.Path(environment["python"]),
+                environment["version"],
+                environment["created"],
+                tuple(
+                    InstrumentedBuild(package, version, pathlib.Path(folder), is_release)
+                    for package, version, folder, is_release in environment.get("builds", ())
+                ),
             ),
             with_=tuple(record["with_"]),
             lane=record["lane"],

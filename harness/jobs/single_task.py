@@ -40,7 +40,7 @@ def run(
             [*command, str(scratch / "spec.json"), *task[1:]],
             stdin=subprocess.DEVNULL,
             capture_output=True,
-            env=variables(command[0]),
+            env=variables(command[0]) | spec.variables,
             cwd=None if stays else scratch,
             timeout=limit_s,
             process_group=0,

@@ -99,6 +99,12 @@ class Spec:
     """Whether all of the user's project is under test, instead of the subject's modules."""
     waits_for_server: bool = False
     """Whether an execution may sleep for its whole time limit without being a hang."""
+    extensions: tuple[str, ...] = ()
+    """The instrumented shared libraries of the subject."""
+    builds: tuple[str, ...] = ()
+    """The folders of instrumented builds, which come first in `sys.path`."""
+    variables: dict[str, str] = dataclasses.field(default_factory=dict, hash=False)
+    """The further environment variables with which a Python child must start for `extensions`."""
 
     described: str = ""
     """The subject as JSON if the supervisor has described it (see `Subject.describe`)."""

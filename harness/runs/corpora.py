@@ -47,11 +47,13 @@ def reader_of(job: Job) -> str:
 
     This is the subject's name, plus the engine's name if the job does not use the default engine.
     An input that adds coverage for one engine may add none for another. The same holds for a
-    Python worker with and without atheris.
+    Python worker with and without atheris, or with and without instrumented extensions.
     """
     name = job.selected.subject_name
     if job.engine is not job.usual_engine:
         name += f"~{job.engine.name}"
+    if job.extensions:
+        name += "~native"
     return f"{name}~traced" if is_traced(job) else name
 
 

@@ -38,6 +38,7 @@ from fuzzfarm.harness.runs.options import Options
 from fuzzfarm.harness.runs.suite_counts import Tally
 from fuzzfarm.harness.runs.totals import Totals
 from fuzzfarm.harness.workers.import_time import SILENCE_S
+from fuzzfarm.harness.workers.limits import SANITIZER_MIB
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.failures.failure import Failure
@@ -77,6 +78,7 @@ class Running:
         self.subject = subject_of(job)
         self.reader = reader_of(job)
         """The name under which the job appears in the corpus indexes."""
+        self._sanitizer_mib = SANITIZER_MIB if job.extensions else 0
         self.totals = Totals()
         self.restarts = -1
         """The number of processes that started fuzzing after the first one."""
@@ -238,7 +240,7 @@ class Running:
         if self._loading_starved_s is not None:
             limit_s += SILENCE_S + starved_s(worker.pid) - self._loading_starved_s
         worker.nudge_if_silent(limit_s)
-        worker.limit_resident_memory(self.job.selected.check.memory_mib)
+        worker.limit_resident_memory(self.job.selected.check.memory_mib + self._sanitizer_mib)
         return rest
 
     def _take(self, message: Message) -> Iterator[Message]:

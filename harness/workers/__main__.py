@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import sys
 
 
@@ -12,6 +13,8 @@ def main(arguments: list[str]) -> int:
     startup.begin()
     import importlib
 
+    if "FUZZ_UNSANITIZED_VARIABLES" in os.environ:  # `sanitizer.ORIGINAL`, without its imports
+        importlib.import_module("fuzzfarm.harness.workers.sanitizer").begin()
     code: int = importlib.import_module(arguments[0]).main(arguments[1:])
     return code
 

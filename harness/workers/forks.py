@@ -20,7 +20,7 @@ from types import BuiltinFunctionType, FrameType
 from typing import Any, Final, NoReturn
 
 from fuzzfarm.harness.protocol import channel, last_input
-from fuzzfarm.harness.workers import uncaught_errors
+from fuzzfarm.harness.workers import sanitizer, uncaught_errors
 
 _TAKEN: Final = (signal.SIGTERM, signal.SIGUSR1, signal.SIGVTALRM, signal.SIGPROF, signal.SIGALRM)
 """The signals that a worker handles. SIGALRM belongs to libFuzzer."""
@@ -98,6 +98,7 @@ def _detach() -> None:
             original = _handlers.get(number, signal.SIG_DFL) if callable(handler) else handler
             signal.signal(number, original)
     faulthandler.disable()
+    sanitizer.detach()
     channel.disconnect()
     uncaught_errors.stop_listening()
     _unshare_last_input()

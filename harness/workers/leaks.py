@@ -9,7 +9,6 @@ import collections
 import gc
 import os
 import pathlib
-import resource
 from collections.abc import Callable, Sequence
 from typing import Final
 
@@ -87,8 +86,7 @@ class LeakWatch:
         """
         now, executions = self._meter.read(), self._count()
         if not self._samples:
-            limit = resource.getrlimit(resource.RLIMIT_AS)[0]
-            self._headroom = resource_usage.room(now, limit - now.memory if limit >= 0 else 1 << 62)
+            self._headroom = resource_usage.room(now, limits.memory_left(now.memory))
         elif self._used_up(now, FULL):
             self._leave_if_growing(FULL, failed=False)
         if not self._samples or executions >= 2 * self._samples[-1][0]:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import dataclasses
-import faulthandler
 import importlib
 import os
 import pathlib
@@ -18,6 +17,7 @@ from fuzzfarm.harness.instrumentation import (
     exclusions,
     late_imports,
     misspelled,
+    native_counters,
     omissions,
     patcher,
     preloaded,
@@ -30,7 +30,7 @@ from fuzzfarm.harness.instrumentation.variants import sources
 from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.messages import Begun, Broke, Refused, Suspicious
 from fuzzfarm.harness.protocol.spec import Spec, read
-from fuzzfarm.harness.workers import confinement, import_time, leaks, limits, startup
+from fuzzfarm.harness.workers import confinement, import_time, leaks, limits, sanitizer, startup
 from fuzzfarm.harness.workers.loading import Loaded, load_job
 from fuzzfarm.targets.discovery.registry import BUILT_IN
 from fuzzfarm.targets.support.errors import FarmError, MissingError
@@ -106,6 +106,7 @@ def load(drive: Drive, spec: Spec, channel: Channel) -> Loaded | None:
     """
     write_faults(spec)
     confinement.begin_loading(spec)
+    native_counters.configure(spec.extensions)
     exclusions.configure(spec.uninstrumented, spec.folder)
     try:
         loaded = load_job(spec, instrumented=True, rewrite=drive.rewrite, hooks=hooks())
@@ -173,7 +174,7 @@ def write_faults(spec: Spec) -> None:
     else:
         os.dup2(fd, _fault_fd, inheritable=False)
         os.close(fd)
-    faulthandler.enable(_fault_fd, all_threads=False)
+    sanitizer.write_faults_to(_fault_fd)
 
 
 def main(arguments: list[str], drive: Drive) -> int:

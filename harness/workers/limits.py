@@ -9,7 +9,10 @@ import resource
 import signal
 
 _PR_SET_PDEATHSIG = 1
+SANITIZER_MIB = 256
+"""The resident memory that a Python process with AddressSanitizer has in addition to its limit."""
 _limits_address_space = True
+_resident_mib = 0
 
 
 def configure(memory_limit: str) -> None:
@@ -54,6 +57,14 @@ def lift_memory_limit() -> None:
     resource.setrlimit(resource.RLIMIT_AS, (hard, hard))
 
 
+def memory_left(used_bytes: int) -> int:
+    """Return how many more bytes this process may allocate under `limit_memory`."""
+    if _resident_mib:  # a sanitizer needs several times the size of a small block
+        return (_resident_mib << 20) // 4
+    limit = resource.getrlimit(resource.RLIMIT_AS)[0]
+    return limit - used_bytes if limit >= 0 else 1 << 62
+
+
 def limit_memory(more_mib: int) -> None:
     """Limit the address space to its current size plus `more_mib` MiB. Allocations beyond that
     raise MemoryError.
@@ -61,7 +72,9 @@ def limit_memory(more_mib: int) -> None:
     Only the soft limit changes, so a server that this process starts can raise it
     (`world/process`).
     """
+    global _resident_mib  # noqa: PLW0603 - a limit applies to the whole process
     if not _limits_address_space:
+        _resident_mib = more_mib
         return
     pages = int(pathlib.Path("/proc/self/statm").read_text(encoding="ascii").split()[0])
     limit = pages * resource.getpagesize() + more_mib * 1024 * 1024

@@ -110,6 +110,7 @@ def load_job(
     check, subject = check_and_subject(spec)
     if subject.described is not None:
         sys.path[:0] = [path for path in subject.described.folders if path not in sys.path]
+    sys.path[:0] = spec.builds
     faults.plant(chosen.fault)
     on_demand = instrumented and subject.described is not None and subject.described.on_demand
     if instrumented and not on_demand:

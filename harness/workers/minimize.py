@@ -11,18 +11,19 @@ death of a fork. Replies are JSON lines on the channel. The parent process choos
 
 from __future__ import annotations
 
-import faulthandler
+import dataclasses
 import functools
 import json
 import mmap
 import os
 import pathlib
+import signal
 import sys
 import threading
 import traceback
 from collections.abc import Callable
 
-from fuzzfarm.harness.failures.failure import Failure, as_hang, from_death, from_exception
+from fuzzfarm.harness.failures.failure import Failure, as_hang, from_exception
 from fuzzfarm.harness.protocol import last_input
 from fuzzfarm.harness.protocol.batches import (
     CANCELLED,
@@ -39,7 +40,7 @@ from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.messages import Broke, Other, Refused, Tried
 from fuzzfarm.harness.protocol.spec import Spec, read
 from fuzzfarm.harness.protocol.subjects import check_and_subject
-from fuzzfarm.harness.workers import confinement, limits, startup, uncaught_errors
+from fuzzfarm.harness.workers import confinement, limits, sanitizer, startup, uncaught_errors
 from fuzzfarm.harness.workers.failure_paths import MAX_PATHS, path_of
 from fuzzfarm.harness.workers.failure_recorder import let_go
 from fuzzfarm.harness.workers.fork_watchdog import ASLEEP, BUSY, LOOK_S, Vigil
@@ -217,7 +218,7 @@ class Warden:
         if self._shared[LEAVING]:
             return self._shared[VERDICT]
         mark, failure = self._of_death(code, hung)
-        if failure.kind == "death":
+        if failure.kind == "death" and not self._spec.variables:  # a sanitizer has the same limit
             again, hung = self._run_apart(batch, index, data, limited=False)
             if again != code or hung or self._shared[LEAVING]:
                 mark = self._memory_mark(failure)
@@ -257,6 +258,8 @@ class Warden:
     # Shared by both modes
 
     def _wait(self, pid: int, memory_bytes: int = 0) -> tuple[int, bool]:
+        if self._spec.variables:
+            memory_bytes = self._memory_mib + limits.SANITIZER_MIB << 20
         # A check may wait for a reply that never comes, and fail only then.
         asleep = max(self._asleep, int(self._want.limit_s / LOOK_S))
         ended = Vigil(pid, self._shared, self._want.limit_s, memory_bytes, asleep).wait()
@@ -324,19 +327,19 @@ class Warden:
                 known[path] = mark = self._mark(from_exception(error))
             return mark
 
-        fault = (self._folder / "fault.txt").open("w", encoding="utf-8")
-        faulthandler.enable(fault, all_threads=False)
+        flags = os.O_WRONLY | os.O_CREAT | os.O_TRUNC
+        sanitizer.write_faults_to(os.open(self._folder / "fault.txt", flags, 0o644))
         Watch(self._want.limit_s, lambda: count, execute.__code__, lambda: None).start()
         return probe
 
     def _of_death(self, code: int, hung: bool) -> tuple[str, Failure]:
-        from fuzzfarm.harness.failures.exit_cause import cause_of
+        from fuzzfarm.harness.failures.extension_reports import failure_in
 
-        fault = self._folder / "fault.txt"
-        text = fault.read_text(encoding="utf-8", errors="replace") if fault.exists() else ""
-        failure = from_death(cause_of(code), text, self._spec.sys_path)
+        failure = failure_in(self._folder, code, self._spec.sys_path, hung=hung)
         if hung:
             failure = as_hang(failure)
+        elif self._spec.variables and code == -signal.SIGKILL:  # sent by `Vigil`
+            failure = dataclasses.replace(failure, kind="memory", type="MemoryError")
         return self._mark(failure), failure
 
     def _memory_mark(self, failure: Failure) -> str:
@@ -380,7 +383,7 @@ def main(arguments: list[str]) -> int:
     # Enable this before importing the subject. A subject that handles signals itself, such as a
     # WebAssembly runtime, then sees its traps first, and they do not kill the process. Enabling
     # faulthandler again only changes its output file.
-    faulthandler.enable(all_threads=False)
+    sanitizer.write_faults_to(2)
     confinement.begin_loading(spec)
     if arguments[1:] != [LATE]:
         try:
@@ -390,7 +393,8 @@ def main(arguments: list[str]) -> int:
             return 0
         if threading.active_count() > 1:  # forks would lack these threads
             os.dup2(orders, 0)
-            os.execv(sys.executable, [sys.executable, "-P", "-m", __spec__.name, *arguments, LATE])
+            command = [sys.executable, "-P", "-m", __spec__.parent, __spec__.name, *arguments, LATE]
+            os.execve(sys.executable, command, os.environ | sanitizer.variables)
     startup.loaded()
     warden = Warden(loaded, spec, channel, orders)
     channel.say_ready()

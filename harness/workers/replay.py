@@ -13,7 +13,6 @@ and exits. If `Spec.probe` is set, the subject is instrumented; see the module `
 from __future__ import annotations
 
 import dataclasses
-import faulthandler
 import functools
 import json
 import os
@@ -35,6 +34,7 @@ from fuzzfarm.harness.workers import (
     detectors,
     import_time,
     limits,
+    sanitizer,
     startup,
     uncaught_errors,
 )
@@ -89,7 +89,7 @@ def execute_one(spec: Spec, loaded: Loaded, channel: Channel, request: dict[str,
     code: Any = execute.__code__
     Watch(loaded.check.timeout_s, lambda: runs, code, lambda: None).start()
     with (folder / "fault.txt").open("w", encoding="utf-8") as fault:
-        faulthandler.enable(fault, all_threads=False)
+        sanitizer.write_faults_to(fault.fileno())
         for one in earlier:
             execute(one)
         undecided = remarks.untested_counts()
@@ -126,7 +126,7 @@ def _probe_for_leak(loaded: Loaded, channel: Channel, folder: pathlib.Path, row:
     memory = last_input.create(folder, len(row))
     try:
         with (folder / "fault.txt").open("w", encoding="utf-8") as fault:
-            faulthandler.enable(fault, all_threads=False)
+            sanitizer.write_faults_to(fault.fileno())
             leak = Probe(loaded, functools.partial(last_input.write, memory)).run(row)
     except FarmError as error:
         channel.say(Refused(str(error), error.exit_code))
@@ -239,7 +239,7 @@ def main(arguments: list[str]) -> int:
     # Enable this before importing the subject. A subject that handles signals itself, such as a
     # WebAssembly runtime, then sees its traps first, and they do not kill the process. Enabling
     # faulthandler again only changes its output file.
-    faulthandler.enable(all_threads=False)
+    sanitizer.write_faults_to(2)
     try:
         serve(spec, channel, orders)
     except FarmError as error:

@@ -6,6 +6,8 @@ import os
 import resource
 from typing import Final, NamedTuple
 
+from fuzzfarm.harness.workers import sanitizer
+
 MAX_THREADS: Final = 256
 MAX_DESCRIPTORS: Final = 2048
 """The growth that counts as exhaustion even if the system allows more. No pool is this large."""
@@ -14,7 +16,7 @@ NAMES: Final = {"threads": "threads", "descriptors": "file descriptors", "memory
 
 class Usage(NamedTuple):
     """An amount of each resource. `memory` is in bytes of address space, to which the limit
-    applies.
+    applies, or in allocated bytes under a sanitizer.
 
     Threads come first because each thread also uses address space.
     """
@@ -37,13 +39,15 @@ class Meter:
     def __init__(self) -> None:
         # A test may replace the module `os` with a fake file system.
         self._pread, self._fstat, self._listdir = os.pread, os.fstat, os.listdir
+        self._heap = sanitizer.heap_meter()
         self._status = os.open("/proc/self/stat", os.O_RDONLY)
         self._descriptors = os.open("/proc/self/fd", os.O_RDONLY)
 
     def read(self) -> Usage:
         """Return the current usage."""
         fields = self._pread(self._status, 1024, 0).rpartition(b")")[2].split()
-        return Usage(int(fields[17]), self._count_descriptors(), int(fields[20]))
+        memory = int(fields[20]) if self._heap is None else self._heap()
+        return Usage(int(fields[17]), self._count_descriptors(), memory)
 
     def _count_descriptors(self) -> int:
         try:  # Linux reports their number as the size of the folder from version 6.2 on

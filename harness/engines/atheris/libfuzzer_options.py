@@ -19,6 +19,7 @@ def usual(spec: Spec, max_len: int, runs: int, len_control: int) -> list[str]:
         f"-timeout={NEVER}",
         f"-report_slow_units={NEVER}",
         "-rss_limit_mb=0",
+        "-detect_leaks=0",
         "-close_fd_mask=2",
         f"-reload={int(by_clock)}",
         # An input that takes a hundred times as long as others must be mutated less often.

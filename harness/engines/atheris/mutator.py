@@ -8,7 +8,7 @@ from collections.abc import Callable
 from typing import Any, Final
 
 from fuzzfarm.harness.instrumentation import branch_counts, traced_counts
-from fuzzfarm.harness.workers import detectors
+from fuzzfarm.harness.workers import detectors, sanitizer
 from fuzzfarm.harness.workers.loading import Mutate
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import drawing, text_mutations, vocabulary
@@ -123,6 +123,22 @@ def steered(
         return mutate(data, max_size, seed)
 
     return probe_and_mutate
+
+
+def completed(custom: dict[str, Any]) -> dict[str, Any]:
+    """Return the mutators for `atheris.Setup`, with both that a preloaded libFuzzer calls.
+
+    `jobs.sanitizer_runtime` explains why it calls them even if `Setup` does not get them.
+    """
+    if not sanitizer.variables:
+        return custom
+    plain = _libfuzzer_mutator()
+    mutate = custom.get("custom_mutator") or (lambda data, max_size, _seed: plain(data, max_size))
+
+    def cross(data: bytes, _other: bytes, max_size: int, seed: int) -> object:
+        return mutate(data, max_size, seed)
+
+    return {"custom_mutator": mutate, "custom_crossover": cross, **custom}
 
 
 def _libfuzzer_mutator() -> Bytewise:

@@ -23,7 +23,7 @@ from fuzzfarm.harness.engines.atheris import libfuzzer_options
 from fuzzfarm.harness.engines.atheris.corpus_intake import Intake
 from fuzzfarm.harness.engines.atheris.harness_search import HarnessSearch
 from fuzzfarm.harness.engines.atheris.hooks import run_with_hooks
-from fuzzfarm.harness.engines.atheris.mutator import Bytewise, Seeded, mixed, steered
+from fuzzfarm.harness.engines.atheris.mutator import Bytewise, Seeded, completed, mixed, steered
 from fuzzfarm.harness.engines.atheris.word_mutations import WordMutator
 from fuzzfarm.harness.instrumentation import (
     branch_counts,
@@ -39,7 +39,7 @@ from fuzzfarm.harness.protocol import last_input
 from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.messages import Broke, Progress
 from fuzzfarm.harness.protocol.spec import Spec
-from fuzzfarm.harness.workers import leaks, lifecycle, limits
+from fuzzfarm.harness.workers import leaks, lifecycle, limits, sanitizer
 from fuzzfarm.harness.workers.failure_recorder import MAX_RECENT_BYTES, Keeper
 from fuzzfarm.harness.workers.lifecycle import BROKE
 from fuzzfarm.harness.workers.loading import Loaded, Mutate
@@ -230,6 +230,7 @@ class Engine:
         # By now libFuzzer has its own copy of the statistics pipe (-close_fd_mask=2), so give
         # stderr back to the code under test.
         os.dup2(self._log_fd, 2)
+        sanitizer.reclaim_reports()
         self._counters = self._counters or find_counters()
         limits.limit_memory(self._loaded.check.memory_mib)
         if leaks.watch is not None:
@@ -371,7 +372,7 @@ class Engine:
         os.dup2(self._spec.stats_fd, 2)
         custom = {} if self._spec.plain_mutations else {"custom_mutator": self._mutator()}
         custom |= self._harness.setup_options() if self._harness else {}
-        atheris.Setup(self._arguments(), self._execute, **custom)
+        atheris.Setup(self._arguments(), self._execute, **completed(custom))
         atheris.Fuzz()
 
     def _fuzz_in_python(self) -> None:
