@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
+import json
 import os
 import pathlib
 import shlex
+import sys
 import tempfile
 
 from fuzzfarm.targets.support.errors import FarmError
@@ -56,6 +59,16 @@ class Home:
     def instrumented(self) -> pathlib.Path:
         """The folder of the packages that `fuzz instrument` has built."""
         return self.root / "instrumented"
+
+    def expose_instrumented(self) -> None:
+        """Let this process find the instrumented packages that its environment does not have.
+
+        Their folders come last in `sys.path`, because only workers can import them.
+        """
+        for record in sorted(self.instrumented.glob("*.json")):
+            with contextlib.suppress(OSError, ValueError, LookupError, TypeError):  # see `records`
+                folder = str(record.with_name(json.loads(record.read_bytes())["build"]).absolute())
+                sys.path += [] if folder in sys.path else [folder]
 
     @property
     def seeds(self) -> pathlib.Path:

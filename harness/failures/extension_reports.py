@@ -19,13 +19,23 @@ from fuzzfarm.harness.failures.exit_cause import cause_of
 from fuzzfarm.harness.failures.failure import MAX_TEXT, Failure, from_death
 
 SYMBOLIZER_LIMIT_S: Final = 30.0
+PYTHON_STACK: Final = "Python stack at the sanitizer's report (most recent call first):"
+"""A heading that only the failures of instrumented extensions have."""
 _FRAME: Final = re.compile(
     r" +#(?P<number>\d+) (?P<pc>0x\w+) +(?P<place>\((?P<library>.+)\+(?P<offset>0x\w+)\)).*"
 )
-_TOO_LARGE: Final = re.compile(r"Sanitizer: (?:allocation-size-too-big|out-of-memory|calloc-over)")
-_PYTHON_STACK: Final = "Stack (most recent call first):"
+_ALLOCATION: Final = re.compile(r"Sanitizer: (?:allocation-size-too-big|out-of-memory|calloc-over)")
+_NOISE: Final = re.compile(r"(?m)^(?:={20,}|==\d+==(?:HINT|ABORTING).*)\n|^Shadow bytes (?s:.*)")
+_RUNTIME: Final = re.compile(
+    r"(?:lib)?python[\d.]*(?:t?\.so[\d.]*)?|lib(?:c|ffi)\.so[\d.]*|_ctypes\.\S+|\w+_with(?:out)?_(?:lib)?fuzzer\.\S+|native\.cpython\S+"
+)
+"""The libraries of the interpreter and the fuzzer. Their frames show no source file, so that none
+is taken for a file of the extension.
+"""
+_FARM: Final = re.compile(r'/fuzzfarm/(?:harness|targets/toolkit)/|File "<string>", line 1 ')
+_STACK: Final = "Stack (most recent call first):"
 _symbols: Final[dict[tuple[str, str], list[tuple[str, str]]]] = {}
-"""The functions and source locations at each library and offset, the innermost inlined one first."""
+"""The functions and source locations at each library and offset, the innermost first."""
 
 
 def failure_in(
@@ -43,14 +53,30 @@ def failure_in(
         return from_death(cause_of(code), text, roots)
     from fuzzfarm.harness.failures.native_reports import failure_from_output
 
-    report, heading, stack = text.partition(_PYTHON_STACK)
-    report = symbolized(re.sub(r"(?ms)^Shadow bytes around.*", "", report))
-    in_python = from_death(cause_of(code), heading + stack, roots)
+    report, _, rest = text.partition(_STACK)
+    stack, first, last_calls = rest.partition("    #0 ")
+    in_python = from_death(cause_of(code), _STACK + stack, roots)
+    if _ALLOCATION.search(report):
+        report = _with_callers(report, first + last_calls)
+    report = symbolized(_NOISE.sub("", report)).strip()
     failure = in_python if hung else failure_from_output(report) or in_python
-    if _TOO_LARGE.search(report):
-        failure = dataclasses.replace(failure, kind="memory")
-    shown = f"{report.strip()[: MAX_TEXT * 3 // 4]}\n\n{heading}{stack}"
-    return dataclasses.replace(failure, text=shown[:MAX_TEXT])
+    shown = "\n".join(it for it in stack.splitlines() if not _FARM.search(it))
+    text = f"{_shortened(report)}\n\n{PYTHON_STACK}{shown[: MAX_TEXT // 4]}\n"
+    return dataclasses.replace(failure, frames=failure.frames or in_python.frames, text=text)
+
+
+def _with_callers(report: str, last_calls: str) -> str:
+    """Complete the stack of a refused allocation from the stack that the dying process printed."""
+    caller = re.search(r"(?m)^    #1 (0x\w+) .*\n(?:    #.*\n)*", report)
+    whole = caller and re.search(rf"(?ms)^    #\d+ {caller[1]} .*", last_calls)
+    return report.replace(caller[0], whole[0], 1) if caller and whole else report
+
+
+def _shortened(report: str) -> str:
+    """Leave out the middle of each run of the interpreter's frames, and what exceeds the limit."""
+    frame = rf" +#\d+ .*\(\S*/(?:{_RUNTIME.pattern})\+0x\w+\)\n"
+    short = re.sub(rf"({frame}{frame})(?:{frame}){{2,}}", r"\1    ...\n", report)
+    return short[: MAX_TEXT * 2 // 3]
 
 
 def symbolized(report: str) -> str:
@@ -89,9 +115,10 @@ def _look_up(library: str, offsets: Sequence[str]) -> None:
         ).stdout.decode(errors="replace")
     except (OSError, subprocess.TimeoutExpired):
         return
+    is_runtime = _RUNTIME.fullmatch(library.rpartition("/")[2])
     for offset, block in zip(offsets, re.split(r"(?m)^0x\w+\n", output)[1:], strict=False):
         lines = block.splitlines()
         for function, location in zip(lines[::2], lines[1::2], strict=False):
-            known = re.match(r"[^?].*:[1-9]\d*", location)
+            known = None if is_runtime else re.match(r"[^?].*:[1-9]\d*", location)
             if function != "??":
                 _symbols[library, offset].append((function, known[0] if known else ""))

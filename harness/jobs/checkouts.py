@@ -13,7 +13,8 @@ from collections.abc import Sequence
 
 from packaging.utils import canonicalize_name
 
-from fuzzfarm.harness.jobs import environments
+from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.jobs import environments, instrumented_packages
 from fuzzfarm.harness.jobs.environments import INSTALL_TIMEOUT_S, Recipe
 from fuzzfarm.harness.jobs.interpreter import Environment
 from fuzzfarm.targets.discovery import requirements
@@ -59,7 +60,8 @@ def prepare(
             finish=lambda site_packages: _link_source(site_packages, source, selected, builds),
             limit_s=limit_s,
         )
-        return environments.keep(folder, recipe, selected.found.brings)
+        environment = environments.keep(folder, recipe, selected.found.brings)
+        return _instrumented(environment, selected, Home(home_envs.parent), source)
 
     if not any((source / name).is_file() for name in BUILD_FILES):
         return made(builds=False)
@@ -69,6 +71,16 @@ def prepare(
         if subject.package is not None or subject.described is None:
             raise
     return made(builds=False)  # the code was fuzzed without a build, so it may not have one
+
+
+def _instrumented(
+    environment: Environment, selected: Selected, home: Home, source: pathlib.Path
+) -> Environment:
+    """Add the builds of `fuzz instrument`. Raise MissingError if the revision cannot be built."""
+    try:
+        return instrumented_packages.applied(environment, selected, home, checkout=source)
+    except FarmError as error:
+        raise MissingError(str(error)) from error
 
 
 def require_tested_code(selected: Selected) -> None:

@@ -56,8 +56,10 @@ def build(
     command = [find_uv(), "pip", "install", "--verbose", "--no-cache", "--no-deps"]
     command += ["--python", sys.executable, "--target", str(target)]
     command += [*(("--no-binary", package) if package else ()), "--", source]
+    # A release is unpacked in a temporary folder, whose path would only clutter the reports.
+    flags = (*FLAGS, f"-fdebug-compilation-dir={package}") if package else FLAGS
     variables = indexes.variables(pathlib.Path.cwd(), [package] if package else [])
-    variables |= {"UV_PYTHON_DOWNLOADS": "never", "NO_COLOR": "1", **_toolchain(scratch)}
+    variables |= {"UV_PYTHON_DOWNLOADS": "never", "NO_COLOR": "1", **_toolchain(scratch, flags)}
     # Outside the project, its settings cannot select another version.
     step = builds.Build(source, command, pathlib.Path("/"), variables)
     builds.run(step, home)
@@ -69,12 +71,12 @@ def build(
     return target
 
 
-def _toolchain(scratch: pathlib.Path) -> dict[str, str]:
+def _toolchain(scratch: pathlib.Path, flags: tuple[str, ...]) -> dict[str, str]:
     """Write the compilers to `scratch`, and return the variables that make a build use them."""
     tools = scratch / "bin"
     tools.mkdir()
     scripts = {
-        f"instrumenting-{name}": _WRAPPER.format(compiler=name, flags=shlex.join(FLAGS))
+        f"instrumenting-{name}": _WRAPPER.format(compiler=name, flags=shlex.join(flags))
         for name in ("clang", "clang++")
     }
     for name, text in {**scripts, "strip": "#!/bin/sh\n"}.items():

@@ -10,6 +10,7 @@ from __future__ import annotations
 import dataclasses
 import hashlib
 import importlib.machinery
+import importlib.metadata
 import json
 import os
 import pathlib
@@ -22,7 +23,6 @@ from packaging.requirements import InvalidRequirement, Requirement
 from fuzzfarm.harness.home import Home, write_atomic
 from fuzzfarm.harness.jobs import extension_compiler, extensions
 from fuzzfarm.harness.jobs.interpreter import Environment, InstrumentedBuild
-from fuzzfarm.targets.discovery.requirements import installed
 from fuzzfarm.targets.discovery.selection import Selected
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
@@ -54,17 +54,25 @@ class Record:
 def instrument(given: str, home: Home) -> Record:
     """Build a source folder, a source archive or a requirement, and use it in later jobs.
 
-    Raise FarmError if it is none of these or the build fails, and MissingError if a tool is missing.
+    Raise FarmError if it is none of these or the build fails, and MissingError without clang.
     """
     path = pathlib.Path(given).expanduser()
     is_project = any((path / name).is_file() for name in ("pyproject.toml", "setup.py"))
     if is_project or (path.is_file() and given.endswith(_ARCHIVES)):
         return _from_path(home, portable(path))
     wanted = _requirement(given)
-    version = None if wanted.specifier else installed(wanted.name)
+    version = None if wanted.specifier else _installed(wanted.name, home)
     source = f"{wanted.name}=={version}" if version else f"{wanted.name}{wanted.specifier}"
     folder = _build(home, source, wanted.name)
     return _save(home, folder, "", follows_installed=version is not None)
+
+
+def _installed(package: str, home: Home) -> str | None:
+    """Return the version of a package in the user's environment, or None if it has none."""
+    path = [it for it in sys.path if pathlib.Path(it).parent != home.instrumented.absolute()]
+    return next(
+        (it.version for it in importlib.metadata.distributions(name=package, path=path)), None
+    )
 
 
 def _requirement(given: str) -> Requirement:
@@ -137,7 +145,7 @@ def applied(
 def _current(home: Home, record: Record) -> InstrumentedBuild:
     """Return the build for the record's source as it is at this time."""
     if not record.path:
-        version = installed(record.package) if record.follows_installed else None
+        version = _installed(record.package, home) if record.follows_installed else None
         return _release(home, record.package, version or record.version)
     if not located(record.path).exists():
         raise MissingError(

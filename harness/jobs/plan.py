@@ -214,6 +214,7 @@ def make_jobs(
     nothing or the engine does not support it. Raise MissingError if a version cannot be installed
     or a requirement is not met.
     """
+    home.expose_instrumented()
     selected, missing = require(select(texts, registry), pinned=bool(with_))
     extra = tuple(with_)
     if engine is not None:

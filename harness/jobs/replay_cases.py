@@ -8,16 +8,17 @@ from collections.abc import Iterator
 
 from fuzzfarm.harness.crashes.crash import Crash, Sighting, exact_fingerprint
 from fuzzfarm.harness.crashes.lifecycle import is_local
+from fuzzfarm.harness.failures.extension_reports import PYTHON_STACK
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.home import Home
-from fuzzfarm.harness.jobs.plan import Job, make_jobs
+from fuzzfarm.harness.jobs.plan import Job, make_jobs, with_instrumented_builds
 from fuzzfarm.harness.jobs.replay import Replayer
 from fuzzfarm.harness.jobs.replayers import replayer_for
 from fuzzfarm.targets.discovery.own_code import selection_of
 from fuzzfarm.targets.discovery.registry import Found, Registry
 from fuzzfarm.targets.discovery.requirements import installed
 from fuzzfarm.targets.discovery.selection import select
-from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 
 LARGEST_BYTES = 64 << 20
@@ -37,6 +38,8 @@ class Case:
     requirements: tuple[str, ...] = ()
     fingerprint: str | None = None
     found_on: str = ""
+    needs_sanitizer: bool = False
+    """Whether the failure was reported by the sanitizer of an instrumented extension."""
 
 
 def of_crash(crash: Crash, registry: Registry, selection: str | None = None) -> Case:
@@ -51,10 +54,11 @@ def of_crash(crash: Crash, registry: Registry, selection: str | None = None) -> 
     chosen = selection_of(selection, example.selection) if selection else example.selection
     here = is_local(example.source) or _is_installed(chosen, registry)
     line = exact_fingerprint(crash)
+    sanitized = PYTHON_STACK in example.failure.text
     if selection is None and not example.requirements and here:
         chosen, _, found_on = chosen.partition("==")
-        return Case(crash.data, chosen, (), line, found_on)
-    return Case(crash.data, chosen, example.requirements, line)
+        return Case(crash.data, chosen, (), line, found_on, sanitized)
+    return Case(crash.data, chosen, example.requirements, line, needs_sanitizer=sanitized)
 
 
 def target_of(crash: Crash, registry: Registry) -> Found:
@@ -74,7 +78,17 @@ def job_of(case: Case, registry: Registry, home: Home) -> Job:
     if len(jobs) != 1:
         names = ", ".join(job.name for job in jobs)
         raise FarmError(f"{case.selection} matches {names}: name one of them")
-    return jobs[0]
+    (job,) = jobs
+    if job.subject_version != case.found_on and any(it.is_release for it in job.environment.builds):
+        package = job.selected.subject.package
+        if package and installed(package) == case.found_on:  # a build of another release hides it
+            job = with_instrumented_builds(job, release=case.found_on)
+    if case.needs_sanitizer and not job.extensions:  # the input would pass, and count as fixed
+        raise MissingError(
+            f"a sanitizer found this crash, but {job.package} is not built with one here: run "
+            "fuzz instrument with its source folder or its name"
+        )
+    return job
 
 
 def sighting(job: Job, failure: Failure, data: bytes, run: str, time_s: float) -> Sighting:

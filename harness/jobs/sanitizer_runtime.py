@@ -1,4 +1,4 @@
-"""Chooses the environment variables with which a Python process can load instrumented extensions."""
+"""Chooses the environment variables with which Python can load instrumented extensions."""
 
 from __future__ import annotations
 

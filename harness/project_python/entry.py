@@ -20,6 +20,17 @@ def enter(program: str, package: str) -> int | None:
     `package` has the module `cli` of the program. Return None if the command is to go on in this
     process, or else the exit code of an error that has been printed.
     """
+    code = _switch(program, package)
+    if code is None and os.path.isdir(f"{finding.state_directory()}/instrumented"):
+        import pathlib
+
+        from fuzzfarm.harness.home import Home
+
+        Home(pathlib.Path(finding.state_directory())).expose_instrumented()
+    return code
+
+
+def _switch(program: str, package: str) -> int | None:
     named = finding.take_option(sys.argv, "--python")
     farm_packages.prefer_own_libraries()
     if farm_packages.folders() and named is None:  # this is already the project's interpreter

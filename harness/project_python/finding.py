@@ -49,9 +49,14 @@ def take_option(words: list[str], option: str) -> str | None:
     return value
 
 
-def _remembered_file() -> str:
+def state_directory() -> str:
+    """Return the state directory that the command will use."""
     home = take_option(sys.argv.copy(), "--home") or os.environ.get("FUZZ_HOME")
-    return os.path.join(home or nearest(".fuzz"), REMEMBERED)
+    return home or nearest(".fuzz")
+
+
+def _remembered_file() -> str:
+    return os.path.join(state_directory(), REMEMBERED)
 
 
 def remembered() -> str | None:

@@ -9,6 +9,7 @@ import ctypes
 import faulthandler
 import functools
 import json
+import operator
 import os
 from collections.abc import Callable
 from typing import Any, Final
@@ -42,9 +43,13 @@ def write_faults_to(fd: int) -> None:
         faulthandler.enable(fd, all_threads=False)
         return
     _report_fd = fd
-    # A partial runs no bytecode, so no signal handler can interrupt it.
-    dump = functools.partial(faulthandler.dump_traceback, fd, all_threads=False)
-    _callbacks.append(ctypes.CFUNCTYPE(None)(dump))
+    steps = (
+        functools.partial(faulthandler.dump_traceback, fd, all_threads=False),
+        # The report's stack of an allocation ends at the interpreter's first frame.
+        _function("__sanitizer_print_stack_trace"),
+    )
+    # This callback runs no bytecode, so no signal handler can interrupt it.
+    _callbacks.append(ctypes.CFUNCTYPE(None)(functools.partial(list, map(operator.call, steps))))
     reclaim_reports()
 
 
@@ -76,4 +81,4 @@ def heap_meter() -> Callable[[], int] | None:
 
 
 def _function(name: str) -> Any:
-    return ctypes.CDLL(None)[name]
+    return ctypes.PyDLL(None)[name]

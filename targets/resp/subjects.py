@@ -198,7 +198,11 @@ class _HiredisDecoder:
 
     def __init__(self, module: Any) -> None:
         self._documented = module.ProtocolError
-        self._reader = module.Reader(notEnoughData=_NOTHING)
+        self._nothing: object = _NOTHING
+        try:
+            self._reader = module.Reader(notEnoughData=_NOTHING)
+        except TypeError:  # hiredis 2.0 and earlier always return False for an incomplete reply
+            self._reader, self._nothing = module.Reader(), False
         push = getattr(module, "PushNotification", None)
         self._list_class = (
             (lambda value: "push" if isinstance(value, push) else "array") if push else None
@@ -209,7 +213,7 @@ class _HiredisDecoder:
         frames: list[Frame] = []
         self._reader.feed(chunk)
         try:
-            while (value := self._reader.gets()) is not _NOTHING:
+            while (value := self._reader.gets()) is not self._nothing:
                 frames.append(to_frame(value, self._list_class))
         except self._documented as error:
             raise ProtocolError(str(error), tuple(frames)) from error

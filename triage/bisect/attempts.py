@@ -12,7 +12,7 @@ from fuzzfarm.harness.failures.fingerprint import crash_id, title
 from fuzzfarm.harness.failures.masked import masked
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.interpreter import Environment
-from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.jobs.plan import Job, with_instrumented_builds
 from fuzzfarm.harness.jobs.replay import Outcome, Replayer
 from fuzzfarm.harness.jobs.replay_cases import replaying
 from fuzzfarm.targets.discovery.selection import Selected
@@ -46,6 +46,8 @@ def attempt(home: Home, crash: Crash, selected: Selected, environment: Environme
     """
     job = Job(selected, environment, crash.example.requirements, home=home.root)
     try:
+        if not environment.builds:  # a git revision brings its own
+            job = with_instrumented_builds(job, release=environment.version)
         with replaying(home, job) as replays:
             return _verdict_of(crash, job, replays)
     except FarmError as error:  # for example, the adapter imports a module that this version lacks
