@@ -1,0 +1,286 @@
+"""C extensions that are built with coverage and AddressSanitizer, from the build to triage."""
+
+from __future__ import annotations
+
+import json
+import os
+import pathlib
+import shutil
+import subprocess
+import sys
+import sysconfig
+from collections.abc import Iterator
+
+import pytest
+
+from fuzzfarm.harness.home import open_home
+from fuzzfarm.harness.instrumentation import elf
+from fuzzfarm.harness.jobs import extension_compiler, instrumented_packages
+from fuzzfarm.harness.tests.extension import SOURCE, require_clang, write_package
+from fuzzfarm.harness.tests.farm import Farm, git
+from fuzzfarm.harness.tests.lean import FEW_PLUGINS
+from fuzzfarm.targets.support.errors import FarmError, MissingError
+
+HARNESS = """
+import os, subprocess, sys
+import atheris
+import records
+
+def one(data):
+    {body}
+
+atheris.Setup(sys.argv, one{options})
+atheris.Fuzz()
+"""
+TARGET = """
+from fuzzfarm import Fuzz, Subject, Target
+
+TARGET = Target(
+    subjects={"own": Subject("checks:make", "the extension", "records")},
+    checks={"read": Fuzz("checks:read", "any input is read", mutate="checks:mutate")},
+)
+"""
+CHECKS = """
+import hashlib
+
+SECRET = b"from the grammar"
+
+def make():
+    import records
+    return records
+
+def read(data, records):
+    if hashlib.sha256(data).digest() == hashlib.sha256(SECRET[::-1]).digest():
+        records.run(b"c" * 9)
+
+def mutate(data, max_size, rng):
+    return SECRET[::-1][:max_size]
+"""
+ONE_JOB = ("--jobs", "1")
+
+
+@pytest.fixture(scope="session")
+def built(tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
+    """A project with the package in `lib`, and a state directory with its build."""
+    require_clang()
+    project = tmp_path_factory.mktemp("extension")
+    write_package(project / "lib")
+    (project / "pyproject.toml").write_text("", "utf-8")
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setitem(FEW_PLUGINS, "UV_NO_BUILD_ISOLATION", "1")
+        done = Farm(project / "home", project).fuzz("instrument", "lib")
+    assert done.code == 0, done.stderr
+    assert done.stdout.startswith(f"records 1.0 from lib: {project}/home/instrumented/records-")
+    return project
+
+
+@pytest.fixture
+def farm(
+    built: pathlib.Path, tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
+) -> Iterator[Farm]:
+    """A copy of the built project, in a folder whose name has a space."""
+    monkeypatch.setitem(FEW_PLUGINS, "UV_NO_BUILD_ISOLATION", "1")
+    project = shutil.copytree(built, tmp_path / "a project")
+    farm = Farm(project / "home", project)
+    yield farm
+    assert farm.wait_until_alone(2.0) == []
+
+
+def harness(farm: Farm, body: str, *seeds: bytes, options: str = "") -> str:
+    """Write a harness with seeds, and return its name."""
+    (farm.project / "fuzz_it.py").write_text(HARNESS.format(body=body, options=options), "utf-8")
+    (farm.project / "fuzz_it_seed_corpus").mkdir()
+    for number, seed in enumerate(seeds):
+        (farm.project / "fuzz_it_seed_corpus" / str(number)).write_bytes(seed)
+    return "fuzz_it.py"
+
+
+def only_seeds(farm: Farm, *seeds: bytes) -> str:
+    """Write a harness that passes the seeds, and none of their mutations, to `records.run`."""
+    return harness(farm, f"records.run(data if data in {seeds} else b'')", *seeds)
+
+
+def summaries(farm: Farm) -> list[str]:
+    """Return the lines of `triage list`."""
+    return farm.triage("list").stdout.splitlines()
+
+
+def fix(farm: Farm) -> None:
+    """Repair the overflow in the package's source."""
+    fixed = SOURCE.replace("PyMem_Malloc(8)", "PyMem_Malloc(size)")
+    (farm.project / "lib" / "records.c").write_text(fixed, "utf-8")
+
+
+def test_the_build_leaves_the_sources_without_a_library(built: pathlib.Path) -> None:
+    """The library has counters and is in the state directory alone."""
+    (library,) = built.rglob("*.so")
+    found = elf.instrumented(str(library))
+    assert library.is_relative_to(built / "home" / "instrumented")
+    assert found is not None
+    assert found.counters > 10
+    assert elf.instrumented(sys.executable) is None
+    assert elf.instrumented(__file__) is None
+
+
+def test_native_coverage_guides_the_search_and_failures_are_forgotten(farm: Farm) -> None:
+    """Only C code distinguishes the inputs. Those that fail in Python stay out of the corpus."""
+    name = harness(farm, "records.parse(data); assert not data.startswith(b'x')", b"x", b"abcd")
+    done = farm.hunt("run", name, "-max_len=8", "--seconds", "100", *ONE_JOB, crashes=2)
+    assert "AddressSanitizer SEGV in read_null" in done.stdout
+    assert "records.c:" in done.stdout
+    assert "not instrumented" not in done.stdout
+    kept = [path.read_bytes() for path in farm.home.glob("corpus/pyharness/[!.]*/*")]
+    assert any(data.startswith(b"NUL") for data in kept)
+    assert not any(data.startswith(b"x") for data in kept)
+
+
+def test_a_targets_mutator_is_called_under_the_preload(farm: Farm) -> None:
+    """Only the mutator can make the input, which overflows a small block of Python's allocator."""
+    (farm.project / "pyproject.toml").write_text('[tool.fuzzfarm]\ntargets = ["mine"]\n', "utf-8")
+    (farm.project / "mine").mkdir()
+    (farm.project / "mine" / "__init__.py").write_text(TARGET, "utf-8")
+    (farm.project / "checks.py").write_text(CHECKS, "utf-8")
+    done = farm.fuzz("run", "mine", "--executions", "20", *ONE_JOB)
+    assert done.code == 1, done.stderr
+    assert "heap-buffer-overflow in copy_name: WRITE of size 9" in done.stdout
+
+
+def test_a_crash_is_minimized_and_verified_after_a_rebuild(farm: Farm) -> None:
+    """It does not slip to the shorter crashes, and does not count as fixed without a sanitizer."""
+    name = harness(farm, "records.run(data[:1].replace(b'h', b'').replace(b'f', b'') + data[1:])")
+    (farm.project / "input").write_bytes(b"c" + b"n" * 30)
+    assert farm.triage("import", "input", "--on", name).code in (0, 1)
+    (crash,) = farm.crashes
+    assert farm.triage("minimize", crash).code == 0
+    assert len((farm.home / "crashes" / crash / "input").read_bytes()) == 9
+    assert farm.fuzz("replay", crash).code == 1
+    fix(farm)
+    assert farm.triage("verify", crash).code == 0
+    assert " fixed " in summaries(farm)[0]
+    assert farm.fuzz("instrument", "--remove", "records").code == 0
+    assert not list((farm.home / "instrumented").iterdir())
+    (farm.project / "records.py").write_text("run = len\n", "utf-8")
+    done = farm.fuzz("replay", crash)
+    assert (done.code, "run fuzz instrument" in done.line) == (3, True)
+
+
+def test_a_library_built_by_hand_is_detected_and_children_get_no_preload(
+    tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The user's own preload is in the worker and in its children, and nothing else is passed."""
+    require_clang()
+    write_package(tmp_path)
+    include = f"-I{sysconfig.get_path('include')}"
+    command = ["clang", "-shared", "-fPIC", "-DPY_SSIZE_T_CLEAN", *extension_compiler.FLAGS, include]
+    subprocess.run([*command, "records.c", "-o", "records/_records.so"], cwd=tmp_path, check=True)
+    monkeypatch.setitem(FEW_PLUGINS, "LD_PRELOAD", "libresolv.so.2")
+    farm = Farm(tmp_path / "home", tmp_path)
+    body = """records.parse(data)
+    assert "libresolv" in open("/proc/self/maps").read()
+    seen = subprocess.check_output(["/usr/bin/env"], text=True).splitlines()
+    assert "LD_PRELOAD=libresolv.so.2" in seen
+    assert not [line for line in seen if line.startswith(("ASAN_", "PYTHONMALLOC"))]"""
+    done = farm.fuzz("run", harness(farm, body), "--executions", "5", *ONE_JOB)
+    assert done.code == 0, done.stdout + done.stderr
+
+
+@pytest.mark.parametrize(
+    ("change", "message"),
+    [
+        ("int broken = ;", r"the build of .* failed: .*error: expected expression: see its log"),
+        (None, "compiled no C or C\\+\\+ code"),
+    ],
+)
+def test_a_failed_build_is_one_line_with_its_log(
+    tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch, change: str | None, message: str
+) -> None:
+    """A package without an extension is a mistake too, and neither leaves a record."""
+    require_clang()
+    monkeypatch.setenv("UV_NO_BUILD_ISOLATION", "1")
+    folder = write_package(tmp_path / "lib")
+    if change is None:
+        setup = "import setuptools; setuptools.setup(name='records', packages=[])"
+        (folder / "setup.py").write_text(setup, "utf-8")
+    else:
+        (folder / "records.c").write_text(change, "utf-8")
+    home = open_home(tmp_path / "home")
+    with pytest.raises(FarmError, match=message):
+        instrumented_packages.instrument(str(folder), home)
+    assert not list(home.instrumented.iterdir())
+
+
+def test_a_missing_compiler_and_a_wrong_argument_are_explained(
+    tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Neither starts a build."""
+    monkeypatch.setenv("PATH", os.devnull)
+    home = open_home(tmp_path / "home")
+    with pytest.raises(MissingError, match="needs clang, which is not on PATH"):
+        instrumented_packages.instrument(str(write_package(tmp_path / "lib")), home)
+    with pytest.raises(FarmError, match=r"name a folder with pyproject\.toml or setup\.py"):
+        instrumented_packages.instrument(str(tmp_path), home)
+    with pytest.raises(FarmError, match="is not an instrumented package"):
+        instrumented_packages.remove("records", home)
+
+
+@pytest.mark.nightly
+def test_each_kind_of_failure_is_confirmed_and_the_run_continues(farm: Farm) -> None:
+    """One huge allocation and many large ones are memory findings."""
+    name = only_seeds(farm, b"c12345678", b"n", b"t", b"f", b"a", b"h")
+    flags = ("-timeout=2", "-rss_limit_mb=128")
+    done = farm.hunt("run", name, *flags, "--seconds", "100", *ONE_JOB, crashes=6)
+    records = farm.crashes.values()
+    assert sorted(it["kind"] for it in records) == [*["death"] * 3, "hang", "memory", "memory"]
+    assert {it["state"] for it in records} == {"confirmed"}
+    for function in ("copy_name", "read_null", "reserve_table", "give_up"):
+        assert f" in {function}" in done.stdout
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("leaks", [False, True])
+def test_only_real_leaks_are_reported(farm: Farm, leaks: bool) -> None:
+    """The freed memory that the sanitizer holds back is no leak."""
+    name = harness(farm, "records.run(b'l')" if leaks else "records.parse(bytes(300_000))")
+    done = farm.fuzz("run", name, "--executions", "20000", *ONE_JOB)
+    assert done.code == int(leaks), done.stdout
+    assert ("leak" in done.stdout) == leaks
+
+
+@pytest.mark.nightly
+def test_a_function_is_fuzzed_and_its_corpus_is_pruned_by_native_coverage(farm: Farm) -> None:
+    """Of the inputs that differ only in C, one for each path stays."""
+    done = farm.hunt("run", "records:parse", "--seconds", "100", *ONE_JOB, crashes=1)
+    assert "SEGV in read_null" in done.stdout
+    (corpus,) = farm.home.glob("corpus/pyfunction/[!.]*")
+    before = len(list(corpus.iterdir()))
+    pruned = farm.fuzz("corpus", "prune", "records:parse")
+    assert pruned.code == 0, pruned.stderr
+    kept = [path.read_bytes() for path in corpus.iterdir()]
+    assert len(kept) <= before
+    assert any(data.startswith(b"NUL") for data in kept)
+
+
+@pytest.mark.nightly
+def test_a_harness_keeps_its_own_crossover(farm: Farm) -> None:
+    """libFuzzer calls it, although it was loaded before the harness."""
+    options = ", custom_mutator=lambda *_: b'a', custom_crossover=lambda *_: b'NULL'"
+    name = harness(farm, "records.parse(data)", b"abcd", b"x", options=options)
+    done = farm.fuzz("run", name, "--executions", "200", *ONE_JOB)
+    assert "SEGV in read_null" in done.stdout
+
+
+@pytest.mark.nightly
+def test_bisection_builds_each_revision_with_the_sanitizer(farm: Farm) -> None:
+    """An ordinary build of the bad revision would pass."""
+    library = farm.project / "lib"
+    git(library, "init", "-q")
+    fix(farm)
+    git(library, "add", "records", "records.c", "setup.py")
+    git(library, "commit", "-qm", "good")
+    (library / "records.c").write_text(SOURCE, "utf-8")
+    git(library, "commit", "-qam", "bad")
+    farm.hunt("run", only_seeds(farm, b"c12345678"), "--seconds", "100", *ONE_JOB, crashes=1)
+    (crash,) = farm.crashes
+    done = farm.triage("bisect", crash, "--git", "lib", "--good", "HEAD~", "--json")
+    assert done.code == 0, done.stderr
+    assert json.loads(done.stdout)["first_bad"] == git(library, "rev-parse", "HEAD").strip()
