@@ -43,15 +43,11 @@ static PyObject *parse(PyObject *self, PyObject *arguments) {
     const char *data;
     Py_ssize_t size;
     if (!PyArg_ParseTuple(arguments, "y#", &data, &size)) return NULL;
-    if (size > 3 && data[0] == 'N') {
+    unsigned words[2] = {0};
+    if (size >= 8) memcpy(words, data, 8);
+    if (words[0] == 0x4c4c554e) { /* NULL */
         turns++;
-        if (data[1] == 'U') {
-            turns++;
-            if (data[2] == 'L') {
-                turns++;
-                if (data[3] == 'L') read_null();
-            }
-        }
+        if (words[1] == 0x45524548) read_null(); /* HERE */
     }
     if (size > 0 && data[0] == 'x') turns++;
     Py_RETURN_NONE;

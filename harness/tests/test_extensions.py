@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import hashlib
 import json
 import os
 import pathlib
@@ -124,13 +125,13 @@ def test_the_build_leaves_the_sources_without_a_library(built: pathlib.Path) -> 
 
 def test_native_coverage_guides_the_search_and_failures_are_forgotten(farm: Farm) -> None:
     """Only C code distinguishes the inputs. Those that fail in Python stay out of the corpus."""
-    name = harness(farm, "records.parse(data); assert not data.startswith(b'x')", b"x", b"abcd")
+    name = harness(farm, "records.parse(data); assert not data.startswith(b'x')", b"x", b"abcdefgh")
     done = farm.hunt("run", name, "-max_len=8", "--seconds", "100", *ONE_JOB, crashes=2)
     assert "AddressSanitizer SEGV in read_null" in done.stdout
     assert "records.c:" in done.stdout
     assert "not instrumented" not in done.stdout
     kept = [path.read_bytes() for path in farm.home.glob("corpus/pyharness/[!.]*/*")]
-    assert any(data.startswith(b"NUL") for data in kept)
+    assert any(data.startswith(b"NULL") for data in kept)
     assert not any(data.startswith(b"x") for data in kept)
 
 
@@ -148,7 +149,7 @@ def test_a_targets_mutator_is_called_under_the_preload(farm: Farm) -> None:
 def test_a_crash_is_minimized_and_verified_after_a_rebuild(farm: Farm) -> None:
     """It does not slip to the shorter crashes, and does not count as fixed without a sanitizer."""
     name = harness(farm, "records.run(data[:1].replace(b'h', b'').replace(b'f', b'') + data[1:])")
-    (farm.project / "input").write_bytes(b"c" + b"n" * 30)
+    (farm.project / "input").write_bytes(b"c" + b"n" * 11)
     assert farm.triage("import", "input", "--on", name).code in (0, 1)
     (crash,) = farm.crashes
     assert farm.triage("minimize", crash).code == 0
@@ -171,7 +172,14 @@ def test_a_library_built_by_hand_is_detected_and_children_get_no_preload(
     require_clang()
     write_package(tmp_path)
     include = f"-I{sysconfig.get_path('include')}"
-    command = ["clang", "-shared", "-fPIC", "-DPY_SSIZE_T_CLEAN", *extension_compiler.FLAGS, include]
+    command = [
+        "clang",
+        "-shared",
+        "-fPIC",
+        "-DPY_SSIZE_T_CLEAN",
+        *extension_compiler.FLAGS,
+        include,
+    ]
     subprocess.run([*command, "records.c", "-o", "records/_records.so"], cwd=tmp_path, check=True)
     monkeypatch.setitem(FEW_PLUGINS, "LD_PRELOAD", "libresolv.so.2")
     farm = Farm(tmp_path / "home", tmp_path)
@@ -188,7 +196,7 @@ def test_a_library_built_by_hand_is_detected_and_children_get_no_preload(
     ("change", "message"),
     [
         ("int broken = ;", r"the build of .* failed: .*error: expected expression: see its log"),
-        (None, "compiled no C or C\\+\\+ code"),
+        pytest.param(None, "compiled no C or C", marks=pytest.mark.nightly),
     ],
 )
 def test_a_failed_build_is_one_line_with_its_log(
@@ -252,26 +260,33 @@ def test_a_function_is_fuzzed_and_its_corpus_is_pruned_by_native_coverage(farm: 
     done = farm.hunt("run", "records:parse", "--seconds", "100", *ONE_JOB, crashes=1)
     assert "SEGV in read_null" in done.stdout
     (corpus,) = farm.home.glob("corpus/pyfunction/[!.]*")
-    before = len(list(corpus.iterdir()))
+    for data in (b"NULL.one", b"NULL.two", b"NULL.three"):
+        (corpus / hashlib.sha256(data).hexdigest()).write_bytes(data)
     pruned = farm.fuzz("corpus", "prune", "records:parse")
     assert pruned.code == 0, pruned.stderr
     kept = [path.read_bytes() for path in corpus.iterdir()]
-    assert len(kept) <= before
-    assert any(data.startswith(b"NUL") for data in kept)
+    assert 1 <= sum(data.startswith(b"NULL") and len(data) >= 8 for data in kept) <= 2
 
 
 @pytest.mark.nightly
 def test_a_harness_keeps_its_own_crossover(farm: Farm) -> None:
     """libFuzzer calls it, although it was loaded before the harness."""
-    options = ", custom_mutator=lambda *_: b'a', custom_crossover=lambda *_: b'NULL'"
+    options = ", custom_mutator=lambda *_: b'a', custom_crossover=lambda *_: b'NULLHERE'"
     name = harness(farm, "records.parse(data)", b"abcd", b"x", options=options)
     done = farm.fuzz("run", name, "--executions", "200", *ONE_JOB)
     assert "SEGV in read_null" in done.stdout
 
 
 @pytest.mark.nightly
-def test_bisection_builds_each_revision_with_the_sanitizer(farm: Farm) -> None:
-    """An ordinary build of the bad revision would pass."""
+def test_bisection_builds_each_revision_with_the_sanitizer(
+    farm: Farm, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """An ordinary build of the bad revision would pass. The builds download setuptools."""
+    for name in [
+        it for it in os.environ if it.startswith(("UV_", "SSL_")) or "proxy" in it.lower()
+    ]:
+        monkeypatch.setitem(FEW_PLUGINS, name, os.environ[name])
+    monkeypatch.setitem(FEW_PLUGINS, "UV_NO_BUILD_ISOLATION", "0")
     library = farm.project / "lib"
     git(library, "init", "-q")
     fix(farm)

@@ -68,7 +68,9 @@ class Probe:
         self._executions = 0
         self._meter = resource_usage.Meter()
         self._base = self._meter.read()
-        self._headroom = resource_usage.room(self._base, loaded.check.memory_mib << 20)
+        self._headroom = resource_usage.room(
+            self._base, limits.allocatable(loaded.check.memory_mib)
+        )
         self._threads = self._base.threads
 
     def run(self, data: bytes) -> Leak | None:

@@ -18,6 +18,7 @@ from types import FrameType
 from typing import Any, Final, NamedTuple
 
 from fuzzfarm.harness.failures.failure import Frame
+from fuzzfarm.harness.workers import sanitizer
 
 WINDOW_S: Final = 3.0
 """The wall-clock seconds after which one series of traced executions ends."""
@@ -56,10 +57,13 @@ class _MallocInfo(ctypes.Structure):
 _mallinfo: Final[Any] = getattr(ctypes.CDLL(None), "mallinfo2", None)
 if _mallinfo is not None:
     _mallinfo.restype = _MallocInfo
+_sanitizer_heap: Final = sanitizer.heap_meter()
 
 
 def malloc_bytes() -> int:
     """Return the bytes in use from `malloc`, or 0 if the C library does not report them."""
+    if _sanitizer_heap is not None:
+        return _sanitizer_heap()
     values = _mallinfo().values if _mallinfo is not None else [0] * 10
     return int(values[4] + values[7])  # mapped blocks, and blocks on the heap
 

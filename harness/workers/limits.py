@@ -57,10 +57,15 @@ def lift_memory_limit() -> None:
     resource.setrlimit(resource.RLIMIT_AS, (hard, hard))
 
 
+def allocatable(limit_mib: int) -> int:
+    """Return the bytes that fit into a memory limit. A sanitizer pads each block several times."""
+    return (limit_mib << 20) // (1 if _limits_address_space else 4)
+
+
 def memory_left(used_bytes: int) -> int:
     """Return how many more bytes this process may allocate under `limit_memory`."""
-    if _resident_mib:  # a sanitizer needs several times the size of a small block
-        return (_resident_mib << 20) // 4
+    if _resident_mib:
+        return allocatable(_resident_mib)
     limit = resource.getrlimit(resource.RLIMIT_AS)[0]
     return limit - used_bytes if limit >= 0 else 1 << 62
 
