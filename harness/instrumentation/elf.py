@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import pathlib
 import re
 import struct
 from typing import Final, NamedTuple
@@ -39,6 +40,17 @@ def instrumented(path: str) -> Library | None:
         return None
     runtime = re.search(rb"\0(libasan\.so[.\d]*)\0", names)
     return Library(address, counters, runtime[1].decode() if runtime else "")
+
+
+def contents(path: str, *names: bytes) -> dict[bytes, tuple[int, bytes]]:
+    """Return the address and the bytes of each named section. A missing one is empty and at 0."""
+    with pathlib.Path(path).open("rb", buffering=0) as file:
+        sections = _sections(file.fileno())
+        found = {name: sections.get(name, (0, 0, 0)) for name in names}
+        return {
+            name: (address, os.pread(file.fileno(), size, offset))
+            for name, (address, offset, size) in found.items()
+        }
 
 
 def _sections(fd: int) -> dict[bytes, tuple[int, ...]]:

@@ -43,8 +43,8 @@ static PyObject *parse(PyObject *self, PyObject *arguments) {
     const char *data;
     Py_ssize_t size;
     if (!PyArg_ParseTuple(arguments, "y#", &data, &size)) return NULL;
-    unsigned words[2] = {0};
-    if (size >= 8) memcpy(words, data, 8);
+    volatile unsigned words[2] = {0};
+    if (size >= 8) memcpy((void *)words, data, 8);
     if (words[0] == 0x4c4c554e) { /* NULL */
         turns++;
         if (words[1] == 0x45524548) read_null(); /* HERE */

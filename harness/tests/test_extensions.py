@@ -15,7 +15,7 @@ from collections.abc import Iterator
 import pytest
 
 from fuzzfarm.harness.home import open_home
-from fuzzfarm.harness.instrumentation import elf
+from fuzzfarm.harness.instrumentation import elf, native_words
 from fuzzfarm.harness.jobs import extension_compiler, instrumented_packages
 from fuzzfarm.harness.tests.extension import SOURCE, require_clang, write_package
 from fuzzfarm.harness.tests.farm import Farm, git
@@ -113,12 +113,13 @@ def fix(farm: Farm) -> None:
 
 
 def test_the_build_leaves_the_sources_without_a_library(built: pathlib.Path) -> None:
-    """The library has counters and is in the state directory alone."""
+    """The library has counters and words, and is in the state directory alone."""
     (library,) = built.rglob("*.so")
     found = elf.instrumented(str(library))
     assert library.is_relative_to(built / "home" / "instrumented")
     assert found is not None
     assert found.counters > 10
+    assert {b"NULL", b"HERE", b"x", b"y#"} <= native_words.words_of(str(library))
     assert elf.instrumented(sys.executable) is None
     assert elf.instrumented(__file__) is None
 
@@ -126,7 +127,7 @@ def test_the_build_leaves_the_sources_without_a_library(built: pathlib.Path) -> 
 def test_native_coverage_guides_the_search_and_failures_are_forgotten(farm: Farm) -> None:
     """Only C code distinguishes the inputs. Those that fail in Python stay out of the corpus."""
     name = harness(farm, "records.parse(data); assert not data.startswith(b'x')", b"x", b"abcdefgh")
-    done = farm.hunt("run", name, "-max_len=8", "--seconds", "100", *ONE_JOB, crashes=2)
+    done = farm.hunt("run", name, "-max_len=8", "--seconds", "60", *ONE_JOB, crashes=2)
     assert "AddressSanitizer SEGV in read_null" in done.stdout
     assert "records.c:" in done.stdout
     assert "not instrumented" not in done.stdout
@@ -236,7 +237,7 @@ def test_each_kind_of_failure_is_confirmed_and_the_run_continues(farm: Farm) -> 
     """One huge allocation and many large ones are memory findings."""
     name = only_seeds(farm, b"c12345678", b"n", b"t", b"f", b"a", b"h")
     flags = ("-timeout=2", "-rss_limit_mb=128")
-    done = farm.hunt("run", name, *flags, "--seconds", "100", *ONE_JOB, crashes=6)
+    done = farm.hunt("run", name, *flags, "--seconds", "60", *ONE_JOB, crashes=6)
     records = farm.crashes.values()
     assert sorted(it["kind"] for it in records) == [*["death"] * 3, "hang", "memory", "memory"]
     assert {it["state"] for it in records} == {"confirmed"}
@@ -257,7 +258,7 @@ def test_only_real_leaks_are_reported(farm: Farm, leaks: bool) -> None:
 @pytest.mark.nightly
 def test_a_function_is_fuzzed_and_its_corpus_is_pruned_by_native_coverage(farm: Farm) -> None:
     """Of the inputs that differ only in C, one for each path stays."""
-    done = farm.hunt("run", "records:parse", "--seconds", "100", *ONE_JOB, crashes=1)
+    done = farm.hunt("run", "records:parse", "--seconds", "60", *ONE_JOB, crashes=1)
     assert "SEGV in read_null" in done.stdout
     (corpus,) = farm.home.glob("corpus/pyfunction/[!.]*")
     for data in (b"NULL.one", b"NULL.two", b"NULL.three"):
@@ -294,7 +295,7 @@ def test_bisection_builds_each_revision_with_the_sanitizer(
     git(library, "commit", "-qm", "good")
     (library / "records.c").write_text(SOURCE, "utf-8")
     git(library, "commit", "-qam", "bad")
-    farm.hunt("run", only_seeds(farm, b"c12345678"), "--seconds", "100", *ONE_JOB, crashes=1)
+    farm.hunt("run", only_seeds(farm, b"c12345678"), "--seconds", "60", *ONE_JOB, crashes=1)
     (crash,) = farm.crashes
     done = farm.triage("bisect", crash, "--git", "lib", "--good", "HEAD~", "--json")
     assert done.code == 0, done.stderr

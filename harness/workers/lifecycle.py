@@ -120,7 +120,12 @@ def load(drive: Drive, spec: Spec, channel: Channel) -> Loaded | None:
         misspelled.report(loaded.own, alternatives=spec.package.startswith(f"{BUILT_IN}."))
     modules = _modules_of(loaded.suite.is_own) if loaded.suite else loaded.own
     coverage.hear_landmarks()
-    vocabulary.set_words(code_words.without_secrets(code_words.words_of(modules), spec.secrets))
+    words = code_words.words_of(modules)
+    if spec.extensions:
+        from fuzzfarm.harness.instrumentation import native_words
+
+        words = code_words.best(set(words).union(*map(native_words.words_of, spec.extensions)))
+    vocabulary.set_words(code_words.without_secrets(words, spec.secrets))
     cpu_time.bare = Bare(modules)
     return loaded
 
