@@ -261,12 +261,15 @@ def test_a_function_is_fuzzed_and_its_corpus_is_pruned_by_native_coverage(farm: 
     done = farm.hunt("run", "records:parse", "--seconds", "60", *ONE_JOB, crashes=1)
     assert "SEGV in read_null" in done.stdout
     (corpus,) = farm.home.glob("corpus/pyfunction/[!.]*")
-    for data in (b"NULL.one", b"NULL.two", b"NULL.three"):
+    for path in corpus.iterdir():
+        path.unlink()
+    for data in (b"%s%04d" % (head, n) for head in (b"NULL", b"xxxx", b"....") for n in range(40)):
         (corpus / hashlib.sha256(data).hexdigest()).write_bytes(data)
     pruned = farm.fuzz("corpus", "prune", "records:parse")
     assert pruned.code == 0, pruned.stderr
     kept = [path.read_bytes() for path in corpus.iterdir()]
-    assert 1 <= sum(data.startswith(b"NULL") and len(data) >= 8 for data in kept) <= 2
+    assert {data[:4] for data in kept} >= {b"NULL", b"xxxx"}
+    assert len(kept) <= 64
 
 
 @pytest.mark.nightly
