@@ -27,7 +27,8 @@ _FRAME: Final = re.compile(
 _ALLOCATION: Final = re.compile(r"Sanitizer: (?:allocation-size-too-big|out-of-memory|calloc-over)")
 _NOISE: Final = re.compile(r"(?m)^(?:={20,}|==\d+==(?:HINT|ABORTING).*)\n|^Shadow bytes (?s:.*)")
 _RUNTIME: Final = re.compile(
-    r"(?:lib)?python[\d.]*(?:t?\.so[\d.]*)?|lib(?:c|ffi)\.so[\d.]*|_ctypes\.\S+|\w+_with(?:out)?_(?:lib)?fuzzer\.\S+|native\.cpython\S+"
+    r"(?:lib)?python[\d.]*(?:t?\.so[\d.]*)?|lib(?:c|ffi)\.so[\d.]*|_ctypes\.\S+"
+    r"|\w+_with(?:out)?_(?:lib)?fuzzer\.\S+|native\.cpython\S+"
 )
 """The libraries of the interpreter and the fuzzer. Their frames show no source file, so that none
 is taken for a file of the extension.

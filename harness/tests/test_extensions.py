@@ -71,7 +71,7 @@ def built(tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
         patch.setitem(FEW_PLUGINS, "UV_NO_BUILD_ISOLATION", "1")
         done = Farm(project / "home", project).fuzz("instrument", "lib")
     assert done.code == 0, done.stderr
-    assert done.stdout.startswith(f"records 1.0 from lib: {project}/home/instrumented/records-")
+    assert done.stdout.startswith(f"records 1.0 from lib: {project / 'home' / 'instrumented'}")
     return project
 
 

@@ -418,10 +418,9 @@ class Engine:
     def _mutator(self, bytewise: Bytewise | None = None) -> Seeded:
         if bytewise is not None and self._spec.plain_mutations:
             return lambda data, max_size, _seed: bytewise(data, max_size)
-        check = self._loaded.check
+        check, described = self._loaded.check, self._loaded.subject.described
         ways = 16 if isinstance(check, Fuzz) and check.rarely_blurred else 4
         usual = mixed(self._grammar, ways, bytewise)
-        described = self._loaded.subject.described
         if described is not None and self._grammar is None:
             head = described.settings.get("head_bytes", 0)
             path = self._spec.dictionary
