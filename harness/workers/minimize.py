@@ -23,6 +23,7 @@ import threading
 import traceback
 from collections.abc import Callable
 
+from fuzzfarm.harness.early_start import CODE
 from fuzzfarm.harness.failures.failure import Failure, as_hang, from_exception
 from fuzzfarm.harness.protocol import last_input
 from fuzzfarm.harness.protocol.batches import (
@@ -393,7 +394,7 @@ def main(arguments: list[str]) -> int:
             return 0
         if threading.active_count() > 1:  # forks would lack these threads
             os.dup2(orders, 0)
-            command = [sys.executable, "-P", "-m", __spec__.parent, __spec__.name, *arguments, LATE]
+            command = [sys.executable, "-P", "-c", CODE, __spec__.name, *arguments, LATE]
             os.execve(sys.executable, command, os.environ | sanitizer.variables)
     startup.loaded()
     warden = Warden(loaded, spec, channel, orders)
