@@ -43,8 +43,7 @@ class Reports:
 
     def of_exit(self, output: str, code: int) -> Failure:
         """Return the failure that the output of an ended process describes."""
-        text = self._symbolizer.symbolized(_ADVICE.sub("", output))
-        return failure_from_output(text) or Failure("death", cause_of(code), text=text[-MAX_TEXT:])
+        return _parsed(self._symbolizer.symbolized(_ADVICE.sub("", output)), code)
 
     def of_event(self, output: str, event: Event, stack: Sequence[Location]) -> Failure:
         """Return the failure for a stack from the preloaded library, in a sanitizer's words."""
@@ -86,7 +85,11 @@ class Reports:
         common = set.intersection(*({call.function for _, call in it} for it in calls))
         start = next((at for at, (_, call) in enumerate(calls[-1]) if call.function in common), 0)
         lines = (symbolizer.line(number, *it) for number, it in enumerate(calls[-1][start:]))
-        return self.of_exit("\n".join((f"==0== ERROR: libFuzzer: {error}", *lines, "")), 1)
+        return _parsed("\n".join((f"==0== ERROR: libFuzzer: {error}", *lines, "")), 1)
+
+
+def _parsed(text: str, code: int) -> Failure:
+    return failure_from_output(text) or Failure("death", cause_of(code), text=text[-MAX_TEXT:])
 
 
 def last_words(output: str) -> str:

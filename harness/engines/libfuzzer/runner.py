@@ -61,7 +61,8 @@ class _Execution:
                 self.code = os.waitstatus_to_exitcode(event.detail)
                 output += self.process.read()[0]
             elif event.kind == Kind.SAMPLE:
-                self.samples.append(event.stack)
+                # Later samples would show the handler that prints the report.
+                self.samples += [event.stack] if event.stack and not self.is_late else []
             else:
                 self.signal = self.signal or event
         if not is_fork:

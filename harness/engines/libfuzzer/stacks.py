@@ -12,7 +12,7 @@ from fuzzfarm.targets.libfuzzer.elf import Elf
 
 FRAME: Final = re.compile(
     r"^ *#(?P<number>\d+) (?:0x[0-9a-f]+ +|<null> <null> )"
-    r"\((?P<module>.+?)\+0x(?P<offset>[0-9a-f]+)\)(?: \(BuildId: \w+\))?$",
+    r"\((?P<module>.+?)\+0x(?P<offset>[0-9a-f]+)\)(?: \(BuildId: \w+\))?$\n?",
     re.MULTILINE,
 )
 """A frame as the sanitizers print it with `symbolize=0`."""

@@ -48,6 +48,8 @@ class Symbolizer:
 
     def calls(self, location: Location) -> list[Call]:
         """Return the calls at a location, the innermost inlined one first."""
+        if location.module.startswith("/proc/"):  # the preloaded library is no part of the binary
+            return []
         if location not in self._known:
             is_binary = location.module == self._binary
             # In a stripped binary, the tools would name the nearest exported function.
@@ -67,7 +69,7 @@ class Symbolizer:
             if frame["number"] == "0":
                 numbers = itertools.count()
             location = Location(frame["module"], int(frame["offset"], 16))
-            return "\n".join(line(next(numbers), location, it) for it in self.calls(location))
+            return "".join(f"{line(next(numbers), location, it)}\n" for it in self.calls(location))
 
         return FRAME.sub(replace, report)
 
@@ -78,7 +80,7 @@ class Symbolizer:
                 process.kill()
 
     def _look_up(self, location: Location) -> list[Call]:
-        if not pathlib.Path(location.module).is_file() or location.module.startswith("/proc/"):
+        if not pathlib.Path(location.module).is_file():
             return []
         try:
             process = self._process_for(location.module)
