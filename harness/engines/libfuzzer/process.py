@@ -19,6 +19,7 @@ from fuzzfarm.targets.support.errors import MissingError
 
 POLL_S: Final = 0.02
 """The interval at which a process is examined. Reading at every write would slow the fuzzer."""
+_LONGEST_GAP_S: Final = 0.15
 _PIPE_BYTES: Final = 1 << 20
 _KEPT_BYTES: Final = 256 << 10
 """The amount of the latest output that is kept for a report."""
@@ -67,12 +68,12 @@ class Process:
                 os.close(fd)
         self.pid = self._process.pid
 
-    def wait(self, *, for_events: bool = False) -> int | None:
+    def wait(self, interval_s: float = POLL_S, *, for_events: bool = False) -> int | None:
         """Wait briefly, and return the exit code if the process has ended."""
         poller = select.poll()
         poller.register(self._output, 0)  # only the end of the output interrupts the wait
         poller.register(self._events, select.POLLIN if for_events else 0)
-        ready = poller.poll(0 if self._is_busy else POLL_S * 1000)
+        ready = poller.poll(0 if self._is_busy else interval_s * 1000)
         if any(state & select.POLLHUP for _, state in ready):
             with contextlib.suppress(subprocess.TimeoutExpired):
                 self._process.wait(POLL_S)
@@ -145,7 +146,7 @@ class Stopwatch:
         """Update the measurements, and return the seconds since the first call."""
         now_s = time.monotonic()
         # After a longer gap, this process was itself paused, together with the measured one.
-        passed_s, self._read_s = min(now_s - self._read_s, 5 * POLL_S), now_s
+        passed_s, self._read_s = min(now_s - self._read_s, _LONGEST_GAP_S), now_s
         with contextlib.suppress(OSError, IndexError):  # the process has ended
             fields = _status(self._folder)
             cpu_s = (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")

@@ -28,6 +28,8 @@ from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit.companions import SEARCH_FLAGS
 
+FOLLOW_S: Final = 0.1
+"""The interval at which the fuzzing process is examined."""
 EXCHANGE_S: Final = 1.0
 QUICK_LOAD_S: Final = 0.1
 """The time that a restart may spend on the corpus while crashes are frequent."""
@@ -158,7 +160,7 @@ class _Worker:
         """Relay a process's progress. Return its exit code, or None if it has to be replaced."""
         timeout_s = self._binary.check.timeout_s
         while True:
-            code = session.process.wait()
+            code = session.process.wait(FOLLOW_S)
             self._read(session)
             if code is not None:
                 break
