@@ -4,18 +4,14 @@ from __future__ import annotations
 
 import os
 import pathlib
-from typing import Final
 
 from fuzzfarm.targets.discovery.hypothesis_files import is_foreign
 from fuzzfarm.targets.discovery.own_code import Options
 from fuzzfarm.targets.libfuzzer import build_settings, elf
+from fuzzfarm.targets.libfuzzer.content import HOW_TO_BUILD, is_binary
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.user_code import portable, with_options
 from fuzzfarm.targets.toolkit import companions
-
-_MARK: Final = b"ERROR: libFuzzer: deadly signal"
-"""A message that every version of libFuzzer contains, even in a stripped binary."""
-HOW_TO_BUILD: Final = "build it with clang -g -fsanitize=fuzzer,address"
 
 
 def recognize(text: str, options: Options) -> list[str]:
@@ -39,12 +35,6 @@ def recognize(text: str, options: Options) -> list[str]:
         return []
     own = {name: options[name] for name in companions.FLAGS if options.get(name)}
     return [f"libfuzzer:fuzz@file://{with_options(portable(it), own)}" for it in files]
-
-
-def is_binary(path: pathlib.Path) -> bool:
-    """Return whether a file is a program that was linked with libFuzzer."""
-    found = elf.read(path)
-    return found is not None and found.is_program and found.mentions(_MARK)
 
 
 def binaries_in(folder: pathlib.Path) -> list[pathlib.Path]:

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, Final
 from fuzzfarm.harness.engines.interface import Capabilities, Engine
 from fuzzfarm.harness.engines.libfuzzer import compiling
 from fuzzfarm.harness.engines.python_program import PythonProgram
-from fuzzfarm.targets.libfuzzer import elf, naming
+from fuzzfarm.targets.libfuzzer import content, elf
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.toolkit.references import load
 
@@ -67,8 +67,8 @@ def prepare(selected: Selected, home: pathlib.Path) -> Selected:
         raise MissingError(
             f"the binary {path} does not exist: build it, or run this in its project"
         )
-    if not naming.is_binary(path):
-        raise FarmError(f"{path} is not a libFuzzer binary: {naming.HOW_TO_BUILD}")
+    if not content.is_binary(path):
+        raise FarmError(f"{path} is not a libFuzzer binary: {content.HOW_TO_BUILD}")
     if not os.access(path, os.X_OK):
         raise FarmError(f"{path} is not executable: run chmod +x {path}")
     # Sanitizers print the real path, and frames are matched with the binary by that path.

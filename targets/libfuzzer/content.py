@@ -1,0 +1,18 @@
+"""Distinguishes a libFuzzer binary from other files by its content."""
+
+from __future__ import annotations
+
+import pathlib
+from typing import Final
+
+from fuzzfarm.targets.libfuzzer import elf
+
+_MARK: Final = b"ERROR: libFuzzer: deadly signal"
+"""A message that every version of libFuzzer contains, even in a stripped binary."""
+HOW_TO_BUILD: Final = "build it with clang -g -fsanitize=fuzzer,address"
+
+
+def is_binary(path: pathlib.Path) -> bool:
+    """Return whether a file is a program that was linked with libFuzzer."""
+    found = elf.read(path)
+    return found is not None and found.is_program and found.mentions(_MARK)
