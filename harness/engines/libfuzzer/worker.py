@@ -41,6 +41,10 @@ DEADLOCK_S: Final = 1.0
 """The sleep after which such a process is suspected of waiting for a lock that was left held."""
 MAX_LOG_BYTES: Final = 1 << 20
 MAX_EMPTY_STARTS: Final = 3
+_NO_TRACE: Final = (
+    "the binary crashed without saving the input ({}), as after a stack overflow: build it with "
+    "AddressSanitizer"
+)
 _NO_INPUTS: Final = "no interesting inputs were found"
 
 
@@ -80,10 +84,7 @@ class _Worker:
             self._inputs.remove()
             self._runner.close()
         if self._lost:
-            raise FarmError(
-                f"the binary crashed ({self._lost}) without saving the input, as after a stack "
-                "overflow: build it with AddressSanitizer"
-            )
+            raise FarmError(_NO_TRACE.format(self._lost))
         return 0
 
     @property
@@ -227,6 +228,8 @@ class _Worker:
         elif _NO_INPUTS in output:
             self._start_from_nothing()
         elif code != GIVE_UP and cause_of(code) not in EXTERNAL:
+            if session.load_s is None and code < 0:
+                raise FarmError(_NO_TRACE.format(cause_of(code)))
             if session.load_s is None:
                 raise FarmError(f"libFuzzer ended with {cause_of(code)}: {last_words(output)}")
             if not session.abandoned and "out-of-memory" not in output:
