@@ -80,7 +80,7 @@ class Package:
             found += (self.lookup(other, name) for other in stars)
             # Of a compiled function and its fallback in Python, the one with source is preferred.
             found.sort(key=lambda it: isinstance(it, str) or _is_stub(it))
-            self._known[module, name] = next(filter(None, found), None)
+            self._known[module, name] = next((it for it in found if it), None)
         return self._known[module, name]
 
     def named(self, dotted: str) -> Symbol:
