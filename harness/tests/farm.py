@@ -138,7 +138,7 @@ class Farm:
 
     home: pathlib.Path
     project: pathlib.Path
-    variables: dict[str, str] = dataclasses.field(default_factory=dict, hash=False)
+    variables: dict[str, str] = dataclasses.field(default_factory=dict, hash=False, kw_only=True)
     """Additional environment variables for all commands."""
 
     def start(self, *arguments: str, room: str = "harness") -> subprocess.Popen[str]:

@@ -11,6 +11,7 @@ from fuzzfarm.harness.engines.registry import ENGINES, engine_named, engine_of
 from fuzzfarm.harness.sandbox import landlock
 from fuzzfarm.harness.tests.farm import Farm
 from fuzzfarm.harness.tests.toy import fuzzer
+from fuzzfarm.targets.libfuzzer.kind import Binary
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import kinds
 
@@ -28,7 +29,7 @@ TARGET = Target(
 )
 """
 KINDS = (kinds.Fuzz, kinds.Property, kinds.Machine, kinds.Wire, kinds.Suite, kinds.Tests)
-KINDS += (kinds.GoFuzz,)
+KINDS += (kinds.GoFuzz, Binary)
 
 
 def toy_farm(folder, bug="panic", program=(sys.executable, "-I", "-S", fuzzer.__file__)):

@@ -15,6 +15,9 @@ VALUES: dict[object, st.SearchStrategy[object]] = {
     int: st.integers(),
     float: st.floats(allow_nan=False),
     str: st.text(st.characters(exclude_categories=())),
+    tuple[dict[str, typing.Any], ...]: st.lists(
+        st.dictionaries(st.text(), st.integers() | st.text())
+    ).map(tuple),
     bool: st.booleans(),
     int | None: st.none() | st.integers(),
     str | None: st.none() | st.text(),

@@ -105,4 +105,5 @@ def _configs(folder: pathlib.Path) -> Iterator[dict[str, Any]]:
 
 
 def _cargo_home() -> pathlib.Path:
-    return pathlib.Path(os.environ.get("CARGO_HOME") or os.path.expanduser("~/.cargo"))  # noqa: PTH111 - never raises
+    usual = os.path.expanduser("~/.cargo")  # noqa: PTH111 - pathlib raises without a home folder
+    return pathlib.Path(os.environ.get("CARGO_HOME") or usual)
