@@ -83,7 +83,7 @@ class Watch:
             self._input, self._outcome = data, None
             try:
                 result = run(data, subject)
-            except BaseException:
+            except BaseException:  # the code may turn a stopped call into any error
                 if not self._has_stopped():
                     raise
                 result = None
@@ -96,7 +96,7 @@ class Watch:
         self._input, self._outcome = lambda: tuple(values()), None
         try:
             test()
-        except BaseException:
+        except BaseException:  # the code may turn a stopped call into any error
             if not self._has_stopped():
                 raise
         if self._has_stopped():
