@@ -44,7 +44,7 @@ def farm(tmp_path):
     require("go")
     project = shutil.copytree(BOOKS, tmp_path / "books")
     variables = json.loads(go("env", "-json", "GOCACHE", "GOPATH").stdout)
-    return Farm(tmp_path / "home", project, variables)
+    return Farm(tmp_path / "home", project, variables=variables)
 
 
 def with_variables(farm, **variables):
@@ -91,7 +91,9 @@ def test_two_bugs_are_found_despite_a_failing_seed_and_one_becomes_a_go_test(far
 
 
 def test_a_missing_go_is_one_line(tmp_path):
-    farm = Farm(tmp_path / "home", shutil.copytree(BOOKS, tmp_path / "books"), {"PATH": ""})
+    farm = Farm(
+        tmp_path / "home", shutil.copytree(BOOKS, tmp_path / "books"), variables={"PATH": ""}
+    )
     done = farm.fuzz("run", "./...")
     assert done.code == 3
     assert "needs go, which is not on PATH" in done.line

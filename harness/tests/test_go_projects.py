@@ -61,7 +61,7 @@ def test_bisect_reaches_revisions_that_are_older_than_the_function(module, tmp_p
     (module / "m_test.go").write_text(FILES["m_test.go"])
     commit(module, "Fuzz")
     caches = subprocess.check_output(["go", "env", "-json", "GOCACHE", "GOPATH"])
-    farm = Farm(tmp_path / "home", module, json.loads(caches))
+    farm = Farm(tmp_path / "home", module, variables=json.loads(caches))
     done = farm.fuzz("run", ".:FuzzLast", "--jobs", "1", "--executions", "50")
     assert done.code == 1, done.stderr
     (crash,) = farm.crashes
