@@ -1,4 +1,4 @@
-"""Reads the few facts about a shared library that tell how it was instrumented."""
+"""Reads the parts of a shared library that show how it was instrumented."""
 
 from __future__ import annotations
 

@@ -17,7 +17,7 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 
 
 class Answer(NamedTuple):
-    """What the other function made of some arguments."""
+    """The outcome of one call of the function that `--same-as` names."""
 
     value: Any = None
     rejection: str = ""

@@ -36,13 +36,13 @@ class Rank(enum.IntEnum):
     """The likelihood that a value is an input of the function, best first."""
 
     ARGUMENT = 0
-    """It is passed to the function."""
+    """A value that is passed to the function."""
     NEARBY = 1
-    """It is in a test that calls the function, or in the function's docstring."""
+    """A value in a test that calls the function, or in the function's docstring."""
     FILE = 2
-    """It is the content of a data file."""
+    """The content of a data file."""
     OTHER = 3
-    """It is anywhere else in tests or examples."""
+    """Any other value in tests or examples."""
 
 
 Found = Iterator[tuple[Rank, str | bytes]]

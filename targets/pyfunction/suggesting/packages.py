@@ -25,7 +25,7 @@ class Source:
     """A package or module to search."""
 
     module: str
-    """Its dotted name."""
+    """The dotted name of the module."""
     top: pathlib.Path
     """The folder or file of its top-level package."""
     distribution: str | None = None
