@@ -32,6 +32,7 @@ from fuzzfarm.targets.discovery.project_code import (
 from fuzzfarm.targets.discovery.project_targets import own_targets, own_tests
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit.servers.settings import TABLE
 
 DEFAULT_S: Final = 60.0
 
@@ -155,10 +156,11 @@ def _require_consent(jobs: Sequence[Job], consent: bool, warn: Callable[[str], N
         if not subject.changes:
             continue
         target = job.selected.found.name
-        known = attached_servers.at(name.partition("://")[2], target) is not None
+        address = name.partition("://")[2]
+        known = subject.described is not None or attached_servers.at(address, target) is not None
         if not (consent or known):
             raise FarmError(
                 f"{target}@{name}: a run {subject.changes}: allow it with --yes, or name the "
-                f"server in pyproject.toml: [{attached_servers.TABLE}.NAME]"
+                f"server in pyproject.toml: [{TABLE}.NAME]"
             )
         warn(f"{target}@{name}: this run {subject.changes}")

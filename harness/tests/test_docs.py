@@ -21,16 +21,16 @@ from fuzzfarm.harness.runs import events
 from fuzzfarm.harness.tests import cli_page
 from fuzzfarm.harness.tests.cli_page import GROUPS, group
 from fuzzfarm.reports.nightly import jobs as nightly
-from fuzzfarm.targets.discovery import attached_servers
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support import credentials, project
 from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 OWN_CODE = ("pytest", "pyharness", "pyfunction", "gofuzz", "libfuzzer")
 """The targets that run the user's own code. Each has a page of the manual instead."""
 BUILT_IN = [found for found in discover().found.values() if found.built_in]
-NOT_SETTINGS = {"name"}
+NOT_SETTINGS = {"name", "project"}
 """Fields of settings that are not keys in `pyproject.toml`."""
 LEADING = re.compile(r"^(?:\$ |sudo |uv run (?:--all-extras )?|run: )+")
 WORKFLOW_COMMAND = re.compile(r"^\s*(?:- )?(?:run: )?(uv run .+)$", re.MULTILINE)
@@ -173,7 +173,7 @@ def test_every_command_and_option_has_help(program: str) -> None:
         ("configuration", dataclasses.fields(nightly.Settings)),
         ("sandbox", dataclasses.fields(permissions.Settings)),
         ("secrets", dataclasses.fields(credentials.Settings)),
-        ("servers", dataclasses.fields(attached_servers.Attached)),
+        ("servers", dataclasses.fields(ServerSettings)),
     ],
 )
 def test_every_setting_is_documented(page, keys) -> None:

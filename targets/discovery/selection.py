@@ -11,6 +11,7 @@ from collections.abc import Collection, Iterable
 from fuzzfarm.targets.discovery import attached_servers
 from fuzzfarm.targets.discovery.patterns import FORM, Pattern, is_glob, parse
 from fuzzfarm.targets.discovery.registry import Found, Registry
+from fuzzfarm.targets.discovery.server_subjects import SUBJECT
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit.kinds import Check, Subject, for_check, for_subject, spelled
 
@@ -130,7 +131,7 @@ def _is_wanted(pattern: Pattern, name: str, check: Check) -> bool:
 
 
 def _of_server(pattern: Pattern, targets: list[Found]) -> Pattern:
-    """If the pattern's subject names a configured server, replace it with the server's address."""
+    """If the pattern's subject names a configured server, replace it with that server's subject."""
     name = pattern.subject
     if name is None or pattern.argument or is_glob(name):
         return pattern
@@ -139,9 +140,9 @@ def _of_server(pattern: Pattern, targets: list[Found]) -> Pattern:
     entry = attached_servers.named(name)
     if entry is None or all(found.name != entry.target for found in targets):
         return pattern
-    return parse(
-        f"{pattern.target}{f':{pattern.check}' if pattern.check else ''}@tcp://{entry.address}"
-    )
+    by_name = any(SUBJECT in it.target.subjects for it in targets if it.name == entry.target)
+    subject = f"{SUBJECT}://{name}" if by_name else f"tcp://{entry.address}"
+    return parse(f"{pattern.target}{f':{pattern.check}' if pattern.check else ''}@{subject}")
 
 
 def _cased(part: str, names: Collection[str]) -> str:

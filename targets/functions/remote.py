@@ -18,6 +18,7 @@ from fuzzfarm.targets.functions.runtime import Runtime
 from fuzzfarm.targets.support.errors import FarmError, ServerGoneError
 from fuzzfarm.targets.toolkit import faults, liveness
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.servers.settings import TABLE
 from fuzzfarm.targets.toolkit.world.process import ServerProcess, listens, python_variables
 
 
@@ -122,7 +123,7 @@ def at_address(address: str) -> Remote:
     """
     entry = attached_servers.at(address, "functions")
     key = (entry and entry.secret()) or os.environ.get(tokens.KEY)
-    table = f"[{attached_servers.TABLE}.NAME]"
+    table = f"[{TABLE}.NAME]"
     where = f'${tokens.KEY}, or in the variable that password = "…" of {table} names'
     if not key:
         raise FarmError(f"the runtime at {address} needs a signing key: put it in {where}")

@@ -11,9 +11,9 @@ import math
 import re
 from typing import Final
 
-from fuzzfarm.targets.discovery.attached_servers import TABLE
 from fuzzfarm.targets.kv.commands import Ask
 from fuzzfarm.targets.kv.talk import Closed, Hung, Malformed, Refusal, Reply
+from fuzzfarm.targets.toolkit.servers.settings import TABLE
 
 MIB: Final = 1 << 20
 SMALL_BYTES: Final = 2 * MIB

@@ -11,7 +11,6 @@ from collections.abc import Callable, Iterable, Sequence
 from typing import Final, TypeVar
 
 from fuzzfarm.targets.discovery import attached_servers
-from fuzzfarm.targets.discovery.attached_servers import TABLE, Attached
 from fuzzfarm.targets.kv import headroom, markers
 from fuzzfarm.targets.kv.headroom import Headroom, optional
 from fuzzfarm.targets.kv.prefix import OWN, is_left_over, key_prefix
@@ -21,6 +20,7 @@ from fuzzfarm.targets.kv.values import FEW, NAMES
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.toolkit import liveness
 from fuzzfarm.targets.toolkit.remarks import remark, told
+from fuzzfarm.targets.toolkit.servers.settings import TABLE, ServerSettings
 from fuzzfarm.targets.toolkit.world.hang_detection import Undecided
 
 T = TypeVar("T")
@@ -86,7 +86,7 @@ class Shared(Speakers):
         host, _, port = address.rpartition(":")
         self.address = host.strip("[]"), int(port)
         self.name = address
-        self._entry = attached_servers.at(address, "kv") or Attached(address, "kv", address)
+        self._entry = attached_servers.at(address, "kv") or ServerSettings(address, "kv", address)
         self._unreported: Headroom | None = None
         """The assumed headroom if the server does not report it.
 

@@ -16,6 +16,7 @@ from fuzzfarm.targets.mysql_proxy.rig import Rig
 from fuzzfarm.targets.mysql_proxy.stands import Haproxy, Place, Reference, Stand
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import liveness
+from fuzzfarm.targets.toolkit.servers.settings import TABLE, ServerSettings
 
 _LOST: Final = (CR.CR_CONN_HOST_ERROR, CR.CR_SERVER_GONE_ERROR, CR.CR_SERVER_LOST)
 """The client error codes which mean that the server is unreachable."""
@@ -40,7 +41,7 @@ def at_address(address: str) -> Rig:
     if entry is None or not (entry.primary and entry.user and entry.schema):
         raise FarmError(
             f"the proxy at {address} needs a login and a server to compare with: write "
-            f'[{attached_servers.TABLE}.NAME] with target = "mysql_proxy", address = "{address}", '
+            f'[{TABLE}.NAME] with target = "mysql_proxy", address = "{address}", '
             'primary = "127.0.0.1:3306", schema, user, and password = "VARIABLE"'
         )
     _Theirs(entry, was_up=False)
@@ -53,7 +54,7 @@ class _Theirs(Stand):
     The constructor raises FarmError if it cannot log in to the proxy or a backend server.
     """
 
-    def __init__(self, entry: attached_servers.Attached, *, was_up: bool) -> None:
+    def __init__(self, entry: ServerSettings, *, was_up: bool) -> None:
         """`was_up` means that the job has reached the servers, so a lost one is gone."""
         self._was_up = was_up
         proxy, primary, *replicas = map(_address, (entry.address, entry.primary, *entry.replicas))
@@ -82,7 +83,7 @@ class _Theirs(Stand):
                 raise liveness.gone(server, error, Client.last_command) from None
             raise FarmError(
                 f"cannot log in to {server} as {login.user}: {error.args[-1]};  "
-                f"start it, or correct [{attached_servers.TABLE}.NAME]"
+                f"start it, or correct [{TABLE}.NAME]"
             ) from None
 
 

@@ -1,0 +1,1 @@
+"""Reads coverage from a server that was built with instrumentation."""

@@ -1,0 +1,55 @@
+"""The interface between the launcher, a server's instrumentation and the engines."""
+
+from __future__ import annotations
+
+import pathlib
+from collections.abc import Mapping, Sequence
+from typing import Protocol
+
+
+class Coverage(Protocol):
+    """The coverage of one server. It lasts across the server's restarts."""
+
+    @property
+    def kind(self) -> str:
+        """The name of the instrumentation, such as `AFL++`."""
+
+    def variables(self) -> Mapping[str, str]:
+        """Return the environment variables with which the server must start."""
+
+    def attach(self, pid: int) -> None:
+        """Connect to a server that has just become ready."""
+
+    def begin(self) -> None:
+        """Clear the counters before an execution."""
+
+    def new_features(self) -> Sequence[int]:
+        """Return the features since `begin` that are neither accepted nor known to be unstable.
+
+        A feature is `8 * edge + bucket`, where the bucket is the class of the edge's hit count.
+        """
+
+    def accept(self, stable: Sequence[int], unstable: Sequence[int] = ()) -> None:
+        """Record features as known. `unstable` ones did not repeat when their input ran again."""
+
+    def features(self) -> Sequence[int]:
+        """Return all features since `begin`."""
+
+    @property
+    def edges(self) -> int:
+        """The number of edges with an accepted feature."""
+
+    def comparisons(self) -> Sequence[tuple[bytes, bytes]]:
+        """Return the operands of the comparisons since `begin`. Integers are little-endian."""
+
+    def close(self) -> None:
+        """Release the shared memory."""
+
+
+def coverage_for(command: Sequence[str], folder: pathlib.Path) -> Coverage | None:
+    """Return the coverage of the program in `command`, or None if it has no instrumentation.
+
+    `folder` holds temporary files, and lasts as long as the result.
+    """
+    del command, folder
+    return None

@@ -1,0 +1,106 @@
+"""The settings of a user's server, from a `[tool.fuzzfarm.servers.NAME]` table."""
+
+from __future__ import annotations
+
+import dataclasses
+import os
+import re
+from collections.abc import Mapping
+from typing import Any, Final
+
+from fuzzfarm.targets.support.errors import FarmError
+
+TABLE: Final = "tool.fuzzfarm.servers"
+_VARIABLE: Final = re.compile(r"[A-Z]+(?:_[A-Z0-9_]*)?")
+"""The usual form of a variable name.
+
+Any other value of `password` may be the password itself, and is never printed.
+"""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class ServerSettings:
+    """The settings of one server. `password` is the name of an environment variable."""
+
+    name: str
+    target: str = ""
+    address: str = ""
+    project: str = ""
+    """The absolute path of the folder with `pyproject.toml`, where relative paths start."""
+
+    command: tuple[str, ...] = ()
+    """The command line that starts the server, with placeholders such as `{port}` and `{dir}`."""
+    environment: dict[str, Any] = dataclasses.field(default_factory=dict, hash=False)
+    """Additional environment variables of the server. Their values may have placeholders."""
+    files: dict[str, Any] = dataclasses.field(default_factory=dict, hash=False)
+    """Text files to write into `{dir}` before each start, by name. They may have placeholders."""
+    backend: tuple[str, ...] = ()
+    """The command line of a second server that this one needs. It listens on `{backend_port}`."""
+    log: str = ""
+    """The file to which the server writes its log, if not to stdout or stderr."""
+    start_seconds: float = 20.0
+    """The time that the server may take to become ready."""
+
+    seeds: str = ""
+    """For `wire`: the folder with recorded message sequences."""
+    graph: str = ""
+    """For `wire`: a `module:function` reference to a boofuzz graph."""
+
+    root: str = ""
+    """For `path`: the folder that the server serves."""
+    mount: str = ""
+    """For `path`: the URL prefix under which the server serves `root`."""
+
+    database: int = 0
+    user: str = ""
+    password: str = ""
+    schema: str = ""
+    """The database on a SQL server, or the OpenAPI document or JSON Schema of an API."""
+    primary: str = ""
+    replicas: tuple[str, ...] = ()
+    """The addresses of the replicas that a proxy forwards to."""
+    connections: int = 0
+    """The maximum number of connections from a proxy to each server, or 0 for no limit."""
+    sticky_seconds: float = 0.0
+    """The seconds after a write for which a proxy avoids replicas, or 0 if it does not guarantee
+    that.
+    """
+    free_memory_mib: int = 0
+    """The free memory of a key-value server that does not report it, or 0 if unknown."""
+
+    def secret(self) -> str:
+        """Return the password, which is empty if none is configured.
+
+        Raise FarmError if its environment variable is not set.
+        """
+        if not self.password:
+            return ""
+        found = os.environ.get(self.password)
+        if found is None and not _VARIABLE.fullmatch(self.password):
+            raise FarmError(
+                f"server {self.name}: `password` is not the name of a variable that is set: "
+                "put the password into an environment variable, and write its name there"
+            )
+        if found is None:
+            raise FarmError(
+                f"server {self.name}: the environment variable {self.password} is not set: "
+                "set it to the server's password"
+            )
+        return found
+
+
+def from_record(record: Mapping[str, Any]) -> ServerSettings:
+    """Return the settings that an adapter of a `server://NAME` subject receives as JSON data."""
+    values: dict[str, Any] = {
+        key: tuple(it) if isinstance(it, list) else it for key, it in record["server"].items()
+    }
+    return ServerSettings(**values)
+
+
+def filled(text: str, values: Mapping[str, object]) -> str:
+    """Replace each `{name}` that `values` has. Other braces stay, as configuration files need them.
+
+    >>> filled("server { listen {port}; }", {"port": 80})
+    'server { listen 80; }'
+    """
+    return re.sub(r"\{(\w+)\}", lambda found: str(values.get(found[1], found[0])), text)
