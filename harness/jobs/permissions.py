@@ -87,7 +87,10 @@ def permissions_of(selected: Selected, project: Project) -> Permissions:
     if declared is UNDECLARED and project.sets_network:
         declared = dataclasses.replace(declared, network=False)
     # A server that the user names may be on another machine.
-    network = project.settings.network or selected.subject.argument == _ADDRESS
+    described = selected.subject.described
+    server = described.settings.get("server") if described else None
+    is_remote = selected.subject.argument == _ADDRESS or bool(server and server["address"])
+    network = project.settings.network or is_remote
     return dataclasses.replace(declared, network=declared.network or network)
 
 

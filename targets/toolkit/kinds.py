@@ -165,6 +165,8 @@ class Running:
 
 OTHER_PYTHON: Final = "other-python"
 """The setting with the interpreter of `Described.other_release`."""
+DESCRIBE_SERVER: Final = "fuzzfarm.targets.discovery.server_subjects:described"
+"""The `Subject.describe` of the subject `server://NAME`."""
 OBJECT: Final = "MODULE:APP"
 """The `Subject.argument` of a subject that wraps an object from one of the user's modules."""
 CHOICES_BYTES: Final = 1 << 16
@@ -506,7 +508,9 @@ class Target:
         made = spelled(spelling)
         found = self.subjects[made.name]
         if found.describe is not None and made.argument:
-            described: Subject = load(found.describe)(made.argument)
+            # All targets share the function for servers, so it needs to know their subject.
+            context = (found,) if found.describe == DESCRIBE_SERVER else ()
+            described: Subject = load(found.describe)(*context, made.argument)
             return described
         if found.argument != OBJECT or not made.argument or found.instrument:
             return found

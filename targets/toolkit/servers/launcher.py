@@ -129,6 +129,8 @@ class Launched(Server):
             )
             values["backend_port"] = self._backend.port
         variables = dict(self.coverage.variables()) if self.coverage else {}
+        # A sanitizer reserves terabytes of address space, so it limits its resident memory instead.
+        variables["ASAN_OPTIONS"] = "hard_rss_limit_mb=4096"
 
         def command(port: int) -> list[str]:
             values["port"] = port
@@ -137,7 +139,7 @@ class Launched(Server):
             variables.update((k, filled(str(v), values)) for k, v in settings.environment.items())
             return self._command(settings.command, values)
 
-        process = ServerProcess(command, self._ready, variables)
+        process = ServerProcess(command, self._ready, variables, 1 << 62)
         if self.coverage:
             self.coverage.attach(process.pid)
         return process
