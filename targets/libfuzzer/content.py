@@ -5,7 +5,7 @@ from __future__ import annotations
 import pathlib
 from typing import Final
 
-from fuzzfarm.targets.libfuzzer import elf
+from fuzzfarm.targets.toolkit.binaries import elf
 
 _MARK: Final = b"ERROR: libFuzzer: deadly signal"
 """A message that every version of libFuzzer contains, even in a stripped binary."""

@@ -7,11 +7,12 @@ import pathlib
 
 from fuzzfarm.targets.discovery.hypothesis_files import is_foreign
 from fuzzfarm.targets.discovery.own_code import Options
-from fuzzfarm.targets.libfuzzer import build_settings, elf
+from fuzzfarm.targets.libfuzzer import build_settings
 from fuzzfarm.targets.libfuzzer.content import HOW_TO_BUILD, is_binary
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.user_code import portable, with_options
 from fuzzfarm.targets.toolkit import companions
+from fuzzfarm.targets.toolkit.binaries import elf
 
 
 def recognize(text: str, options: Options) -> list[str]:

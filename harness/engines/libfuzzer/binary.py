@@ -6,8 +6,8 @@ import os
 from collections.abc import Mapping
 from typing import Any, Final
 
-from fuzzfarm.targets.libfuzzer import elf
 from fuzzfarm.targets.support.errors import MissingError
+from fuzzfarm.targets.toolkit.binaries import elf
 from fuzzfarm.targets.toolkit.kinds import Check
 
 _SANITIZERS: Final = ("ASAN", "UBSAN", "MSAN", "TSAN", "LSAN")

@@ -14,8 +14,9 @@ from typing import TYPE_CHECKING, Any, Final
 from fuzzfarm.harness.engines.interface import Capabilities, Engine
 from fuzzfarm.harness.engines.libfuzzer import compiling
 from fuzzfarm.harness.engines.python_program import PythonProgram
-from fuzzfarm.targets.libfuzzer import content, elf
+from fuzzfarm.targets.libfuzzer import content
 from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.toolkit.binaries import elf
 from fuzzfarm.targets.toolkit.references import load
 
 if TYPE_CHECKING:

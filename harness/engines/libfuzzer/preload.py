@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from typing import Final, NamedTuple
 
 from fuzzfarm.harness.engines.libfuzzer.binary import Binary
-from fuzzfarm.targets.libfuzzer.elf import Elf
+from fuzzfarm.targets.toolkit.binaries.elf import Elf
 
 GIVE_UP: Final = 79
 """The exit code with which the library asks for a new process."""

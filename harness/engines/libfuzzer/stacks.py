@@ -8,7 +8,7 @@ import re
 from collections.abc import Iterable, Sequence
 from typing import Final, NamedTuple
 
-from fuzzfarm.targets.libfuzzer.elf import Elf
+from fuzzfarm.targets.toolkit.binaries.elf import RUNTIME, Elf
 
 FRAME: Final = re.compile(
     r"^ *#(?P<number>\d+) (?:0x[0-9a-f]+ +|<null> <null> )"
@@ -16,12 +16,6 @@ FRAME: Final = re.compile(
     re.MULTILINE,
 )
 """A frame as the sanitizers print it with `symbolize=0`."""
-RUNTIME: Final = re.compile(
-    r"_Z[A-Z]*\d+(?:fuzzer|__(?:[almt]san|ubsan|sanitizer|interception|cxxabiv1))|_ZN?K?St"
-    r"|_+(?:[almt]san|ubsan|sanitizer|interceptor|rust)_|rust_|_Z(?:n[wa]|d[la])"
-    r"|_ZN(?:3std|4core|5alloc|13libfuzzer_sys)|_R\w*?(?:3std|4core|5alloc|7___rustc)"
-)
-"""The start of the mangled names of libFuzzer, the sanitizers and the standard libraries."""
 _SYSTEM: Final = re.compile(
     r"/lib(?:c|m|pthread|gcc_s|stdc\+\+|c\+\+\w*|clang_rt\..*)\.so[.\d]*$|/ld-linux|^/proc/self/fd/"
 )

@@ -14,7 +14,7 @@ import subprocess
 
 import pytest
 
-from fuzzfarm.harness.engines.libfuzzer import compiling, engine, words
+from fuzzfarm.harness.engines.libfuzzer import compiling, engine
 from fuzzfarm.harness.engines.libfuzzer.binary import Binary
 from fuzzfarm.harness.engines.libfuzzer.runner import DoesNotStart, Runner
 from fuzzfarm.harness.failures.fingerprint import fingerprint
@@ -23,9 +23,10 @@ from fuzzfarm.harness.tests.farm import Farm
 from fuzzfarm.targets.discovery.own_code import selections_of, short_form
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.discovery.selection import select
-from fuzzfarm.targets.libfuzzer import TARGET, elf
+from fuzzfarm.targets.libfuzzer import TARGET
 from fuzzfarm.targets.libfuzzer.tests.rust_server import require
 from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.toolkit.binaries import constants, elf
 
 SOURCE = pathlib.Path(__file__).with_name("commands.c")
 SANITIZED = "-fsanitize=fuzzer,address,undefined"
@@ -129,7 +130,7 @@ def test_a_missing_or_changed_binary_is_noticed(farm, build):
 
 
 def test_the_dictionary_has_the_words_of_the_instrumented_code_alone(build):
-    found = set(words.strings(elf.read(build())))
+    found = set(constants.strings(elf.read(build())))
     assert b"quartz" in found
     assert len(found) < 5
 

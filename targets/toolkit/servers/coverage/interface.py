@@ -6,13 +6,15 @@ import pathlib
 from collections.abc import Mapping, Sequence
 from typing import Protocol
 
+from fuzzfarm.targets.toolkit.servers.coverage.reader import ServerCoverage
+
 
 class Coverage(Protocol):
     """The coverage of one server. It lasts across the server's restarts."""
 
     @property
     def kind(self) -> str:
-        """The name of the instrumentation, such as `AFL++`."""
+        """The name of the instrumentation, such as `AFL++`. It is empty if there is none."""
 
     def variables(self) -> Mapping[str, str]:
         """Return the environment variables with which the server must start."""
@@ -42,14 +44,21 @@ class Coverage(Protocol):
     def comparisons(self) -> Sequence[tuple[bytes, bytes]]:
         """Return the operands of the comparisons since `begin`. Integers are little-endian."""
 
+    def words(self) -> Sequence[bytes]:
+        """Return the short strings of the instrumented program and libraries."""
+
     def close(self) -> None:
         """Release the shared memory."""
 
 
 def coverage_for(command: Sequence[str], folder: pathlib.Path) -> Coverage | None:
-    """Return the coverage of the program in `command`, or None if it has no instrumentation.
+    """Return the coverage for a server, or None if this system offers no shared memory.
 
-    `folder` holds temporary files, and lasts as long as the result.
+    A command may be a script that starts the real program, so only `attach` finds out whether
+    there is any instrumentation. Without it, `kind` stays empty and there are no features.
     """
     del command, folder
-    return None
+    try:
+        return ServerCoverage()
+    except OSError:
+        return None

@@ -1,0 +1,1 @@
+"""Reads native programs without running them."""

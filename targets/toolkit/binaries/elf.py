@@ -1,0 +1,168 @@
+"""Reads the sections and symbols of a 64-bit ELF executable, without running it."""
+
+from __future__ import annotations
+
+import functools
+import itertools
+import mmap
+import pathlib
+import re
+import struct
+from collections.abc import Iterator
+from typing import Final, NamedTuple
+
+_MAGIC: Final = b"\x7fELF\x02\x01"
+"""The first bytes of a little-endian file with 64-bit addresses."""
+_HEADER: Final = struct.Struct("<16xHH12xQQ6xHHHHH")
+_SEGMENT_TYPE: Final = struct.Struct("<I")
+_SECTION: Final = struct.Struct("<II8xQQQI")
+_SYMBOL: Final = struct.Struct("<IBxHQQ")
+_RELOCATION: Final = struct.Struct("<Q8xQ")
+_PAIR: Final = struct.Struct("<QQ")
+_USUAL_UNWIND_TABLE: Final = b"\x01\x1b\x03\x3b"
+_EXECUTABLE, _INTERPRETER, _NEEDED, _RUN_PATHS = 2, 3, 1, (15, 29)
+RUNTIME: Final = re.compile(
+    r"_Z[A-Z]*\d+(?:fuzzer|__(?:[almt]san|ubsan|sanitizer|interception|cxxabiv1))|_ZN?K?St"
+    r"|_+(?:[almt]san|ubsan|sanitizer|interceptor|rust)_|rust_|_Z(?:n[wa]|d[la])"
+    r"|_ZN(?:3std|4core|5alloc|13libfuzzer_sys)|_R\w*?(?:3std|4core|5alloc|7___rustc)"
+)
+"""The start of the mangled names of libFuzzer, the sanitizers and the standard libraries."""
+
+
+class Section(NamedTuple):
+    """A section's position in memory and in the file, and the index of the one with its names."""
+
+    address: int
+    offset: int
+    size: int
+    link: int
+
+
+_NO_SECTION: Final = Section(0, 0, 0, 0)
+
+
+class Symbol(NamedTuple):
+    """A function or variable that the file defines. `name` is mangled."""
+
+    address: int
+    size: int
+    name: str
+
+
+class Elf:
+    """An executable, which is mapped into memory."""
+
+    def __init__(self, data: mmap.mmap) -> None:
+        self._data = data
+        kind, self.machine, segments, sections, *rest = _HEADER.unpack_from(data)
+        segment_size, segment_count, section_size, section_count, names = rest
+        starts = (segments + index * segment_size for index in range(segment_count))
+        self.is_dynamic = any(
+            _SEGMENT_TYPE.unpack_from(data, start)[0] == _INTERPRETER for start in starts
+        )
+        self.is_program = kind == _EXECUTABLE or self.is_dynamic
+        rows = [
+            _SECTION.unpack_from(data, sections + index * section_size)
+            for index in range(section_count)
+        ]
+        self._by_index = [Section(*row[2:]) for row in rows]
+        self._sections = {
+            self._text(self._by_index[names].offset + row[0]): Section(*row[2:]) for row in rows
+        }
+
+    def section(self, name: str) -> bytes:
+        """Return the content of a section, which is empty if there is none."""
+        _, offset, size, _ = self._sections.get(name, _NO_SECTION)
+        return self._data[offset : offset + size]
+
+    def addresses(self, name: str) -> range:
+        """Return the addresses at which a section is loaded."""
+        address, _, size, _ = self._sections.get(name, _NO_SECTION)
+        return range(address, address + size)
+
+    @functools.cached_property
+    def instrumented(self) -> set[int]:
+        """The addresses in the coverage table, which include each instrumented function's start."""
+        table = self.addresses("__sancov_pcs")
+        relocations = _RELOCATION.iter_unpack(self.section(".rela.dyn"))
+        fixed = (address for address, _ in _PAIR.iter_unpack(self.section("__sancov_pcs")))
+        return {*fixed, *(address for place, address in relocations if place in table)}
+
+    @functools.cached_property
+    def unnamed_functions(self) -> list[Symbol]:
+        """The instrumented functions of a stripped file, named by their addresses.
+
+        Their bounds come from the table with which exceptions unwind the stack.
+        """
+        table, base = self.section(".eh_frame_hdr"), self.addresses(".eh_frame_hdr").start
+        if not table.startswith(_USUAL_UNWIND_TABLE):
+            return []
+        starts = [base + offset for offset, _ in struct.iter_unpack("<ii", table[12:])]
+        return [
+            Symbol(start, end - start, f"function_at_{start:x}")
+            for start, end in itertools.pairwise([*starts, self.addresses(".text").stop])
+            if start in self.instrumented
+        ]
+
+    def pointers(self) -> Iterator[tuple[int, int]]:
+        """Yield the address and the value of each initialized variable that may be a pointer."""
+        yield from _RELOCATION.iter_unpack(self.section(".rela.dyn"))
+        data = self.section(".data")
+        values = memoryview(data)[: len(data) & ~7].cast("Q")
+        yield from zip(self.addresses(".data")[::8], values, strict=False)
+
+    def file_offset(self, name: str) -> int:
+        """Return the position of a section in the file."""
+        return self._sections.get(name, _NO_SECTION).offset
+
+    def own_libraries(self, origin: pathlib.Path, search_path: str) -> list[pathlib.Path]:
+        """Return the needed libraries that the file's run path or `search_path` leads to."""
+        names = self._sections.get(".dynstr", _NO_SECTION).offset
+        entries = [*_PAIR.iter_unpack(self.section(".dynamic"))]
+        paths = [self._text(names + at) for tag, at in entries if tag in _RUN_PATHS]
+        text = re.sub(r"\$\{?ORIGIN\}?", lambda _: str(origin), ":".join((search_path, *paths)))
+        needed = [self._text(names + at) for tag, at in entries if tag == _NEEDED]
+        files = (pathlib.Path(it, name) for name in needed for it in text.split(":") if it)
+        return [*filter(pathlib.Path.is_file, files)]
+
+    def mentions(self, text: bytes) -> bool:
+        """Return whether the program's constants contain the text."""
+        _, offset, size, _ = self._sections.get(".rodata", (0, 0, len(self._data), 0))
+        return self._data.find(text, offset, offset + size) >= 0
+
+    @functools.cached_property
+    def symbols(self) -> list[Symbol]:
+        """The defined symbols, sorted by address. A stripped file has none."""
+        if ".symtab" not in self._sections:
+            return []
+        names = self._by_index[self._sections[".symtab"].link].offset
+        return sorted(
+            Symbol(address, size, self._text(names + name))
+            for name, _, section, address, size in _SYMBOL.iter_unpack(self.section(".symtab"))
+            if section and size
+        )
+
+    def _text(self, start: int) -> str:
+        return self._data[start : self._data.find(b"\0", start)].decode("utf-8", "replace")
+
+
+def is_elf(path: str | pathlib.Path) -> bool:
+    """Return whether a file begins like an ELF file."""
+    try:
+        if not pathlib.Path(path).is_file():  # opening a named pipe would block
+            return False
+        with pathlib.Path(path).open("rb") as file:
+            return file.read(len(_MAGIC)) == _MAGIC
+    except (OSError, ValueError):
+        return False
+
+
+def read(path: str | pathlib.Path) -> Elf | None:
+    """Return the ELF file at a path, or None if it is something else or is damaged."""
+    if not is_elf(path):
+        return None
+    try:
+        with pathlib.Path(path).open("rb") as file:
+            return Elf(mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ))
+    except (OSError, ValueError, IndexError, OverflowError, struct.error):
+        return None

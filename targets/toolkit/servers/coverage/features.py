@@ -1,0 +1,76 @@
+"""Turns edge counters into features, and remembers which features are known.
+
+Counters are compared in blocks, as large integers, so that no Python loop visits single bytes.
+"""
+
+from __future__ import annotations
+
+import bisect
+import re
+from collections.abc import Iterable
+from typing import Final
+
+BLOCK: Final = 512
+_EMPTY: Final = bytes(BLOCK)
+_BUCKET_STARTS: Final = (1, 2, 3, 4, 8, 16, 32, 128)
+_BUCKET_BIT: Final = bytes((1 << bisect.bisect(_BUCKET_STARTS, hits)) >> 1 for hits in range(256))
+_NOT_ZERO: Final = re.compile(rb"[^\0]")
+_UNSTABLE_BUCKETS: Final = 3
+"""The number of unstable features after which an edge's hit count is ignored altogether."""
+
+
+class KnownFeatures:
+    """The features that are accepted or unstable. A feature is `8 * edge + bucket`."""
+
+    def __init__(self) -> None:
+        self._bits: dict[int, int] = {}
+        """For the first edge of each block, an integer with one bit for each known feature."""
+        self._last: dict[int, bytes] = {}
+        """For each block, the latest counters that had nothing new."""
+        self._unstable: dict[int, set[int]] = {}
+        self.edges: set[int] = set()
+        """The edges with an accepted feature."""
+
+    def new_in(self, counters: bytes, first_edge: int) -> list[int]:
+        """Return the unknown features of counters. `first_edge` is a multiple of `BLOCK`."""
+        found: list[int] = []
+        for start in range(0, len(counters), BLOCK):
+            block = counters[start : start + BLOCK]
+            if block == _EMPTY or block == self._last.get(edge := first_edge + start):
+                continue
+            bits = int.from_bytes(block.translate(_BUCKET_BIT), "little")
+            if (known := bits & self._bits.get(edge, 0)) == bits:
+                self._last[edge] = block
+            else:
+                found += _features((bits ^ known).to_bytes(BLOCK, "little"), edge)
+        return found
+
+    def add(self, stable: Iterable[int], unstable: Iterable[int]) -> None:
+        """Record features as known. Only stable ones count towards `edges`."""
+        for feature in stable:
+            self.edges.add(feature >> 3)
+            self._set(feature, 1)
+        for feature in unstable:
+            self._set(feature, 1)
+            of_edge = self._unstable.setdefault(feature >> 3, set())
+            of_edge.add(feature)
+            if len(of_edge) >= _UNSTABLE_BUCKETS:
+                self._set(feature & ~7, 0xFF)
+
+    def _set(self, feature: int, bits: int) -> None:
+        block, position = divmod(feature, 8 * BLOCK)
+        self._bits[block * BLOCK] = self._bits.get(block * BLOCK, 0) | bits << position
+
+
+def features_of(counters: bytes, first_edge: int) -> list[int]:
+    """Return all features of counters.
+
+    >>> features_of(bytes([0, 1, 0, 5]), 0)
+    [8, 27]
+    """
+    return _features(counters.translate(_BUCKET_BIT), first_edge)
+
+
+def _features(bits: bytes, first_edge: int) -> list[int]:
+    offsets = map(re.Match.start, _NOT_ZERO.finditer(bits))
+    return [8 * (first_edge + at) + bits[at].bit_length() - 1 for at in offsets]
