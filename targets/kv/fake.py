@@ -17,9 +17,12 @@ from collections.abc import Callable
 from typing import Any, Final
 
 from fuzzfarm.targets.kv.play import Connection, Server
-from fuzzfarm.targets.kv.servers import HOST, Private, Process
+from fuzzfarm.targets.kv.servers import HOST, Private
 from fuzzfarm.targets.kv.talk import KINDS, Closed, Line, Refusal, Reply, encode
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.servers import launcher
+from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
+from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
 
 WISHES: Final = {"server_type": "redis", "server_version": (7, 2), "version": (7,)}
 """The server type and version that fakeredis should emulate, if its release has these options."""
@@ -65,39 +68,49 @@ def _ending(handler: Any) -> Any:
     return type(handler.__name__, (handler,), {"setup": setup})
 
 
-class TcpFake:
+class TcpFake(launcher.Server):
     """The TCP server of fakeredis, running in a thread of this process."""
 
     def __init__(self, server_class: Callable[..., Any]) -> None:
-        self._server = server_class((HOST, 0), **_known(server_class))
-        self._server.RequestHandlerClass = _ending(self._server.RequestHandlerClass)
-        # A handler may fail while it reports an error to its client.
-        self._server.handle_error = lambda *_: None
-        # All clients belong to this process, so shutdown need not wait for their threads.
-        self._server.daemon_threads, self._server.block_on_close = True, False
-        self._thread = threading.Thread(
-            target=self._server.serve_forever, kwargs={"poll_interval": 0.05}, daemon=True
-        )
-        self._thread.start()
-        self._stopping = weakref.finalize(self, _stop, self._server)
+        self.settings = ServerSettings("fakeredis", "kv")
+        self._class = server_class
+        self._thread: threading.Thread | None = None
+        self._port = 0
+        self._stopping: Callable[[], object] = lambda: None
 
     @property
-    def port(self) -> int:
-        """The server's TCP port on 127.0.0.1."""
-        port: int = self._server.server_address[1]
-        return port
+    def address(self) -> tuple[str, int]:
+        """The host and port. Reading this starts the server if necessary."""
+        if self._thread is None:
+            try:
+                self._start()
+            except Exception as error:  # any failure of fakeredis to start is a crash
+                raise Violation("kv: the server does not start", repr(error)) from error
+        return HOST, self._port
 
-    def ended(self, patience_s: float = 0.0) -> int | None:  # noqa: ARG002 - this never waits
-        """Return 1 if the server thread has ended, and None otherwise."""
-        return None if self._thread.is_alive() else 1
-
-    def last_words(self, lines: int = 5) -> str:  # noqa: ARG002 - there is no output
-        """Return an empty string, because the server's output goes to the job's log."""
-        return ""
+    def examine(self, *, suspect: bool = False) -> None:  # noqa: ARG002 - this never waits
+        """Raise ServerFailure if the server thread has ended."""
+        if self._thread is not None and not self._thread.is_alive():
+            raise ServerFailure("the server thread has ended", 1, "")
 
     def stop(self) -> None:
         """Stop the server and close its listening socket."""
         self._stopping()
+        self._thread = None
+
+    def _start(self) -> None:
+        server = self._class((HOST, 0), **_known(self._class))
+        server.RequestHandlerClass = _ending(server.RequestHandlerClass)
+        # A handler may fail while it reports an error to its client.
+        server.handle_error = lambda *_: None
+        # All clients belong to this process, so shutdown need not wait for their threads.
+        server.daemon_threads, server.block_on_close = True, False
+        self._thread = threading.Thread(
+            target=server.serve_forever, kwargs={"poll_interval": 0.05}, daemon=True
+        )
+        self._thread.start()
+        self._port = server.server_address[1]
+        self._stopping = weakref.finalize(self, _stop, server)
 
 
 def _stop(server: Any) -> None:
@@ -199,14 +212,7 @@ def servers() -> tuple[Server, Server | None]:
     server_class = getattr(module, "TcpFakeServer", None)
     if server_class is None:
         return DirectFake(module), None
-
-    def start() -> Process:
-        try:
-            return TcpFake(server_class)
-        except Exception as error:  # any failure of fakeredis to start is a crash
-            raise Violation("kv: the server does not start", repr(error)) from error
-
-    return DirectFake(module), Private("the server", start, settings=())
+    return DirectFake(module), Private("the server", lambda: TcpFake(server_class), settings=())
 
 
 def _known(callable_: Callable[..., Any]) -> dict[str, Any]:

@@ -1,4 +1,4 @@
-"""Starts and monitors private servers, and pairs the server under test with the oracle server."""
+"""Talks to private servers, and pairs the server under test with the oracle server."""
 
 from __future__ import annotations
 
@@ -8,19 +8,23 @@ import re
 import subprocess
 import weakref
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from typing import Any, Final, Protocol
+from typing import Any, Final
 
 from fuzzfarm.targets.kv import commands, repertoire
 from fuzzfarm.targets.kv.play import Server
+from fuzzfarm.targets.kv.prefix import OWN
 from fuzzfarm.targets.kv.repertoire import Repertoire
 from fuzzfarm.targets.kv.speakers import Speakers
-from fuzzfarm.targets.kv.talk import PATIENCE_S, Closed, Hung, Refusal, Talk
+from fuzzfarm.targets.kv.talk import PATIENCE_S, Closed, Hung, Malformed, Refusal, Talk
 from fuzzfarm.targets.kv.wording import violation
 from fuzzfarm.targets.support.errors import MissingError
+from fuzzfarm.targets.toolkit.servers import launcher
+from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
+from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
 from fuzzfarm.targets.toolkit.world.hang_detection import FROZEN, Patience, Undecided, disturbed
-from fuzzfarm.targets.toolkit.world.process import KILLED, ServerProcess, StartError
+from fuzzfarm.targets.toolkit.world.process import KILLED, listens
 
-HOST: Final = "127.0.0.1"
+HOST: Final = launcher.HOST
 PLAIN: Final = (
     *("--bind", HOST, "--save", "", "--appendonly", "no"),
     *("--daemonize", "no", "--loglevel", "warning"),
@@ -44,8 +48,6 @@ SMALL: Final[Settings] = (
     *((b"CONFIG", b"SET", name.encode(), b"4") for name in _FEW),
 )
 """The settings of a subject. Its compact encodings are small, so short inputs outgrow them."""
-DYING_S: Final = 10.0
-"""The wall-clock seconds to wait for a server to exit once it stops accepting connections."""
 LATE: Final = "inputs abandoned because a server replied too slowly"
 """The remark for an input without a verdict, because the machine was busy or suspended."""
 SLOW: Final = "a server did not reply within 5 s: check whether it hangs or the machine is busy"
@@ -53,70 +55,72 @@ FORKED: Final = (7, 2, 4)
 """The Redis release from which Valkey was forked."""
 
 
-class Process(Protocol):
-    """The process, or the thread, that runs a private server."""
-
-    @property
-    def port(self) -> int:
-        """The server's TCP port on 127.0.0.1."""
-
-    def ended(self, patience_s: float = 0.0) -> int | None:
-        """Return the exit code, or None if the server still runs after `patience_s` seconds."""
-
-    def last_words(self, lines: int = 5) -> str:
-        """Return the last lines of the server's output."""
-
-    def stop(self) -> None:
-        """Stop the server."""
-
-
 class Private(Speakers):
     """A server that belongs to this worker. It is started on first use and again after a crash."""
 
     def __init__(
-        self, name: str, start: Callable[[], Process], settings: Settings = SETTINGS
+        self, name: str, make: Callable[[], launcher.Server], settings: Settings = SETTINGS
     ) -> None:
         super().__init__()
         self.name = name
-        self._start = start
+        self._make = make
         self._settings = settings
-        self._process: Process | None = None
+        self._server: launcher.Server | None = None
+        self._address: tuple[str, int] | None = None
+        """The address of the running server once it has received its settings."""
+
+    @property
+    def server(self) -> launcher.Server:
+        """The launcher's handle, which starts, watches and stops the server."""
+        self.settle()
+        if self._server is None:
+            self._server = self._make()
+        return self._server
+
+    @property
+    def address(self) -> tuple[str, int]:
+        """The host and port. Reading this starts the server if necessary."""
+        self.settle()
+        if self._address is None:
+            address = self.server.address
+            if self._settings:
+                with contextlib.closing(Talk(address)) as talk:
+                    for setting in self._settings:
+                        talk.ask(*setting)  # older releases reject some settings, which is harmless
+            self._address = address
+        return self._address
 
     @property
     def port(self) -> int:
         """The server's TCP port on 127.0.0.1. Reading this starts the server if necessary."""
-        return self._running().port
+        return self.address[1]
 
     @property
     def pid(self) -> int | None:
         """The server's process ID, or None if it runs in a thread of this process."""
-        return getattr(self._running(), "pid", None)
+        return self.server.pid
 
     def also(self, settings: Settings) -> Private:
         """Return a separate server of the same kind with additional settings."""
-        return Private(self.name, self._start, (*self._settings, *settings))
-
-    def ended(self, patience_s: float = 0.0) -> int | None:
-        """Return the exit code, or None if the server never started or outlives `patience_s`."""
-        return None if self._process is None else self._process.ended(patience_s)
-
-    def last_words(self, lines: int) -> str:
-        """Return up to `lines` final lines of the server's output."""
-        return "" if self._process is None else self._process.last_words(lines)
+        return Private(self.name, self._make, (*self._settings, *settings))
 
     def connect(self, patience_s: float = PATIENCE_S) -> Talk:
         """Open a connection, and start the server first if necessary."""
-        return Talk((HOST, self._running().port), patience_s)
+        return self.opened(Talk(self.address, patience_s))
+
+    def opened(self, talk: Talk) -> Talk:
+        """Prepare a new connection for use, and return it."""
+        return talk
 
     def forget(self) -> None:
         """Drop the server inherited through a fork, so that this process starts its own."""
         super().forget()
-        self._process = None
+        self._server = self._address = None
 
     def clear(self) -> None:
         """Remove all keys. If the server has crashed or hangs, stop it and raise Violation."""
         try:
-            self.ask(b"FLUSHALL")
+            self.flush()
         except (Closed, Hung) as error:
             try:
                 what, said = self.examine()
@@ -128,29 +132,53 @@ class Private(Speakers):
                 return
             raise violation(f"kv: {self.name} {what or 'loses a connection'}", said) from None
 
+    def flush(self) -> None:
+        """Send the commands that remove all keys."""
+        self.ask(b"FLUSHALL")
+
+    def ping(self) -> None:
+        """Raise Closed or Hung unless the server answers on a new connection."""
+        self.hang_up(0)
+        self.ask(b"PING")
+
     def examine(self) -> tuple[str, str]:
         """Return how the server has failed, or "" if it is healthy, and its last output lines.
 
         A failed server is stopped, and replaced on next use. Raise Undecided if it was killed or
         frozen from outside.
         """
-        process, pid = self._running(), self.pid
-        said = process.last_words()
+        pid = self.pid
         if pid is not None and Patience(pid).look() == FROZEN:
             self.stop()
             raise disturbed(FROZEN)
         try:
-            self.hang_up(0)
-            self.ask(b"PING")
-            return "", said
+            self.ping()
+            return "", ""
         except Closed:
-            what, code = "takes no more connections", process.ended(DYING_S)
+            what = "takes no more connections"
         except Hung:
-            what, code = "hangs", process.ended()
-        self.stop()
-        if code in KILLED:
+            what = "hangs"
+        failure = self.halt()
+        if failure.code in KILLED:
             raise disturbed("killed") from None
-        return what if code is None else f"died with exit code {code}", said
+        return self.described(failure) if failure.oracle else (what, _tail(failure.output))
+
+    def described(self, failure: ServerFailure) -> tuple[str, str]:
+        """Return the phrase for a failure in crash keys, and the server's last output lines."""
+        return f"died with exit code {failure.code}", _tail(failure.output)
+
+    def halt(self) -> ServerFailure:
+        """Stop a server that does not answer, and return its failure.
+
+        The failure's `oracle` is empty if the server was still running and had reported nothing.
+        """
+        try:
+            self.server.examine(suspect=True)
+            return ServerFailure("", None, "")
+        except ServerFailure as failure:
+            return failure
+        finally:
+            self.stop()
 
     def rest(self) -> None:
         """Do nothing, because no other client shares this server."""
@@ -159,40 +187,39 @@ class Private(Speakers):
         """Close all connections and stop the server."""
         self.settle()
         self.hang_up_all()
-        if self._process is not None:
-            self._process.stop()
-            self._process = None
+        self._address = None
+        if self._server is not None:
+            self._server.stop()
 
-    def _running(self) -> Process:
-        self.settle()
-        if self._process is not None:
-            return self._process
-        self._process = self._start()
-        talk = Talk((HOST, self._process.port))
-        for setting in self._settings:
-            talk.ask(*setting)  # older releases reject some settings, which is harmless
-        talk.close()
-        return self._process
+
+def _tail(output: str) -> str:
+    return "\n".join(output.splitlines()[-5:])
+
+
+def reporting(server: object) -> contextlib.AbstractContextManager[None]:
+    """Return a context for one execution, in which a user's server can report its own failure."""
+    return server.watch() if isinstance(server, Speakers) else contextlib.nullcontext()
 
 
 @contextlib.contextmanager
 def watched(*servers: Server) -> Iterator[None]:
     """Monitor the servers during a block, and raise Violation if one of them crashes or hangs.
 
-    If a server was only slow, or was disturbed from outside, the block ends without a verdict and
-    the run's summary reports that.
+    The last server is the subject. If a server was only slow, or was disturbed from outside, the
+    block ends without a verdict and the run's summary reports that.
     """
     try:
-        try:
-            yield
-        except (Closed, Hung, ConnectionError) as error:
-            for server in servers:
-                what, said = server.examine()
-                if what:
-                    raise violation(f"kv: the server {what}", said) from None
-            if isinstance(error, Hung):
-                raise Undecided(LATE, SLOW) from None
-            raise
+        with reporting(servers[-1]):
+            try:
+                yield
+            except (Closed, Hung, ConnectionError) as error:
+                for server in servers:
+                    what, said = server.examine()
+                    if what:
+                        raise violation(f"kv: the server {what}", said) from None
+                if isinstance(error, Hung):
+                    raise Undecided(LATE, SLOW) from None
+                raise
     except Undecided as nothing:
         nothing.remark()
 
@@ -257,17 +284,34 @@ def answers(port: int) -> bool:
     return not isinstance(reply, Refusal) or reply.kind != "LOADING"
 
 
-def redis(path: str) -> Callable[[], Process]:
-    """Return a function that starts the Redis or Valkey program at `path` without persistence."""
+def loaded(port: int) -> bool:
+    """Return whether a server on this port accepts connections and is not loading its data.
 
-    def start() -> Process:
+    It asks with GET, because a user's server need not have PING.
+    """
+    listens(port)
+    try:
+        with contextlib.closing(Talk((HOST, port), 2.0)) as talk:
+            reply = talk.ask(b"GET", OWN)
+    except Malformed:
+        return True  # the first use names the wrong protocol
+    except (Closed, Hung):
+        return False
+    return not isinstance(reply, Refusal) or reply.kind != "LOADING"
+
+
+def redis(path: str) -> Callable[[], launcher.Server]:
+    """Return a function that makes a server of the Redis or Valkey program at `path`."""
+
+    def make() -> launcher.Server:
         try:
             said = subprocess.run([path, "--version"], capture_output=True, text=True, check=False)
-            # Releases before 7 always allow DEBUG, and do not start with this option.
-            old = re.search(r"v=[0-6]\.", said.stdout) is not None
-            more = () if old else ("--enable-debug-command", "local")
-            return ServerProcess(lambda port: (path, "--port", str(port), *PLAIN, *more), answers)
-        except (StartError, OSError) as error:
+        except OSError as error:
             raise MissingError(f"{path} does not start: {error}") from None
+        # Releases before 7 always allow DEBUG, and do not start with this option.
+        old = re.search(r"v=[0-6]\.", said.stdout) is not None
+        more = () if old else ("--enable-debug-command", "local")
+        command = (path, "--port", "{port}", *PLAIN, *more)
+        return launcher.Launched(ServerSettings(path, "kv", command=command), answers)
 
-    return start
+    return make

@@ -6,21 +6,22 @@ Every check connects through `Shared.connect`, and calls `admit` or `require_roo
 from __future__ import annotations
 
 import contextlib
-import re
 from collections.abc import Callable, Iterable, Sequence
 from typing import Final, TypeVar
 
 from fuzzfarm.targets.discovery import attached_servers
 from fuzzfarm.targets.kv import headroom, markers
 from fuzzfarm.targets.kv.headroom import Headroom, optional
+from fuzzfarm.targets.kv.login import logged_in, must_accept
 from fuzzfarm.targets.kv.prefix import OWN, is_left_over, key_prefix
 from fuzzfarm.targets.kv.speakers import Speakers
 from fuzzfarm.targets.kv.talk import PATIENCE_S, Closed, Hung, Malformed, Refusal, Reply, Talk
 from fuzzfarm.targets.kv.values import FEW, NAMES
-from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.support.errors import FarmError, MissingError, ServerGoneError
 from fuzzfarm.targets.toolkit import liveness
 from fuzzfarm.targets.toolkit.remarks import remark, told
-from fuzzfarm.targets.toolkit.servers.settings import TABLE, ServerSettings
+from fuzzfarm.targets.toolkit.servers.launcher import Attached, Server
+from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
 from fuzzfarm.targets.toolkit.world.hang_detection import Undecided
 
 T = TypeVar("T")
@@ -80,13 +81,15 @@ class _Heeding(Talk):
 class Shared(Speakers):
     """A user's running server at a TCP address."""
 
-    def __init__(self, address: str) -> None:
+    def __init__(self, address: str, entry: ServerSettings | None = None) -> None:
         """Raise FarmError unless the server accepts the login and has memory for small inputs."""
         super().__init__()
         host, _, port = address.rpartition(":")
         self.address = host.strip("[]"), int(port)
         self.name = address
-        self._entry = attached_servers.at(address, "kv") or ServerSettings(address, "kv", address)
+        entry = entry or attached_servers.at(address, "kv")
+        self._entry = entry or ServerSettings(address, "kv", address)
+        self._attached = Attached(self._entry, self._answers) if self._entry.log else None
         self._unreported: Headroom | None = None
         """The assumed headroom if the server does not report it.
 
@@ -96,15 +99,15 @@ class Shared(Speakers):
         """The input that a check sent last, for the message if the server dies."""
         self._is_gone = False
         try:
-            self._must_agree(self.ask(b"DEL", self.prefix))
+            must_accept(self._entry, self.ask(b"DEL", self.prefix))
             self._delete_leftovers()
             info = optional(self._ask_apart, *_INFO)
             if headroom.reported(info) is None:
                 declared_mib = self._entry.free_memory_mib
                 self._unreported = headroom.unreported(self._ask_apart, info, declared_mib)
             self._must_fit(self._headroom(), "even a small input", 0)
-            self._must_agree(self.ask(b"SET", self.prefix, b""))
-            self._must_agree(self.ask(b"DEL", self.prefix))
+            must_accept(self._entry, self.ask(b"SET", self.prefix, b""))
+            must_accept(self._entry, self.ask(b"DEL", self.prefix))
             self._marker = markers.of_server(self._ask_apart)
         except Malformed as error:
             raise FarmError(
@@ -126,26 +129,17 @@ class Shared(Speakers):
         """The prefix of this process's keys."""
         return key_prefix()
 
+    @property
+    def reporter(self) -> Server | None:
+        """The launcher's handle if the settings name the server's log, or None."""
+        return self._attached
+
     def connect(self, patience_s: float = PATIENCE_S) -> Talk:
         """Open a connection with the configured login and database.
 
         AUTH and SELECT last for one connection, so no other code may connect to this server.
         """
-        entry = self._entry
-        secret = entry.secret().encode("utf-8", "surrogateescape")
-        talk = _Heeding(self.address, patience_s, self.hang_up_all)
-        try:
-            if secret or entry.user:
-                user = (entry.user.encode(),) if entry.user else ()
-                reply = _without_secret(talk.ask(b"AUTH", *user, secret), secret)
-                self._must_agree(reply, "the login", "user and password")
-            if entry.database:
-                reply = talk.ask(b"SELECT", b"%d" % entry.database)
-                self._must_agree(reply, f"database {entry.database}", "database and login")
-        except BaseException:
-            talk.close()
-            raise
-        return talk
+        return logged_in(_Heeding(self.address, patience_s, self.hang_up_all), self._entry)
 
     def marker(self, *, must_echo: bool = False) -> markers.Marker:
         """Return the marker of this server. Raise MissingError if it has no suitable one."""
@@ -215,6 +209,9 @@ class Shared(Speakers):
         try:
             self.ask(b"DEL", self.prefix)  # the server may lack PING
         except (Closed, Hung) as error:
+            if self._attached is not None:
+                with contextlib.suppress(ServerGoneError):  # the next input reports that
+                    self._attached.examine(suspect=True)
             return "does not answer any more", str(error)
         return "", ""
 
@@ -254,15 +251,13 @@ class Shared(Speakers):
             alternative = f", or {fix}" if fix else ""
             raise FarmError(f"{self.name}: {room.objection(what, load_bytes)}{alternative}")
 
-    def _must_agree(
-        self, reply: Reply, what: str = "the farm's keys", settings: str = "user and password"
-    ) -> None:
-        if isinstance(reply, Refusal):
-            raise FarmError(
-                f"the server at {self.name} rejects {what}: "
-                f"{reply.decode('utf-8', 'replace').rstrip('.')}; "
-                f"check {settings} in [{TABLE}.NAME]"
-            )
+    def _answers(self, _port: int) -> bool:
+        """Return True if the server answers, and otherwise raise OSError."""
+        try:
+            self._ask_apart(b"DEL", self.prefix)  # the server may lack PING
+        except (Closed, Hung) as error:
+            raise ConnectionError(str(error)) from None
+        return True
 
     def _ask_apart(self, *words: bytes) -> Reply:
         """Send a command on a new connection, which an unknown command may leave unusable."""
@@ -292,10 +287,3 @@ class Shared(Speakers):
         if not isinstance(deleted, int):
             deleted = self.ask(b"DEL", *keys)
         return isinstance(deleted, int) and deleted > 0
-
-
-def _without_secret(reply: Reply, secret: bytes) -> Reply:
-    """Remove the password from an error: a server without AUTH quotes the arguments, maybe cut."""
-    if not isinstance(reply, Refusal) or not secret:
-        return reply
-    return Refusal(re.split(rb"['\"`]", reply.replace(secret, b"***"))[0].rstrip())

@@ -2,9 +2,15 @@
 
 from __future__ import annotations
 
+import contextlib
 import os
+from collections.abc import Iterator
 
 from fuzzfarm.targets.kv.talk import PATIENCE_S, Closed, Hung, Reply, Talk
+from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
+from fuzzfarm.targets.toolkit.servers.launcher import Server
+from fuzzfarm.targets.toolkit.world.hang_detection import Undecided
 
 
 class Speakers:
@@ -20,6 +26,37 @@ class Speakers:
     def connect(self, patience_s: float = PATIENCE_S) -> Talk:
         """Open a connection. Raise Closed if the server does not accept it."""
         raise NotImplementedError
+
+    @property
+    def reporter(self) -> Server | None:
+        """The launcher's handle of a server whose own output names its failures, or None."""
+        return None
+
+    @contextlib.contextmanager
+    def watch(self) -> Iterator[None]:
+        """Run one execution. Raise ServerFailure if the `reporter` has died or panicked."""
+        reporter = self.reporter
+        if reporter is None:
+            yield
+            return
+        verdict: Exception | None = None
+        try:
+            with reporter.watch():
+                try:
+                    yield
+                except (Violation, Undecided) as error:
+                    # The check has examined a server that lost a connection. Waiting for its death
+                    # after every wrong reply would make the search slow.
+                    verdict = error
+        except ServerFailure as failure:
+            verdict = verdict if isinstance(verdict, ServerFailure) else failure
+            self.stop()
+        if verdict is not None:
+            raise verdict
+
+    def stop(self) -> None:
+        """Close all connections, and stop the server if it is private."""
+        self.hang_up_all()
 
     def forget(self) -> None:
         """Drop the state that was inherited from the parent process."""

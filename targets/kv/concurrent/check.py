@@ -13,7 +13,7 @@ from fuzzfarm.targets.kv.concurrent.clients import Crowd
 from fuzzfarm.targets.kv.concurrent.history import TooManyOrders, explain
 from fuzzfarm.targets.kv.concurrent.plan import Plan
 from fuzzfarm.targets.kv.own import Own
-from fuzzfarm.targets.kv.servers import HOST, Pair, Private, watched
+from fuzzfarm.targets.kv.servers import Pair, Private, watched
 from fuzzfarm.targets.kv.shared import Shared, heed
 from fuzzfarm.targets.toolkit import resource
 from fuzzfarm.targets.toolkit.leftovers import cleaning
@@ -53,7 +53,7 @@ def _players(subject: Pair | Own) -> Callable[[Plan], lin.History] | None:
     def with_connections(plan: Plan) -> lin.History:
         server.clear()  # this may restart the server on another port
         if isinstance(server, Private):
-            return _crowd(server, (HOST, server.port)).play(plan, server, b"")
+            return _crowd(server, server.address).play(plan, server, b"")
         server.admit(data=_written(plan))
         with cleaning(server.rest):
             return _crowd(server, server.address).play(plan, server, server.prefix)

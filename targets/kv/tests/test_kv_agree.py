@@ -217,13 +217,13 @@ def test_mutations_are_dialogs_too(pair) -> None:
 def test_a_server_that_dies_is_told_and_replaced(pair) -> None:
     judge = pair.judge
     judge.clear()
-    process = judge._process
-    os.kill(process.pid, signal.SIGABRT)
-    process._process.wait()
+    pid = judge.pid
+    os.kill(pid, signal.SIGABRT)
+    os.waitid(os.P_PID, pid, os.WEXITED | os.WNOWAIT)
     with pytest.raises(Violation, match="serves as the oracle died with exit code -"):
         judge.clear()
     judge.clear()
-    assert judge._process.pid != process.pid
+    assert judge.pid != pid
 
 
 @pytest.mark.parametrize(

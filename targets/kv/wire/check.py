@@ -26,6 +26,7 @@ from fuzzfarm.targets.toolkit import remarks
 from fuzzfarm.targets.toolkit.leftovers import cleaning
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
 from fuzzfarm.targets.toolkit.wire.dialogs import CLOSE, SEND, Dialog, read
 from fuzzfarm.targets.toolkit.world.hang_detection import Undecided
 
@@ -76,17 +77,21 @@ def check(data: bytes, subject: Pair) -> None:
     server = _attacked.get(subject)
     if server is None:
         server = _attacked[subject] = Attacked(subject)
-    steps = _clients(dialog, shared=server.is_shared)
+    steps = _clients(dialog, logged_in=server.is_users)
     clients = list({id(client): client for client, _ in steps}.values())
     if not _may_be_sent(clients, shared=server.is_shared):
         remarks.remark("inputs not sent because they might do more than access data")
         return
     try:
-        server.begin()
-        if server.shared is None:
-            _play(server, steps, clients)
-        else:
-            _play_shared(server, server.shared, data, steps, clients)
+        with server.watch():
+            server.begin()
+            if server.shared is None:
+                _play(server, steps, clients)
+            else:
+                _play_shared(server, server.shared, data, steps, clients)
+    except ServerFailure:
+        server.stop()
+        raise
     except Undecided as nothing:
         nothing.remark()
     finally:
@@ -131,17 +136,17 @@ def _renamed(steps: Sequence[Step], clients: Iterable[Client], prefix: bytes) ->
     return [(client, data and streams[id(client)].read(len(data))) for client, data in steps]
 
 
-def _clients(dialog: Dialog, *, shared: bool) -> list[Step]:
+def _clients(dialog: Dialog, *, logged_in: bool) -> list[Step]:
     """Convert a message sequence into steps, each with its client.
 
-    A leading login is removed and the client is marked as authenticated. On a user's server, all
+    A leading login is removed and the client is marked as authenticated. With `logged_in`, all
     clients start out authenticated.
     """
     here: dict[int, Client] = {}
     steps: list[Step] = []
     for message in dialog:
         if message.direction == SEND:
-            client = here.setdefault(message.connection, Client(known=shared))
+            client = here.setdefault(message.connection, Client(known=logged_in))
             data = message.data
             if not client.data and data.startswith(LOGIN):
                 client.known, data = True, data[len(LOGIN) :]

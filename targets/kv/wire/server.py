@@ -5,6 +5,7 @@ A private server has a password, so that unauthenticated clients can be tested t
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import os
 import socket
@@ -13,17 +14,18 @@ from collections.abc import Callable, Iterable
 from typing import Final
 
 from fuzzfarm.targets.kv import markers
-from fuzzfarm.targets.kv.servers import DYING_S, HOST, Pair, Private
+from fuzzfarm.targets.kv.servers import HOST, Pair, Private
 from fuzzfarm.targets.kv.shared import Shared
+from fuzzfarm.targets.kv.started import Started
 from fuzzfarm.targets.kv.talk import Closed, Hung, Malformed, Talk, encode
 from fuzzfarm.targets.kv.wire import PASSWORD
 from fuzzfarm.targets.kv.wire.requests import LOGIN
 from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.toolkit import liveness
 from fuzzfarm.targets.toolkit.oracles import Violation
-from fuzzfarm.targets.toolkit.wire.server import MOST_LINES, loss, not_started
+from fuzzfarm.targets.toolkit.wire.server import loss, not_started
 from fuzzfarm.targets.toolkit.world.hang_detection import FROZEN, HANGS, LOOK_S, SLEEPS, Patience
-from fuzzfarm.targets.toolkit.world.process import StartError
+from fuzzfarm.targets.toolkit.world.process import KILLED
 
 PROTECTED: Final = ((b"CONFIG", b"SET", b"requirepass", PASSWORD),)
 """The additional setting that gives a private Redis or Valkey server its password."""
@@ -101,12 +103,14 @@ class Attacked:
     def __init__(self, pair: Pair) -> None:
         """Choose the subject's TCP server. Raise MissingError if it has none."""
         server = pair.networked
-        if isinstance(server, Private):
+        self.is_users = isinstance(server, Shared | Started)
+        """Whether this is a user's server, whose connections all start with its own login."""
+        if isinstance(server, Private) and not self.is_users:
             if pair.configured is not None:
                 server = pair.configured({"password": PASSWORD.decode()})
             else:
                 server = server.also(PROTECTED)
-        elif not isinstance(server, Shared):
+        elif not isinstance(server, Private | Shared):
             raise MissingError("this release has no TCP server: choose another subject")
         self._server: Private | Shared = server
         self.marker = server.marker(must_echo=True) if isinstance(server, Shared) else markers.USUAL
@@ -130,6 +134,10 @@ class Attacked:
         """The process ID of a private server, or None if the server has no such process."""
         return self._server.pid if isinstance(self._server, Private) else None
 
+    def watch(self) -> contextlib.AbstractContextManager[None]:
+        """Return a context for one execution, in which a user's server can report its failure."""
+        return self._server.watch()
+
     def begin(self) -> None:
         """Ensure that the server is running. Raise ServerGoneError if a user's server is not."""
         if self._pid != os.getpid():  # connections belong to the process that opened them
@@ -141,7 +149,9 @@ class Attacked:
         try:
             self._running = self._start()
             self._ran = True
-        except (MissingError, StartError) as error:
+        except MissingError as error:
+            if self.is_users and not self._ran:
+                raise
             raise not_started(str(error), again=self._ran) from None
         except (Closed, Hung) as error:
             if self.shared is None:
@@ -156,7 +166,7 @@ class Attacked:
         """
         if known and self._now.kept:
             return self._now.kept.pop(), b""
-        return self._now.connect(), LOGIN if known and not self.is_shared else b""
+        return self._now.connect(), LOGIN if known and not self.is_users else b""
 
     def keep(self, talk: Talk) -> None:
         """Keep a connection that is in sync for reuse, or close it if enough are kept."""
@@ -192,23 +202,21 @@ class Attacked:
         server = self._server
         if isinstance(server, Shared):
             server.hang_up_all()
+            if server.reporter is not None:
+                server.examine()  # this raises the failure that the log names
             return Violation("wire: the server does not answer any more", str(error))
-        what, code = "", None
+        what = ""
         if isinstance(error, Hung):
             what = str(error) if str(error) in (HANGS, SLEEPS, FROZEN) else "does not answer"
-        if not what and not _answers(server):
-            code = server.ended(DYING_S)
-        said = server.last_words(MOST_LINES)
-        server.stop()
-        return loss(what, code, said)
+        failure = server.halt()
+        if self.is_users and failure.oracle and failure.code not in KILLED:
+            return failure
+        return loss(what, failure.code, failure.output)
 
     def stop(self) -> None:
         """Close all connections, and stop the server if it is private."""
         self._running = None
-        if isinstance(self._server, Private):
-            self._server.stop()
-        else:
-            self._server.hang_up_all()
+        self._server.stop()
 
     @property
     def _now(self) -> _Running:
@@ -225,24 +233,14 @@ class Attacked:
         patience = Patience(pid or os.getpid())
 
         def connect() -> Talk:
-            return Watched(port, patience, slow=pid is None)
+            return server.opened(Watched(port, patience, slow=pid is None or self.is_users))
 
         control = connect()
-        control.ask(b"AUTH", PASSWORD)
+        if not self.is_users:
+            control.ask(b"AUTH", PASSWORD)
         return _Running(control, connect, [])
 
 
 def _timeval(seconds: float) -> bytes:
     """Encode seconds as a `struct timeval`."""
     return struct.pack("@ll", int(seconds), int(seconds % 1 * 1_000_000))
-
-
-def _answers(server: Private) -> bool:
-    """Return whether the server answers a PING. A dying server may still accept connections."""
-    try:
-        talk = server.connect()
-        talk.ask(b"PING")
-    except (Closed, Hung):
-        return False
-    talk.close()
-    return True

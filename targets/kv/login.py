@@ -1,0 +1,48 @@
+"""Logs in to a user's server and selects its database, as its settings specify."""
+
+from __future__ import annotations
+
+import re
+
+from fuzzfarm.targets.kv.talk import Refusal, Reply, Talk
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit.servers.settings import TABLE, ServerSettings
+
+
+def logged_in(talk: Talk, entry: ServerSettings) -> Talk:
+    """Send the configured login and database on a new connection, and return the connection."""
+    try:
+        secret = entry.secret().encode("utf-8", "surrogateescape")
+        if secret or entry.user:
+            user = (entry.user.encode(),) if entry.user else ()
+            reply = _without_secret(talk.ask(b"AUTH", *user, secret), secret)
+            must_accept(entry, reply, "the login")
+        if entry.database:
+            reply = talk.ask(b"SELECT", b"%d" % entry.database)
+            must_accept(entry, reply, f"database {entry.database}", "database and login")
+    except BaseException:
+        talk.close()
+        raise
+    return talk
+
+
+def must_accept(
+    entry: ServerSettings,
+    reply: Reply,
+    what: str = "the farm's keys",
+    settings: str = "user and password",
+) -> None:
+    """Raise FarmError if the reply is an error. The message advises to check `settings`."""
+    if isinstance(reply, Refusal):
+        server = f"the server at {entry.address}" if entry.address else f"server {entry.name}"
+        raise FarmError(
+            f"{server} rejects {what}: {reply.decode('utf-8', 'replace').rstrip('.')}; "
+            f"check {settings} in [{TABLE}.NAME]"
+        )
+
+
+def _without_secret(reply: Reply, secret: bytes) -> Reply:
+    """Remove the password from an error: a server without AUTH quotes the arguments, maybe cut."""
+    if not isinstance(reply, Refusal) or not secret:
+        return reply
+    return Refusal(re.split(rb"['\"`]", reply.replace(secret, b"***"))[0].rstrip())
