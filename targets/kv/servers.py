@@ -174,7 +174,7 @@ class Private(Speakers):
         """
         try:
             self.server.examine(suspect=True)
-            return ServerFailure("", None, "")
+            return ServerFailure("", None, self.server.last_output())
         except ServerFailure as failure:
             return failure
         finally:

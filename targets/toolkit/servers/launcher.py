@@ -60,6 +60,10 @@ class Server(abc.ABC):
             raise
         self.examine()
 
+    def last_output(self) -> str:
+        """Return the last lines that a running server has written, for the report of a hang."""
+        return ""
+
     def stop(self) -> None:  # noqa: B027 - a server at an address keeps running
         """Stop the server if the farm started it. The next use starts it again."""
 
@@ -98,6 +102,10 @@ class Launched(Server):
             output = self._process.last_words(200)
             self.stop()
             raise ServerFailure(f"the server died with exit code {code}", code, output)
+
+    def last_output(self) -> str:
+        """Return the last lines that a running server has written, for the report of a hang."""
+        return "" if self._process is None else self._process.last_words(40)
 
     def stop(self) -> None:
         """Stop the server. The next use starts it again."""
