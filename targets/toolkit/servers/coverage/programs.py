@@ -16,7 +16,7 @@ AFL: Final = "AFL++"
 SANITIZER_COVERAGE: Final = "SanitizerCoverage"
 GO: Final = "Go"
 MAX_WORDS: Final = 2000
-_INLINE_SECTIONS: Final = (".go.fuzzcntrs", "__sancov_cntrs", "__libfuzzer_extra_counters")
+_INLINE_SECTIONS: Final = (".go.fuzzcntrs", "__sancov_cntrs")
 
 
 class Instrumented(NamedTuple):
@@ -27,7 +27,9 @@ class Instrumented(NamedTuple):
     guards: int
     """The number of edges that are counted in shared memory, or 0 if the file does not state it."""
     inline: range
-    """The positions in the file of the counters that stay in the process's own memory."""
+    """The addresses, before relocation, of the counters that stay in the process's own memory."""
+    code_shift: int
+    """The address of the file's code, before relocation, minus its position in the file."""
 
 
 class Loaded(NamedTuple):
@@ -54,17 +56,19 @@ def _instrumented(path: str, _version: object) -> Instrumented | None:
         return None
     guards = len(file.addresses("__sancov_guards")) // 4
     is_go = bool(file.addresses(".go.buildinfo"))
-    for name in _INLINE_SECTIONS if is_go else _INLINE_SECTIONS[:2]:
-        if size := len(file.addresses(name)):
-            inline = range(file.file_offset(name), file.file_offset(name) + size)
-            return Instrumented(path, GO if is_go else SANITIZER_COVERAGE, guards, inline)
+    inline = next(filter(None, map(file.addresses, _INLINE_SECTIONS)), range(0))
     imports = file.section(".dynstr")
-    if b"__afl_area_ptr\0" in imports or (not is_go and file.mentions(b"\0__AFL_SHM_ID\0")):
-        return Instrumented(path, AFL, guards, range(0))
     is_library = not file.is_program and b"__sanitizer_cov_trace_pc_guard\0" in imports
-    if file.addresses(".fuzzfarm") or (guards and is_library):
-        return Instrumented(path, SANITIZER_COVERAGE, guards, range(0))
-    return None
+    if is_go and inline:
+        kind = GO
+    elif b"__afl_area_ptr\0" in imports or (not is_go and file.mentions(b"\0__AFL_SHM_ID\0")):
+        kind = AFL
+    elif inline or file.addresses(".fuzzfarm") or (guards and is_library):
+        kind = SANITIZER_COVERAGE
+    else:
+        return None
+    code_shift = file.addresses(".text").start - file.file_offset(".text")
+    return Instrumented(path, kind, guards, inline, code_shift)
 
 
 def loaded_by(pid: int) -> Iterator[Loaded]:
@@ -83,15 +87,10 @@ def loaded_by(pid: int) -> Iterator[Loaded]:
 def _loaded(pid: int) -> Iterator[Loaded]:
     lines = os.fsdecode(pathlib.Path(f"/proc/{pid}/maps").read_bytes()).splitlines()
     rows = [row for line in lines if "/" in line and len(row := line.split(maxsplit=5)) == 6]
-    for path in dict.fromkeys(row[5] for row in rows if "x" in row[1]):
+    for path, (span, _, offset, *_) in {row[5]: row for row in rows if "x" in row[1]}.items():
         if file := instrumented(path):
-            inline = range(0)
-            for span, rights, offset, *_ in (row for row in rows if row[5] == path):
-                start, stop = (int(it, 16) for it in span.split("-"))
-                address = start + file.inline.start - int(offset, 16)
-                if "w" in rights and start <= address < stop:
-                    inline = range(address, address + len(file.inline))
-            yield Loaded(pid, file, inline)
+            moved = int(span.partition("-")[0], 16) - int(offset, 16) - file.code_shift
+            yield Loaded(pid, file, range(file.inline.start + moved, file.inline.stop + moved))
 
 
 def words_of(path: str) -> list[bytes]:
