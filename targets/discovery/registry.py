@@ -34,6 +34,8 @@ FARM = "fuzzfarm"
 BUILT_IN = f"{FARM}.targets"
 MACHINERY = frozenset({"discovery", "support", "toolkit"})
 """The packages below `fuzzfarm.targets` that are not targets."""
+YIELDING = frozenset({"api", "wire"})
+"""The built-in targets with common names, which a user's target of that name replaces."""
 DESCRIPTIONS = "FUZZ_DESCRIPTIONS"
 """The environment variable that names a folder of descriptions to use instead of importing."""
 
@@ -147,6 +149,8 @@ def _open_all(
         except FarmError as error:
             broken.append(Broken(short, error))
             continue
+        if item.name in YIELDING and not item.built_in and found.get(item.name, item).built_in:
+            del found[item.name]
         other = found.setdefault(item.name, item)
         if other.module != item.module:
             line = (

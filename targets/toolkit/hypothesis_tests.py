@@ -65,10 +65,10 @@ def _machine(check: Machine, subject: object, where: str) -> Any:
     return machine
 
 
-def strategy_of(reference: str) -> Any:
+def strategy_of(reference: str, *arguments: object) -> Any:
     """Return the strategy of a `Fuzz` check. Raise FarmError if it cannot be created."""
     try:
-        return load(reference)()
+        return load(reference)(*arguments)
     except FarmError:
         raise
     except Exception as error:  # the user gets one line instead of a traceback

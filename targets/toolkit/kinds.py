@@ -260,6 +260,8 @@ class Fuzz(Check):
     """
 
     engine = "atheris"
+    is_generated: ClassVar[bool] = False
+    """Whether all new inputs come from the strategy, whose function then receives the subject."""
 
     check: Reference
     summary: str
@@ -297,6 +299,18 @@ class Fuzz(Check):
             "", self.mutate, self.strategy, self.tokens, self.seeds, self.dictionary, self.grammar
         )
         return (subject.inputs or own).parts()
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Generated(Fuzz):
+    """A check whose inputs are bytes that `strategy(subject)` generates.
+
+    The bytes are stored instead of the choices, so an input keeps its meaning when the strategy
+    changes.
+    """
+
+    engine = "strategy"
+    is_generated = True
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -8,7 +8,7 @@ and atheris can share it.
 from __future__ import annotations
 
 import mmap
-from typing import Any
+from typing import Any, cast
 
 from hypothesis import HealthCheck, Phase, given, settings
 from hypothesis import strategies as st
@@ -17,6 +17,7 @@ from fuzzfarm.harness.engines.choices.cases import Case, of_test
 from fuzzfarm.harness.protocol import last_input
 from fuzzfarm.harness.workers.loading import Loaded
 from fuzzfarm.targets.toolkit.hypothesis_tests import strategy_of
+from fuzzfarm.targets.toolkit.kinds import Fuzz
 
 
 class Drawn:
@@ -29,8 +30,14 @@ class Drawn:
         self.value = b""
         """The input of the latest execution."""
         max_size_bytes = self._max_size_bytes = loaded.check.max_size_bytes
-        run, subject, strategy = loaded.run, loaded.adapter, loaded.inputs.strategy or ""
-        structured: Any = strategy_of(strategy)
+        run, subject = loaded.run, loaded.adapter
+        self._offered: bytes | None = None
+        check = cast("Fuzz", loaded.check)
+        structured = strategy_of(loaded.inputs.strategy or "", *[subject] * check.is_generated)
+        raw = st.binary(max_size=max_size_bytes)
+        if check.is_generated:
+            # Random bytes mean nothing to such a check, so only a stored input is taken as it is.
+            raw = raw.flatmap(lambda data: st.just(data) if data == self._offered else structured)
 
         @settings(
             database=None,
@@ -39,7 +46,7 @@ class Drawn:
             phases=(Phase.generate,),
             suppress_health_check=list(HealthCheck),
         )
-        @given(st.one_of(st.binary(max_size=max_size_bytes), structured))
+        @given(st.one_of(raw, structured))
         def test(value: bytes) -> None:
             self.value = value = value[:max_size_bytes]
             end = last_input.HEADER_BYTES + len(value)
@@ -51,4 +58,5 @@ class Drawn:
 
     def choices(self, data: bytes) -> tuple[Any, ...] | None:
         """Return the choices that draw exactly these bytes, or None if the input is too long."""
+        self._offered = data
         return (0, data) if len(data) <= self._max_size_bytes else None

@@ -51,6 +51,17 @@ class ServerSettings:
     mount: str = ""
     """For `path`: the URL prefix under which the server serves `root`."""
 
+    operation: str = ""
+    """For `api` with a JSON Schema: the method and path that receive it, such as `POST /items`."""
+    response_schema: str = ""
+    """For `api` with a JSON Schema: the JSON Schema of successful responses."""
+    base_path: str = ""
+    """For `api`: the prefix of every path, in place of the one in the document."""
+    headers: dict[str, Any] = dataclasses.field(default_factory=dict, hash=False)
+    """For `api`: the headers of every request. `{password}` stands for the secret."""
+    exclude: tuple[str, ...] = ()
+    """For `api`: glob patterns for the operations to leave out, such as `DELETE *`."""
+
     database: int = 0
     user: str = ""
     password: str = ""

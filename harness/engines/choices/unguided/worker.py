@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import signal
 from collections.abc import Callable, Iterable
-from typing import Any
+from typing import Any, cast
 
 from hypothesis import strategies as st
 from hypothesis.errors import HypothesisException
@@ -17,7 +17,7 @@ from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.workers.loading import Loaded
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import hypothesis_tests
-from fuzzfarm.targets.toolkit.kinds import Machine, Property
+from fuzzfarm.targets.toolkit.kinds import Fuzz, Machine, Property
 
 
 class OfCheck:
@@ -46,8 +46,12 @@ def _call_of(spec: Spec, loaded: Loaded) -> calls.GivenCall:
     def test(value: bytes) -> None:
         loaded.run(value[: check.max_size_bytes], loaded.adapter)
 
-    structured: Any = hypothesis_tests.strategy_of(loaded.inputs.strategy or "")
-    decorator = calls.GIVEN(st.one_of(st.binary(max_size=check.max_size_bytes), structured))
+    strategy = loaded.inputs.strategy or ""
+    if cast("Fuzz", check).is_generated:
+        inputs: Any = hypothesis_tests.strategy_of(strategy, loaded.adapter)
+    else:
+        inputs = st.binary(max_size=check.max_size_bytes) | hypothesis_tests.strategy_of(strategy)
+    decorator = calls.GIVEN(inputs)
     return calls.GivenCall(decorator(test), decorator, (), {})
 
 

@@ -1,0 +1,105 @@
+"""The operations of a document as Schemathesis reads them, and the links between them."""
+
+from __future__ import annotations
+
+import contextlib
+import fnmatch
+from typing import Any, NamedTuple
+
+import schemathesis
+from schemathesis.core.result import Ok
+from schemathesis.specs.openapi.stateful.links import OpenApiLink
+
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit import remarks
+from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
+
+_LOCATIONS = {"path_parameters": "path", "query": "query"}
+
+
+class Link(NamedTuple):
+    """An operation that can follow another, and the values for its `Step.links`."""
+
+    operation: str
+    expressions: dict[str, str]
+
+
+def first_line(error: BaseException) -> str:
+    """Return the beginning of a library's error message on one line."""
+    return " ".join(str(error).split())[:200] or type(error).__name__
+
+
+class Operations:
+    """The operations to test. The constructor raises FarmError if there is none."""
+
+    def __init__(self, settings: ServerSettings, document: dict[str, Any]) -> None:
+        where = f"server {settings.name}: {settings.schema}"
+        # An explicit configuration keeps a `schemathesis.toml` from changing the requests.
+        config = schemathesis.Config.from_dict({"generation": {"with-security-parameters": False}})
+        try:
+            self._schema = schemathesis.openapi.from_dict(document, config=config)
+            results = list(self._schema.get_all_operations())
+        except Exception as error:  # a malformed document causes errors of many types
+            raise FarmError(f"{where} is malformed ({first_line(error)}): correct it") from None
+        every = {it.ok().label: it.ok() for it in results if isinstance(it, Ok)}
+        errors = [it.err() for it in results if not isinstance(it, Ok)]
+        broken = {f"{str(it.method).upper()} {it.path}": it for it in errors}
+        self.labels = frozenset({*every, *broken})
+        """The names of all operations, including those that are left out."""
+        for pattern in settings.exclude:
+            matching = [label for label in self.labels if _matches(label, pattern)]
+            if not matching:
+                raise FarmError(
+                    f"{where} has no operation that matches {pattern!r} in `exclude`: write a "
+                    'method and a path of the document, as in "DELETE /items/*"'
+                )
+            for label in matching:
+                every.pop(label, None)
+                broken.pop(label, None)
+        if not every:
+            causes = [f" ({label}: {first_line(error)})" for label, error in broken.items()]
+            raise FarmError(
+                f"{where} has no operation to test{''.join(causes[:1])}: check its `paths` and "
+                "the setting `exclude`"
+            )
+        for label, error in broken.items():
+            remarks.remark(f"malformed operation left out ({label}: {first_line(error)})")
+        self.by_label: dict[str, Any] = every
+        self._links: dict[str, list[Link]] = {}
+        self._is_inferred = False
+
+    def links(self, label: str) -> list[Link]:
+        """Return the declared links from an operation, and those that Schemathesis infers."""
+        if not self._is_inferred:
+            self._is_inferred = True
+            try:
+                self._schema.analysis.inject_links()
+            except Exception as error:  # single requests work without the inference
+                remarks.remark(f"failure to infer links ({first_line(error)})")
+        if label not in self._links:
+            found = self._links[label] = []
+            source = self._schema.find_operation_by_label(label)
+            for status, response in source.responses.items() if source else ():
+                # A malformed link only costs a sequence; both operations are still tested.
+                with contextlib.suppress(Exception):
+                    for name, definition in response.iter_links():
+                        link = _link(OpenApiLink(name, status, definition, source))
+                        if link.operation in self.by_label and link.expressions:
+                            found.append(link)
+        return self._links[label]
+
+
+def _link(link: Any) -> Link:
+    expressions = {
+        f"{_LOCATIONS[it.container_name]}.{it.name}": str(it.expression)
+        for it in link.parameters
+        if it.container_name in _LOCATIONS
+    }
+    return Link(link.target.label, expressions)
+
+
+def _matches(label: str, pattern: str) -> bool:
+    """Return whether a pattern, with or without a method, matches an operation."""
+    method, _, path = pattern.partition(" ")
+    whole = f"{method.upper()} {path}" if path else f"* {pattern}"
+    return fnmatch.fnmatchcase(label, whole)
