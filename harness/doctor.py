@@ -14,9 +14,11 @@ from fuzzfarm.harness.early_start import variables
 from fuzzfarm.harness.instrumentation import sys_monitoring
 from fuzzfarm.harness.jobs import permissions
 from fuzzfarm.harness.sandbox import landlock
-from fuzzfarm.targets.discovery import requirements
+from fuzzfarm.targets.discovery import attached_servers, requirements
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.toolkit.servers.coverage import build_flags, programs
+from fuzzfarm.targets.toolkit.servers.settings import ServerSettings, filled
 
 GIB = 1024**3
 MIN_DISK_BYTES = 1 * GIB
@@ -50,6 +52,7 @@ def examine(home: pathlib.Path, registry: Registry) -> list[Finding]:
         *of_sandbox(),
         *of_toolchains(),
         *of_subjects(registry),
+        *of_servers(),
         *(Finding(item.name, "broken", str(item.error)) for item in registry.broken),
     ]
 
@@ -73,6 +76,36 @@ def of_subjects(registry: Registry) -> list[Finding]:
             detail = f"{subject.package} {version}" if version else "no package needed"
             findings.append(Finding(what, "ok", detail, required=required))
     return findings
+
+
+def of_servers() -> list[Finding]:
+    """Report whether each of the project's servers offers coverage, and list the build flags."""
+    try:
+        findings = [_server(entry) for entry in attached_servers.entries().values()]
+    except FarmError as error:
+        findings = [Finding("servers", "broken", str(error))]
+    flags = build_flags.COMMANDS.items()
+    return [*findings, *(Finding(f"server flags for {name}", "ok", it) for name, it in flags)]
+
+
+def _server(entry: ServerSettings) -> Finding:
+    what = f"server {entry.name}"
+    if not entry.command:
+        return Finding(what, "ok", "unguided at its address", "give it a `command` for coverage")
+    words = [filled(word, {"project": entry.project}) for word in entry.command]
+    found = [shutil.which(pathlib.Path(entry.project, it) if "/" in it else it) for it in words]
+    if found[0] is None:
+        return Finding(what, "missing", f"{words[0]} was not found", "build or install it")
+    libraries = str(entry.environment.get("LD_LIBRARY_PATH", os.environ.get("LD_LIBRARY_PATH", "")))
+    libraries = filled(libraries, {"project": entry.project})
+    # A wrapper such as `env` has the real program among its arguments.
+    for path in filter(None, found):
+        if file := programs.instrumented_with_libraries(path, libraries):
+            return Finding(what, "ok", f"{file.path} is instrumented ({file.kind})")
+    detail = (
+        f"{found[0]} is not instrumented (a program that it starts may be)"
+    )
+    return Finding(what, "ok", detail, "build the server with the flags below")
 
 
 def of_home(home: pathlib.Path) -> list[Finding]:

@@ -18,7 +18,8 @@ def command(context: click.Context, home: pathlib.Path | None, as_json: bool) ->
     """Check that this machine has everything a run needs.
 
     The checks cover Python, atheris, uv, cores, memory, the state directory, the sandbox, the
-    toolchains for C, Rust and Go, and the requirements of each subject.
+    toolchains for C, Rust and Go, the requirements of each subject, and whether the project's
+    servers are instrumented. The last lines are the flags that build a server with coverage.
 
     Exits with code 3 if something is missing that the built-in targets need for their default
     subjects. With FUZZ_REQUIRE=all, exits with code 3 if anything is missing.

@@ -11,6 +11,7 @@ import functools
 import mmap
 import pathlib
 import sys
+from collections.abc import Callable
 from typing import Any
 
 from fuzzfarm.harness.instrumentation import branch_counts, native_counters, sys_monitoring
@@ -23,6 +24,8 @@ _BUCKET_OF = bytes(
     0 if hits == 0 else 1 << (bisect.bisect_right(_BUCKET_STARTS, hits) - 1) for hits in range(256)
 )
 """A table from a hit count (saturating at 255) to one of eight bits, as in libFuzzer."""
+_extra = 0
+"""The number of branches that `extra_counters` has given out without atheris."""
 
 
 def features_of(counters: bytes) -> int:
@@ -129,14 +132,19 @@ def _names_counters(library: pathlib.Path) -> bool:
 def hear_landmarks() -> None:
     """Make custom coverage features (landmarks) count like branches, if the check uses any."""
     module = sys.modules.get(f"{BUILT_IN}.toolkit.custom_coverage")
-    if module is None:
-        return
+    if module is not None:
+        module.listen(extra_counters(module.PLACES))
+
+
+def extra_counters(size: int) -> Callable[[int], None]:
+    """Return a function that counts a hit of one of `size` new branches, given its index."""
     if not sys_monitoring.has_atheris():
-        module.listen(sys_monitoring.reach)
-        return
+        global _extra
+        first, _extra = _extra, _extra + size
+        return lambda index: sys_monitoring.reach(first + index)
     import atheris
 
     native: Any = atheris
-    numbers = [native._reserve_counter() for _ in range(module.PLACES)]
+    numbers = [native._reserve_counter() for _ in range(size)]
     # Look the hook up on each call, because the choices engine replaces it.
-    module.listen(lambda index: native._trace_branch(numbers[index]))
+    return lambda index: native._trace_branch(numbers[index])

@@ -177,7 +177,8 @@ class LeftOut(NamedTuple):
     """Tests that are not run, or code that is not instrumented.
 
     `kind` is `test`, `package`, `module` or `function`. It is `guidance` if tests ran without
-    coverage guidance, and `names` then holds the release of Hypothesis.
+    coverage guidance, and `names` then holds the release of Hypothesis. It is `server` if a
+    server offered no coverage.
     """
 
     kind: str

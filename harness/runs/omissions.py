@@ -36,6 +36,8 @@ def line_of(kind: str, names: Sequence[str], reason: str) -> str:
     """Return the line about what was left out for one reason."""
     if kind == "guidance":
         return f"tests ran without coverage guidance on {', '.join(names)}, because {reason}"
+    if kind == "server":
+        return f"the search was unguided for server {', '.join(names)}, because {reason}"
     shown = SHOWN if sum(map(len, names[:SHOWN])) <= MAX_CHARACTERS else SHOWN_IF_LONG
     more = f" and {len(names) - shown:,} more" if len(names) > shown else ""
     subject = f"1 {kind} was" if len(names) == 1 else f"{len(names):,} {kind}s were"

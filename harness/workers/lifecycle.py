@@ -30,7 +30,15 @@ from fuzzfarm.harness.instrumentation.variants import sources
 from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.messages import Begun, Broke, Refused, Suspicious
 from fuzzfarm.harness.protocol.spec import Spec, read
-from fuzzfarm.harness.workers import confinement, import_time, leaks, limits, sanitizer, startup
+from fuzzfarm.harness.workers import (
+    confinement,
+    import_time,
+    leaks,
+    limits,
+    sanitizer,
+    server_guidance,
+    startup,
+)
 from fuzzfarm.harness.workers.loading import Loaded, load_job
 from fuzzfarm.targets.discovery.registry import BUILT_IN
 from fuzzfarm.targets.support.errors import FarmError, MissingError
@@ -77,6 +85,7 @@ def work(drive: Drive, spec: Spec, channel: Channel, loaded: Loaded) -> int:
     write_faults(spec)
     try:
         confinement.begin_executing(spec, pathlib.Path(spec.folder))
+        server_guidance.start(spec, loaded)
         engine = drive.make(spec, channel, loaded)
         leaks.start(channel, pathlib.Path(spec.folder))
         startup.loaded()

@@ -19,7 +19,7 @@ import traceback
 from collections.abc import Callable
 from typing import Any, cast
 
-from fuzzfarm.harness.engines.atheris import libfuzzer_options
+from fuzzfarm.harness.engines.atheris import libfuzzer_options, server_feedback
 from fuzzfarm.harness.engines.atheris.corpus_intake import Intake
 from fuzzfarm.harness.engines.atheris.harness_search import HarnessSearch
 from fuzzfarm.harness.engines.atheris.hooks import run_with_hooks
@@ -175,7 +175,8 @@ class Engine:
         return min((*following, self._runs) if self._runs > executions else following)
 
     def _usual(self) -> Run:
-        plain, deadly = self._loaded.run, frozenset(self._spec.deadly)
+        plain = server_feedback.recording(self._loaded.run, self._forget)
+        deadly = frozenset(self._spec.deadly)
         if self._harness is not None:
             plain = self._harness.rejecting(plain, self._forget)
         if not deadly:
@@ -188,7 +189,7 @@ class Engine:
         return passing_over
 
     def _forget(self) -> None:
-        """Drop the coverage of an input that the harness has rejected."""
+        """Drop the coverage of an input that the harness has rejected, or that is too slow."""
         self._has_coverage = True
         if self._counters is not None:
             self._counters.forget()
@@ -427,6 +428,7 @@ class Engine:
             entries = dictionaries.read(pathlib.Path(path)) if path else ()
             usual = WordMutator(self._loaded.own, self._spec.seed, head, entries).mixed_with(usual)
         usual = self._harness.mutator(usual) if self._harness else usual
+        usual = server_feedback.replacing(usual)
         return steered(usual, self._execute, self._max_len, self._leave_at_limit)
 
     def _leave_at_limit(self) -> None:

@@ -8,14 +8,14 @@ from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
 from fuzzfarm.harness.engines.choices.cases import Case, Steps
-from fuzzfarm.harness.engines.choices.feedback import Feature, Feedback
+from fuzzfarm.harness.engines.choices.feedback import Feature, Feedback, Operands, server_branches
 from fuzzfarm.harness.engines.choices.internals import ConjectureData, Status
 from fuzzfarm.harness.engines.choices.mutate import Mutator
 from fuzzfarm.harness.engines.choices.pool import Entry, Pool
 from fuzzfarm.harness.engines.choices.provider import Guided, Recorder
 from fuzzfarm.harness.engines.choices.states import States
 from fuzzfarm.harness.engines.choices.trees import Token, Value, tree_of
-from fuzzfarm.harness.workers import detectors, leaks
+from fuzzfarm.harness.workers import detectors, leaks, server_guidance
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.injection.steering import Steering
@@ -123,6 +123,9 @@ class Explorer:
         self._events: set[tuple[str, str]] = set()
         self._new = False
         """Whether the latest execution had a new feature."""
+        self._guide = server_guidance.current
+        self._is_slow = False
+        """Whether the server took too long for the latest test case to be kept."""
         self._spent = self._fresh = 0
         """The number of choices drawn in all test cases, and in fully random test cases."""
 
@@ -213,6 +216,8 @@ class Explorer:
         self._feedback.begin()
         self.executions += 1
         self.failed = False
+        if self._guide is not None:
+            self._guide.begin()
         try:
             status = self.case.execute(data)
         except BaseException as error:  # every exception from the test is a finding
@@ -222,6 +227,10 @@ class Explorer:
         self.valid = self.valid or status in (Status.VALID, Status.INTERESTING)
         self._spent += _EACH + len(data.nodes)
         features: set[Feature] = {*self._feedback.branches()}
+        if self._guide is not None:
+            edges = self._guide.end()
+            self._is_slow = edges is None
+            features.update(server_branches(edges or ()))
         for event in ((key, str(value)) for key, value in data.events.items()):
             if len(self._events) < MAX_EVENTS:
                 self._events.add(event)
@@ -251,7 +260,7 @@ class Explorer:
         if self.sample:
             self.sample = False
             self.rarity.add(features)
-        if status not in (Status.VALID, Status.INVALID):
+        if status not in (Status.VALID, Status.INVALID) or self._is_slow:
             return None
         size = (status is Status.INVALID, len(data.nodes), data.length)
         won, fresh = pool.gains(features, apart, size)
@@ -259,6 +268,7 @@ class Explorer:
         if not won:
             return None
         operands = dict.fromkeys(itertools.islice(self._feedback.operands, 10 * _KEPT_OPERANDS))
+        operands = dict.fromkeys(self._server_operands(data)) | operands
         data.freeze()
         tree = tree_of(data)
         if not tree.values:
@@ -266,6 +276,14 @@ class Explorer:
         reached = frozenset(goal for goal, far in apart.items() if far == 0 and type(goal) is int)
         pool.add(Entry(tree, size, tuple(operands)[:_KEPT_OPERANDS], reached), won)
         return data if fresh and status is Status.VALID else None
+
+    def _server_operands(self, data: ConjectureData) -> list[Operands]:
+        """Return the server's comparisons that involve a string of the test case."""
+        if self._guide is None or not self._guide.is_active:
+            return []
+        texts = (it.encode(errors="replace") if type(it) is str else it for it in data.choices)
+        joined = b"".join(it for it in texts if type(it) is bytes)
+        return [*self._guide.replacements(joined)[: _KEPT_OPERANDS // 2]]
 
 
 def _bucket(value: float) -> int:

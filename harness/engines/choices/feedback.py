@@ -10,7 +10,7 @@ from __future__ import annotations
 import collections
 import itertools
 import operator
-from collections.abc import Callable, Hashable, Iterator
+from collections.abc import Callable, Hashable, Iterable, Iterator
 from typing import Any, Final
 
 from fuzzfarm.harness.engines.choices import string_hooks
@@ -57,6 +57,11 @@ _KINDS: Final = bytes((0, 1, 2, 3, 4, 4, 4, 4)).ljust(256, b"\5")
 def branch_of(feature: int) -> int:
     """Return the branch of a feature, without its hit-count bucket."""
     return feature >> KIND_BITS
+
+
+def server_branches(edges: Iterable[int]) -> list[int]:
+    """Return the edges of a server as features, which differ from those of Python's branches."""
+    return [~edge << KIND_BITS | 1 for edge in edges]
 
 
 def is_again(feature: int) -> bool:

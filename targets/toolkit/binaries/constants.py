@@ -7,13 +7,15 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
-from fuzzfarm.targets.toolkit.binaries.elf import RUNTIME, Elf
+from fuzzfarm.targets.toolkit.binaries.elf import RUNTIME, Elf, Symbol
 
 _MAX_CODE_BYTES: Final = 32 << 20
 _LOAD_ADDRESS: Final = re.compile(rb"[\x48\x4c]\x8d[\x05\x0d\x15\x1d\x25\x2d\x35\x3d]....", re.S)
 """The x86-64 instruction `lea REGISTER, [rip + OFFSET]`."""
 _CALL_WITH_CONSTANT: Final = re.compile(rb"\xbf(?P<constant>..)\0\0.{0,12}?\xe8....", re.S)
 """The instructions `mov edi, CONSTANT` and, soon after, `call OFFSET`."""
+_RELATIVE_OPERAND: Final = re.compile(rb"[\x05\x0d\x15\x1d\x25\x2d\x35\x3d](?=(....))", re.S)
+"""The operand `[rip + OFFSET]` of any instruction."""
 _TRACERS: Final = {"__sanitizer_cov_trace_const_cmp1": 1, "__sanitizer_cov_trace_const_cmp2": 2}
 _WORD: Final = re.compile(rb"[\t\n\r!-$&-~]{2,24}(?=\0)")
 """A string without spaces or format specifiers, which messages for people have."""
@@ -65,8 +67,19 @@ def _references(elf: Elf, pattern: re.Pattern[bytes]) -> Iterator[tuple[re.Match
         start = symbol.address - base
         if start > _MAX_CODE_BYTES:
             return
-        is_instrumented = symbol.address in elf.instrumented or not elf.instrumented
-        if is_instrumented and not RUNTIME.match(symbol.name):
+        if not RUNTIME.match(symbol.name) and _is_instrumented(elf, symbol, code):
             for found in pattern.finditer(code, start, start + symbol.size):
                 offset = int.from_bytes(found[0][-4:], "little", signed=True)
                 yield found, base + found.end() + offset
+
+
+def _is_instrumented(elf: Elf, function: Symbol, code: bytes) -> bool:
+    """Return whether a function is instrumented, or True if the file does not show that."""
+    if elf.instrumented:
+        return function.address in elf.instrumented
+    guards, base = elf.addresses("__sancov_guards"), elf.addresses(".text").start
+    start = function.address - base
+    return not guards or any(
+        base + found.end(1) + int.from_bytes(found[1], "little", signed=True) in guards
+        for found in _RELATIVE_OPERAND.finditer(code, start, start + min(function.size, 512))
+    )

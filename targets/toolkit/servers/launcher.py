@@ -13,6 +13,7 @@ from typing import Final
 from fuzzfarm.targets.support import temporary_folders
 from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.toolkit import liveness
+from fuzzfarm.targets.toolkit.servers.coverage import starts
 from fuzzfarm.targets.toolkit.servers.coverage.interface import Coverage, coverage_for
 from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings, filled
@@ -150,6 +151,7 @@ class Launched(Server):
         process = ServerProcess(command, self._ready, variables, 1 << 62)
         if self.coverage:
             self.coverage.attach(process.pid)
+        starts.announce(settings.name, self.coverage)
         return process
 
     def _command(self, words: Sequence[str], values: Mapping[str, object]) -> list[str]:

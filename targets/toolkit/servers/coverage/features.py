@@ -6,7 +6,6 @@ Counters are compared in blocks, as large integers, so that no Python loop visit
 from __future__ import annotations
 
 import bisect
-import re
 from collections.abc import Iterable
 from typing import Final
 
@@ -14,7 +13,7 @@ BLOCK: Final = 512
 _EMPTY: Final = bytes(BLOCK)
 _BUCKET_STARTS: Final = (1, 2, 3, 4, 8, 16, 32, 128)
 _BUCKET_BIT: Final = bytes((1 << bisect.bisect(_BUCKET_STARTS, hits)) >> 1 for hits in range(256))
-_NOT_ZERO: Final = re.compile(rb"[^\0]")
+_IS_HIT: Final = b"\0".ljust(256, b"\1")
 _UNSTABLE_BUCKETS: Final = 3
 """The number of unstable features after which an edge's hit count is ignored altogether."""
 
@@ -71,6 +70,17 @@ def features_of(counters: bytes, first_edge: int) -> list[int]:
     return _features(counters.translate(_BUCKET_BIT), first_edge)
 
 
+def edges_of(counters: bytes, first_edge: int) -> list[int]:
+    """Return the edges whose counters are not zero.
+
+    >>> edges_of(bytes([0, 1, 0, 5, 9]), 10)
+    [11, 13, 14]
+    """
+    find, found, at = counters.translate(_IS_HIT).find, [], -1
+    while (at := find(1, at + 1)) >= 0:
+        found.append(first_edge + at)
+    return found
+
+
 def _features(bits: bytes, first_edge: int) -> list[int]:
-    offsets = map(re.Match.start, _NOT_ZERO.finditer(bits))
-    return [8 * (first_edge + at) + bits[at].bit_length() - 1 for at in offsets]
+    return [8 * (first_edge + at) + bits[at].bit_length() - 1 for at in edges_of(bits, 0)]

@@ -37,6 +37,9 @@ class Coverage(Protocol):
     def features(self) -> Sequence[int]:
         """Return all features since `begin`."""
 
+    def reached(self) -> Sequence[int]:
+        """Return the edges since `begin`, without their hit counts."""
+
     @property
     def edges(self) -> int:
         """The number of edges with an accepted feature."""

@@ -71,6 +71,13 @@ def _instrumented(path: str, _version: object) -> Instrumented | None:
     return Instrumented(path, kind, guards, inline, code_shift)
 
 
+def instrumented_with_libraries(path: str, search_path: str) -> Instrumented | None:
+    """Return the instrumentation of a program, or else that of one of its own libraries."""
+    file = elf.read(path)
+    libraries = file.own_libraries(pathlib.Path(path).resolve().parent, search_path) if file else []
+    return next(filter(None, map(instrumented, (path, *map(str, libraries)))), None)
+
+
 def loaded_by(pid: int) -> Iterator[Loaded]:
     """Yield the instrumented files of a process and of its descendants."""
     children: list[str] = []

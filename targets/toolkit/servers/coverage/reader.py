@@ -8,7 +8,7 @@ from typing import Final
 
 from fuzzfarm.targets.toolkit.servers.coverage import programs, shared_memory
 from fuzzfarm.targets.toolkit.servers.coverage.counters import InlineCounters, SharedCounters
-from fuzzfarm.targets.toolkit.servers.coverage.features import KnownFeatures, features_of
+from fuzzfarm.targets.toolkit.servers.coverage.features import KnownFeatures, edges_of, features_of
 from fuzzfarm.targets.toolkit.servers.coverage.shared_memory import MAP_BYTES
 
 _SURVEY_INTERVAL: Final = 4096
@@ -61,6 +61,10 @@ class ServerCoverage:
     def features(self) -> Sequence[int]:
         """Return all features since `begin`."""
         return sorted({f for it in self._counters for f in features_of(it.read(), it.first_edge)})
+
+    def reached(self) -> Sequence[int]:
+        """Return the edges since `begin`. An edge repeats if several processes have counted it."""
+        return [edge for it in self._counters for edge in edges_of(it.read(), it.first_edge)]
 
     @property
     def edges(self) -> int:

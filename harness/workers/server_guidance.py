@@ -1,0 +1,102 @@
+"""Lets the coverage of the user's server guide an engine, or reports that the search is unguided.
+
+The atheris and choices engines treat the server's edges as branches. They ignore hit counts, which
+vary with the server's state, so an unstable edge adds at most one input to the corpus.
+"""
+
+from __future__ import annotations
+
+import collections
+import statistics
+import time
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Final
+
+from fuzzfarm.harness.instrumentation import code_words, omissions
+from fuzzfarm.harness.protocol.spec import Spec
+from fuzzfarm.harness.workers.loading import Loaded
+from fuzzfarm.targets.toolkit import vocabulary
+
+if TYPE_CHECKING:
+    from fuzzfarm.targets.toolkit.servers.coverage.interface import Coverage
+
+BY_ADDRESS: Final = (
+    "a server at an address offers no coverage: give it a `command`, and build it with the flags "
+    "that `fuzz doctor` prints"
+)
+NOT_INSTRUMENTED: Final = (
+    "its program is not instrumented: build it with the flags that `fuzz doctor` prints"
+)
+SLOW_S: Final = 0.1
+SLOW_FACTOR: Final = 10
+"""An execution is slow if it takes `SLOW_S` and this many times the median of the recent ones."""
+_RECENT: Final = 64
+
+
+class Guide:
+    """The coverage of the job's server, one execution at a time."""
+
+    def __init__(self, name: str, secrets: tuple[str, ...]) -> None:
+        self._name, self._secrets = name, secrets
+        self._coverage: Coverage | None = None
+        self._began_s = 0.0
+        self._recent_s = collections.deque([SLOW_S], maxlen=_RECENT)
+
+    def started(self, coverage: Coverage | None) -> None:
+        """Follow a server that has just started. `coverage` is None without instrumentation."""
+        if coverage is None:
+            omissions.report("server", [self._name], NOT_INSTRUMENTED)
+        elif self._coverage is None:
+            words = code_words.without_secrets(tuple(coverage.words()), self._secrets)
+            vocabulary.set_words(sorted({*vocabulary.words(), *words}, key=lambda w: (len(w), w)))
+        self._coverage = coverage
+        self.begin()  # neither the edges nor the time of the start belong to the running input
+
+    @property
+    def is_active(self) -> bool:
+        """Whether the server has started and is instrumented."""
+        return self._coverage is not None
+
+    def begin(self) -> None:
+        """Discard the coverage of the previous execution."""
+        if self._coverage is not None:
+            self._coverage.begin()
+            self._began_s = time.monotonic()
+
+    def end(self) -> Sequence[int] | None:
+        """Return the edges since `begin`, or None if the input is too slow to be kept."""
+        if self._coverage is None:
+            return ()
+        took_s = time.monotonic() - self._began_s
+        is_slow = took_s > SLOW_S and took_s > SLOW_FACTOR * statistics.median(self._recent_s)
+        self._recent_s.append(took_s)
+        return None if is_slow else self._coverage.reached()
+
+    def replacements(self, data: bytes) -> list[tuple[bytes, bytes]]:
+        """Return the parts of `data` that the server compared since `begin`, each with the value
+        that it was compared with. Longer parts come first, as they are rarely a coincidence.
+        """
+        pairs = self._coverage.comparisons() if self._coverage is not None else ()
+        found = [(a, b) for a, b in pairs if a and a in data and a != b]
+        found += [(b, a) for a, b in pairs if b and b in data and a != b]
+        return sorted(found, key=lambda pair: -len(pair[0]))
+
+
+current: Guide | None = None
+"""The guide of this worker, or None if its job starts no server or must be deterministic."""
+
+
+def start(spec: Spec, loaded: Loaded) -> None:
+    """Follow the job's server, if its subject is one of the user's servers."""
+    global current  # noqa: PLW0603 - a process works for one job at a time
+    current = None
+    scheme, _, name = spec.subject.partition("://")
+    described = loaded.subject.described
+    entry = described.settings.get("server") if described and scheme == "server" else None
+    if scheme == "tcp" or (entry and not entry["command"]):
+        omissions.report("server", [name], BY_ADDRESS)
+    elif entry and not spec.steady:  # a server's threads and timers would make the run vary
+        from fuzzfarm.targets.toolkit.servers.coverage import starts
+
+        current = Guide(entry["name"], spec.secrets)
+        starts.listen(entry["name"], current.started)
