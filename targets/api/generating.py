@@ -10,7 +10,7 @@ from typing import Any, Final
 import hypothesis
 import requests
 from hypothesis import strategies as st
-from hypothesis.errors import UnsatisfiedAssumption
+from hypothesis.errors import StopTest, UnsatisfiedAssumption
 from schemathesis import GenerationMode
 
 from fuzzfarm.targets.api import documents, steps
@@ -36,6 +36,15 @@ def strategy(api: Api) -> st.SearchStrategy[bytes]:
 
     @st.composite
     def inputs(draw: st.DrawFn) -> bytes:
+        try:
+            return sequence(draw)
+        except (UnsatisfiedAssumption, StopTest):
+            # An abandoned test case counts as an execution, and must not dilute the rejections.
+            if api.untested:
+                remarks.untested(api.untested)
+            raise
+
+    def sequence(draw: st.DrawFn) -> bytes:
         drawn = [generator.step(draw, draw(operations))]
         while len(drawn) < steps.MOST:
             links = api.operations.links(drawn[-1].operation)

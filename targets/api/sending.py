@@ -12,7 +12,7 @@ from fuzzfarm.targets.api import steps, transport
 from fuzzfarm.targets.api.responses import Exchange
 from fuzzfarm.targets.api.subjects import Api
 from fuzzfarm.targets.api.transport import Reply, Request
-from fuzzfarm.targets.toolkit import remarks
+from fuzzfarm.targets.toolkit import custom_coverage, remarks
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 _LOGIN: Final = "check `password` and `headers`"
@@ -42,10 +42,13 @@ def check(data: bytes, api: Api) -> None:
             status, report = reply.status, step.report
             if status >= 400:
                 break
-        _count(api, status)
+        api.untested = _reason(api, status)
+        if api.untested:
+            remarks.untested(api.untested)
         if last is not None and (violations := last.violations()):
             raise violations[report % len(violations)]
     except Violation as violation:
+        api.untested = ""
         violation.add_note("\n".join(transcript))
         raise
 
@@ -110,6 +113,7 @@ def _send(api: Api, label: str, request: Request, transcript: list[str]) -> Repl
                 ) from None
             transcript.append(f"Response: {reply}")
             api.statuses[reply.status] += 1
+            custom_coverage.reach(label, reply.status)
             remarks.remark(f"responses {reply.status // 100}xx")
             if reply.status >= 500:
                 raise Violation(
@@ -121,21 +125,21 @@ def _send(api: Api, label: str, request: Request, transcript: list[str]) -> Repl
     return reply
 
 
-def _count(api: Api, status: int) -> None:
-    """Count an execution as untested if it sent nothing, or if the server turned it away.
+def _reason(api: Api, status: int) -> str:
+    """Return why an execution that ended with this status has no verdict, or an empty string.
 
     403, 404 and 405 are usual answers to generated values, so they count only if nearly all
     responses are rejections.
     """
     if not status:
-        remarks.untested(
+        return (
             "their operations have timed out, are excluded or are not in the document: "
             "check `schema` and `exclude`"
         )
-        return
     rejected = sum(api.statuses[it] for it in REJECTIONS)
     # A server may reject a malformed request before it looks at the path or the login.
     judged = api.statuses.total() - api.statuses[400] - api.statuses[422]
     if status in (401, 429) or (status >= 400 and rejected and rejected >= NEARLY_ALL * judged):
         usual = max(REJECTIONS, key=api.statuses.__getitem__)
-        remarks.untested(f"the server answers with status {usual}: {REJECTIONS[usual]}")
+        return f"the server answers with status {usual}: {REJECTIONS[usual]}"
+    return ""

@@ -34,6 +34,8 @@ class Api(Running):
         self.base_path = documents.base_path(settings, self.document)
         self.statuses: collections.Counter[int] = collections.Counter()
         """The number of responses in this process, by status."""
+        self.untested = "no request can be generated from the document: check its schemas"
+        """The reason why the latest execution had no verdict, or empty if it had one."""
         self.stalled: set[str] = set()
         """The operations that have timed out in this process, and are not sent again."""
 

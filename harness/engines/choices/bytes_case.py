@@ -34,6 +34,7 @@ class Drawn:
         self._offered: bytes | None = None
         check = cast("Fuzz", loaded.check)
         structured = strategy_of(loaded.inputs.strategy or "", *[subject] * check.is_generated)
+        self.is_generated = check.is_generated
         raw = st.binary(max_size=max_size_bytes)
         if check.is_generated:
             # Random bytes mean nothing to such a check, so only a stored input is taken as it is.

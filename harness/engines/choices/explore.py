@@ -112,6 +112,8 @@ class Explorer:
         """Whether the latest execution failed."""
         self.case = case
         """The test. It may be replaced by the same test with other arguments."""
+        self.fresh_share = FRESH
+        """The share of the effort that goes into fully random test cases."""
         self._early = EARLY if case.rules else 0
         self._feedback = feedback
         self._rng = rng
@@ -136,7 +138,7 @@ class Explorer:
         """
         if detectors.current is not None and self._probe(detectors.current.steering):
             return None
-        share = FRESH if self.executions > self._early else FRESH_EARLY
+        share = self.fresh_share if self.executions > self._early else FRESH_EARLY
         if not len(self.pool) or self._fresh < share * self._spent:
             found = self.attempt(())
             self._fresh += _EACH + len(self._data.nodes)

@@ -34,6 +34,8 @@ from fuzzfarm.targets.toolkit import deviations, remarks
 
 REPORT_S: Final = 0.5
 """The wall-clock seconds between two progress messages."""
+FRESH_GENERATED: Final = 0.7
+"""The share of random test cases for a `Generated` check, which is slow and has few features."""
 REJECTED: Final = "assume() or filter() reject every test case; loosen the condition"
 
 
@@ -62,6 +64,8 @@ class Engine:
             around.memory = None
             drawn = self._drawn = Drawn(loaded, memory)
             self._search = Search(drawn.case, around, rng, form=lambda _: drawn.value)
+            if drawn.is_generated:
+                self._search.explorer.fresh_share = FRESH_GENERATED
         else:
             raise ValueError(f"{spec.job} is not a check that this engine can run")
         self._search.explorer.case.own_process()
