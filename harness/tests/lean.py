@@ -13,7 +13,7 @@ import sys
 from fuzzfarm.harness.instrumentation import code_cache
 
 FEW_PLUGINS = {
-    "PYTEST_ADDOPTS": "-p no:faker -p no:valkey -p no:detangle",
+    "PYTEST_ADDOPTS": "-p no:faker -p no:valkey -p no:detangle -p no:schemathesis",
     "HYPOTHESIS_NO_PLUGINS": "1",
 }
 """Environment variables with which pytest and Hypothesis leave those plugins out."""

@@ -25,7 +25,7 @@ _AUTOMATIC: Final = frozenset(
 )
 """The headers that Schemathesis and requests add by themselves."""
 _BOUNDARY: Final = "fuzzfarm-form-boundary"
-GIVE_UP: Final = 20
+GIVE_UP: Final = 3
 """The number of failed attempts after which an operation without any request is reported."""
 
 

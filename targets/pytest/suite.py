@@ -15,6 +15,7 @@ import traceback
 from collections.abc import Callable, Sequence
 from typing import Any, Final
 
+from fuzzfarm.targets.pytest import plugins
 from fuzzfarm.targets.pytest.calls import Body, Calls, Interceptor
 from fuzzfarm.targets.pytest.detect import Detector, imports_hypothesis, is_decorated
 from fuzzfarm.targets.pytest.distribution import own_modules
@@ -91,7 +92,8 @@ class TestSuite:
         unpatched.remember()
         try:
             with self.patches.applied():
-                self._config = _prepareconfig([*self._arguments, *_ALWAYS], [self._watcher])
+                arguments = [*plugins.unwanted(), *self._arguments, *_ALWAYS]
+                self._config = _prepareconfig(arguments, [self._watcher])
         # Conftest.py may raise anything.
         except (pytest.UsageError, SystemExit, Exception) as error:
             given = shlex.join(self._arguments)
