@@ -102,9 +102,7 @@ def _server(entry: ServerSettings) -> Finding:
     for path in filter(None, found):
         if file := programs.instrumented_with_libraries(path, libraries):
             return Finding(what, "ok", f"{file.path} is instrumented ({file.kind})")
-    detail = (
-        f"{found[0]} is not instrumented (a program that it starts may be)"
-    )
+    detail = f"{found[0]} is not instrumented (a program that it starts may be)"
     return Finding(what, "ok", detail, "build the server with the flags below")
 
 

@@ -165,7 +165,7 @@ def test_no_input_reaches_an_excluded_operation(server, opened, value):
 @pytest.mark.skipif(not shutil.which("curl"), reason="needs curl")
 @pytest.mark.parametrize("body", ["it's 100%", "@é\\\n", "-\0%s\udcff"])
 @pytest.mark.parametrize(
-    ("settings", "header", "value"),
+    "login",
     [
         ({}, "Authorization", "Bearer dummy-4711"),
         ({"user": "me"}, "Authorization", "Basic bWU6ZHVtbXktNDcxMQ=="),
@@ -173,8 +173,9 @@ def test_no_input_reaches_an_excluded_operation(server, opened, value):
     ],
 )
 def test_the_curl_line_repeats_the_request_without_showing_the_secret(
-    server, opened, monkeypatch, body, settings, header, value
+    server, opened, monkeypatch, body, login
 ):
+    settings, header, value = login
     monkeypatch.setenv("NOTES_KEY", "dummy-4711")
     monkeypatch.setenv("no_proxy", "*")
     server.reply = (500, JSON, None)
