@@ -9,14 +9,12 @@ from collections.abc import Iterator
 
 from fuzzfarm.harness.crashes.facts import Example
 from fuzzfarm.harness.early_start import ROOT
-from fuzzfarm.harness.failures.failure import Failure, Frame, with_project
+from fuzzfarm.harness.failures.failure import TYPES, Failure, Frame, with_project
 from fuzzfarm.harness.failures.fingerprint import coarser, title
 from fuzzfarm.targets.support.moved import current_name
 
 NAME = "fuzzfarm"
 """The package that contains the farm's top-level packages, such as `targets` and `harness`."""
-TYPES = {"harness.failure.Hang": "Hang", "targets.oracles.Violation": "Violation"}
-"""The current names of the farm's own exception classes, keyed by their names in older failures."""
 _CHILD = re.compile(r"(?P<root>.+)/harness/children/(\w+/)*\w+\.py")
 """A pattern for the file of the child process that ran the subject in older versions."""
 _PACKAGES = frozenset(("targets", "harness", "triage", "reports"))

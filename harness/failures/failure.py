@@ -44,6 +44,8 @@ NATIVE = "native "
 
 The rest is the frame's library or source file.
 """
+TYPES = {"harness.failure.Hang": "Hang", "targets.oracles.Violation": "Violation"}
+"""The current names of the farm's own exception classes, keyed by their names in older failures."""
 MAX_KNOWING = 12
 """The number of outermost frames for which `Frame.knows` is computed.
 
@@ -87,6 +89,7 @@ class Failure:
     - `members`: the members of an exception group, each with its own chain.
     - `text`: the traceback or report for display.
     - `tool`: the sanitizer, fuzzer or language that reported a native failure (see `native`).
+    - `server`: for the failure of a server, the key that it would have without the server's report.
     """
 
     kind: str
@@ -101,6 +104,7 @@ class Failure:
     masking: masking_note.Masking | None = None
     """The facts that masking its secrets has to preserve (see `masked`)."""
     tool: str = ""
+    server: str = ""
 
 
 def to_record(failure: Failure) -> dict[str, Any]:
@@ -111,8 +115,9 @@ def to_record(failure: Failure) -> dict[str, Any]:
     record["members"] = tuple(map(to_record, failure.members))
     if masking := record.pop("masking"):
         record["masking"] = masking._asdict()
-    if not failure.tool:
-        del record["tool"]
+    for name in ("tool", "server"):
+        if not record[name]:
+            del record[name]
     return record
 
 
@@ -142,6 +147,7 @@ def from_record(record: dict[str, Any]) -> Failure:
         members=tuple(from_record(member) for member in record.get("members", ())),
         masking=masking_note.from_record(record["masking"]) if "masking" in record else None,
         tool=str(record.get("tool", "")),
+        server=str(record.get("server", "")),
     )
 
 

@@ -116,6 +116,9 @@ def former(failure: Failure, own: tuple[str, ...]) -> tuple[str, ...]:
     """Return the different fingerprints that older versions gave this failure, newest first (see
     `FORM`).
     """
+    if failure.server:
+        line = fingerprint(Failure("oracle", "Violation", about=failure.server), own)
+        return () if line == fingerprint(failure, own) else (line,)
     if failure.tool:
         return tuple(filter(None, [coarser(failure, own)]))
     whole = resolved(failure)

@@ -38,8 +38,10 @@ _VALUES = (
 )
 
 
-def of(log: str) -> str:
+def of(log: str, *, only_fatal: bool = False) -> str:
     """Return the log line that best explains a server's crash, without its prefix and its values.
+
+    With `only_fatal`, return an empty string unless a line speaks of a crash.
 
     >>> of("7:M 22 Nov 2026 04:00:00.123 # crashed by signal: 11, at '0x7f'\\nbye\\n")
     'crashed by signal: _, at _'
@@ -48,7 +50,8 @@ def of(log: str) -> str:
     recent = [line for line in lines if line][-MAX_LINES:]
     deadly = [line for line in recent if _DEADLY.search(line)]
     wrong = [line for line in recent[-NEAR:] if _WRONG.search(line)]
-    line = (deadly or wrong or recent or [""])[-1][: 4 * MAX_WORDS]
+    ordinary = [] if only_fatal else wrong or recent
+    line = (deadly or ordinary or [""])[-1][: 4 * MAX_WORDS]
     while (mark := _MARK.match(line)) and mark.end() < len(line):
         line = line[mark.end() :]
     for values in _VALUES:

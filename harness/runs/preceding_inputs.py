@@ -15,6 +15,8 @@ MOST_BYTES: Final = 1 << 20
 """The maximum total size of those corpus inputs."""
 MOST_TRIES: Final = 100
 """The maximum number of replays that are spent on shortening a sequence."""
+LIKELY: Final = 2
+"""The number of latest inputs that are first tried alone as the cause of a server's failure."""
 SURE: Final = 2
 """The number of further replays in which the shortest sequence must also fail."""
 
@@ -34,6 +36,18 @@ def inputs(corpus: pathlib.Path, recent: pathlib.Path | None) -> Sequence[bytes]
     with contextlib.suppress(OSError):
         found += input_sequences.split(recent.read_bytes()) if recent else ()
     return found
+
+
+def culprit(earlier: Sequence[bytes], data: bytes) -> Generator[bytes, bool, bytes | None]:
+    """Search like `shortest` for the cause of a server's failure, which need not involve `data`."""
+    for one in reversed(earlier[-LIKELY:]):
+        if (yield one):
+            return one
+    whole = yield from shortest(earlier, data)
+    if whole is None:
+        return None
+    without = input_sequences.joined(input_sequences.split(whole)[:-1])
+    return without if (yield without) else whole
 
 
 def shortest(earlier: Sequence[bytes], data: bytes) -> Generator[bytes, bool, bytes | None]:

@@ -99,8 +99,8 @@ class _Trial:
     """The number of attempts that failed."""
     last: Verdict | None = None
     """The provisional verdict after the latest failure."""
-    shown: Failure | None = None
-    """The failure that the input showed after earlier inputs, or None if it has not failed yet."""
+    shown: Outcome | None = None
+    """The outcome that the input showed after earlier inputs, or None if it has not failed yet."""
 
 
 class Trials:
@@ -192,7 +192,9 @@ class Trials:
         elif trial.tries < trial.suspect.most_tries and outcome.refused is None:
             self._running.append(self._start(trial.suspect, trial.tries + 1))
         elif outcome.refused is None and trial.suspect.may_be_left_behind:
-            trial.search = preceding_inputs.shortest(trial.suspect.earlier(), trial.suspect.data)
+            is_server = trial.suspect.failure.server
+            search = preceding_inputs.culprit if is_server else preceding_inputs.shortest
+            trial.search = search(trial.suspect.earlier(), trial.suspect.data)
             self._running.append(trial)
             yield from self._continue_search(trial, None)
         else:
@@ -208,18 +210,18 @@ class Trials:
         """Continue the search for earlier inputs, and yield the verdict when it ends."""
         suspect, search = trial.suspect, trial.search
         assert search is not None, "the search for earlier inputs must have started"
-        same = outcome is not None and outcome.fingerprint == suspect.fingerprint
+        same = outcome is not None and _is_same(suspect, outcome)
         if outcome is not None and same:
-            trial.shown = outcome.failure
+            trial.shown = outcome
         try:
             trial.replayer.submit(next(search) if outcome is None else search.send(same))
         except StopIteration as end:
             self._running.remove(trial)
-            if end.value is None or trial.shown is None:
+            if end.value is None or trial.shown is None or trial.shown.failure is None:
                 yield _not_again(suspect, trial.tries)
             else:
                 sequence = dataclasses.replace(suspect, data=end.value)
-                yield Verdict(sequence, trial.shown, suspect.fingerprint, 1, 1)
+                yield Verdict(sequence, trial.shown.failure, trial.shown.fingerprint or "", 1, 1)
 
     def finish(self, deadline_s: float) -> list[Verdict]:
         """Collect verdicts until the monotonic deadline, and mark the rest as unconfirmed."""
@@ -262,6 +264,17 @@ class Trials:
                 self._replayers[key].turn_to(job)
                 return self._replayers[key]
         raise AssertionError("more trials at once than replayers")  # at_once bounds both
+
+
+def _is_same(suspect: Suspect, outcome: Outcome) -> bool:
+    """Return whether a replay shows the suspect's failure.
+
+    The last line of a server that dies late may be about a later input, so it may differ.
+    """
+    seen, found = suspect.failure, outcome.failure
+    if found is not None and found.server and found.tool and not (seen.frames or found.frames):
+        return (seen.server, seen.type) == (found.server, found.type)
+    return outcome.fingerprint == suspect.fingerprint
 
 
 def _as_it_is(suspect: Suspect) -> Verdict:

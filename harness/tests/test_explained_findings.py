@@ -7,10 +7,10 @@ import pytest
 from fuzzfarm import Violation
 from fuzzfarm.harness.failures.failure import from_exception
 from fuzzfarm.harness.failures.fingerprint import fingerprint, title
+from fuzzfarm.harness.failures.tracebacks.text import read
 from fuzzfarm.harness.runs.crash_description import lines
 from fuzzfarm.harness.runs.events import CrashTold
 from fuzzfarm.harness.tests.farm import Example, Farm, write_project
-from fuzzfarm.triage.tracebacks.text import read
 
 SUBJECT = """
 import os

@@ -11,7 +11,7 @@ import pytest
 
 from fuzzfarm.harness.failures.failure import from_exception
 from fuzzfarm.harness.failures.fingerprint import fingerprint, former
-from fuzzfarm.triage.tracebacks.text import read
+from fuzzfarm.harness.failures.tracebacks.text import read
 
 CALLERS = """
 def credit(n):

@@ -62,7 +62,7 @@ def farm(tmp_path: pathlib.Path) -> Farm:
 def test_a_death_is_found_made_small_and_replayed(farm: Farm) -> None:
     done = farm.hunt("run", "shop", "--seconds", "50", "--jobs", "1", "--seed", "1", crashes=1)
     assert done.code == 1, done.stdout + done.stderr
-    assert "wire: the server died with exit code 3" in done.stdout
+    assert "exit 3 in the server: out of cups" in done.stdout
     (crash,) = named(done)
     assert farm.triage("minimize", crash, "--seconds", "8").code == 0
     dialog = read((farm.home / "crashes" / crash / "input").read_bytes())

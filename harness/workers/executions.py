@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import collections
 import os
 import pathlib
 import signal
@@ -13,8 +12,8 @@ from fuzzfarm.harness.protocol import last_input
 from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.messages import Broke, Over, Progress
 from fuzzfarm.harness.protocol.spec import Spec
-from fuzzfarm.harness.workers import leaks, lifecycle, limits
-from fuzzfarm.harness.workers.failure_recorder import MAX_RECENT_BYTES, Keeper
+from fuzzfarm.harness.workers import leaks, lifecycle, limits, servers
+from fuzzfarm.harness.workers.failure_recorder import MAX_RECENT_BYTES, Keeper, recent_inputs
 from fuzzfarm.harness.workers.loading import Loaded
 from fuzzfarm.harness.workers.watchdog import Watch
 from fuzzfarm.targets.support.errors import FarmError
@@ -35,7 +34,7 @@ class Executions:
         self._channel = channel
         self._loaded = loaded
         size_bytes = loaded.check.max_size_bytes
-        self._recent = collections.deque[bytes](maxlen=max(MAX_RECENT_BYTES // size_bytes, 16))
+        self._recent = recent_inputs(MAX_RECENT_BYTES // size_bytes)
         folder = pathlib.Path(spec.folder)
         self._keeper = Keeper(channel, folder, loaded.own, self._recent)
         self._memory = last_input.create(folder, size_bytes)
@@ -112,6 +111,8 @@ class Executions:
         """Report a failure, and return what `run` returns for it."""
         try:
             if self._keeper.is_blocked(error):
+                if servers.is_undecided(error):
+                    return f"no verdict: {error}", ""
                 return "stopped because the sandbox blocked an operation", ""
             self._keeper.keep(error, data)
             return None, self._keeper.mark_of(error)

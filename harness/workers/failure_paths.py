@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from fuzzfarm.harness.failures.failure import quick_key
-from fuzzfarm.harness.failures.fingerprint import template
+from fuzzfarm.harness.failures.fingerprint import fingerprint, template
+from fuzzfarm.harness.workers import servers
 
 MAX_PATHS = 10_000
 """The maximum number of failure keys for which one process caches the fingerprint."""
@@ -18,6 +19,8 @@ def path_of(error: BaseException) -> object:
 
     Two errors with equal keys have the same fingerprint.
     """
+    if servers.is_failure(error):  # all of them are raised on one code path
+        return fingerprint(servers.failure_of(error), ()), error.oracle
     if error.__context__ is None and not isinstance(error, BaseExceptionGroup):
         return quick_key(error), _message_template(error)
     keys: list[object] = []

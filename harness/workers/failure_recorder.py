@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
+import collections
 import hashlib
 import itertools
 import pathlib
 import traceback
 from collections.abc import Sequence
 
-from fuzzfarm.harness.failures.failure import Failure, from_exception, to_record
+from fuzzfarm.harness.failures.failure import Failure, to_record
 from fuzzfarm.harness.failures.fingerprint import fingerprint
 from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.messages import Blocked, Sighting
-from fuzzfarm.harness.workers import confinement, leaks
+from fuzzfarm.harness.workers import confinement, leaks, servers
 from fuzzfarm.harness.workers.failure_paths import MAX_PATHS, path_of
 from fuzzfarm.targets.toolkit import input_sequences
 
@@ -62,6 +63,13 @@ class Keeper:
         let_go(error)
         if self.is_blocked(error):
             return None
+        try:
+            return self._keep(error, data)
+        finally:
+            if servers.is_failure(error) and isinstance(self._recent, collections.deque):
+                self._recent.clear()  # these inputs cannot cause the server's next failure
+
+    def _keep(self, error: BaseException, data: bytes) -> str | None:
         key = path_of(error)
         known = self._fingerprint_of.get(key)
         # `mark_of` may have cached a fingerprint for which no input has been reported yet.
@@ -70,7 +78,7 @@ class Keeper:
             return None
         if leaks.watch is not None:  # exhaustion can cause any type of error
             leaks.watch.after_failure()
-        failure = from_exception(error)
+        failure = servers.failure_of(error)
         mark = self._mark(key, failure)
         self.counts[mark] = self.counts.get(mark, 0) + 1
         new = mark not in self._smallest
@@ -79,10 +87,12 @@ class Keeper:
         return mark if new else None
 
     def is_blocked(self, error: BaseException) -> bool:
-        """Return whether the sandbox caused this error, and count the execution if it did.
+        """Return whether the error is no verdict, as when the sandbox caused it, and count it.
 
         End the worker instead if the error comes from a resource that a leak has used up.
         """
+        if servers.is_undecided(error):
+            return True
         if leaks.watch is not None and isinstance(error, leaks.SHORTAGES):
             let_go(error)
             leaks.watch.after_failure()
@@ -99,7 +109,7 @@ class Keeper:
         """Return the fingerprint of an error without recording the failure."""
         key = path_of(error)
         known = self._fingerprint_of.get(key)
-        return self._mark(key, from_exception(error)) if known is None else known
+        return self._mark(key, servers.failure_of(error)) if known is None else known
 
     def _mark(self, key: object, failure: Failure) -> str:
         mark = fingerprint(failure, self._own)
@@ -133,6 +143,11 @@ class Keeper:
         counts."""
         counts, self.counts = self.counts, {}
         return counts
+
+
+def recent_inputs(most: int) -> collections.deque[bytes]:
+    """Return a queue for a worker's latest inputs. A server may fail long after the cause."""
+    return collections.deque(maxlen=max(most, servers.RECENT if servers.are_used() else 16))
 
 
 def is_worth_it(size: int, smallest: int, takes_any: bool) -> bool:

@@ -19,6 +19,8 @@ BUSY = 0
 
 Candidates count from 1, and 0 means that none is running.
 """
+WAITS = BUSY + 3
+"""The index of the number of steps for which the fork has waited for a server."""
 LOOK_S = 0.25
 """The wall-clock seconds between two polls of the fork."""
 ASLEEP = 4
@@ -51,7 +53,7 @@ class Vigil:
         self._limit_s = limit_s
         self._memory_bytes = memory_bytes
         self._most_asleep = asleep
-        self._busy = 0
+        self._busy = self._waits = 0
         self._began_s = 0.0
         self._looks = 0
         self._signals_sent: list[signal.Signals] = []
@@ -82,7 +84,9 @@ class Vigil:
             if busy == 0 or busy != self._busy:
                 self._busy, self._began_s, self._looks = busy, used_s, 0
                 return
-            self._looks = self._looks + 1 if state in "SD" else 0
+            is_stalled = state in "SD" and self._waits == self._numbers[WAITS]
+            self._looks = self._looks + 1 if is_stalled else 0
+            self._waits = self._numbers[WAITS]
             if used_s - self._began_s > self._limit_s + BEYOND_S:
                 self._signal(signal.SIGABRT)
                 self._began_s = used_s  # it gets the same time again before it is killed

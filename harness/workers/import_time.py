@@ -13,6 +13,7 @@ from typing import Final
 
 from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.messages import Loading
+from fuzzfarm.targets.toolkit.processes import waits
 
 LOADING_S: Final = 30.0
 """The seconds that one execution may spend on running top-level module code or on compiling."""
@@ -39,6 +40,20 @@ def connect(channel: Channel) -> None:
     """Set the channel on which to report that an execution is importing or compiling."""
     global _channel  # noqa: PLW0603 - a process works for one job at a time
     _channel = channel
+    waits.listeners[:] = [_Heartbeat(channel)]
+
+
+class _Heartbeat:
+    """Shows the supervisor that a worker is in a bounded wait for a server, and does not hang."""
+
+    def __init__(self, channel: Channel) -> None:
+        self._channel = channel
+        self._due_s = 0.0
+
+    def __call__(self) -> None:
+        if time.monotonic() >= self._due_s and not self._channel.busy:
+            self._due_s = time.monotonic() + HEARTBEAT_S
+            self._channel.say(Loading(False))
 
 
 class Patience:

@@ -24,7 +24,7 @@ import traceback
 from collections.abc import Callable
 
 from fuzzfarm.harness.early_start import CODE
-from fuzzfarm.harness.failures.failure import Failure, as_hang, from_exception
+from fuzzfarm.harness.failures.failure import Failure, as_hang
 from fuzzfarm.harness.protocol import last_input
 from fuzzfarm.harness.protocol.batches import (
     CANCELLED,
@@ -41,14 +41,22 @@ from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.messages import Broke, Other, Refused, Tried
 from fuzzfarm.harness.protocol.spec import Spec, read
 from fuzzfarm.harness.protocol.subjects import check_and_subject
-from fuzzfarm.harness.workers import confinement, limits, sanitizer, startup, uncaught_errors
+from fuzzfarm.harness.workers import (
+    confinement,
+    limits,
+    sanitizer,
+    servers,
+    startup,
+    uncaught_errors,
+)
 from fuzzfarm.harness.workers.failure_paths import MAX_PATHS, path_of
 from fuzzfarm.harness.workers.failure_recorder import let_go
-from fuzzfarm.harness.workers.fork_watchdog import ASLEEP, BUSY, LOOK_S, Vigil
+from fuzzfarm.harness.workers.fork_watchdog import ASLEEP, BUSY, LOOK_S, WAITS, Vigil
 from fuzzfarm.harness.workers.loading import Loaded, load_job
 from fuzzfarm.harness.workers.watchdog import Watch
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import input_sequences, resource
+from fuzzfarm.targets.toolkit.processes import waits
 
 BROKE = 70
 LATE = "late"
@@ -61,6 +69,8 @@ PASSED, WANTED, OTHER = range(3)
 """The verdicts on a candidate: it passed, caused the wanted crash, or caused another crash."""
 LEAVING = BUSY + 1
 """The index in the shared counters of the flag that a fork sets when it exits normally."""
+PROMPT = WAITS + 1
+"""The index of the flag that the wanted failure needs no wait for a server after the input."""
 VERDICT = BUSY + 2
 """The index in the shared counters of the verdict from the last clean process."""
 
@@ -274,6 +284,7 @@ class Warden:
             try:
                 limits.die_with_parent()
                 confinement.begin_executing(self._spec, self._folder)
+                waits.listeners.append(self._count_wait)
                 if self._loaded is None:
                     self._loaded = load_job(self._spec, instrumented=False)
                 run()
@@ -282,6 +293,9 @@ class Warden:
                 code = BROKE
             os._exit(code)
         return pid
+
+    def _count_wait(self) -> None:
+        self._shared[WAITS] += 1
 
     def _probe(self) -> Callable[[bytes], str | None]:
         """Return a function that runs one candidate and returns the name of its failure, or None.
@@ -312,10 +326,13 @@ class Warden:
 
         def probe(data: bytes) -> str | None:
             *earlier, last = input_sequences.split(data)
-            for one in earlier:
-                execute(one)
+            delayed = [*filter(servers.is_failure, map(execute, earlier))]
             error = execute(last)
+            is_prompt = error is not None
             if error is None:
+                is_late = not self._shared[PROMPT]
+                error = delayed[-1] if delayed else servers.late_failure(waits=is_late)
+            if error is None or servers.is_undecided(error):
                 return None
             let_go(error)
             if confinement.blocked_attempt(error):
@@ -325,7 +342,8 @@ class Warden:
             if len(known) > MAX_PATHS:
                 known.clear()
             if mark is None or mark == wanted:  # never accept a candidate on a cached name
-                known[path] = mark = self._mark(from_exception(error))
+                known[path] = mark = self._mark(servers.failure_of(error))
+            self._shared[PROMPT] |= is_prompt and mark == wanted
             return mark
 
         flags = os.O_WRONLY | os.O_CREAT | os.O_TRUNC

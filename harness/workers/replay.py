@@ -23,7 +23,7 @@ import traceback
 from collections.abc import Callable
 from typing import Any, TextIO
 
-from fuzzfarm.harness.failures.failure import from_exception, to_record
+from fuzzfarm.harness.failures.failure import to_record
 from fuzzfarm.harness.failures.fingerprint import fingerprint
 from fuzzfarm.harness.protocol import last_input, outlines
 from fuzzfarm.harness.protocol.channel import Channel
@@ -35,6 +35,7 @@ from fuzzfarm.harness.workers import (
     import_time,
     limits,
     sanitizer,
+    servers,
     startup,
     uncaught_errors,
 )
@@ -90,12 +91,20 @@ def execute_one(spec: Spec, loaded: Loaded, channel: Channel, request: dict[str,
     Watch(loaded.check.timeout_s, lambda: runs, code, lambda: None).start()
     with (folder / "fault.txt").open("w", encoding="utf-8") as fault:
         sanitizer.write_faults_to(fault.fileno())
-        for one in earlier:
-            execute(one)
+        delayed = [*filter(servers.is_failure, map(execute, earlier))]
         undecided = remarks.untested_counts()
         if case is None:
             _record_notes(folder / NOTES)
         error = execute(data)
+        if error is None:
+            error = delayed[-1] if delayed else servers.late_failure()
+    _report(loaded, channel, None if servers.is_undecided(error) else error, undecided)
+
+
+def _report(
+    loaded: Loaded, channel: Channel, error: BaseException | None, undecided: dict[str, int]
+) -> None:
+    """Send the outcome. `undecided` has the counts of `remarks.untested` before the execution."""
     if isinstance(error, FarmError):  # the check cannot accept this input
         channel.say(Refused(str(error), error.exit_code))
         return
@@ -112,7 +121,7 @@ def execute_one(spec: Spec, loaded: Loaded, channel: Channel, request: dict[str,
                 Refused(f"the input did not run to completion: {blocked}", MissingError.exit_code)
             )
             return
-    failure = None if error is None else from_exception(error)
+    failure = None if error is None else servers.failure_of(error)
     if failure is None:
         channel.say(Outcome(None, None))
     else:

@@ -42,7 +42,10 @@ A check can also declare itself with `Fuzz.sensitive`.
 """
 _SANITIZER = re.compile(r"\b(?:Address|Memory|Thread|Leak|HWAddress|UndefinedBehavior)Sanitizer\b")
 NATIVE_TARGETS = ("libfuzzer", "gofuzz")
-"""The targets whose harmless sanitizer reports are public. Elsewhere, all of them are private."""
+"""The targets whose harmless sanitizer reports are public, like those of servers.
+
+Elsewhere, all of them are private.
+"""
 _UNSAFE = re.compile(
     r"fault$|unexpected signal|checkptr|found (?:bad )?pointer|invalid pointer|unsafe precondition"
 )
@@ -69,7 +72,7 @@ def reason(crash: Crash, registry: Registry, *, trust_unknown: bool = False) -> 
         return why
     if failure.kind == "death" and (by_signal or kind in DEADLY_EXITS):
         return f"native code crashed with {kind}, which may be a memory error"
-    is_classified = failure.tool and crash.target in NATIVE_TARGETS
+    is_classified = failure.tool and (crash.target in NATIVE_TARGETS or failure.server)
     if not is_classified and _SANITIZER.search(failure.text):
         return "a sanitizer reported it"
     if failure.kind == "oracle" and (detector := detector_of(failure.about)):

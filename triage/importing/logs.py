@@ -10,9 +10,9 @@ import re
 
 from fuzzfarm.harness.crashes.crash import REPORT_PACKAGE, REPORT_TARGET, Crash, Sighting, of
 from fuzzfarm.harness.failures.failure import Failure
+from fuzzfarm.harness.failures.tracebacks.text import read
 from fuzzfarm.triage.importing.entry import Entry
 from fuzzfarm.triage.tracebacks.files import end
-from fuzzfarm.triage.tracebacks.text import read
 
 SUFFIXES = (".log", ".txt", ".out", ".err")
 """The suffixes of the files in a folder or an archive that are searched for a report."""

@@ -9,12 +9,12 @@ import pytest
 
 from fuzzfarm.harness.crashes import rulings, store
 from fuzzfarm.harness.failures.fingerprint import fingerprint, former
+from fuzzfarm.harness.failures.tracebacks.text import read
 from fuzzfarm.harness.tests.farm import Farm
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.triage.importing.names import is_input
 from fuzzfarm.triage.similarity import likenesses
 from fuzzfarm.triage.tracebacks.caveats import doubt
-from fuzzfarm.triage.tracebacks.text import read
 
 NAME = "crash-" + "1a" * 20
 OUT = "IndexError: list assignment index out of range"

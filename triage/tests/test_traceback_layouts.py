@@ -10,8 +10,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from fuzzfarm.harness.failures.fingerprint import fingerprint
-from fuzzfarm.triage.tracebacks.layouts import as_printed, unescaped
-from fuzzfarm.triage.tracebacks.text import read
+from fuzzfarm.harness.failures.tracebacks.layouts import as_printed, unescaped
+from fuzzfarm.harness.failures.tracebacks.text import read
 
 PACKAGE = """
 class Bad(Exception):

@@ -8,9 +8,9 @@ import pytest
 
 from fuzzfarm.harness import exit_status
 from fuzzfarm.harness.failures.fingerprint import fingerprint
+from fuzzfarm.harness.failures.tracebacks.text import read
 from fuzzfarm.triage.cli import triage
 from fuzzfarm.triage.tracebacks.files import MAX_BYTES
-from fuzzfarm.triage.tracebacks.text import read
 
 BUGS = {
     "plain": """

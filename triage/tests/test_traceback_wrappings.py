@@ -21,8 +21,8 @@ from rich.console import Console
 from rich.traceback import Traceback
 
 from fuzzfarm.harness.failures.fingerprint import fingerprint
+from fuzzfarm.harness.failures.tracebacks.text import read
 from fuzzfarm.triage.tracebacks.files import MAX_BYTES, failure_in
-from fuzzfarm.triage.tracebacks.text import read
 
 DATA = pathlib.Path(__file__).parent / "data"
 SOURCE = (DATA / "ledger.py.txt").read_text(encoding="utf-8")

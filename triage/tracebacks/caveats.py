@@ -9,7 +9,7 @@ from fuzzfarm.harness.failures.frames import Sieve
 from fuzzfarm.harness.failures.native.sanitizers import UBSAN
 from fuzzfarm.harness.failures.native.stacks import UNKNOWN
 from fuzzfarm.harness.failures.origin import origin, resolved
-from fuzzfarm.triage.tracebacks.unmarked import is_guess
+from fuzzfarm.harness.failures.tracebacks.unmarked import is_guess
 
 
 def doubt(failure: Failure, text: str) -> str:

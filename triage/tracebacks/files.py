@@ -12,8 +12,8 @@ import zlib
 from collections.abc import Callable
 
 from fuzzfarm.harness.failures.failure import Failure
+from fuzzfarm.harness.failures.tracebacks.text import read
 from fuzzfarm.targets.support.text_encoding import HEAD_BYTES, encoding_of, text_of
-from fuzzfarm.triage.tracebacks.text import read
 
 MAX_BYTES = 8 * 1024 * 1024
 """The number of bytes that are read from the end of a file, where the last failure is."""

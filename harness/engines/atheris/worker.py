@@ -7,7 +7,6 @@ already on disk or in the pipe. If atheris cannot be imported, `python_loop` rep
 
 from __future__ import annotations
 
-import collections
 import dataclasses
 import hashlib
 import os
@@ -40,7 +39,7 @@ from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.messages import Broke, Progress
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.workers import leaks, lifecycle, limits, sanitizer
-from fuzzfarm.harness.workers.failure_recorder import MAX_RECENT_BYTES, Keeper
+from fuzzfarm.harness.workers.failure_recorder import MAX_RECENT_BYTES, Keeper, recent_inputs
 from fuzzfarm.harness.workers.lifecycle import BROKE
 from fuzzfarm.harness.workers.loading import Loaded, Mutate
 from fuzzfarm.harness.workers.uncaught_errors import noted as strays
@@ -82,7 +81,7 @@ class Engine:
         self._harness = HarnessSearch(loaded.adapter, spec) if is_harness else None
         self._max_len = self._harness.max_len if self._harness else loaded.check.max_size_bytes
         most = MAX_RECENT_BYTES // self._max_len
-        self._recent = collections.deque[bytes](maxlen=min(max(most, 16), 1000))
+        self._recent = recent_inputs(min(most, 1000))
         self._keeper = Keeper(channel, self._folder, loaded.own, self._recent)
         self._incidence = Incidence()
         self._counters: Counters | TracedCounters | None = None

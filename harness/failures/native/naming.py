@@ -78,7 +78,7 @@ def headline(failure: Failure) -> str:
     type_ = "hang" if failure.kind == "hang" else failure.type
     frame = culprit(failure)
     if frame is None:
-        return type_
+        return f"{type_} in the server" if failure.server else type_
     if frame.function == UNKNOWN:
         return f"{type_} in {frame.file.rpartition('/')[2]}"
     if frame.file.endswith(".go") and failure.type != "test failure":

@@ -11,6 +11,7 @@ import click
 
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.fingerprint import fingerprint
+from fuzzfarm.harness.failures.tracebacks.text import read
 from fuzzfarm.reports.bench.fingerprints import build, planted, scores
 from fuzzfarm.reports.bench.fingerprints.labelled import (
     LABELS,
@@ -22,7 +23,6 @@ from fuzzfarm.reports.bench.fingerprints.labelled import (
 )
 from fuzzfarm.reports.bench.fingerprints.simple_rules import RULES
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.triage.tracebacks.text import read
 
 GOAL = 0.93
 """The pairwise F1 score that fuzzfarm's fingerprint must reach."""

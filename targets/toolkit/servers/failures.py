@@ -2,18 +2,51 @@
 
 from __future__ import annotations
 
+import signal
+from typing import Final
+
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.servers import reports
+from fuzzfarm.targets.toolkit.world.hang_detection import Undecided, disturbed
+from fuzzfarm.targets.toolkit.world.process import KILLED
+
+SHOWN_LINES: Final = 200
+HUNG: Final = "the server hangs"
+SILENT: Final = "the server goes idle without replying to a request"
+TOO_BIG: Final = "the server exceeded its memory limit"
+DIED: Final = "the server died"
+LOST_WORKER: Final = "a worker process of the server died"
+REPORTED: Final = "the server logged a bug and kept running"
 
 
 class ServerFailure(Violation):
     """A server failed. The harness derives the crash ID from the report in `output`, if any.
 
-    `code` is the exit code (negative for a signal), or None if the server is still running.
+    `code` is the exit code (negative for a signal), or None if the server is still running or the
+    code is unknown.
     """
 
-    def __init__(self, oracle: str, code: int | None, output: str) -> None:
-        super().__init__(oracle)
+    def __init__(
+        self, oracle: str, code: int | None, output: str, *, key: str | None = None
+    ) -> None:
+        super().__init__(oracle, key=key)
         self.code = code
         self.output = output
         if output:
-            self.add_note(f"The server's last output:\n{output}")
+            shown = "\n".join(output.splitlines()[-SHOWN_LINES:])
+            self.add_note(f"The server's last output:\n{shown}")
+
+
+def of_exit(code: int, output: str) -> ServerFailure | Undecided:
+    """Return the error for an exit, which is undecided if another process caused it."""
+    if (code in KILLED or 128 - code in KILLED) and not reports.is_unfinished(output):
+        return disturbed("killed")
+    return ServerFailure(f"{DIED} with exit code {code}", code, output)
+
+
+def of_report(output: str) -> ServerFailure | Undecided | None:
+    """Return the error for the output of a server that is still running, if it shows one."""
+    if name := reports.lost_worker(output):
+        code = -(int(name) if name.isdigit() else getattr(signal, name, signal.SIGABRT))
+        return disturbed("killed") if code in KILLED else ServerFailure(LOST_WORKER, code, output)
+    return ServerFailure(REPORTED, None, output) if reports.shows_bug(output) else None

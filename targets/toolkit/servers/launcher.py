@@ -3,35 +3,57 @@
 from __future__ import annotations
 
 import abc
-import contextlib
 import os
 import pathlib
-import shutil
-from collections.abc import Callable, Iterator, Mapping, Sequence
+import socket
+import time
+import weakref
+from collections.abc import Callable, Mapping, Sequence
+from types import TracebackType
 from typing import Final
 
 from fuzzfarm.targets.support import temporary_folders
-from fuzzfarm.targets.support.errors import MissingError
+from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.support.removal import remove_tree
 from fuzzfarm.targets.toolkit import liveness
+from fuzzfarm.targets.toolkit.processes.log import Log
+from fuzzfarm.targets.toolkit.processes.tree import ProcessTree
+from fuzzfarm.targets.toolkit.processes.waits import polls
+from fuzzfarm.targets.toolkit.servers import failures, reports, starting
 from fuzzfarm.targets.toolkit.servers.coverage import starts
 from fuzzfarm.targets.toolkit.servers.coverage.interface import Coverage, coverage_for
 from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
+from fuzzfarm.targets.toolkit.servers.observation import REPORT_S, Observed
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings, filled
-from fuzzfarm.targets.toolkit.world.process import ServerProcess, StartError, listens
+from fuzzfarm.targets.toolkit.servers.starting import NotStarted, Ready
+from fuzzfarm.targets.toolkit.world.hang_detection import Undecided
+from fuzzfarm.targets.toolkit.world.process import listens
+
+__all__ = ["HOST", "Attached", "Launched", "Prepare", "Ready", "Server", "open_server"]
 
 HOST: Final = "127.0.0.1"
-Ready = Callable[[int], bool]
-"""A function that returns whether the server on a port is ready. An OSError means "not yet"."""
+CAREFUL: Final = 16
+"""The number of executions after a start that wait until the server is idle. They cover replays."""
+SLOW_S: Final = 0.005
+"""The duration from which every execution waits like that, because it then costs little."""
+QUIET_LOG_S: Final = 0.05
+"""The time without output after which the report of a server at an address counts as complete."""
 Prepare = Callable[[pathlib.Path], Mapping[str, object]]
 """A function that fills the server's folder before a start, and returns further placeholders."""
+_servers: Final[weakref.WeakSet[Server]] = weakref.WeakSet()
 
 
 class Server(abc.ABC):
     """A server that a check talks to."""
 
-    settings: ServerSettings
-    coverage: Coverage | None = None
-    """The server's coverage, or None if the search is unguided."""
+    def __init__(self, settings: ServerSettings) -> None:
+        self.settings = settings
+        _servers.add(self)
+
+    @property
+    def coverage(self) -> Coverage | None:
+        """The server's coverage, or None if the search is unguided."""
+        return None
 
     @property
     @abc.abstractmethod
@@ -48,141 +70,298 @@ class Server(abc.ABC):
         """Raise ServerFailure if the server has died or reported a panic since the last call.
 
         This is cheap, unless `suspect` states that a connection was lost or a reply is missing.
-        It then waits for a dying server to finish its report.
+        It then waits for a dying server to finish its report, and detects one that stays busy.
+        Raise Undecided if another process killed or froze the server. The harness counts that as
+        an execution without a verdict.
         """
 
-    @contextlib.contextmanager
-    def watch(self) -> Iterator[None]:
+    @abc.abstractmethod
+    def linger(self, seconds: float) -> None:
+        """Wait for a delayed failure, and raise it like `examine`."""
+
+    def watch(self) -> _Execution:
         """Run one execution. If the server failed, raise ServerFailure in place of its result."""
-        try:
-            yield
-        except Exception:  # a death explains whatever the check saw, so it takes precedence
-            self.examine(suspect=True)
-            raise
-        self.examine()
+        return _Execution(self)
 
     def last_output(self) -> str:
-        """Return the last lines that a running server has written, for the report of a hang."""
+        """Return the server's output during the current execution, for the report of a hang."""
         return ""
+
+    def give_up(self) -> None:  # noqa: B027 - only a server of our own can be restarted
+        """Handle an execution that the watchdog has interrupted while it waited for a reply."""
 
     def stop(self) -> None:  # noqa: B027 - a server at an address keeps running
         """Stop the server if the farm started it. The next use starts it again."""
 
 
+class _Execution:
+    """The context manager of `Server.watch`."""
+
+    def __init__(self, server: Server) -> None:
+        self._server = server
+
+    def __enter__(self) -> None:
+        return None
+
+    def __exit__(
+        self, kind: type | None, error: BaseException | None, _: TracebackType | None
+    ) -> None:
+        if kind is None:
+            self._server.examine()
+        elif kind.__name__ == "Hang":  # the watchdog's class is in a higher layer
+            self._server.examine(suspect=True)
+            self._server.give_up()
+        elif isinstance(error, Exception) and not isinstance(error, ServerFailure | Undecided):
+            self._server.examine(suspect=True)  # a death explains whatever the check saw
+
+
+class _Slot:
+    """The folder, processes and coverage of a launched server in one worker."""
+
+    def __init__(self, command: Sequence[str]) -> None:
+        self.owner = os.getpid()
+        self.folder = temporary_folders.own_folder("fuzzfarm-server-")
+        self.tree = ProcessTree([str(self.folder)])
+        self.backend: ProcessTree | None = None
+        self.coverage = coverage_for(command, self.folder)
+        self.observed: Observed | None = None
+
+
 class Launched(Server):
-    """A server that belongs to this process. It starts on first use, and again after a death."""
+    """A server that belongs to this process. It starts on first use, and again after a death.
+
+    A fork of the process gets a server of its own.
+    """
 
     def __init__(
         self, settings: ServerSettings, ready: Ready = listens, prepare: Prepare | None = None
     ) -> None:
-        self.settings = settings
+        super().__init__(settings)
         self._ready, self._prepare = ready, prepare
-        self._process: ServerProcess | None = None
-        self._backend: ServerProcess | None = None
-        self._own = temporary_folders.own_folder("fuzzfarm-server-")
-        self.folder = self._own / "dir"
+        self._slot: _Slot | None = None
+        self._executions = 0
+        self._examined_s = 0.0
+        self._may_fail_to_start = False
+
+    @property
+    def folder(self) -> pathlib.Path:
         """The server's scratch folder, `{dir}`. It is emptied before each start."""
-        self.coverage = coverage_for(self._command(settings.command, {}), self._own)
+        return self._own().folder / "dir"
+
+    @property
+    def coverage(self) -> Coverage | None:
+        """The server's coverage, or None if the search is unguided."""
+        return self._own().coverage
 
     @property
     def address(self) -> tuple[str, int]:
         """The host and port. Reading this starts the server if necessary, on a new port."""
-        return HOST, self._running().port
+        return HOST, (self._observed() or self._restart()).port
 
     @property
     def pid(self) -> int:
-        """The process ID. Reading this starts the server if necessary."""
-        return self._running().pid
+        """The ID of the process that listens. Reading this starts the server if necessary."""
+        return (self._observed() or self._restart()).pid
 
     def examine(self, *, suspect: bool = False) -> None:
-        """Raise ServerFailure if the server has died since the last call."""
-        if self._process is None:
+        """Raise ServerFailure if the server has failed since the last call; see `Server`."""
+        observed = self._observed()
+        if observed is None:
             return
-        code = self._process.ended(0.5 if suspect else 0.0)
-        if code is not None:
-            output = self._process.last_words(200)
+        self._executions += 1
+        is_careful = self._executions <= CAREFUL or time.monotonic() > self._examined_s + SLOW_S
+        is_calm = not (suspect or is_careful) and observed.is_calm()
+        error = None if is_calm else observed.verdict(suspect=suspect)
+        self._examined_s = time.monotonic()
+        if error is None:
+            return
+        # A panic may poison a lock, and a sanitizer reports each bug only once. A logged Python
+        # exception does neither, and Python servers are slow to start.
+        is_logged = isinstance(error, ServerFailure) and error.oracle == failures.REPORTED
+        if not (is_logged and reports.TRACEBACK in getattr(error, "output", "")):
             self.stop()
-            raise ServerFailure(f"the server died with exit code {code}", code, output)
+        raise error
+
+    def linger(self, seconds: float) -> None:
+        """Wait for a delayed failure, and raise it like `examine`."""
+        if observed := self._observed():
+            self._executions = 0
+            self.examine(suspect=observed.linger(seconds))
+
+    def give_up(self) -> None:
+        """Stop a server that does not reply, and raise ServerFailure."""
+        if observed := self._observed():
+            output = observed.output()
+            self.stop()
+            raise ServerFailure(failures.SILENT, None, output)
 
     def last_output(self) -> str:
-        """Return the last lines that a running server has written, for the report of a hang."""
-        return "" if self._process is None else self._process.last_words(40)
+        """Return the server's output during the current execution, for the report of a hang."""
+        observed = self._observed()
+        return observed.output() if observed else ""
 
     def stop(self) -> None:
-        """Stop the server. The next use starts it again."""
-        for process in filter(None, (self._process, self._backend)):
-            process.stop()
-        self._process = self._backend = None
+        """Kill the server and all of its descendants. The next use starts it again."""
+        slot = self._slot
+        if slot is not None and slot.owner == os.getpid():
+            slot.observed = None
+            for tree in filter(None, (slot.tree, slot.backend)):
+                tree.kill()
 
-    def _running(self) -> ServerProcess:
-        if self._process is None:
-            try:
-                self._process = self._start()
-            except (StartError, OSError) as error:
-                cause = " ".join(str(error).split())
-                raise MissingError(
-                    f"server {self.settings.name} did not start ({cause}): check its command"
-                ) from None
-        return self._process
-
-    def _start(self) -> ServerProcess:
-        settings = self.settings
-        shutil.rmtree(self.folder, ignore_errors=True)
-        self.folder.mkdir()
-        values: dict[str, object] = {"dir": self.folder, "project": settings.project}
-        values |= self._prepare(self.folder) if self._prepare else {}
-        if settings.backend:
-            self._backend = ServerProcess(
-                lambda port: self._command(settings.backend, values | {"backend_port": port}),
-                listens,
-            )
-            values["backend_port"] = self._backend.port
-        variables = dict(self.coverage.variables()) if self.coverage else {}
-        # A sanitizer reserves terabytes of address space, so it limits its resident memory instead.
-        variables["ASAN_OPTIONS"] = "hard_rss_limit_mb=4096"
-
-        def command(port: int) -> list[str]:
-            values["port"] = port
-            for name, text in settings.files.items():
-                (self.folder / name).write_text(filled(text, values), encoding="utf-8")
-            variables.update((k, filled(str(v), values)) for k, v in settings.environment.items())
-            return self._command(settings.command, values)
-
-        process = ServerProcess(command, self._ready, variables, 1 << 62)
-        if self.coverage:
-            self.coverage.attach(process.pid)
-        starts.announce(settings.name, self.coverage)
-        return process
-
-    def _command(self, words: Sequence[str], values: Mapping[str, object]) -> list[str]:
+    def command_line(self, words: Sequence[str], values: Mapping[str, object]) -> list[str]:
+        """Return a command with its placeholders filled, and the program's path made absolute."""
         program, *arguments = (filled(word, values) for word in words)
-        is_path = os.sep in program
-        return [
-            str(pathlib.Path(self.settings.project, program)) if is_path else program,
-            *arguments,
-        ]
+        path = pathlib.Path(self.settings.project, program)
+        return [str(path) if os.sep in program else program, *arguments]
+
+    def not_started(self, problem: NotStarted) -> FarmError:
+        """Return the error for a failed start."""
+        name = self.settings.name
+        return MissingError(f"server {name} did not start ({problem.cause}): {problem.fix}")
+
+    def _own(self) -> _Slot:
+        if self._slot is None or self._slot.owner != os.getpid():
+            words, values = self.settings.command, {"project": self.settings.project}
+            self._slot = _Slot(self.command_line(words, values) if words else ())
+        return self._slot
+
+    def _observed(self) -> Observed | None:
+        slot = self._slot
+        return slot.observed if slot is not None and slot.owner == os.getpid() else None
+
+    def _restart(self) -> Observed:
+        slot = self._own()
+        try:
+            observed = self._start(slot)
+        except NotStarted as problem:
+            self.stop()
+            if not self._may_fail_to_start:
+                raise self.not_started(problem) from None
+            self._may_fail_to_start = False  # the machine may only have been busy for a moment
+            reason = f"the server did not restart after a failure: {problem.fix}"
+            raise Undecided("server restarts that failed or timed out", reason) from None
+        if slot.coverage:
+            slot.coverage.attach(observed.pid)
+        starts.announce(self.settings.name, slot.coverage)
+        slot.observed, self._executions, self._may_fail_to_start = observed, 0, True
+        return observed
+
+    def _start(self, slot: _Slot) -> Observed:
+        settings, folder = self.settings, self.folder
+        remove_tree(folder)
+        folder.mkdir(parents=True)
+        values: dict[str, object] = {"dir": folder, "project": settings.project}
+        values |= self._prepare(folder) if self._prepare else {}
+
+        def launch(words: Sequence[str], **ports: int) -> tuple[list[str], dict[str, str]]:
+            values.update(ports)
+            for name, text in settings.files.items():
+                (folder / name).parent.mkdir(parents=True, exist_ok=True)
+                (folder / name).write_text(filled(text, values), encoding="utf-8")
+            own = {name: filled(str(it), values) for name, it in settings.environment.items()}
+            guided = slot.coverage.variables() if slot.coverage and "port" in ports else {}
+            return self.command_line(words, values), {**guided, **own}
+
+        if words := settings.backend:
+            if slot.backend is None or slot.backend.is_closed:
+                slot.backend = ProcessTree()
+            try:
+                starting.start(slot.backend, settings, lambda it: launch(words, backend_port=it))
+            except NotStarted as problem:
+                fix = problem.fix.replace("{port}", "{backend_port}")
+                raise NotStarted(f"its backend: {problem.cause}", fix) from None
+        if slot.tree.is_closed:
+            slot.tree = ProcessTree([str(slot.folder)])
+        log = _log_path(settings, values)
+        return starting.start(
+            slot.tree, settings, lambda it: launch(settings.command, port=it), self._ready, log
+        )
 
 
 class Attached(Server):
-    """A server that the user started."""
+    """A server that the user started. Its reports are read from `log`, if that is set."""
 
     def __init__(self, settings: ServerSettings, ready: Ready = listens) -> None:
-        self.settings = settings
-        self._ready = ready
+        super().__init__(settings)
+        self._ready = self._accepts if ready is listens else ready
+        self._log = _log_path(settings, {"project": settings.project})
+        if self._log and not os.access(self._log, os.R_OK):
+            raise FarmError(
+                f"server {settings.name}: the log {self._log} cannot be read: set log to the file "
+                "that receives the server's stderr"
+            )
+        self._reports = reports.Reports([Log(self._log)] if self._log else [])
+        self._owner = os.getpid()
 
     @property
     def address(self) -> tuple[str, int]:
         """The host and port."""
+        self._adopt()
         host, _, port = self.settings.address.rpartition(":")
         return host.strip("[]"), int(port)
 
+    def watch(self) -> _Execution:
+        """Run one execution. If the server failed, raise ServerFailure in place of its result."""
+        self._adopt()
+        return super().watch()
+
     def examine(self, *, suspect: bool = False) -> None:
-        """Raise ServerGoneError if the server is suspect and stays unreachable."""
+        """Raise ServerFailure for a report in the log, or for a death that the log explains.
+
+        Raise ServerGoneError if the server is suspect and stays unreachable without that.
+        """
+        self._adopt()
+        if suspect and self._log:
+            self._await_quiet()
+        if self._reports.have_begun():
+            self._await_quiet()
+            output = self._reports.text()
+            self._reports.skip()
+            if error := failures.of_report(output):
+                raise error
         if suspect:
+            self._require_reachable()
+        self._reports.pass_execution()
+
+    def linger(self, seconds: float) -> None:
+        """Wait for a delayed report, and raise it like `examine`."""
+        self._adopt()
+        if self._log and any(self._reports.have_begun() for _ in polls(seconds)):
+            self.examine()
+
+    def _adopt(self) -> None:
+        """Skip the output from before this process was forked, which other executions caused."""
+        if self._owner != os.getpid():
+            self._owner = os.getpid()
+            self._reports.skip()
+
+    def _accepts(self, _port: int) -> bool:
+        socket.create_connection(self.address, 2.0).close()
+        return True
+
+    def _require_reachable(self) -> None:
+        port = self.address[1]
+        try:
+            self._ready(port)
+        except OSError:
+            output = self._reports.text(late=True)
+            self._reports.skip()
+            if output.strip():
+                raise ServerFailure(failures.DIED, None, output) from None
             try:
-                liveness.patiently(lambda: self._ready(self.address[1]), OSError)
+                liveness.patiently(lambda: self._ready(port), OSError)
             except OSError as error:
                 raise liveness.gone(f"the server at {self.settings.address}", error) from None
+
+    def _await_quiet(self) -> None:
+        size, grown_s = -1, 0.0
+        for waited_s in polls(REPORT_S):
+            if size != (size := self._reports.size()):
+                grown_s = waited_s
+            # Other clients may keep the log growing.
+            is_quiet = waited_s >= min(grown_s + QUIET_LOG_S, 1.0)
+            if is_quiet and not reports.is_unfinished(self._reports.text()):
+                return
 
 
 def open_server(
@@ -190,3 +369,21 @@ def open_server(
 ) -> Server:
     """Return the server that the settings describe, without starting it yet."""
     return Launched(settings, ready, prepare) if settings.command else Attached(settings, ready)
+
+
+def has_servers() -> bool:
+    """Return whether this process has any server objects."""
+    return bool(_servers)
+
+
+def settle(*, waits: bool) -> None:
+    """Raise the first failure that a server of this process shows after an input has passed.
+
+    With `waits`, an idle server gets its `late_seconds` to fail.
+    """
+    for server in list(_servers):
+        server.linger(server.settings.late_seconds if waits else 0.0)
+
+
+def _log_path(settings: ServerSettings, values: Mapping[str, object]) -> str:
+    return str(pathlib.Path(settings.project, filled(settings.log, values))) if settings.log else ""

@@ -40,6 +40,10 @@ class ServerSettings:
     """The file to which the server writes its log, if not to stdout or stderr."""
     start_seconds: float = 20.0
     """The time that the server may take to become ready."""
+    late_seconds: float = 0.5
+    """The time for which a replay waits for an idle server to fail after the input has passed."""
+    memory_mib: int = 4096
+    """The resident memory that each process of the server may use."""
 
     seeds: str = ""
     """For `wire`: the folder with recorded message sequences."""

@@ -3,23 +3,29 @@
 from __future__ import annotations
 
 import contextlib
+import os
 import socket
-from collections.abc import Callable
+from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.servers.failures import HUNG, ServerFailure
+from fuzzfarm.targets.toolkit.servers.launcher import Launched
+from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
+from fuzzfarm.targets.toolkit.servers.starting import NotStarted
 from fuzzfarm.targets.toolkit.wire.dialogs import CLOSE, SEND, Dialog, read
 from fuzzfarm.targets.toolkit.world.hang_detection import (
     FROZEN,
+    HANGS,
     LOOK_S,
     SLEEPS,
     Patience,
     Undecided,
     disturbed,
 )
-from fuzzfarm.targets.toolkit.world.process import KILLED, Command, ServerProcess, StartError
+from fuzzfarm.targets.toolkit.world.process import KILLED, Command
 
 HOST: Final = "127.0.0.1"
 DYING_S: Final = 10.0
@@ -134,9 +140,7 @@ class Server:
     """
 
     def __init__(self, command: Command, answers: Callable[[int], bool] = _accepts) -> None:
-        self._command, self._answers = command, answers
-        self._process: ServerProcess | None = None
-        self._ran = False
+        self._server = _OfFunction(command, answers)
 
     def play(self, data: bytes) -> list[Client]:
         """Send the message sequence `data` to the server, read all replies, and return the clients.
@@ -152,48 +156,56 @@ class Server:
             dialog = read(data)
         except ValueError as error:
             raise FarmError(f"the input is not a message sequence: {error}") from None
+        clients: list[Client] = []
         try:
-            process = self._running()
+            return self._watched(dialog, clients)
         except Undecided as undecided:
             undecided.remark()
             return []
-        clients: list[Client] = []
-        try:
-            return _play(dialog, process, clients)
-        except Stuck as hung:
-            what, code = str(hung), None
-        except OSError:  # the server has exited or accepts no connections
-            what, code = "", process.ended(DYING_S)
+        except ServerFailure as failure:
+            if failure.summary == HUNG:
+                raise loss(HANGS, None, failure.output) from None
+            # Crashes that were stored under this key keep it as an alias.
+            key = f"wire: {failure.oracle}"
+            raise ServerFailure(failure.summary, failure.code, failure.output, key=key) from None
         finally:
             for number, client in enumerate(clients, 1):
                 client.close()
                 note(f"client {number} sent", client.sent)
                 note(f"client {number} received", client.received)
-        output = process.last_words(MOST_LINES)
-        self.stop()
-        lost = loss(what, code, output)
-        if isinstance(lost, Violation):
-            raise lost
-        lost.remark()
-        return []
 
     def stop(self) -> None:
         """Stop the server if it is running."""
-        if self._process is not None:
-            self._process.stop()
-            self._process = None
+        self._server.stop()
 
-    def _running(self) -> ServerProcess:
-        if self._process is None:
-            try:
-                self._process = ServerProcess(self._command, self._answers)
-                self._ran = True
-            except (StartError, OSError) as error:
-                raise not_started(str(error), again=self._ran) from None
-        return self._process
+    def _watched(self, dialog: Dialog, clients: list[Client]) -> list[Client]:
+        server = self._server
+        port, pid = server.address[1], server.pid
+        try:
+            with server.watch():
+                return _play(dialog, port, pid, clients)
+        except (Stuck, OSError) as error:  # the server is still running
+            output = server.last_output()
+            server.stop()
+            raise loss(str(error) if isinstance(error, Stuck) else "", None, output) from None
 
 
-def _play(dialog: Dialog, process: ServerProcess, clients: list[Client]) -> list[Client]:
+class _OfFunction(Launched):
+    """A launched server whose command line comes from a function instead of the settings."""
+
+    def __init__(self, command: Command, answers: Callable[[int], bool]) -> None:
+        super().__init__(ServerSettings("wire"), answers)
+        self._command = command
+
+    def command_line(self, words: Sequence[str], values: Mapping[str, object]) -> list[str]:
+        del words
+        return [os.fspath(word) for word in self._command(int(str(values["port"])))]
+
+    def not_started(self, problem: NotStarted) -> FarmError:
+        return MissingError(f"the server did not start ({problem.cause}): {problem.fix}")
+
+
+def _play(dialog: Dialog, port: int, pid: int, clients: list[Client]) -> list[Client]:
     """Send the messages, and return the clients whose replies were read completely.
 
     Every client that is opened is also appended to `clients`, so that the caller can close it.
@@ -202,13 +214,10 @@ def _play(dialog: Dialog, process: ServerProcess, clients: list[Client]) -> list
     for message in dialog:
         if message.direction == SEND:
             if message.connection not in connected:
-                connected[message.connection] = Client(process.port)
+                connected[message.connection] = Client(port)
                 clients.append(connected[message.connection])
             connected[message.connection].send(message.data)
         elif message.direction == CLOSE and message.connection in connected:
             connected.pop(message.connection).close()
-    patience = Patience(process.pid)
-    answered = [client for client in connected.values() if client.hear_out(patience)]
-    if process.is_ending:
-        raise ConnectionError
-    return answered
+    patience = Patience(pid)
+    return [client for client in connected.values() if client.hear_out(patience)]

@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import os
-import pathlib
 import threading
 from typing import Final
 
 from fuzzfarm.targets.toolkit import remarks
+from fuzzfarm.targets.toolkit.processes import activity
+from fuzzfarm.targets.toolkit.processes.guardian import descendants
 
 BUSY_S: Final = 0.5
 """The CPU seconds that a server may use for one reply."""
@@ -21,7 +22,6 @@ HANGS, SLEEPS, FROZEN = "hangs", "sleeps over a request", "frozen"
 DISTURBED: Final = (
     "another process killed or froze the servers: check whether the machine is out of memory"
 )
-_TICKS: Final = os.sysconf("SC_CLK_TCK")
 
 
 class Undecided(Exception):
@@ -35,9 +35,13 @@ class Undecided(Exception):
         """
         super().__init__(remark)
         self.reason = reason
+        self._is_counted = False
 
     def remark(self) -> None:
-        """Count this execution for the summary and the health check of the run."""
+        """Count this execution for the summary and the health check of the run, only once."""
+        if self._is_counted:
+            return
+        self._is_counted = True
         remarks.remark(str(self))
         if self.reason:
             remarks.untested(self.reason)
@@ -55,7 +59,7 @@ class Patience:
     """
 
     def __init__(self, pid: int) -> None:
-        self._process = pathlib.Path(f"/proc/{pid}")
+        self._pid = pid
         self.begin()
 
     def begin(self) -> None:
@@ -70,26 +74,20 @@ class Patience:
         Return an empty string while it may still reply. Also do so if it has exited, because the
         caller then sees its connections close.
         """
-        try:
-            used_s = sum(map(float, _fields(self._process)[11:13])) / _TICKS
-            # The server may be a thread of this process, so leave out the polling thread.
-            own = str(threading.get_native_id())
-            threads = [it for it in (self._process / "task").iterdir() if it.name != own]
-            states = {_fields(thread)[0] for thread in threads}
-        except OSError:
+        # A forking server works in its children. A server may also be a thread of this process,
+        # whose children are unrelated, and whose polling thread is left out.
+        pids = [self._pid, *(descendants(self._pid) if self._pid != os.getpid() else ())]
+        if not activity.is_alive(self._pid):
             return ""
+        used_s = activity.cpu_s(pids)
+        states = activity.states(pids, str(threading.get_native_id())) - {"Z"}
         more_s = 0.0 if self._last_s is None else used_s - self._last_s
         self._last_s = used_s
         # Cap each step, because a pause of a virtual machine is charged to the running process.
-        self._used_s += min(more_s, 2 * LOOK_S)
+        self._used_s += min(max(more_s, 0.0), 2 * LOOK_S)
         self._asleep = self._asleep + 1 if states == {"S"} else 0
         if states & {"T", "t"}:
             return FROZEN
         if self._used_s > BUSY_S:
             return HANGS
         return SLEEPS if self._asleep >= ASLEEP else ""
-
-
-def _fields(process: pathlib.Path) -> list[str]:
-    """Return the fields of a process's or thread's `stat` file, starting with its state."""
-    return (process / "stat").read_text(encoding="utf-8").rpartition(")")[2].split()

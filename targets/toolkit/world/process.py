@@ -94,7 +94,6 @@ class ServerProcess:
         command: Command,
         answers: Callable[[int], bool],
         environment: Mapping[str, str] | None = None,
-        memory_bytes: int = MEMORY_BYTES,
     ) -> None:
         self._log_fd = descriptors.of_memory("server-log")
         self._closing = weakref.finalize(self, os.close, self._log_fd)
@@ -108,7 +107,7 @@ class ServerProcess:
                 cwd="/",
                 env=None if environment is None else {**os.environ, **environment},
                 # Callers are single-threaded, which the engines also need in order to fork.
-                preexec_fn=lambda: _prepare(memory_bytes),  # noqa: PLW1509 - see above
+                preexec_fn=_prepare,  # noqa: PLW1509 - see above
             )
             self._stopping = weakref.finalize(self, _stop, self._process)
             if self._wait(answers):
@@ -180,12 +179,12 @@ def _stop(process: subprocess.Popen[bytes]) -> None:
         process.wait()
 
 
-def _prepare(memory_bytes: int) -> None:
+def _prepare() -> None:
     """Make the new process die with its parent, and give it its own memory limit.
 
     The inherited limit is meant only for code that runs inside the worker.
     """
     _LIBC.prctl(_PR_SET_PDEATHSIG, signal.SIGKILL)
     _, hard = resource.getrlimit(resource.RLIMIT_AS)
-    most = memory_bytes if hard == resource.RLIM_INFINITY else min(hard, memory_bytes)
+    most = MEMORY_BYTES if hard == resource.RLIM_INFINITY else min(hard, MEMORY_BYTES)
     resource.setrlimit(resource.RLIMIT_AS, (most, hard))

@@ -10,7 +10,7 @@ import re
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from fuzzfarm.triage.tracebacks.error_line import ERROR, error_index
+from fuzzfarm.harness.failures.tracebacks.error_line import ERROR, error_index
 
 HEADER: Final = "Traceback (most recent call last):"
 

@@ -11,12 +11,12 @@ import itertools
 import re
 from collections.abc import Sequence
 
-from fuzzfarm.harness.crashes.migration import TYPES
 from fuzzfarm.harness.failures.failure import (
     MAX_CHAIN,
     MAX_FRAMES,
     MAX_MEMBERS,
     MAX_TEXT,
+    TYPES,
     Failure,
     Frame,
     Hang,
@@ -27,13 +27,13 @@ from fuzzfarm.harness.failures.frames import knows_subject
 from fuzzfarm.harness.failures.log_prefixes import MAX_LINE, plain_lines, shape, stripped
 from fuzzfarm.harness.failures.native_reports import hung, last_death
 from fuzzfarm.harness.failures.statement import failing
+from fuzzfarm.harness.failures.tracebacks.error_line import ERROR, MAX_FOREIGN, error_index
+from fuzzfarm.harness.failures.tracebacks.layouts import as_printed, unescaped
+from fuzzfarm.harness.failures.tracebacks.records import unwrapped
+from fuzzfarm.harness.failures.tracebacks.tools import as_interpreter
+from fuzzfarm.harness.failures.tracebacks.unmarked import narrowed
+from fuzzfarm.harness.failures.tracebacks.writers import of_last_writer
 from fuzzfarm.targets.toolkit.oracles import KEY_NOTE, Violation
-from fuzzfarm.triage.tracebacks.error_line import ERROR, MAX_FOREIGN, error_index
-from fuzzfarm.triage.tracebacks.layouts import as_printed, unescaped
-from fuzzfarm.triage.tracebacks.records import unwrapped
-from fuzzfarm.triage.tracebacks.tools import as_interpreter
-from fuzzfarm.triage.tracebacks.unmarked import narrowed
-from fuzzfarm.triage.tracebacks.writers import of_last_writer
 
 MAX_REPEATS = 20
 """The most frames created for one "[Previous line repeated …]"; enough to detect a recursion."""

@@ -11,7 +11,7 @@ import json
 import re
 from collections.abc import Iterator, Sequence
 
-from fuzzfarm.triage.tracebacks.tools import HEADER
+from fuzzfarm.harness.failures.tracebacks.tools import HEADER
 
 MAX_ESCAPED = 1_000_000
 """The most characters of a line that are searched for an escaped traceback."""

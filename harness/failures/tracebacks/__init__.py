@@ -1,0 +1,1 @@
+"""Parses Python tracebacks from logs, in the layouts of common tools."""

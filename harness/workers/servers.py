@@ -1,0 +1,60 @@
+"""Handles the outcomes that only checks with a server have.
+
+Most workers have no server, so the modules for servers are used only if a target has imported them.
+"""
+
+from __future__ import annotations
+
+import sys
+from typing import TYPE_CHECKING, Final, TypeGuard
+
+from fuzzfarm.harness.failures.failure import Failure, from_exception
+
+if TYPE_CHECKING:
+    from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
+
+RECENT: Final = 4000
+"""The number of recent inputs among which the cause of a server's delayed failure is sought."""
+_LAUNCHER: Final = "fuzzfarm.targets.toolkit.servers.launcher"
+_FAILURES: Final = "fuzzfarm.targets.toolkit.servers.failures"
+
+
+def are_used() -> bool:
+    """Return whether this process has created a server object."""
+    return _LAUNCHER in sys.modules and sys.modules[_LAUNCHER].has_servers()
+
+
+def is_failure(error: BaseException | None) -> TypeGuard[ServerFailure]:
+    """Return whether an error is the failure of a server."""
+    return _FAILURES in sys.modules and isinstance(error, sys.modules[_FAILURES].ServerFailure)
+
+
+def is_undecided(error: BaseException | None) -> bool:
+    """Return whether an error stands for an execution without a verdict, and count it if so."""
+    if _FAILURES not in sys.modules or not isinstance(error, sys.modules[_FAILURES].Undecided):
+        return False
+    error.remark()
+    return True
+
+
+def failure_of(error: BaseException) -> Failure:
+    """Return the failure for an exception. A server's is named by the server's own report."""
+    plain = from_exception(error)
+    if not is_failure(error):
+        return plain
+    from fuzzfarm.harness.failures.server_reports import named  # the parsers are slow to import
+
+    return named(error, plain)
+
+
+def late_failure(*, waits: bool = True) -> Exception | None:
+    """Return the failure that a server shows after an input has passed, or None.
+
+    With `waits`, an idle server gets its `late_seconds` to fail.
+    """
+    try:
+        if _LAUNCHER in sys.modules:
+            sys.modules[_LAUNCHER].settle(waits=waits)
+    except Exception as error:  # the caller treats it like an exception of the check
+        return error
+    return None

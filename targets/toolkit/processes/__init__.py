@@ -1,0 +1,1 @@
+"""Runs, watches and ends trees of processes, whatever they are for."""

@@ -1,0 +1,194 @@
+"""The parent process of a server, which ends all of its descendants when its owner is gone.
+
+A parent-death signal reaches only a direct child, and a server may leave its process group. The
+guardian therefore adopts orphans, and has a process group of its own so that it outlives a killed
+worker. It runs as a script without the farm on its path, so it uses only the standard library.
+
+Its stdin is a socket to the owner, and its stdout is the server's log. The arguments are folders to
+remove at the end. Each message is a marshalled tuple:
+
+- `(START, command, environment, folder, memory_bytes, logs)` is answered with `(STARTED, pid)` or
+  `(FAILED, errno)`.
+- `(KILL,)` is answered with `(CLEAN, 0)` when no descendant is left.
+- `(EXITED, code)` and `(TOO_BIG, bytes)` are sent without a request.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import ctypes
+import marshal
+import os
+import resource
+import select
+import signal
+import sys
+import time
+
+START, STARTED, FAILED, KILL, CLEAN, EXITED, TOO_BIG = range(7)
+MESSAGE_BYTES = 1 << 18
+KEPT_LOG_BYTES = 1 << 22
+"""The size of the end of a log that is kept. The space of earlier output is released."""
+TICK_S = 0.25
+KILL_S = 5.0
+_PR_SET_PDEATHSIG, _PR_SET_CHILD_SUBREAPER = 1, 36
+_PUNCH_HOLE = 3
+_LIBC = ctypes.CDLL(None)
+
+
+def status(path: str) -> list[bytes]:
+    """Return the fields of `/proc/PATH/stat` from the state on, or none if the process is gone."""
+    try:
+        descriptor = os.open(f"/proc/{path}/stat", os.O_RDONLY)
+        try:
+            return os.read(descriptor, 1024).rpartition(b")")[2].split()
+        finally:
+            os.close(descriptor)
+    except OSError:
+        return []
+
+
+def descendants(root: int) -> list[int]:
+    """Return the descendants of a process, each before its own children."""
+    children: dict[int, list[int]] = {}
+    for name in os.listdir("/proc"):  # noqa: PTH208 - pathlib is slow to import
+        if name.isdigit() and (fields := status(name)):
+            children.setdefault(int(fields[1]), []).append(int(name))
+    found = children.pop(root, [])
+    for pid in found:
+        found.extend(children.pop(pid, ()))
+    return found
+
+
+class _Guardian:
+    def __init__(self) -> None:
+        self._server = self._memory_bytes = 0
+        self._logs: list[str] = []
+        self._members: list[int] = []
+        self._ticks = 0
+
+    def serve(self) -> None:
+        """Handle requests until the owner is gone."""
+        owner, (woken, wake) = os.getppid(), os.pipe2(os.O_NONBLOCK | os.O_CLOEXEC)
+        signal.set_wakeup_fd(wake, warn_on_full_buffer=False)
+        signal.signal(signal.SIGCHLD, lambda *_: None)
+        due_s = 0.0
+        while os.getppid() == owner:
+            ready = select.select([0, woken], [], [], TICK_S)[0]
+            if woken in ready:
+                os.read(woken, 4096)
+                self._reap()
+            if 0 in ready:
+                data = os.read(0, MESSAGE_BYTES)
+                if not data:
+                    return
+                kind, *arguments = marshal.loads(data)
+                self.kill()
+                if kind == START:
+                    command, environment, folder, self._memory_bytes, self._logs = arguments
+                    self._start(command, environment, folder)
+                else:
+                    _send(CLEAN, 0)
+            elif self._server and time.monotonic() > due_s:
+                due_s = time.monotonic() + TICK_S / 2
+                self._enforce_limits()
+
+    def kill(self) -> None:
+        """Kill all descendants, including those that are forked meanwhile."""
+        self._server, self._members = 0, []
+        deadline_s = time.monotonic() + KILL_S
+        while self._reap() and time.monotonic() < deadline_s:
+            for pid in descendants(os.getpid()):
+                with contextlib.suppress(OSError):
+                    os.kill(pid, signal.SIGKILL)
+            time.sleep(0.001)
+
+    def _reap(self) -> bool:
+        """Collect the children that have exited, and return whether any others remain."""
+        try:
+            while (ended := os.waitpid(-1, os.WNOHANG))[0]:
+                if ended[0] == self._server:
+                    _send(EXITED, os.waitstatus_to_exitcode(ended[1]))
+        except ChildProcessError:
+            return False
+        return True
+
+    def _start(self, command: list[str], environment: dict[str, str], folder: str) -> None:
+        problem, report = os.pipe()
+        pid = os.fork()
+        if pid == 0:
+            try:
+                _become(command, environment, folder)
+            except OSError as error:
+                os.write(report, b"%d" % (error.errno or 0))
+            finally:
+                os._exit(127)
+        os.close(report)
+        number = os.read(problem, 16)
+        os.close(problem)
+        self._server, self._ticks = 0 if number else pid, 0
+        _send(*((FAILED, int(number)) if number else (STARTED, pid)))
+
+    def _enforce_limits(self) -> None:
+        if self._ticks % 4 == 0:  # listing all processes costs far more than reading a few
+            self._members = descendants(os.getpid())
+        self._ticks += 1
+        pages = [int(fields[21]) for pid in self._members if (fields := status(str(pid)))]
+        if (used := max(pages, default=0) * resource.getpagesize()) > self._memory_bytes:
+            _send(TOO_BIG, used)
+            self.kill()
+            _send(EXITED, -signal.SIGKILL.value)
+        _shorten(1)
+        for path in self._logs:
+            with contextlib.suppress(OSError):
+                descriptor = os.open(path, os.O_WRONLY | os.O_NONBLOCK)
+                _shorten(descriptor)
+                os.close(descriptor)
+
+
+def _become(command: list[str], environment: dict[str, str], folder: str) -> None:
+    """Replace this fork with the server."""
+    _LIBC.prctl(_PR_SET_PDEATHSIG, signal.SIGKILL)
+    os.setpgid(0, 0)  # a script's `kill 0` must reach neither the guardian nor the worker
+    os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
+    for number in (signal.SIGPIPE, signal.SIGXFSZ):  # Python ignores these
+        signal.signal(number, signal.SIG_DFL)
+    os.chdir(folder)
+    os.execvpe(command[0], command, environment)
+
+
+def _shorten(descriptor: int) -> None:
+    """Release the space of a log's beginning. The offsets of the rest stay valid."""
+    if (excess := os.fstat(descriptor).st_size - KEPT_LOG_BYTES) > 0:
+        _LIBC.fallocate(descriptor, _PUNCH_HOLE, ctypes.c_int64(0), ctypes.c_int64(excess))
+
+
+def _send(kind: int, value: int) -> None:
+    with contextlib.suppress(OSError):  # the owner is gone, which the next read shows
+        os.write(0, marshal.dumps((kind, value)))
+
+
+def main(folders: list[str]) -> None:
+    """Serve the owner, and then remove all descendants and the folders."""
+    _LIBC.prctl(_PR_SET_CHILD_SUBREAPER, 1)
+    # Sanitizers and many runtimes reserve far more address space than a worker's limit allows.
+    hard = resource.getrlimit(resource.RLIMIT_AS)[1]
+    resource.setrlimit(resource.RLIMIT_AS, (hard, hard))
+    resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
+    signal.pthread_sigmask(signal.SIG_SETMASK, ())
+    for number in (signal.SIGTERM, signal.SIGHUP, signal.SIGINT):
+        signal.signal(number, lambda *_: sys.exit())
+    guardian = _Guardian()
+    try:
+        with contextlib.suppress(ConnectionError):
+            guardian.serve()
+    finally:
+        guardian.kill()
+        import shutil  # it is slow to import, and a server should start quickly
+
+        for folder in folders:
+            shutil.rmtree(folder, ignore_errors=True)
+
+
+if __name__ == "__main__":
+    main(sys.argv[1:])

@@ -1,0 +1,93 @@
+"""Notices reports of bugs in a server's log. The harness parses them in full."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from typing import Final
+
+from fuzzfarm.targets.toolkit.processes.log import Log
+
+_HINTS: Final = (b"Sanitizer", b"panic", b"runtime error", b"Traceback", b"signal", b"SIG", b"RACE")
+_SANITIZER: Final = re.compile(r"(?:==\d+== ?(?:ERROR|WARNING)|WARNING): \w+Sanitizer: (?!failed)")
+_LOST_WORKER: Final = re.compile(
+    r"(?i:worker|child|process)\b[^\n]{0,60}?"
+    r"(?:(?:exited on|terminated by|due to|exit) signal \D{0,30}(\d+)|was sent (SIG[A-Z]+))"
+)
+"""The lines with which nginx, Apache, PHP-FPM, PostgreSQL and gunicorn report a dead worker."""
+_START: Final = re.compile(
+    rf"{_SANITIZER.pattern}|:\d+:\d+: runtime error: |thread '[^'\n]*'[ ()\d]* panicked at "
+    rf"|panic serving \S+: |WARNING: DATA RACE|{_LOST_WORKER.pattern}"
+    r"|(?i:panic)(?s:.{0,2000}?)goroutine \d+ \[running\]"
+)
+TRACEBACK: Final = "Traceback (most recent call last):"
+_DISCONNECTED: Final = re.compile(
+    r"\b(?:BrokenPipeError|Connection(?:Reset|Aborted)Error|ClientDisconnect\w*)(?::.*)?$", re.M
+)
+"""The exceptions that a client causes by hanging up, which many correct servers log."""
+
+
+class Reports:
+    """The logs of one server, from the time at which it became ready."""
+
+    def __init__(self, logs: Sequence[Log]) -> None:
+        self._logs = logs
+        self._previous = self._current = [0] * len(logs)
+        self._has_begun = False
+        self.skip()
+
+    def skip(self) -> None:
+        """Treat all output so far as handled."""
+        for log in self._logs:
+            log.position = log.size()
+        self._previous = self._current = [log.position for log in self._logs]
+        self._has_begun = False
+
+    def have_begun(self) -> bool:
+        """Read the new output, and return whether a report has begun since `skip`."""
+        for log in self._logs:
+            if log.size() != log.position:
+                lines = log.take_lines()
+                if any(hint in lines for hint in _HINTS):
+                    text = lines.decode(errors="replace")
+                    self._has_begun |= TRACEBACK in text or bool(_START.search(text))
+        return self._has_begun
+
+    def pass_execution(self) -> None:
+        """Record that an execution has passed, so that its output does not name a later crash."""
+        self._previous, self._current = self._current, [log.position for log in self._logs]
+
+    def size(self) -> int:
+        """Return the total size of the logs."""
+        return sum(log.size() for log in self._logs)
+
+    def text(self, *, late: bool = False) -> str:
+        """Return the output of this execution.
+
+        With `late`, begin at the previous execution, which may have caused a death.
+        """
+        starts = self._previous if late else self._current
+        parts = (log.since(start) for log, start in zip(self._logs, starts, strict=True))
+        return b"\n".join(filter(None, parts)).decode(errors="replace").replace("\0", "")
+
+
+def is_unfinished(text: str) -> bool:
+    """Return whether a sanitizer is still writing its report, which a symbolizer can delay."""
+    starts = list(_SANITIZER.finditer(text))
+    return bool(starts) and "SUMMARY: " not in text[starts[-1].end() :]
+
+
+def shows_bug(text: str) -> bool:
+    """Return whether the output has a complete report that is not about a client hanging up."""
+    chains = re.sub(r"(?:another exception occurred|following exception):\s+Traceback", "", text)
+    return bool(_START.search(text)) or any(map(_is_bug, chains.split(TRACEBACK)[1:]))
+
+
+def lost_worker(text: str) -> str:
+    """Return the number or name of the signal that ended a forked worker, or "" if none did."""
+    found = _LOST_WORKER.search(text)
+    return found[1] or found[2] if found else ""
+
+
+def _is_bug(traceback: str) -> bool:
+    return "File " in traceback and not _DISCONNECTED.search(traceback)

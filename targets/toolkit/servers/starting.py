@@ -1,0 +1,139 @@
+"""Starts a server on a free port, waits until it is ready, and explains a failed start."""
+
+from __future__ import annotations
+
+import contextlib
+import errno
+import os
+import pathlib
+import re
+from collections.abc import Callable, Mapping, Sequence
+from typing import Final
+
+from fuzzfarm.targets.toolkit.processes import waits
+from fuzzfarm.targets.toolkit.processes.log import Log
+from fuzzfarm.targets.toolkit.processes.tree import ProcessTree
+from fuzzfarm.targets.toolkit.servers.observation import Observed
+from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
+from fuzzfarm.targets.toolkit.world.process import TRIES, StartError, free_port, listens
+
+Ready = Callable[[int], bool]
+"""A function that returns whether the server on a port is ready. An OSError means "not yet"."""
+Launch = Callable[[int], tuple[Sequence[str], Mapping[str, str]]]
+"""A function that takes a port, and returns a command line and additional variables."""
+
+_DEFAULTS: Final = {"RUST_BACKTRACE": "1", "PYTHONUNBUFFERED": "1", "PYTHONFAULTHANDLER": "1"}
+"""The variables that make runtimes print their reports at once and with a stack."""
+_SANITIZERS: Final = {
+    "ASAN_OPTIONS": "detect_leaks=0:handle_abort=1:handle_sigill=1",
+    "UBSAN_OPTIONS": "print_stacktrace=1",
+    "MSAN_OPTIONS": "handle_abort=1",
+    "TSAN_OPTIONS": "handle_abort=1",
+}
+"""The options that the user's own may override."""
+_REQUIRED: Final = "log_path=stderr:color=never:print_summary=1"
+_TAKEN: Final = re.compile(r"(?i)address (?:already )?in use|EADDRINUSE|AddrInUse")
+_DENIED: Final = re.compile(r"(?i)permission denied|read-only file system")
+SHOWN_CHARACTERS: Final = 400
+
+
+class NotStarted(StartError):
+    """A server did not start. `cause` and `fix` are phrases for one line."""
+
+    def __init__(self, cause: str, fix: str) -> None:
+        super().__init__(cause)
+        self.cause, self.fix = cause, fix
+
+
+def start(
+    tree: ProcessTree,
+    settings: ServerSettings,
+    launch: Launch,
+    ready: Ready = listens,
+    log: str = "",
+) -> Observed:
+    """Start a server, on another port if one is taken meanwhile. Raise NotStarted if that fails.
+
+    `log` is the path of a log file in addition to stdout and stderr.
+    """
+    logs = [tree.log, *([Log(log)] if log else [])]
+    for left in reversed(range(TRIES)):
+        port, begins = free_port(), [it.size() for it in logs]
+        _spawn(tree, settings, launch(port), log)
+        if _await_ready(tree, settings.start_seconds, ready, port):
+            observed = Observed(tree, port, logs)
+            if tree.exit_code() is None and (observed.listeners or not _is_taken(logs, begins)):
+                return observed
+        problem = _explained(tree, settings, _output(logs, begins))
+        tree.kill()
+        if not left or not _is_taken(logs, begins):
+            break
+    raise problem
+
+
+def _spawn(
+    tree: ProcessTree,
+    settings: ServerSettings,
+    launch: tuple[Sequence[str], Mapping[str, str]],
+    log: str,
+) -> None:
+    command, additional = launch
+    variables = {**_DEFAULTS, **os.environ, **additional}
+    for name, options in _SANITIZERS.items():
+        variables[name] = ":".join(filter(None, (options, variables.get(name), _REQUIRED)))
+    own_logs = [log] if settings.log.startswith("{dir}") and log else []
+    try:
+        tree.start(command, variables, settings.project or "/", settings.memory_mib, own_logs)
+    except OSError as error:
+        program = command[0]
+        if error.errno != errno.ENOENT:
+            fix = "name a program, or a script with a #! line, and make it executable"
+        elif pathlib.Path(settings.project, program).is_file():
+            is_path = os.sep in program
+            fix = "install the interpreter that it names" if is_path else f"write ./{program}"
+        else:
+            fix = "build or install it, or correct the command"
+        raise NotStarted(f"{program}: {error.strerror}", fix) from None
+
+
+def _await_ready(tree: ProcessTree, seconds: float, ready: Ready, port: int) -> bool:
+    for _ in waits.polls(seconds):
+        if tree.exit_code() is not None:
+            break
+        with contextlib.suppress(OSError):
+            if ready(port):
+                return True
+    return False
+
+
+def _output(logs: Sequence[Log], begins: Sequence[int]) -> str:
+    parts = (log.since(begin) for log, begin in zip(logs, begins, strict=True))
+    return b"\n".join(parts).decode(errors="replace")
+
+
+def _is_taken(logs: Sequence[Log], begins: Sequence[int]) -> bool:
+    return _TAKEN.search(_output(logs, begins)) is not None
+
+
+def _explained(tree: ProcessTree, settings: ServerSettings, output: str) -> NotStarted:
+    code = tree.exit_code()
+    last = " ".join(" ".join(output.strip().splitlines()[-3:]).split())[-SHOWN_CHARACTERS:]
+    if tree.is_too_big:
+        return NotStarted(f"it used more than {settings.memory_mib} MiB", "raise memory_mib")
+    if code == 0 and tree.members():
+        return NotStarted(
+            "it went into the background",
+            "keep it in the foreground, as with nginx's `daemon off;` or Redis's `--daemonize no`",
+        )
+    if _TAKEN.search(output):
+        return NotStarted(last, "let it listen only on {port}, which is free")
+    if _DENIED.search(output):
+        return NotStarted(
+            last, "keep its files in {dir}, or allow a folder with write in [tool.fuzzfarm.sandbox]"
+        )
+    if code is None:
+        cause = f"it was not ready after {settings.start_seconds:g} s"
+        fix = "make it listen on 127.0.0.1:{port}, or raise start_seconds"
+        return NotStarted(f"{cause}: {last}" if last else cause, fix)
+    cause = last or f"it ended with exit code {code} and printed nothing"
+    return NotStarted(cause, "check that its command works in the project's folder")
