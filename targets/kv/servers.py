@@ -312,6 +312,8 @@ def redis(path: str) -> Callable[[], launcher.Server]:
         old = re.search(r"v=[0-6]\.", said.stdout) is not None
         more = () if old else ("--enable-debug-command", "local")
         command = (path, "--port", "{port}", *PLAIN, *more)
-        return launcher.Launched(ServerSettings(path, "kv", command=command), answers)
+        return launcher.Launched(
+            ServerSettings(path, "kv", command=command, late_seconds=0), answers
+        )
 
     return make

@@ -51,7 +51,9 @@ def configured(settings: Mapping[str, Any]) -> Private:
     def make() -> Launched:
         program = (sys.executable, "-P", "-m", f"{__package__}.server", json.dumps(dict(settings)))
         command = (*program, "--port", "{port}", "--fault", faults.name())
-        entry = ServerSettings("reference", "kv", command=command, environment=python_variables())
+        entry = ServerSettings(
+            "reference", "kv", command=command, environment=python_variables(), late_seconds=0
+        )
         return Launched(entry, answers)
 
     return Private("the server", make, settings=())

@@ -75,8 +75,7 @@ class Server(abc.ABC):
         an execution without a verdict.
         """
 
-    @abc.abstractmethod
-    def linger(self, seconds: float) -> None:
+    def linger(self, seconds: float) -> None:  # noqa: B027 - most kinds have nothing to wait for
         """Wait for a delayed failure, and raise it like `examine`."""
 
     def watch(self) -> _Execution:
