@@ -38,7 +38,7 @@ def check_name(name: str, registry: Registry) -> None:
             "avoid Python keywords, 'tests' and 'corpus', e.g. 'fuzz new cron'"
         )
     taken = registry.found.get(name)
-    if taken is not None:
+    if taken is not None and not taken.is_replaceable:
         raise FarmError(
             f"the target {name!r} already exists in {taken.folder}: choose another name"
         )

@@ -34,8 +34,10 @@ FARM = "fuzzfarm"
 BUILT_IN = f"{FARM}.targets"
 MACHINERY = frozenset({"discovery", "support", "toolkit"})
 """The packages below `fuzzfarm.targets` that are not targets."""
-YIELDING = frozenset({"api", "wire"})
-"""The built-in targets with common names, which a user's target of that name replaces."""
+RENAMED = {f"{BUILT_IN}.wire_protocol": "wire"}
+"""The names of the built-in targets whose packages have other names."""
+REPLACEABLE = frozenset({"api", "wire"})
+"""The built-in targets that give way to a user's target with the same name."""
 DESCRIPTIONS = "FUZZ_DESCRIPTIONS"
 """The environment variable that names a folder of descriptions to use instead of importing."""
 
@@ -60,6 +62,11 @@ class Found:
     def built_in(self) -> bool:
         """Whether the target is part of the farm."""
         return self.module.startswith(f"{BUILT_IN}.")
+
+    @property
+    def is_replaceable(self) -> bool:
+        """Whether a user's target with the same name takes the place of this one."""
+        return self.built_in and self.name in REPLACEABLE
 
     @property
     def runs_named_code(self) -> bool:
@@ -110,7 +117,7 @@ def discover(project: pathlib.Path | None = None, names: Collection[str] | None 
     if os.environ.get(DESCRIPTIONS):
         return _described(pathlib.Path(os.environ[DESCRIPTIONS]))
     _open_all(_locations(project or pathlib.Path.cwd()), names, found, broken)
-    if names is None or not found.keys() >= set(names):
+    if names is None or not found.keys() - REPLACEABLE >= set(names):
         _open_all(_of_entry_points(), names, found, broken)
     if names is not None and not found.keys() >= set(names):
         return discover(project)  # the error message has to list all targets
@@ -125,7 +132,8 @@ def _described(folder: pathlib.Path) -> Registry:
     broken: list[Broken] = []
     _open_all(_built_in(), None, found, broken)
     for name, target, corpus in descriptions.targets(folder):
-        found.setdefault(name, Found(name, descriptions.MODULE, "", target, corpus, corpus.parent))
+        if name not in found or found[name].is_replaceable:
+            found[name] = Found(name, descriptions.MODULE, "", target, corpus, corpus.parent)
     return Registry(types.MappingProxyType(found), tuple(broken))
 
 
@@ -141,7 +149,7 @@ def _open_all(
             broken.append(location)
             continue
         module, roots = location
-        short = module.rpartition(".")[2]
+        short = name_of(module)
         if names is not None and short not in names:
             continue
         try:
@@ -149,7 +157,7 @@ def _open_all(
         except FarmError as error:
             broken.append(Broken(short, error))
             continue
-        if item.name in YIELDING and not item.built_in and found.get(item.name, item).built_in:
+        if item.name in found and found[item.name].is_replaceable:
             del found[item.name]
         other = found.setdefault(item.name, item)
         if other.module != item.module:
@@ -158,6 +166,11 @@ def _open_all(
                 f"and {item.module} ({item.folder}): rename one of the folders"
             )
             broken.append(Broken(item.name, FarmError(line)))
+
+
+def name_of(module: str) -> str:
+    """Return the name of the target that a module defines."""
+    return RENAMED.get(module) or module.rpartition(".")[2]
 
 
 def open_target(module: str, sys_path: tuple[str, ...] = ()) -> Found:
@@ -173,7 +186,7 @@ def open_target(module: str, sys_path: tuple[str, ...] = ()) -> Found:
         got = type(target).__name__
         raise FarmError(f"TARGET of {where} is a {got}: make it a fuzzfarm.Target")
     _check_shape(target, where)
-    name = module.rpartition(".")[2]
+    name = name_of(module)
     folder = pathlib.Path(package.__file__ or ".").resolve().parent
     own = module.startswith(f"{BUILT_IN}.")
     return Found(

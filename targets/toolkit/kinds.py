@@ -183,8 +183,6 @@ class Check:
 
     engine: ClassVar[str]
     """The name of the engine that runs checks of this kind, or a reference to an `Engine`."""
-    engine_requires: ClassVar[tuple[str, str] | None] = None
-    """An extra requirement of the engine, and the command that installs it."""
     needs_full_name: ClassVar[bool] = False
     """Whether a run includes the check only when its name is written out."""
 
@@ -225,6 +223,11 @@ class Check:
         @property
         def summary(self) -> str:
             """One line that states the property that the check tests."""
+
+    @property
+    def engine_requires(self) -> tuple[str, str] | None:
+        """An extra requirement of the engine, and the command that installs it."""
+        return None
 
     def __post_init__(self) -> None:
         """Raise ValueError if a limit or the weight is not positive, or a detector is unknown."""
@@ -378,13 +381,13 @@ class Wire(Check):
     """
 
     engine = "wire"
-    engine_requires = (BOOFUZZ, EXTRA)
 
     graph: Reference
     """A reference to a function `graph(session)` that connects requests to a boofuzz session, as in
     any boofuzz script.
 
-    Its module is imported only in the process that runs boofuzz.
+    Its module is imported only in the process that runs boofuzz. The built-in target `wire` needs
+    no graph, and leaves this empty.
     """
     check: Reference
     """A reference to a function `check(data: bytes, subject)` that sends one message sequence.
@@ -394,6 +397,15 @@ class Wire(Check):
     summary: str
     max_size_bytes: int = dataclasses.field(default=1 << 17, kw_only=True)
     timeout_s: float = dataclasses.field(default=20.0, kw_only=True)
+
+    @property
+    def engine_requires(self) -> tuple[str, str] | None:
+        """The requirement for boofuzz and the command that installs it, if there is a graph."""
+        return (BOOFUZZ, EXTRA) if self.graph else None
+
+    def inputs(self, subject: Subject) -> Inputs:
+        """Return the subject's own description of the inputs, or else that of the check."""
+        return subject.inputs or Inputs("", seeds=self.seeds, dictionary=None)
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -67,9 +67,13 @@ class Shelf:
 
     def judge(self, item: Item, search: Search, *, added: bool) -> None:
         """Record the verdict on the test case that `search` has just replayed."""
+        self.record(item, added=added, failed=search.explorer.failed)
+
+    def record(self, item: Item, *, added: bool, failed: bool) -> None:
+        """Record whether a stored input has added coverage, or has failed."""
         if self._backlog is not None and item.name:
             passed = NEEDED if added else IDLE
-            self._backlog.judge(item, SPENT if search.explorer.failed else passed)
+            self._backlog.judge(item, SPENT if failed else passed)
 
     def say(self) -> None:
         """Send the supervisor the verdicts recorded since the last call."""

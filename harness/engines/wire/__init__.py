@@ -1,1 +1,1 @@
-"""The wire engine: sends message sequences from boofuzz to a server, for `Wire` checks."""
+"""The wire engine: generates message sequences and sends them to a server, for `Wire` checks."""

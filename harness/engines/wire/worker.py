@@ -1,4 +1,7 @@
-"""The worker for `Wire` checks, which sends the seeds and then boofuzz's message sequences.
+"""The worker for `Wire` checks, which sends message sequences to a server.
+
+The built-in target `wire` has a guided search. A user's own check gets its seeds, and then the
+sequences of its boofuzz graph.
 
 boofuzz runs in its own process (`fuzzfarm.targets.toolkit.wire`), so it generates the next
 sequences while the server handles the earlier ones.
@@ -12,6 +15,7 @@ import pathlib
 import sys
 from collections.abc import Iterator
 
+from fuzzfarm.harness.engines.wire.guided import Guided
 from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.workers import lifecycle
@@ -20,6 +24,7 @@ from fuzzfarm.harness.workers.loading import Loaded
 from fuzzfarm.targets.toolkit import remarks
 from fuzzfarm.targets.toolkit.kinds import Wire
 from fuzzfarm.targets.toolkit.wire.dialogs import read
+from fuzzfarm.targets.toolkit.wire.player import Player
 from fuzzfarm.targets.toolkit.wire.source import Source
 
 
@@ -33,6 +38,8 @@ class Engine:
         self._graph = loaded.check.graph
         self._most_bytes = loaded.check.max_size_bytes
         self._executions = Executions(spec, channel, loaded)
+        is_guided = isinstance(loaded.adapter, Player)
+        self._guided = Guided(spec, channel, loaded, self._executions) if is_guided else None
 
     def fuzz(self) -> None:
         """Fuzz until SIGTERM arrives or `Spec.executions` executions are done.
@@ -40,10 +47,14 @@ class Engine:
         This never returns.
         """
         deadly = frozenset(self._spec.deadly)
+        is_needed = self._graph or self._guided is None
         # An unprintable byte takes up to six characters in the stored form.
-        source = Source(self._graph, self._spec.seed, self._most_bytes // 2, self._spec.farm)
+        arguments = self._graph, self._spec.seed, self._most_bytes // 2, self._spec.farm
+        source = iter(Source(*arguments)) if is_needed else None
         self._executions.begin()
-        for data in itertools.chain(self._seeds(), source):
+        if self._guided is not None:
+            self._guided.fuzz(source)
+        for data in itertools.chain(self._seeds(), source or ()):
             if len(data) > self._most_bytes:
                 continue
             if deadly and hashlib.sha256(data).hexdigest() in deadly:

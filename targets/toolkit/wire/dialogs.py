@@ -12,6 +12,7 @@ from __future__ import annotations
 import dataclasses
 import json
 from collections.abc import Iterable
+from json.encoder import encode_basestring_ascii
 from typing import Final
 
 SEND: Final = "send"
@@ -23,6 +24,8 @@ CLOSE: Final = "close"
 DIRECTIONS: Final = (SEND, RECEIVE, CLOSE)
 MOST_CONNECTIONS: Final = 16
 """The highest allowed connection number."""
+PASSWORD: Final = b"{password}"
+"""The placeholder that the target `wire` replaces with the server's password when it sends."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -65,7 +68,7 @@ def read(data: bytes) -> Dialog:
 
 
 def _line(message: Message) -> str:
-    record: dict[str, object] = {message.direction: message.data.decode("latin-1")}
-    if message.connection != 1:
-        record["connection"] = message.connection
-    return json.dumps(record) + "\n"
+    # Encoding only the string is five times as fast as encoding the whole object.
+    text = encode_basestring_ascii(message.data.decode("latin-1"))
+    number = "" if message.connection == 1 else f', "connection": {message.connection}'
+    return f'{{"{message.direction}": {text}{number}}}\n'

@@ -1,0 +1,125 @@
+"""Connects the search to a worker: its seeds, its corpus, its graph and its reports."""
+
+from __future__ import annotations
+
+import functools
+import hashlib
+import random
+import time
+from collections.abc import Iterator
+from typing import Final
+
+from fuzzfarm.harness.engines.choices.stored_cases import Shelf
+from fuzzfarm.harness.engines.wire import words
+from fuzzfarm.harness.engines.wire.feedback import Edges, Replies
+from fuzzfarm.harness.engines.wire.mutations import MOST_BYTES
+from fuzzfarm.harness.engines.wire.search import Search
+from fuzzfarm.harness.instrumentation import code_words
+from fuzzfarm.harness.protocol.channel import Channel
+from fuzzfarm.harness.protocol.messages import IMPORTED, INITIAL, SEARCH, Coverage
+from fuzzfarm.harness.protocol.spec import Spec
+from fuzzfarm.harness.workers.corpus_backlog import Item
+from fuzzfarm.harness.workers.executions import Executions
+from fuzzfarm.harness.workers.loading import Loaded
+from fuzzfarm.targets.toolkit import remarks
+from fuzzfarm.targets.toolkit.wire import dialogs
+from fuzzfarm.targets.toolkit.wire.dialogs import PASSWORD, SEND, Dialog, Message
+from fuzzfarm.targets.toolkit.wire.player import Exchange, Player
+
+RESTART_S: Final = 10.0
+"""The seconds after which a server is restarted, because a command may have changed its settings."""
+RESTART_FACTOR: Final = 40
+"""A server is used at least this many times as long as its restart takes."""
+_STEPS: Final = 32
+"""The number of steps between two looks at the clock and the shared corpus."""
+
+
+class Guided:
+    """The state of a worker whose subject is a `Player`."""
+
+    def __init__(self, spec: Spec, channel: Channel, loaded: Loaded, runner: Executions) -> None:
+        self._spec, self._channel, self._runner = spec, channel, runner
+        self._player: Player = loaded.adapter
+        self._most_bytes = loaded.check.max_size_bytes
+        self._deadly = frozenset(spec.deadly)
+        self._shelf = Shelf(spec, channel, self._most_bytes)
+        self._restart_s = time.monotonic() + RESTART_S
+
+    @functools.cached_property
+    def _search(self) -> Search:
+        self._execute(())  # only a running server shows whether it is instrumented
+        server, spec = self._player.server, self._spec
+        coverage = server.coverage if server.coverage and server.coverage.kind else None
+        found = coverage.words() if coverage else words.of_program(server.settings)
+        known = code_words.without_secrets(tuple(found), spec.secrets)
+        feedback = Edges(coverage) if coverage else Replies()
+        return Search(self._execute, feedback, self._keep, random.Random(spec.seed), known)
+
+    def fuzz(self, generated: Iterator[bytes] | None) -> None:
+        """Fuzz until the process ends. `generated` yields the sequences of a boofuzz graph."""
+        for data in self._shelf.begin():
+            if (seed := _seed(data)) is not None:
+                self._search.take(seed, is_seed=True)
+        for item in self._shelf.first():
+            self._take(item)
+        self._report(INITIAL)
+        while True:
+            for _ in range(_STEPS):
+                if generated is not None:
+                    self._search.offer(dialogs.read(next(generated)))
+                self._search.step()
+            if sum(map(self._take, self._shelf.portion())):
+                self._report(IMPORTED)
+            self._restart_if_due()
+
+    def _execute(self, dialog: Dialog) -> Exchange | None:
+        data = self._player.encode(dialog)
+        if len(data) > self._most_bytes:
+            return None
+        if self._deadly and hashlib.sha256(data).hexdigest() in self._deadly:
+            return None
+        if dialog and 0 <= self._spec.executions <= self._runner.count:
+            self._shelf.say()
+            self._runner.end()
+        result, _ = self._runner.run(data)
+        return result if isinstance(result, Exchange) else None
+
+    def _keep(self, dialog: Dialog) -> None:
+        if password := self._player.password:  # the search may learn it from a comparison
+            dialog = tuple(
+                Message(one.direction, one.data.replace(password, PASSWORD), one.connection)
+                for one in dialog
+            )
+        self._shelf.store(dialogs.write(dialog))
+        self._report(SEARCH)
+
+    def _take(self, item: Item) -> bool:
+        try:
+            dialog = dialogs.read(item.data)
+        except ValueError:
+            return False
+        added = self._search.take(dialog, is_seed=item.needed)
+        self._shelf.record(item, added=added, failed=self._search.failed)
+        return added
+
+    def _report(self, origin: str) -> None:
+        self._channel.say(Coverage(self._search.feedback.edges, self._search.features, origin))
+
+    def _restart_if_due(self) -> None:
+        began_s = time.monotonic()
+        if began_s >= self._restart_s and self._player.server.pid is not None:
+            self._player.close()
+            self._execute(())
+            took_s = time.monotonic() - began_s
+            self._restart_s = began_s + max(RESTART_S, RESTART_FACTOR * took_s)
+
+
+def _seed(data: bytes) -> Dialog | None:
+    """Return the sequence in a seed file. A file in another format holds one message."""
+    try:
+        return dialogs.read(data)
+    except ValueError:
+        if not data.startswith((b'{"send"', b'{"receive"', b'{"close"')):
+            return (Message(SEND, data[:MOST_BYTES]),)
+    remarks.remark("seeds skipped (not valid message sequences)")
+    return None

@@ -1,0 +1,168 @@
+"""The search for message sequences that reach new behaviour of a server."""
+
+from __future__ import annotations
+
+import collections
+import random
+import time
+from collections.abc import Callable, Collection, Iterator, Sequence
+from typing import Final, NamedTuple
+
+from fuzzfarm.harness.engines.wire.feedback import Feedback
+from fuzzfarm.harness.engines.wire.mutations import Mutator
+from fuzzfarm.harness.engines.wire.operands import Replacements
+from fuzzfarm.harness.engines.wire.pool import Pool
+from fuzzfarm.harness.engines.wire.throttle import Throttle
+from fuzzfarm.targets.toolkit.wire.dialogs import RECEIVE, Dialog
+from fuzzfarm.targets.toolkit.wire.player import Exchange
+
+FAILURE_COST: Final = 500.0
+"""The cost of an input after which the server must be restarted, in ordinary executions."""
+HELD_COST: Final = 20.0
+SLOW_S: Final = 0.02
+SLOW_FACTOR: Final = 10
+"""A sequence is slow if each message takes this many times the usual time, and all `SLOW_S`."""
+STRIKES: Final = 3
+"""The number of times that a feature may fail to repeat before it counts as unstable."""
+MOST_TRIMS: Final = 12
+Execute = Callable[[Dialog], Exchange | None]
+"""A function that runs a sequence, and returns None if it failed."""
+
+
+class Trial(NamedTuple):
+    """The result of one execution. `cost` is counted in ordinary executions."""
+
+    exchange: Exchange | None
+    features: Collection[int]
+    cost: float
+    is_slow: bool = False
+
+
+class Search:
+    """A pool of sequences, and the loop that mutates them.
+
+    `keep` receives each sequence that the search adds to the pool.
+    """
+
+    def __init__(
+        self,
+        execute: Execute,
+        feedback: Feedback,
+        keep: Callable[[Dialog], None],
+        rng: random.Random,
+        words: Sequence[bytes],
+    ) -> None:
+        self._execute, self.feedback, self._keep = execute, feedback, keep
+        self._random = rng.random
+        self._mutator, self._pool, self._throttle = Mutator(rng, words), Pool(rng), Throttle(rng)
+        self._replacements = Replacements(rng, self._mutator.operands)
+        self._strikes: collections.Counter[int] = collections.Counter()
+        self._usual_s = 0.0
+        """An estimate of the median time for one message."""
+        self.features = 0
+        self.failed = False
+        """Whether the sequence that was last passed to `take` failed."""
+
+    def step(self) -> None:
+        """Run one new sequence."""
+        if self._replacements and self._random() < 0.5:
+            self.offer(self._replacements.take())
+            return
+        entry = self._pool.choose()
+        entry.spent += self.offer(self._mutator.mutate(entry.dialog))
+
+    def offer(self, dialog: Dialog) -> float:
+        """Run a sequence, keep a short form of it if it reaches new features, and return its cost."""
+        if not dialog or not self._throttle.admits(dialog):
+            return 1.0
+        first = self._run(dialog)
+        if first.features and (confirmed := self._confirmed(dialog, first)):
+            dialog = self._trimmed(dialog, confirmed.features)
+            self._add(dialog, confirmed)
+            self._keep(dialog)
+        return first.cost
+
+    def take(self, stored: Dialog, *, is_seed: bool) -> bool:
+        """Run a stored sequence, and return whether it reached new features.
+
+        A seed is mutated even if it did not, because it shows a valid use of the protocol.
+        """
+        for message in stored:
+            self._mutator.words.add_from(message.data)
+        dialog = tuple(message for message in stored if message.direction != RECEIVE)
+        first = self._run(dialog)
+        self.failed = first.exchange is None
+        confirmed = self._confirmed(dialog, first) if first.features else None
+        if confirmed is not None:
+            self._add(dialog, confirmed)
+        elif is_seed and first.exchange is not None and not first.exchange.is_held:
+            self._add(dialog, first._replace(features=()))
+        return confirmed is not None
+
+    def _run(self, dialog: Dialog) -> Trial:
+        began_s = time.monotonic()
+        exchange = self._execute(dialog)
+        took_s = time.monotonic() - began_s
+        if exchange is None or exchange.is_void:
+            self._throttle.charge(dialog, FAILURE_COST)
+            return Trial(None, (), FAILURE_COST)
+        if exchange.is_held:
+            self._throttle.charge(dialog, HELD_COST)
+            return Trial(exchange, (), HELD_COST, is_slow=True)
+        steps = len(dialog) + 2
+        each_s = took_s / steps
+        usual_s = self._usual_s or min(each_s, SLOW_S)
+        self._usual_s = usual_s * (1.02 if each_s > usual_s else 0.98)
+        is_slow = took_s > SLOW_S and each_s > SLOW_FACTOR * usual_s
+        cost = HELD_COST if is_slow else steps / 4
+        return Trial(exchange, self.feedback.new_features(exchange), cost, is_slow)
+
+    def _confirmed(self, dialog: Dialog, first: Trial) -> Trial | None:
+        """Run a sequence again, and return the features that repeat, unless it is slow."""
+        again = self._run(dialog)
+        if again.exchange is None or again.exchange.is_held:
+            return None
+        if first.is_slow and again.is_slow:  # one slow run may be the fault of a busy machine
+            self._throttle.charge(dialog, FAILURE_COST / 2)
+            return None
+        lost = set(first.features).symmetric_difference(again.features)
+        self._strikes.update(lost)
+        unstable = [feature for feature in lost if self._strikes[feature] >= STRIKES]
+        if unstable:
+            self.feedback.accept((), unstable)
+        stable = set(first.features) - lost
+        return again._replace(features=stable) if stable else None
+
+    def _trimmed(self, dialog: Dialog, features: Collection[int]) -> Dialog:
+        """Return the sequence without the messages that its new features do not need."""
+        tries = MOST_TRIMS
+        size = len(dialog) // 2
+        while size and tries:
+            for shorter in _without(dialog, size):
+                tries -= 1
+                if set(self._run(shorter).features).issuperset(features):
+                    dialog, size = shorter, min(2 * size, len(shorter))
+                    break
+                if not tries:
+                    break
+            size //= 2
+        return dialog
+
+    def _add(self, dialog: Dialog, trial: Trial) -> None:
+        edges = self.feedback.edges
+        self.feedback.accept([*trial.features], ())
+        self.features += len(trial.features)
+        # A sequence that only repeats known edges more often is a poor start for mutations.
+        is_new = self.feedback.edges > edges or not trial.features
+        self._pool.add(dialog, 1.0 if is_new else 0.2)
+        self._mutator.learn(dialog)
+        for connection in trial.exchange.connections if trial.exchange else ():
+            for reply in connection.received[:8]:
+                self._mutator.words.add_from(reply)
+        if self._run(dialog).exchange is not None:
+            self._replacements.learn(dialog, self.feedback.comparisons())
+
+
+def _without(dialog: Dialog, size: int) -> Iterator[Dialog]:
+    for start in range(0, len(dialog), size):
+        yield dialog[:start] + dialog[start + size :]

@@ -1,0 +1,215 @@
+"""Plays message sequences against a server whose protocol is unknown.
+
+Each message is sent when the server has replied to the previous one or has come to rest. The
+sending side is closed only after that, because many servers drop the input that is still pending.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import functools
+import socket
+import time
+from typing import Final
+
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit import remarks
+from fuzzfarm.targets.toolkit.kinds import Running
+from fuzzfarm.targets.toolkit.notes import note
+from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
+from fuzzfarm.targets.toolkit.servers.launcher import Server
+from fuzzfarm.targets.toolkit.wire import dialogs
+from fuzzfarm.targets.toolkit.wire.activity import Activity
+from fuzzfarm.targets.toolkit.wire.connections import Connection, Dialer
+from fuzzfarm.targets.toolkit.wire.dialogs import CLOSE, PASSWORD, SEND, Dialog
+from fuzzfarm.targets.toolkit.wire.waiting import Delays, Stuck, Waiter, is_readable
+from fuzzfarm.targets.toolkit.world.hang_detection import FROZEN, HANGS, Undecided, disturbed
+
+GREETING_S: Final = 0.1
+"""The seconds for which the first connection waits to see whether the server speaks first."""
+MOST_SILENT: Final = 30
+"""The number of exchanges in a row without any response after which a server is restarted."""
+MOST_READS: Final = 64
+"""The number of reads after the last message, beyond which the replies count as endless."""
+_REST_LOOKS: Final = 200
+_SILENT: Final = "the server neither replies nor closes connections: restart it"
+_REFUSING: Final = "the server does not accept connections: check its log and its limits"
+
+
+@dataclasses.dataclass(slots=True)
+class Exchange:
+    """The outcome of one message sequence that the server did not fail on."""
+
+    connections: list[Connection] = dataclasses.field(default_factory=list)
+    is_held: bool = False
+    """Whether the server kept a connection open although it usually closes them."""
+    is_void: bool = False
+    """Whether the server was lost for a reason that is no finding, such as a clean exit."""
+
+
+class Player(Running):
+    """A client that learns how a server behaves: whether it greets, and how late it responds."""
+
+    def __init__(self, server: Server) -> None:
+        self.server = server
+        self.password = server.settings.secret().encode()
+        self._dialer, self._waiter = Dialer(), Waiter()
+        self._greetings, self._replies, self._closes = Delays(), Delays(), Delays()
+        self._greets: bool | None = None
+        self._is_watchable = True
+        self._address = ("", 0)
+        self._closing = 0.5
+        """The recent share of the connections that the server closed after the client did."""
+        self._silent = 0
+        self._has_responded = False
+        self._encoded: tuple[bytes, Dialog] = (b"", ())
+
+    def encode(self, dialog: Dialog) -> bytes:
+        """Return the stored form of a sequence, which `play` then need not decode."""
+        self._encoded = dialogs.write(dialog), dialog
+        return self._encoded[0]
+
+    def play(self, data: bytes) -> Exchange:
+        """Send a stored message sequence, and return the replies.
+
+        Raise ServerFailure if the server dies or hangs, and FarmError if `data` is malformed.
+        """
+        try:
+            dialog = self._encoded[1] if data is self._encoded[0] else dialogs.read(data)
+        except ValueError as error:
+            raise FarmError(f"the input is not a message sequence: {error}") from None
+        exchange = Exchange()
+        try:
+            self._watch(dialog, exchange)
+        except Undecided as undecided:
+            undecided.remark()
+            exchange.is_void = True
+        except ServerFailure as failure:
+            if failure.code != 0:
+                raise
+            remarks.remark("restarts after the server exited with code 0")
+            exchange.is_void = True
+        finally:
+            for number, connection in enumerate(exchange.connections, 1):
+                connection.socket.close()
+                note(f"client {number} sent", functools.partial(b"".join, connection.sent))
+                note(f"client {number} received", functools.partial(b"".join, connection.received))
+        return exchange
+
+    def close(self) -> None:
+        """Stop the server if the farm started it. The next sequence starts it again."""
+        self.server.stop()
+        self._address = ("", 0)
+
+    def _watch(self, dialog: Dialog, exchange: Exchange) -> None:
+        try:
+            with self.server.watch():
+                self._meet()
+                if self.server.coverage is not None:
+                    self.server.coverage.begin()
+                self._exchange(dialog, exchange)
+        except Stuck as stuck:
+            self.close()
+            if str(stuck) == HANGS:
+                raise ServerFailure("the server hangs", None, "") from None
+            if str(stuck) == FROZEN:
+                raise disturbed(FROZEN) from None
+            raise Undecided("restarts of a server that did not come to rest") from None
+        except OSError:  # a command may have closed the port, or blocked the server
+            self.close()
+            raise Undecided("connections that the server did not accept", _REFUSING) from None
+        self._notice_silence(exchange)
+
+    def _meet(self) -> None:
+        """Start the server if necessary, and find out how to wait for it."""
+        address, waiter = self.server.address, self._waiter
+        pid = self.server.pid
+        if address == self._address and (waiter.activity is None or waiter.activity.pid == pid):
+            return
+        if waiter.activity is not None:
+            waiter.activity.close()
+        waiter.activity = Activity(pid) if pid is not None and self._is_watchable else None
+        if self._greets is None:
+            if waiter.activity is not None and not _comes_to_rest(waiter.activity):
+                waiter.activity.close()
+                waiter.activity, self._is_watchable = None, False
+            with self._dialer.connect(address).socket as probe:
+                self._greets = waiter.settle(probe) or is_readable(probe, GREETING_S)
+                with contextlib.suppress(OSError):  # unread bytes would make the close a reset
+                    probe.recv(1 << 16, socket.MSG_DONTWAIT)
+        waiter.settle()
+        self._address = address
+
+    def _exchange(self, dialog: Dialog, exchange: Exchange) -> None:
+        waiter = self._waiter
+        opened: dict[int, Connection] = {}
+        last = None
+        for message in dialog:
+            connection = opened.get(message.connection)
+            if message.direction == SEND:
+                if last is not None and connection is not last:
+                    waiter.settle()  # the order of two clients must not depend on a race
+                if connection is None:
+                    connection = opened[message.connection] = self._open(exchange)
+                if not connection.has_ended:
+                    self._send(connection, message.data)
+                last = connection
+            elif message.direction == CLOSE and connection is not None:
+                self._finish(opened.pop(message.connection), exchange)
+        for connection in opened.values():
+            self._finish(connection, exchange)
+        waiter.settle()  # a dying server closes its connections first
+
+    def _open(self, exchange: Exchange) -> Connection:
+        connection = self._dialer.connect(self._address)
+        exchange.connections.append(connection)
+        if self._greets and self._waiter.readable(connection.socket, self._greetings):
+            connection.receive()
+            self._waiter.settle()
+        return connection
+
+    def _send(self, connection: Connection, data: bytes) -> None:
+        if connection.received:
+            connection.receive()  # the rest of an earlier reply must not pass for the next one
+        connection.send(data.replace(PASSWORD, self.password) if self.password else data)
+        if data and self._waiter.readable(connection.socket, self._replies):
+            connection.receive()
+
+    def _finish(self, connection: Connection, exchange: Exchange) -> None:
+        """Let the server finish, close the sending side, and read until the server closes too."""
+        if not connection.has_ended:
+            self._waiter.settle()
+            with contextlib.suppress(OSError):  # the server may have reset the connection
+                connection.socket.shutdown(socket.SHUT_WR)
+            for _ in range(MOST_READS):
+                if not self._waiter.readable(connection.socket, self._closes):
+                    break
+                connection.receive()
+                if connection.has_ended:
+                    break
+            exchange.is_held |= not connection.has_ended and self._closing > 0.75
+            self._closing += (connection.has_ended - self._closing) / 50
+        connection.socket.close()
+
+    def _notice_silence(self, exchange: Exchange) -> None:
+        """Restart a server that a command has put to sleep, or every later input would pass."""
+        if any(one.received or one.has_ended for one in exchange.connections):
+            self._silent, self._has_responded = 0, True
+        elif exchange.connections and self._has_responded:
+            self._silent += 1
+            if self._silent >= MOST_SILENT and self.server.pid is None:
+                remarks.untested(_SILENT)
+            elif self._silent >= MOST_SILENT:
+                remarks.remark("restarts of a server that stopped responding")
+                self._silent, self._has_responded = 0, False
+                self.close()
+
+
+def _comes_to_rest(activity: Activity) -> bool:
+    """Return whether a server without clients is ever idle. One that polls in a loop is not."""
+    for _ in range(_REST_LOOKS):
+        if activity.is_idle():
+            return True
+        time.sleep(0.005)
+    return False
