@@ -7,7 +7,7 @@ import click
 from fuzzfarm.harness.subcommands import Verbs, python_option
 
 VERBS = (
-    *("list", "suggest", "run", "gate", "replay", "new", "instrument"),
+    *("list", "suggest", "record", "run", "gate", "replay", "new", "instrument"),
     *("coverage", "corpus", "clean", "doctor"),
 )
 OFFERS = "fuzzfarm.verbs"
