@@ -1,4 +1,4 @@
-"""Guesses the length fields of a message, so that a mutation can keep them right or make them lie."""
+"""Guesses the length fields of a message, so that a mutation can adjust or falsify them."""
 
 from __future__ import annotations
 

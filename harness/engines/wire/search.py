@@ -72,7 +72,7 @@ class Search:
         entry.spent += self.offer(self._mutator.mutate(entry.dialog))
 
     def offer(self, dialog: Dialog) -> float:
-        """Run a sequence, keep a short form of it if it reaches new features, and return its cost."""
+        """Run a sequence, keep a short form of it if it is novel, and return its cost."""
         if not dialog or not self._throttle.admits(dialog):
             return 1.0
         first = self._run(dialog)
