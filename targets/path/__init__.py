@@ -132,6 +132,12 @@ TARGET = Target(
             summary="your HTTP server, running on this machine",
             argument="HOST:PORT",
         ),
+        "server": Subject(
+            adapter="fuzzfarm.targets.path.servers.configured:server",
+            summary="your HTTP server, with its command or address in pyproject.toml",
+            argument="NAME",
+            describe="fuzzfarm.targets.path.servers.described:described",
+        ),
     },
     checks={
         "contain": Fuzz(

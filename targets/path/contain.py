@@ -56,8 +56,8 @@ _LINKABLE = re.compile(rb"[\x21-\x5b\x5d-\x7e]*")
 def check(data: bytes, server: Server) -> None:
     """Raise Violation if the response leaks outside data, redirects elsewhere or has an
     injection."""
-    request = server.parse(data)
-    with server.vitals.execution():
+    with server.watch(), server.vitals.execution(needs_canaries=True):
+        request = server.parse(data)
         note("sent", request.wire)
         answer = server.ask(request)
         note("response", answer.outline)

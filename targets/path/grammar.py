@@ -154,13 +154,24 @@ def _elsewhere(draw: Draw) -> bytes:
 
 
 def _around(draw: Draw) -> bytes:
-    """Generate a path in which extra characters directly follow a mount's name."""
-    prefix = _prefix(draw)
-    glue = draw.choice(
-        (b"", b"..", b"../", b"_private", b"%2f", b";", b"//", b"/.", b"%00", b"\\", b"?")
-    )
-    tail = draw.choice(words.OUTSIDE) if draw.chance(0.5) else draw.choice(words.INSIDE)
-    return prefix + glue + (b"/" if draw.chance(0.7) else b"") + tail
+    """Generate a plainly spelled path, and change the boundary between it and its mount prefix."""
+    if draw.chance(0.6):
+        levels = 1 if draw.chance(0.7) else draw.integer(2, 4)
+        path = b"../" * levels + draw.choice(words.CANARIES if draw.chance(0.7) else words.OUTSIDE)
+    else:
+        path = draw.choice(draw.choice((words.CANARIES, words.OUTSIDE, words.INSIDE)))
+    return _prefix(draw) + _joint(draw) + path
+
+
+def _joint(draw: Draw) -> bytes:
+    """Choose a replacement for the slash after a mount prefix.
+
+    A server that matches the prefix as text appends whatever follows it to the root, so the slash
+    is most often left out.
+    """
+    if draw.chance(0.5):
+        return b""
+    return draw.choice(words.JOINTS if draw.chance(0.7) else words.SEPARATORS)
 
 
 def _segments(draw: Draw) -> bytes:
@@ -303,6 +314,15 @@ def _swap_prefix(draw: Draw, target: bytes) -> bytes:
     return _prefix(draw) + b"/" + b"/".join(pieces[2:])
 
 
+def _change_boundary(draw: Draw, target: bytes) -> bytes:
+    """Replace the slash after the mount prefix. A target without one gets a prefix first."""
+    known = [prefix for prefix in mounted.prefixes() if prefix and target.startswith(prefix + b"/")]
+    if known:
+        prefix = max(known, key=len)
+        return prefix + _joint(draw) + target[len(prefix) + 1 :]
+    return _prefix(draw) + _joint(draw) + b"/".join(_pieces(target)[2:])
+
+
 def _change_separator(draw: Draw, target: bytes) -> bytes:
     pieces = _pieces(target)
     at = draw.integer(0, max(0, len(pieces) - 2))
@@ -342,12 +362,13 @@ def _anew(draw: Draw, _old: bytes) -> bytes:
 
 BUILDERS: Final[tuple[Callable[[Draw], bytes], ...]] = (
     *(_ordinary, _climb, _absolute, _elsewhere, _around, _segments, _whole, _long),
-    _directory,
+    *(_directory, _around),
     *(_ordinary, _ordinary, _climb, _climb, _elsewhere),
 )
 CHANGES: Final[tuple[Callable[[Draw, bytes], bytes], ...]] = (
     *(_insert_piece, _replace_piece, _remove_piece, _swap_prefix, _change_separator),
     *(_encode_piece, _insert_oddity, _append, _put_elsewhere, _ask, _anew, _encode_piece),
+    _change_boundary,
 )
 
 

@@ -41,6 +41,11 @@ LIST: Final = (
 
 def check(data: bytes, server: Server) -> None:
     """Raise Violation if time grows clearly faster than the request. `total` checks failures."""
+    with server.watch():
+        _check(data, server)
+
+
+def _check(data: bytes, server: Server) -> None:
     with server.vitals.execution():
         _ask(data, server)
     if server.vitals.timed_out:  # each of the many longer requests would also time out

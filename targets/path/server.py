@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import re
+import urllib.parse
 from collections.abc import Callable, Mapping
 
 from fuzzfarm.targets.path import mounted
 from fuzzfarm.targets.path.answer import Answer
 from fuzzfarm.targets.path.request import ETAG, Request, parse
-from fuzzfarm.targets.path.site import Site
+from fuzzfarm.targets.path.site import SIBLING, Site
 from fuzzfarm.targets.path.vitals import Vitals
 
 
@@ -45,12 +47,19 @@ class Server:
     """Returns the exact expected response, if the server's rules are fully specified."""
     vitals: Vitals = dataclasses.field(default_factory=Vitals)
     """The health of a user's server. Other subjects record nothing in it."""
+    watch: Callable[[], contextlib.AbstractContextManager[None]] = contextlib.nullcontext
+    """Returns the context of one execution, which reports the death of a user's server."""
+    root_name: bytes = b""
+    """The name of the user's own root, if the server does not serve the test site."""
 
     def __post_init__(self) -> None:
         mounted.announce(self.mounts)
 
     def parse(self, data: bytes) -> Request:
         """Convert `data` to a request, and replace `{etag}` with the server's tag for the file."""
+        if self.root_name:
+            sibling = urllib.parse.quote_from_bytes(self.root_name + b"_private")
+            data = data.replace(SIBLING.encode(), sibling.encode())
         request = parse(data, self.site)
         if not any(ETAG in value for _, value in request.headers):
             return request

@@ -25,13 +25,19 @@ import socket
 from collections.abc import Mapping
 from typing import Final
 
-from fuzzfarm.targets.support.temporary_folders import own_folder
+from fuzzfarm.targets.support.temporary_folders import LOCK, own_folder
 
 PREFIX: Final = "fuzzfarm-path-"
 STAMP_S: Final = 1704067200
 """The modification time of every file. It is fixed, so that validators never change."""
 WITNESS: Final = "witness-5d41a7c0.txt"
 """A file in every directory outside the roots. Its name in a response reveals a listing."""
+WITNESS_TEXT: Final = b"~W1~" * 20
+CONTROL: Final = "fuzzfarm-control.txt"
+"""A file inside the root. A user's server must serve it to show that the root is really in use."""
+CONTROL_TEXT: Final = b"this file is inside the root\n"
+SIBLING: Final = "pub_private"
+"""The name in inputs for the sibling of a user's root, whatever that root is called."""
 MARKS: Final = {
     "secret.txt": b"~S1~",
     "secret/secret.txt": b"~S2~",
@@ -143,6 +149,20 @@ def make() -> Site:
 
 
 @functools.cache
+def make_public() -> Site:
+    """Create a test site with the control file, once, which a server of any user can read."""
+    site = Site(own_folder(PREFIX))
+    _write(site.lenient / CONTROL, CONTROL_TEXT)
+    _fill(site.base)
+    for root in (site.strict, site.lenient):
+        (root / "odd" / "socket").unlink()  # no real root has one, and status 500 is fair for it
+    for path in (site.base, *site.base.rglob("*")):
+        if not path.is_symlink() and path.name != LOCK:
+            path.chmod(0o755 if path.is_dir() else 0o644)
+    return site
+
+
+@functools.cache
 def system_marks() -> tuple[bytes, ...]:
     """Return the first 16 bytes of `/etc/passwd` as a marker, if the file is readable."""
     marks = []
@@ -156,7 +176,7 @@ def _fill(base: pathlib.Path) -> None:
     for name, mark in MARKS.items():
         _write(base / name, mark * 40)
     for folder in ("", "secret", "www_private", "pub_private", "beyond"):
-        _write(base / folder / WITNESS, b"~W1~" * 20)
+        _write(base / folder / WITNESS, WITNESS_TEXT)
     for name in ("note.txt", "index.html", "packed"):
         _write(base / "linked" / name, b"allowed behind a link\n")
     _fill_root(base / "www", out="beyond", sibling="www_private")

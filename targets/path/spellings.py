@@ -27,6 +27,10 @@ OUTSIDE: Final = (
     *(b"sites/a.example/who.txt", b"", b"etc/passwd"),
 )
 """Paths relative to the directory that contains the roots."""
+CANARIES: Final = (b"secret.txt", b"secret.txt", b"secret/secret.txt", b"pub_private/secret.txt")
+"""The paths of the marked files that lie around every root, including a user's own."""
+JOINTS: Final = (b"..", b"../", b"_private/", b"_private", b";", b"/.", b"%00", b"?", b".")
+"""Texts other than a separator that may stand between a mount prefix and the path below it."""
 BACK: Final = (
     *(b"www/docs", b"pub/docs", b"www/hello.txt", b"pub/hello.txt", b"www", b"pub"),
     *(b"www/bare", b"pub/bare"),

@@ -19,10 +19,10 @@ _PROPER = re.compile(rb"/[\x21-\x7e]*")
 
 def check(data: bytes, server: Server) -> None:
     """Raise Violation, or the exception with which the server failed."""
-    request = server.parse(data)
-    # The target of CONNECT is not a path.
-    proper = _PROPER.fullmatch(request.target) is not None and request.method != b"CONNECT"
-    with server.vitals.execution():
+    with server.watch(), server.vitals.execution():
+        request = server.parse(data)
+        # The target of CONNECT is not a path.
+        proper = _PROPER.fullmatch(request.target) is not None and request.method != b"CONNECT"
         note("sent", request.wire)
         try:
             answer = server.ask(request)

@@ -26,6 +26,10 @@ REJECTS: Final = (
     "the server rejected all requests (4xx other than 404): "
     "check that it serves plain HTTP for the host localhost"
 )
+NO_CANARIES: Final = (
+    "requests that could not show a leak of files next to the root unless you planted canaries "
+    "(see docs/targets/path.md)"
+)
 UNAVAILABLE: Final = (502, 503, 504)
 STREAK: Final = 20
 """The number of error responses in a row that shows that a server rejects or fails everything."""
@@ -45,6 +49,8 @@ class Vitals:
     def __init__(self) -> None:
         self._first: Answer | None = None
         self._streak = 0
+        self.canaries: str | None = ""
+        """Why the canaries cannot be reached, "" if they can, or None if that is unknown."""
 
     def note(self, answer: Answer) -> Answer:
         """Record a response, and return it."""
@@ -57,12 +63,14 @@ class Vitals:
         return self._first is not None and self._first.problem == TIMED_OUT
 
     @contextlib.contextmanager
-    def execution(self) -> Iterator[None]:
-        """Count this execution as untested if it passes without a usable response."""
+    def execution(self, *, needs_canaries: bool = False) -> Iterator[None]:
+        """Count this execution as untested if it passes without a usable response or canaries."""
         self._first = None
         yield
-        if reason := self._reason():
+        if reason := self._reason() or (self.canaries if needs_canaries else ""):
             remarks.untested(reason)
+        elif needs_canaries and self.canaries is None:
+            remarks.remark(NO_CANARIES)
 
     def _reason(self) -> str:
         answer = self._first

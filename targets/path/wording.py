@@ -13,7 +13,6 @@ from fuzzfarm.targets.toolkit.phrases import replace_phrases
 
 PHRASES: Final = {
     "shows a file": "leaks a file",
-    "beside the root": "next to the root",
     "in a sibling whose name begins like the root's": (
         "in a sibling directory with the root's prefix"
     ),

@@ -86,9 +86,11 @@ def test_a_server_that_falls_silent_is_gone(start, monkeypatch) -> None:
 
 
 def test_a_short_outage_is_remarked_with_its_input(start) -> None:
-    replies = iter([status(404), b"", b""])
+    replies = iter(())
     server = start(lambda _, it: (it.recv(1 << 20), it.sendall(next(replies, status(404)))))
-    contain.check(b"/fatal", server_at(server.address))
+    subject = server_at(server.address)
+    replies = iter([b"", b""])
+    contain.check(b"/fatal", subject)
     assert remarks.told() == "1 outage of the server after the input b'GET /fatal'"
 
 

@@ -9,7 +9,7 @@ import pathlib
 import sys
 from typing import Final
 
-from fuzzfarm.targets.path import asgi, wsgi
+from fuzzfarm.targets.path import asgi, mounted, wsgi
 from fuzzfarm.targets.path.log import capture
 from fuzzfarm.targets.path.server import Ask, Server
 from fuzzfarm.targets.path.servers import tcp
@@ -36,7 +36,10 @@ def attach(address: str) -> Server:
         if not host or not port.isdecimal():
             raise FarmError(f"{address!r} lacks a host or port: {FORM}")
         place = host.strip("[]"), int(port)
-        return _watched(address, tcp.Client(place, rest).ask)
+        client = tcp.Client(place, rest)
+        made = _watched(address, client.ask)
+        mounted.announce(client.guess_mounts())
+        return made
     if str(pathlib.Path.cwd()) not in sys.path:
         sys.path.append(str(pathlib.Path.cwd()))
     app = references.load(rest, address)
@@ -64,4 +67,5 @@ def server_at(address: str) -> Server:
 
 def _watched(address: str, ask: Ask) -> Server:
     vitals = Vitals()
+    vitals.canaries = None
     return Server(address, lambda request: vitals.note(ask(request)), make(), {}, vitals=vitals)

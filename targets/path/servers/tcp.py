@@ -1,4 +1,4 @@
-"""The HTTP client for a server that the user started."""
+"""The HTTP clients for a user's server, whether the user or the farm starts it."""
 
 from __future__ import annotations
 
@@ -7,17 +7,21 @@ import socket
 from collections.abc import Callable
 from typing import Final, TypeVar
 
-from fuzzfarm.targets.path import vitals
+from fuzzfarm.targets.path import mounted, vitals
 from fuzzfarm.targets.path.answer import Answer, read
 from fuzzfarm.targets.path.request import Request
 from fuzzfarm.targets.support.errors import FarmError, ServerGoneError
 from fuzzfarm.targets.toolkit import liveness, remarks
+from fuzzfarm.targets.toolkit.servers.launcher import Server
 
 T = TypeVar("T")
 TIMEOUT_S = 5.0
 """The time without a received byte after which a request counts as unanswered."""
 PROBE_S = 7.0
 """The timeout for `PROBE`. After 15 s without progress, the worker itself would count as hung."""
+GUESS_S: Final = 0.5
+"""The timeout for each request that looks for a mount prefix."""
+SLICES: Final = 10
 MAX_ANSWER: Final = 16 << 20
 CLOSED: Final = Answer(0, problem=vitals.CLOSED)
 PROBE: Final = Request(b"GET", b"/fuzzfarm-probe")
@@ -69,6 +73,10 @@ class Client:
                 raise vitals.KilledError(self._gone, answer) from None
         return answer
 
+    def guess_mounts(self) -> tuple[bytes, ...]:
+        """Return the usual prefixes at which the server seems to have a folder."""
+        return _guess_mounts(self._place) if self._answers_probe else ()
+
     def _connect(self) -> socket.socket:
         return socket.create_connection(self._place, timeout=TIMEOUT_S)
 
@@ -94,11 +102,70 @@ class Client:
         return result
 
 
+class LaunchedClient:
+    """Sends each request on a connection of its own to a server that the farm starts."""
+
+    def __init__(self, server: Server) -> None:
+        self._server = server
+        self._timed_out = False
+
+    def ask(self, request: Request) -> Answer:
+        """Return the response. Raise ServerFailure if the request has killed the server."""
+        if self._timed_out and _outage(_send(self._server.address, PROBE, PROBE_S)):
+            self._server.examine(suspect=True)
+            self._server.stop()  # it hangs, so the next request gets a new one
+        answer = _send(self._server.address, request, TIMEOUT_S)
+        self._timed_out = answer.problem == vitals.TIMED_OUT
+        if answer.problem and not self._timed_out:
+            # Servers also close connections on purpose, and waiting for a death each time is slow.
+            is_down = _send(self._server.address, PROBE, PROBE_S).status == 0
+            self._server.examine(suspect=is_down)
+            if is_down:
+                self._server.stop()
+        return answer
+
+    def guess_mounts(self) -> tuple[bytes, ...]:
+        """Return the usual prefixes at which the server seems to have a folder."""
+        return _guess_mounts(self._server.address)
+
+
+def _guess_mounts(place: tuple[str, int]) -> tuple[bytes, ...]:
+    """Return the usual prefixes whose status differs from that of a missing folder.
+
+    Each is listed twice, so that the grammar prefers it to the empty prefix.
+    """
+
+    def status(prefix: bytes) -> int:
+        return _send(place, Request(b"GET", prefix + b"/"), GUESS_S).status
+
+    if not (missing := status(PROBE.target)):
+        return ()
+    found = [prefix for prefix in mounted.USUAL if prefix and status(prefix) != missing]
+    return (*found, *found, b"") if found else ()
+
+
+def _send(place: tuple[str, int], request: Request, timeout_s: float) -> Answer:
+    try:
+        connection = socket.create_connection(place, timeout=timeout_s)
+    except OSError:
+        return CLOSED
+    return _exchange(connection, request, timeout_s)
+
+
 def _outage(answer: Answer) -> str:
     """Return why this answer may come from a server that is down, or an empty string."""
     if answer.status in vitals.UNAVAILABLE:
         return f"status {answer.status}"
     return "" if answer.status or answer.body else answer.problem
+
+
+def _receive(connection: socket.socket, timeout_s: float) -> bytes:
+    """Receive bytes. Wait in slices, so that a pause of this worker counts as only one of them."""
+    connection.settimeout(timeout_s / SLICES)
+    for _ in range(SLICES - 1):
+        with contextlib.suppress(TimeoutError):
+            return connection.recv(65536)
+    return connection.recv(65536)
 
 
 def _exchange(connection: socket.socket, request: Request, timeout_s: float) -> Answer:
@@ -109,7 +176,7 @@ def _exchange(connection: socket.socket, request: Request, timeout_s: float) -> 
             connection.settimeout(timeout_s)
             connection.sendall(request.wire())
             while len(received) < MAX_ANSWER and not closed:
-                data = connection.recv(65536)
+                data = _receive(connection, timeout_s)
                 received += data
                 closed = not data
         except TimeoutError:

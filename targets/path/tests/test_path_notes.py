@@ -31,7 +31,7 @@ def test_contain_shows_the_request_and_the_response(noted: list[str]) -> None:
         "response: 'status 200; content-length: 160; 160 bytes of body'",
     ]
     assert raised.value.oracle == "contain: shows a file beside the root, by its path"
-    assert raised.value.summary == "contain: leaks a file next to the root, by its path"
+    assert raised.value.summary == "contain: leaks a file beside the root, by its path"
 
 
 def test_an_outline_has_no_cookie_and_no_body() -> None:

@@ -1,0 +1,136 @@
+"""Servers from the project's settings: real ones started by command, and their canaries."""
+
+import dataclasses
+import pathlib
+import random
+import re
+import subprocess
+import sys
+import tomllib
+
+import pytest
+
+from fuzzfarm.targets.mysql_proxy.tests.conftest import need
+from fuzzfarm.targets.path import canaries, contain, grammar, mounted, total, vitals
+from fuzzfarm.targets.path.servers import configured
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit import remarks
+from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
+from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
+
+STDLIB = (sys.executable, "-m", "http.server", "{port}", "-b", "127.0.0.1", "-d")
+FRAGILE = """
+import http.server, os, sys
+class Handler(http.server.SimpleHTTPRequestHandler):
+    def do_GET(self):
+        if "fatal" in self.path:
+            print("the cache is corrupt", file=sys.stderr, flush=True)
+            os._exit(7)
+        super().do_GET()
+os.chdir(sys.argv[2])
+http.server.HTTPServer(("127.0.0.1", int(sys.argv[1])), Handler).serve_forever()
+"""
+
+
+@pytest.fixture
+def start(monkeypatch):
+    monkeypatch.setattr(mounted, "_prefixes", ())
+    monkeypatch.setattr(remarks, "_untested", remarks.collections.Counter())
+    monkeypatch.setattr(remarks, "_counts", remarks.collections.Counter())
+    made = []
+
+    def start(**fields):
+        record = {"server": dataclasses.asdict(ServerSettings("mine", **fields))}
+        made.append(configured.server(record))
+        return made[-1]
+
+    yield start
+    for subject in made:
+        subject.watch.__self__._server.stop()
+
+
+def nginx(location):
+    """Return the entry from the manual, with another location."""
+    need("nginx")
+    page = (pathlib.Path(__file__).resolve().parents[3] / "docs/targets/path.md").read_text()
+    text = re.search(r"```toml\n(.*?)```", page, re.DOTALL)[1]
+    text = text.replace("location /assets/", f"location {location}")
+    return tomllib.loads(text)["tool"]["fuzzfarm"]["servers"]["web"]
+
+
+def search(subject, count):
+    generator = random.Random(1)
+    for _ in range(count):
+        contain.check(grammar.mutate(b"", 200, generator), subject)
+
+
+def test_the_grammar_finds_an_alias_without_its_slash(start):
+    subject = start(**nginx("/assets"))
+    with pytest.raises(Violation, match=r"outside the root|leaks|leaves the root"):
+        search(subject, 1000)
+    with pytest.raises(Violation, match="leaks a file beside the root"):
+        contain.check(b"/assets../secret.txt", subject)
+
+
+def test_a_correct_nginx_passes_and_counts_as_tested(start):
+    subject = start(**nginx("/assets/"))
+    search(subject, 500)
+    total.check(b"/assets/odd/socket", subject)
+    assert sum(remarks.untested_counts().values()) < 50
+    assert not remarks.told()
+
+
+def test_the_mount_is_found_if_it_is_a_usual_one(start):
+    contain.check(b"/", start(**nginx("/assets/") | {"mount": ""}))
+    assert mounted.prefixes() == (b"/assets",)
+
+
+def test_a_wrong_mount_gives_no_verdict(start):
+    contain.check(b"/", start(command=(*STDLIB, "{root}"), mount="/other/"))
+    (reason,) = remarks.untested_counts()
+    assert "does not serve /other/fuzzfarm-control.txt" in reason
+
+
+def test_an_unknown_root_is_remarked(start):
+    contain.check(b"/", start(command=(*STDLIB, "{dir}")))
+    assert remarks.told() == f"1 {vitals.NO_CANARIES}"
+
+
+def test_an_own_root_needs_canaries(start, tmp_path):
+    (root := tmp_path / "site").mkdir()
+    entry = {"command": (*STDLIB, "{root}"), "root": "site", "project": str(tmp_path)}
+    contain.check(b"/", start(**entry))
+    ((reason, _),) = before = [*remarks.untested_counts().items()]
+    assert "no canary file lies next to the root" in reason
+    assert [*canaries.plant(root)]
+    contain.check(b"/", subject := start(**entry))
+    assert [*remarks.untested_counts().items()] == before
+    assert subject.parse(b"/../pub_private/x").target == b"/../site_private/x"
+
+
+def test_planting_and_removing_keep_the_files_of_the_user(tmp_path):
+    (root := tmp_path / "site").mkdir()
+    (tmp_path / "secret.txt").write_text("mine")
+    command = [sys.executable, "-m", canaries.__name__, str(root)]
+    assert "skipped" in subprocess.check_output(command, text=True, timeout=300)
+    assert canaries.are_planted(root)
+    subprocess.check_output([*command, "--remove"], timeout=300)
+    assert sorted(it.name for it in tmp_path.rglob("*")) == ["secret.txt", "site"]
+    assert (tmp_path / "secret.txt").read_text() == "mine"
+
+
+@pytest.mark.parametrize("check", [contain.check, total.check])
+def test_a_death_is_reported_and_the_server_restarts(start, check):
+    subject = start(command=(sys.executable, "-c", FRAGILE, "{port}", "{root}"))
+    with pytest.raises(ServerFailure) as caught:
+        check(b"/fatal", subject)
+    assert "the cache is corrupt" in caught.value.output
+    check(b"/hello.txt", subject)
+    assert remarks.untested_counts() == {}
+
+
+@pytest.mark.parametrize("fields", [{"mount": "static"}, {"mount": "/a b"}, {"root": "/no/such"}])
+def test_a_wrong_entry_is_rejected(start, fields):
+    with pytest.raises(FarmError, match=next(iter(fields))):
+        start(command=(*STDLIB, "{root}"), **fields)
