@@ -5,7 +5,16 @@ from __future__ import annotations
 from typing import Any, Final
 
 from fuzzfarm.targets.functions.reference.faults import FAULTS
-from fuzzfarm.targets.toolkit.kinds import Check, Fuzz, Machine, Property, Subject, Suite, Target
+from fuzzfarm.targets.toolkit.kinds import (
+    DESCRIBE_SERVER,
+    Check,
+    Fuzz,
+    Machine,
+    Property,
+    Subject,
+    Suite,
+    Target,
+)
 
 ME: Final = "fuzzfarm.targets.functions"
 PARTS: Final = (
@@ -86,6 +95,13 @@ TARGET = Target(
             summary="your own runtime on this machine, in any language, with the documented API",
             argument="HOST:PORT",
             changes="creates and deletes functions and tables whose names begin with fuzzfarm_",
+        ),
+        "server": Subject(
+            adapter=f"{ME}.configured:server",
+            summary="your own runtime, with its command or address in pyproject.toml",
+            argument="NAME",
+            changes="creates and deletes functions and tables whose names begin with fuzzfarm_",
+            describe=DESCRIBE_SERVER,
         ),
     },
     checks=CHECKS,

@@ -23,6 +23,11 @@ ENDS: Final = (200, 403, 500, 504, 507)
 
 def check(data: bytes, runtime: Runtime) -> None:
     """Deploy `data`, and check the verdict, the reported hash and the status of one call."""
+    with runtime.watch():
+        _check(data, runtime)
+
+
+def _check(data: bytes, runtime: Runtime) -> None:
     expected = verdict(data)
     note("module", data)
     note("validation error", expected if isinstance(expected, str) else None)

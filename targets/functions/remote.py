@@ -9,8 +9,8 @@ import pathlib
 import secrets
 import select
 import sys
-import tempfile
 from collections.abc import Iterator
+from typing import Final
 
 from fuzzfarm.targets.discovery import attached_servers
 from fuzzfarm.targets.functions import tokens
@@ -18,8 +18,14 @@ from fuzzfarm.targets.functions.runtime import Runtime
 from fuzzfarm.targets.support.errors import FarmError, ServerGoneError
 from fuzzfarm.targets.toolkit import faults, liveness
 from fuzzfarm.targets.toolkit.oracles import Violation
-from fuzzfarm.targets.toolkit.servers.settings import TABLE
-from fuzzfarm.targets.toolkit.world.process import ServerProcess, listens, python_variables
+from fuzzfarm.targets.toolkit.servers.launcher import Launched
+from fuzzfarm.targets.toolkit.servers.settings import TABLE, ServerSettings
+from fuzzfarm.targets.toolkit.world.process import python_variables
+
+_KEY_PLACES: Final = (
+    f'${tokens.KEY}, or in the variable that password = "…" of [{TABLE}.NAME] names'
+)
+CHECK_THE_KEY: Final = f"check the signing key in {_KEY_PLACES}"
 
 
 class Remote(Runtime):
@@ -121,12 +127,21 @@ def at_address(address: str) -> Remote:
 
     Raise FarmError if no key is set, the runtime does not respond, or it rejects the tokens.
     """
-    entry = attached_servers.at(address, "functions")
+    key = signing_key(address, attached_servers.at(address, "functions"))
+    greet(address, key, CHECK_THE_KEY)
+    return Remote(address, key)
+
+
+def signing_key(address: str, entry: ServerSettings | None) -> str:
+    """Return the key of a runtime that the user started. Raise FarmError if none is set."""
     key = (entry and entry.secret()) or os.environ.get(tokens.KEY)
-    table = f"[{TABLE}.NAME]"
-    where = f'${tokens.KEY}, or in the variable that password = "…" of {table} names'
     if not key:
-        raise FarmError(f"the runtime at {address} needs a signing key: put it in {where}")
+        raise FarmError(f"the runtime at {address} needs a signing key: put it in {_KEY_PLACES}")
+    return key
+
+
+def greet(address: str, key: str, fix: str) -> None:
+    """Raise FarmError unless the runtime responds and accepts tokens. `fix` is for a wrong key."""
     with contextlib.closing(Remote(address, key)) as runtime:
         try:
             status = runtime.ask("GET", runtime.named("a")).status
@@ -139,23 +154,24 @@ def at_address(address: str) -> Remote:
                 "check the port, and turn TLS off"
             ) from None
     if status in (401, 403):
-        raise FarmError(
-            f"the runtime at {address} rejects fuzzfarm's token: check the signing key in {where}"
-        )
-    return runtime
+        raise FarmError(f"the runtime at {address} rejects fuzzfarm's token: {fix}")
 
 
 @contextlib.contextmanager
 def program(*words: str) -> Iterator[Remote]:
     """Run the reference runtime as a process with these arguments and any injected bug."""
     key = secrets.token_hex(16)
-    variables = {**python_variables(), tokens.KEY: key, "MALLOC_ARENA_MAX": "4"}
-    with tempfile.TemporaryDirectory(prefix="fuzzfarm-runtime-") as folder:
-        command = [sys.executable, "-P", "-m", f"{__package__}.server", "--folder", folder, *words]
-        command += ["--fault", faults.name(), "--port"]
-        process = ServerProcess(lambda port: [*command, str(port)], listens, variables)
-        try:
-            with contextlib.closing(Remote(f"127.0.0.1:{process.port}", key, process.pid)) as made:
-                yield made
-        finally:
-            process.stop()
+    command = (sys.executable, "-P", "-m", f"{__package__}.server", "--folder", "{dir}", *words)
+    server = Launched(
+        ServerSettings(
+            "reference",
+            command=(*command, "--fault", faults.name(), "--port", "{port}"),
+            environment={**python_variables(), tokens.KEY: key, "MALLOC_ARENA_MAX": "4"},
+        )
+    )
+    try:
+        host, port = server.address
+        with contextlib.closing(Remote(f"{host}:{port}", key, server.pid)) as made:
+            yield made
+    finally:
+        server.stop()

@@ -103,6 +103,10 @@ class Runtime(Running, abc.ABC):
         """Return a context manager that provides the runtime as it is deployed, for the suites."""
         return contextlib.nullcontext(self)
 
+    def watch(self) -> contextlib.AbstractContextManager[None]:
+        """Return the context of one execution, which reports the death of a runtime's process."""
+        return contextlib.nullcontext()
+
     def memory_bytes(self) -> int | None:
         """Return the resident memory of the runtime's process in bytes, or None if it is
         unknown."""
@@ -119,11 +123,12 @@ class Runtime(Running, abc.ABC):
 
     @contextlib.contextmanager
     def case(self) -> Iterator[None]:
-        """Remove the functions and tables of a test case when the context exits."""
-        try:
-            yield
-        finally:
-            self.clear()
+        """Watch one test case, and remove its functions and tables when the context exits."""
+        with self.watch():
+            try:
+                yield
+            finally:
+                self.clear()
 
     def named(self, name: str) -> str:
         """Return the name of a function or table with this process's prefix."""

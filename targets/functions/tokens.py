@@ -18,7 +18,16 @@ KEY: Final = "FUNCTIONS_KEY"
 @functools.lru_cache(maxsize=64)
 def token(user: str, key: str) -> str:
     """Return a JSON Web Token for the user, signed with HS256."""
-    return jwt.encode({"role": user} if user == SERVICE else {"sub": user}, key, "HS256")
+    return jwt.encode(_claims(user), key, "HS256")
+
+
+def timed_token(user: str, key: str, **times: int) -> str:
+    """Return a token like `token`, with claims such as `exp` and `nbf` in seconds since 1970."""
+    return jwt.encode(_claims(user) | times, key, "HS256")
+
+
+def _claims(user: str) -> dict[str, object]:
+    return {"role": user} if user == SERVICE else {"sub": user}
 
 
 def key_of(parser: argparse.ArgumentParser) -> str:

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+import time
 from typing import Final
 
 from fuzzfarm.targets.functions.guests import guest
 from fuzzfarm.targets.functions.machine.model import Json
 from fuzzfarm.targets.functions.runtime import ROOT, Response, Runtime, encoded
-from fuzzfarm.targets.functions.tokens import SERVICE, token
+from fuzzfarm.targets.functions.tokens import SERVICE, timed_token, token
 
 FIELDS: Final[dict[str, list[Json]]] = {
     "module": [{"wasm": it} for it in ("", "AGFzbQ==", "not base64!", 7)],
@@ -26,6 +27,9 @@ FIELDS: Final[dict[str, list[Json]]] = {
     "environment": [{"config": {"environment": it}} for it in (["A"], {"A": 1})],
 }
 KINDS: Final = (*FIELDS, "name", "body", "rights")
+LEEWAY_S: Final = 900
+"""The distance of a token's times from now. Libraries allow up to five minutes for clock skew."""
+YEAR_S: Final = 365 * 86400
 
 
 def require_refused(runtime: Runtime, kind: str, there: str | None) -> None:
@@ -47,6 +51,7 @@ def require_refused(runtime: Runtime, kind: str, there: str | None) -> None:
             runtime.ask("POST", "deploy", body).expect(400, what)
     if kind == "rights":
         _require_rights(runtime, there or new)
+        _require_token_times(runtime, there or new, exists=there is not None)
     runtime.ask("GET", new).expect(
         404, "machine: fetching a rejected function", key="machine: a function that was refused"
     )
@@ -74,4 +79,32 @@ def _require_rights(runtime: Runtime, name: str) -> None:
         )
         response.expect(
             401, "machine: a forged token", key="machine: a token with another signature"
+        )
+
+
+def _require_token_times(runtime: Runtime, name: str, *, exists: bool) -> None:
+    """Check that a token counts within its validity period, and neither before nor after it."""
+    now_s = int(time.time()) if runtime.now_s is None else runtime.now_s
+    before, after = now_s - LEEWAY_S, now_s + LEEWAY_S
+
+    def ask(method: str, path: str, user: str, times: dict[str, int]) -> Response:
+        headers = {"content-type": "application/json"}
+        headers["authorization"] = f"Bearer {timed_token(user, runtime.key, **times)}"
+        found = runtime.send(method, ROOT + path, headers, b"{}")
+        return Response(*found, f"{method} {ROOT}{path} with the claims {times} at time {now_s}")
+
+    ask("GET", name, SERVICE, {"nbf": before, "exp": after}).expect(
+        200 if exists else 404, "machine: a token within its validity period"
+    )
+    for what, times in (
+        ("an expired token", {"exp": before}),
+        ("an expired token", {"nbf": now_s - 2 * YEAR_S, "exp": now_s - YEAR_S}),
+        ("an expired token", {"exp": 0}),
+        ("a token that is not yet valid", {"nbf": after}),
+        ("a token that is not yet valid", {"nbf": now_s + YEAR_S, "exp": now_s + 2 * YEAR_S}),
+    ):
+        ask("GET", name, SERVICE, times).expect(401, f"machine: managing functions with {what}")
+        # A runtime may look the function up first, so the call goes to one that always exists.
+        ask("POST", f"invoke/{runtime.named('sql')}", "alice", times).expect(
+            401, f"machine: calling a function with {what}"
         )

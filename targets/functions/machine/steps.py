@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import concurrent.futures
+import contextlib
 import os
 from typing import ClassVar, Final
 
@@ -39,10 +40,13 @@ class Functions(RuleBasedStateMachine):
         self.functions: dict[str, Expected] = {}
         self.rows: list[Json] = []
         self.last_id = 0
+        self._watching = contextlib.ExitStack()
+        self._watching.enter_context(self.runtime.watch())
 
     def teardown(self) -> None:
         """Remove the functions and tables of this test case."""
-        self.runtime.clear()
+        with self._watching:
+            self.runtime.clear()
 
     @initialize(code=CODE, trigger=TRIGGER)
     def begin(self, code: str, trigger: str) -> None:

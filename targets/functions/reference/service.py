@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 import json
+import math
 import pathlib
 import uuid
 from collections.abc import Mapping
@@ -61,7 +62,7 @@ class Service:
     ) -> tuple[int, bytes]:
         """Handle a request, and return the status and body. Header names must be in lower case."""
         try:
-            caller = self.caller(headers)
+            caller = self.caller(headers, is_call="/invoke/" in path)
             match method, path.partition("?")[0].split("/")[1:]:
                 case "POST", ["functions", "v1", "invoke", name]:
                     shown = {key: it for key, it in headers.items() if key != "authorization"}
@@ -76,16 +77,19 @@ class Service:
         except Failure as failure:
             return failure.status, json.dumps({"error": str(failure)}).encode()
 
-    def caller(self, headers: Mapping[str, str]) -> Caller:
+    def caller(self, headers: Mapping[str, str], *, is_call: bool = False) -> Caller:
         """Return the caller that the request's token identifies. Raise Failure if it is invalid."""
         if "authorization" not in headers:
             return Caller()
         token = headers["authorization"].partition(" ")[2]
         options: Any = {"verify_signature": not faults.on("tokens-unchecked")}
+        options |= {"verify_exp": False, "verify_nbf": False}  # PyJWT knows only the real clock
         try:
             claims = jwt.decode(token, self._key, ["HS256"], options)
         except jwt.InvalidTokenError as error:
             raise Failure(401, f"token: {error}") from None
+        if not (is_call and faults.on("calls-skip-times")):
+            _require_current(claims, self._around.clock())
         user = None if faults.on("user-lost") else claims.get("sub")
         return Caller(user, claims.get("role") == "service_role")
 
@@ -147,6 +151,20 @@ class Service:
         clean = {key: self.invoker.redactor.clean(value, own) for key, value in own.items()}
         fields["config"]["environment"] = own if faults.on("config-unredacted") else clean
         return fields
+
+
+def _require_current(claims: Json, now_s: float) -> None:
+    """Raise Failure (401) unless the time lies within the token's validity period."""
+    start, end = claims.get("nbf", -math.inf), claims.get("exp", math.inf)
+    require(
+        all(type(it) in (int, float) for it in (start, end)), "token: a time is not a number", 401
+    )
+    if faults.on("expiry-zero"):
+        end = end or math.inf
+    if faults.on("times-in-milliseconds"):
+        end /= 1000
+    require(now_s < end or faults.on("expiry-unchecked"), "token: it has expired", 401)
+    require(now_s >= start or faults.on("start-unchecked"), "token: it is not yet valid", 401)
 
 
 def _read(body: bytes) -> Any:

@@ -31,11 +31,13 @@ def says(form="plain", start=0, before="", way="log", history="deployed"):
 CALL = "invoke", "a", ["alice"], 1
 WRITE = "change_rows", "alice", "UPDATE", False
 RESTART = "elapse", 300, True
+RIGHTS = "refuse", "rights"
 PLAYS = {
     "names-race": steps("echo", "http", *[("race",)] * 40),
     "name-prefix": steps("echo", "http", ("refuse", "name")),
     "cron-unchecked": steps("echo", "http", ("refuse", "schedule")),
-    "tokens-unchecked": steps("echo", "http", ("refuse", "rights")),
+    "tokens-unchecked expiry-unchecked start-unchecked expiry-zero": steps("echo", "http", RIGHTS),
+    "calls-skip-times times-in-milliseconds": steps("echo", "http", RIGHTS),
     "unknown-deleted stale-hash update-reaches-running": steps(
         "echo", "http", ("while_a_call_runs", "update")
     ),

@@ -1,0 +1,46 @@
+"""A runtime that the farm starts from the command in its entry."""
+
+import dataclasses
+import os
+import signal
+import sys
+
+import pytest
+
+from fuzzfarm.targets.functions import configured, deploy
+from fuzzfarm.targets.functions.machine.steps import machine
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
+from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
+
+COMMAND = (sys.executable, "-m", "fuzzfarm.targets.functions.server", "--port", "{port}")
+
+
+@pytest.fixture
+def started(request, monkeypatch):
+    monkeypatch.delenv("FUNCTIONS_KEY", raising=False)
+    variables = {"FUNCTIONS_KEY": request.param}
+    settings = ServerSettings("mine", command=(*COMMAND, "--folder={dir}"), environment=variables)
+    runtime = configured.server({"server": dataclasses.asdict(settings)})
+    yield runtime
+    runtime.close()
+    runtime._server.stop()
+
+
+@pytest.mark.parametrize("started", ["{key}"], indirect=True)
+def test_a_death_is_reported_and_the_runtime_restarts(started):
+    state = machine(started)()
+    state.begin("echo", "http")
+    state.refuse("rights")  # this uses the real clock for the times of tokens
+    os.kill(pid := started._server.pid, signal.SIGABRT)
+    with pytest.raises(ServerFailure):
+        state.invoke("a", ["alice", "bob"], 0)
+    state.teardown()
+    deploy.check(b"(module)", started)
+    assert started._server.pid != pid
+
+
+@pytest.mark.parametrize("started", ["another key" * 4], indirect=True)
+def test_a_runtime_with_another_key_is_the_mistake_of_the_user(started):
+    with pytest.raises(FarmError, match=r"rejects fuzzfarm's token.*\{key\}"):
+        deploy.check(b"(module)", started)
