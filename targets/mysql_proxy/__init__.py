@@ -6,7 +6,15 @@ from types import MappingProxyType
 from typing import Final
 
 from fuzzfarm.targets.mysql_proxy.reference.faults import FAULTS
-from fuzzfarm.targets.toolkit.kinds import Fuzz, Machine, Property, Subject, Suite, Target
+from fuzzfarm.targets.toolkit.kinds import (
+    DESCRIBE_SERVER,
+    Fuzz,
+    Machine,
+    Property,
+    Subject,
+    Suite,
+    Target,
+)
 
 ME: Final = "fuzzfarm.targets.mysql_proxy"
 OWN: Final = ("reference",)
@@ -45,6 +53,13 @@ TARGET = Target(
             summary="your own proxy on this machine, written in any language",
             argument="HOST:PORT",
             changes="creates, writes and drops tables whose names begin with fuzzfarm_",
+        ),
+        "server": Subject(
+            adapter=f"{ME}.subjects:server",
+            summary="your own proxy, with its command or address in pyproject.toml",
+            argument="NAME",
+            changes="creates, writes and drops tables whose names begin with fuzzfarm_",
+            describe=DESCRIBE_SERVER,
         ),
     },
     checks={

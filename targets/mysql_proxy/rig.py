@@ -56,6 +56,7 @@ class Rig(Running):
         self._bugs: list[BaseException] = []
         """The exceptions that escaped from an in-process proxy."""
         self._sleepers = 0
+        self._watching = contextlib.ExitStack()
 
     def begin(self, pool: int) -> None:
         """Begin a test case, with a pool of `pool` connections if the proxy is configurable."""
@@ -64,14 +65,21 @@ class Rig(Running):
             self._loop = asyncio.new_event_loop()
             self._loop.set_exception_handler(self._escaped)
             self.run(self._open())
+        self._watching.close()
+        self._watching.enter_context(self.stand.watch())
         self.run(self.stand.begin(pool))
-        if self.stand.pool and not self.stand.taps:
+        if self.stand.pool and self.stand.shares_pool:
             self.run(self._take_turn())
 
     def end(self) -> None:
-        """End a test case and close its connections."""
+        """End a test case and close its connections. Raise ServerFailure if the proxy died."""
         if self._loop is not None:
             self._loop.run_until_complete(self._end())
+        try:
+            self._watching.close()
+        except Exception:  # the proxy is gone, so the next test case needs a new stand
+            self.close()
+            raise
 
     @contextlib.contextmanager
     def case(self, pool: int) -> Iterator[None]:
@@ -99,15 +107,20 @@ class Rig(Running):
             return result
         except BaseException as error:
             bugs, self._bugs = self._bugs, []
-            self.close()  # any connection may be in the middle of a command
-            self.stand.examine()
-            raise (bugs[0] if bugs else _named(error)) from None
+            watching = self._watching.pop_all()
+            try:
+                with watching:  # the report of a proxy that has died replaces the error
+                    raise (bugs[0] if bugs else _named(error)) from None
+            finally:
+                self.close()  # any connection may be in the middle of a command
+                self.stand.examine()
 
     def close(self) -> None:
         """Stop everything that this process has started."""
         loop = self._loop
         if loop is None or self._pid != os.getpid():
             return
+        self._watching.pop_all()  # stopping the proxy is not a failure
         self.stand.close()
         self._direct += self._lasting
         self._lasting = []

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import dataclasses
-import os
 import sys
 from collections.abc import Callable
 from typing import Final
@@ -16,15 +16,10 @@ from fuzzfarm.targets.mysql_proxy.line import HOST, UTF8, Address, Login, dial
 from fuzzfarm.targets.mysql_proxy.reference.proxy import Proxy
 from fuzzfarm.targets.mysql_proxy.reference.settings import Settings
 from fuzzfarm.targets.mysql_proxy.tap import Tap
-from fuzzfarm.targets.support import descriptors
-from fuzzfarm.targets.support.errors import MissingError
+from fuzzfarm.targets.toolkit.servers.launcher import Launched
+from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
 from fuzzfarm.targets.toolkit.world.hang_detection import DISTURBED, Undecided
-from fuzzfarm.targets.toolkit.world.process import (
-    ServerProcess,
-    StartError,
-    listens,
-    python_variables,
-)
+from fuzzfarm.targets.toolkit.world.process import python_variables
 
 _HAPROXY: Final = """global
   maxconn 200
@@ -34,11 +29,11 @@ resolvers default
   nameserver unused 127.0.0.1:53
 listen mysql
   mode tcp
-  bind 127.0.0.1:{}
+  bind 127.0.0.1:{port}
   timeout connect 1h
   timeout client 1h
   timeout server 1h
-  server primary 127.0.0.1:{}
+  server primary 127.0.0.1:{primary_port}
 """
 
 
@@ -76,6 +71,12 @@ class Stand:
     """The number of seconds without traffic after which the proxy counts as hung if the servers are
     idle.
     """
+    shares_pool = False
+    """Whether other workers use the same proxy, and so its pool."""
+
+    def watch(self) -> contextlib.AbstractContextManager[None]:
+        """Return the context of one test case, which reports the death of a user's proxy."""
+        return contextlib.nullcontext()
 
     async def open(self) -> None:
         """Start the resources that all test cases in this process share."""
@@ -181,44 +182,33 @@ class Reference(OnMariaDB):
 class Haproxy(OnMariaDB):
     """HAProxy in TCP mode, in front of the primary."""
 
-    _process: ServerProcess | None = None
+    _server: Launched | None = None
 
     async def open(self) -> None:
         """Start HAProxy."""
-        self._process = haproxy((await self._listen(self.taps[0].accept))[1])
-        self.place = dataclasses.replace(self.place, proxy=(HOST, self._process.port), replicas=())
+        self._server = haproxy((await self._listen(self.taps[0].accept))[1])
+        self.place = dataclasses.replace(self.place, proxy=self._server.address, replicas=())
 
     def close(self) -> None:
         """Stop HAProxy."""
         super().close()
-        if self._process is not None:
-            self._process.stop()
+        if self._server is not None:
+            self._server.stop()
 
 
-def haproxy(behind: int) -> ServerProcess:
-    """Start HAProxy in front of a server port on 127.0.0.1.
-
-    Raise MissingError if it does not start.
-    """
-    settings = descriptors.of_memory("haproxy")
-
-    def command(port: int) -> list[str]:
-        os.ftruncate(settings, os.pwrite(settings, _HAPROXY.format(port, behind).encode(), 0))
-        return [program("haproxy") or "haproxy", "-db", "-f", f"/proc/{os.getpid()}/fd/{settings}"]
-
-    try:
-        return ServerProcess(command, listens)
-    except (StartError, OSError) as error:
-        raise MissingError(f"haproxy does not start: {error}") from error
-    finally:
-        os.close(settings)
+def haproxy(behind: int) -> Launched:
+    """Return HAProxy in front of a server port on 127.0.0.1. It starts on first use."""
+    command = (program("haproxy") or "haproxy", "-db", "-f", "{dir}/haproxy.cfg")
+    settings = ServerSettings("haproxy", command=command, files={"haproxy.cfg": _HAPROXY})
+    return Launched(settings, prepare=lambda _folder: {"primary_port": behind})
 
 
-def served(servers: Backends, *words: str) -> ServerProcess:
-    """Start the reference proxy as a process in front of the primary, with `words` as extra
-    arguments.
+def served(servers: Backends, *words: str) -> Launched:
+    """Return the reference proxy as a process in front of the primary. It starts on first use.
+
+    `words` are additional arguments.
     """
     command = [sys.executable, "-P", "-m", f"{__package__}.server", str(servers.ports[0]), *words]
-    command += ["--user", servers.name, "--schema", servers.name, "--port"]
+    command += ["--user", servers.name, "--schema", servers.name, "--port", "{port}"]
     variables = {**python_variables(), "MYSQL_PWD": servers.password}
-    return ServerProcess(lambda port: [*command, str(port)], listens, variables)
+    return Launched(ServerSettings("reference", command=tuple(command), environment=variables))

@@ -1,22 +1,28 @@
-"""Adapters for the reference proxy, HAProxy, and the user's own proxy at an address."""
+"""Adapters for the reference proxy, HAProxy, and the user's own proxy."""
 
 from __future__ import annotations
 
+import contextlib
+import dataclasses
 import functools
-from typing import Final
+from collections.abc import Mapping
+from typing import Any, Final
 
 import pymysql
 from pymysql.constants import CR
 
 from fuzzfarm.targets.discovery import attached_servers
 from fuzzfarm.targets.discovery.patterns import parse
+from fuzzfarm.targets.discovery.requirements import program
 from fuzzfarm.targets.mysql_proxy.client import Client
 from fuzzfarm.targets.mysql_proxy.line import Address, Login
 from fuzzfarm.targets.mysql_proxy.rig import Rig
-from fuzzfarm.targets.mysql_proxy.stands import Haproxy, Place, Reference, Stand
-from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.mysql_proxy.stands import Haproxy, OnMariaDB, Place, Reference, Stand
+from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.toolkit import liveness
-from fuzzfarm.targets.toolkit.servers.settings import TABLE, ServerSettings
+from fuzzfarm.targets.toolkit.servers.launcher import open_server
+from fuzzfarm.targets.toolkit.servers.settings import TABLE, ServerSettings, from_record
+from fuzzfarm.targets.toolkit.servers.usage import mentions, watched
 
 _LOST: Final = (CR.CR_CONN_HOST_ERROR, CR.CR_SERVER_GONE_ERROR, CR.CR_SERVER_LOST)
 """The client error codes which mean that the server is unreachable."""
@@ -44,8 +50,90 @@ def at_address(address: str) -> Rig:
             f'[{TABLE}.NAME] with target = "mysql_proxy", address = "{address}", '
             'primary = "127.0.0.1:3306", schema, user, and password = "VARIABLE"'
         )
-    _Theirs(entry, was_up=False)
-    return Rig(lambda: _Theirs(entry, was_up=True))
+    return _of_entry(entry)
+
+
+def server(record: Mapping[str, Any]) -> Rig:
+    """Return the subject for an entry in the project's settings. Raise FarmError if it is wrong."""
+    entry = from_record(record)
+    if entry.command and not entry.primary:
+        _require_private_servers(entry)
+        proxy = _Backed(entry)
+        return Rig(lambda: _OnPrivateServers(proxy))
+    if not (entry.primary and entry.user and entry.schema):
+        raise FarmError(
+            f"the proxy {entry.name} needs a login and a server to compare with: in "
+            f'[{TABLE}.{entry.name}], write primary = "127.0.0.1:3306", schema, user, and '
+            'password = "VARIABLE"'
+        )
+    return _of_entry(entry)
+
+
+def _of_entry(entry: ServerSettings) -> Rig:
+    proxy = _Backed(entry)
+    _Theirs(proxy, was_up=False)
+    return Rig(lambda: _Theirs(proxy, was_up=True))
+
+
+def _require_private_servers(entry: ServerSettings) -> None:
+    where = f"[{TABLE}.{entry.name}]"
+    if not mentions(entry, "primary_port"):
+        raise FarmError(
+            f"{where} does not give the proxy a server: use {{primary_port}} in its command or "
+            'files for a private MariaDB, or write primary = "127.0.0.1:3306" for your own'
+        )
+    if entry.replicas or entry.user or entry.schema or entry.password:
+        raise FarmError(
+            f"{where} has a login or replicas, but no primary: add primary, or remove them and use "
+            "{user}, {password}, {schema} and {replica_port} of the private MariaDB"
+        )
+    if program("mariadbd") is None:
+        raise MissingError(
+            f"{where} has no primary, so it needs MariaDB: run 'apt install mariadb-server'"
+        )
+
+
+class _Backed:
+    """The user's proxy, and the placeholders that describe its servers to its command."""
+
+    def __init__(self, entry: ServerSettings) -> None:
+        self.entry = entry
+        self._values: dict[str, object] = {}
+        self.server = open_server(entry, prepare=lambda _folder: self._values)
+
+    def before(self, place: Place) -> Place:
+        """Return `place` with the proxy's address. Start the proxy if it has a command."""
+        login = place.login
+        self._values = {"user": login.user, "password": login.password, "schema": login.database}
+        for role, (host, port) in zip(
+            ("primary", "replica"), (place.primary, *place.replicas), strict=False
+        ):
+            self._values |= {f"{role}_host": host, f"{role}_port": port}
+        return dataclasses.replace(place, proxy=self.server.address)
+
+
+class _OnPrivateServers(OnMariaDB):
+    """The user's proxy, started by its command in front of fuzzfarm's own MariaDB servers.
+
+    There are no taps, because they run only during a test case, while a proxy may connect to its
+    servers at any time.
+    """
+
+    def __init__(self, proxy: _Backed) -> None:
+        super().__init__()
+        self._proxy, entry = proxy, proxy.entry
+        self.taps = ()
+        self.pool, self.sticky_s = entry.connections, entry.sticky_seconds
+        if not mentions(entry, "replica_port"):
+            self.place = dataclasses.replace(self.place, replicas=())
+        self.place = proxy.before(self.place)
+        _knock("proxy", self.place.proxy, self.place.login, was_up=False)
+
+    def watch(self) -> contextlib.AbstractContextManager[None]:
+        return watched(self._proxy.server)
+
+    def close(self) -> None:
+        self._proxy.server.stop()
 
 
 class _Theirs(Stand):
@@ -54,37 +142,50 @@ class _Theirs(Stand):
     The constructor raises FarmError if it cannot log in to the proxy or a backend server.
     """
 
-    def __init__(self, entry: ServerSettings, *, was_up: bool) -> None:
+    def __init__(self, proxy: _Backed, *, was_up: bool) -> None:
         """`was_up` means that the job has reached the servers, so a lost one is gone."""
-        self._was_up = was_up
-        proxy, primary, *replicas = map(_address, (entry.address, entry.primary, *entry.replicas))
+        self._proxy, self._was_up, entry = proxy, was_up, proxy.entry
+        primary, *replicas = map(_address, (entry.primary, *entry.replicas))
         login = Login(entry.user, entry.secret(), entry.schema)
-        self.place = Place(proxy, primary, tuple(replicas), login)
+        address = _address(entry.address) if entry.address else primary
+        self.place = Place(address, primary, tuple(replicas), login)
         self.pool, self.sticky_s = entry.connections, entry.sticky_seconds
+        self.shares_pool = not entry.command
         self.examine()
-        self._knock("proxy", proxy)
+        if entry.address:
+            _knock("proxy", address, login, was_up=was_up)
+        elif was_up:  # not sooner, because each forked worker needs its own proxy
+            self.place = proxy.before(self.place)
+            _knock("proxy", self.place.proxy, login, was_up=False)
+
+    def watch(self) -> contextlib.AbstractContextManager[None]:
+        return watched(self._proxy.server)
 
     def examine(self) -> None:
-        self._knock("primary", self.place.primary)
+        _knock("primary", self.place.primary, self.place.login, was_up=self._was_up)
         for replica in self.place.replicas:
-            self._knock("replica", replica)
+            _knock("replica", replica, self.place.login, was_up=self._was_up)
 
-    def _knock(self, role: str, address: Address) -> None:
-        (host, port), login = address, self.place.login
-        attempt = functools.partial(_log_in, address, login)
-        try:
-            if self._was_up:
-                liveness.patiently(attempt, ConnectionError)
-            else:
-                attempt()
-        except (OSError, pymysql.Error, RuntimeError) as error:
-            server = f"the {role} at {host}:{port}"
-            if self._was_up and isinstance(error, OSError):
-                raise liveness.gone(server, error, Client.last_command) from None
-            raise FarmError(
-                f"cannot log in to {server} as {login.user}: {error.args[-1]};  "
-                f"start it, or correct [{TABLE}.NAME]"
-            ) from None
+    def close(self) -> None:
+        self._proxy.server.stop()
+
+
+def _knock(role: str, address: Address, login: Login, *, was_up: bool) -> None:
+    """Log in once. Raise FarmError if that fails, or ServerGoneError if the server `was_up`."""
+    attempt = functools.partial(_log_in, address, login)
+    try:
+        if was_up:
+            liveness.patiently(attempt, ConnectionError)
+        else:
+            attempt()
+    except (OSError, pymysql.Error, RuntimeError) as error:
+        name = f"the {role} at {address[0]}:{address[1]}"
+        if was_up and isinstance(error, OSError):
+            raise liveness.gone(name, error, Client.last_command) from None
+        raise FarmError(
+            f"cannot log in to {name} as {login.user}: {error.args[-1]}; "
+            f"start it, or correct [{TABLE}.NAME]"
+        ) from None
 
 
 def _log_in(address: Address, login: Login) -> None:

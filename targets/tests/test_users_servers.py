@@ -69,7 +69,7 @@ def database():
         stack.callback(proxy.stop)
         entry = (
             '[tool.fuzzfarm.servers.proxy]\ntarget = "mysql_proxy"\nuser = "fuzzfarm"\n'
-            f'address = "127.0.0.1:{proxy.port}"\nprimary = "127.0.0.1:{primary}"\n'
+            f'address = "127.0.0.1:{proxy.address[1]}"\nprimary = "127.0.0.1:{primary}"\n'
             f'replicas = ["127.0.0.1:{replica}"]\nschema = "fuzzfarm"\npassword = "DB_PASSWORD"\n'
         )
         yield entry, servers.password, snapshot

@@ -38,7 +38,7 @@ def command(rounds: int, queries: int) -> int:
         raise MissingError(requirements.line_of("haproxy", "mysql_proxy", missing))
     servers = backends()
     proxies = {"haproxy": stands.haproxy(servers.ports[0]), "reference": stands.served(servers)}
-    ports = {"directly": servers.ports[0], **{name: it.port for name, it in proxies.items()}}
+    ports = {"directly": servers.ports[0], **{name: it.address[1] for name, it in proxies.items()}}
     rates = [[_rate(servers, port, queries) for port in ports.values()] for _ in range(rounds)]
     click.echo(f"{'':10} {'queries/s':>10}  ratio  (medians of {rounds} rounds)")
     for at, name in enumerate(ports):

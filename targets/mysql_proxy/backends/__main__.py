@@ -48,7 +48,7 @@ class Keeper:
             return str(error)
         except OSError as error:
             return f"cannot create a folder for MariaDB: {error}; set TMPDIR to a writable folder"
-        ports, pids = zip(*((one.port, one.pid) for one in servers.processes), strict=True)
+        ports, pids = servers.ports, servers.pids
         return dataclasses.asdict(Backends(ports, pids, NAME, servers.password, self._trouble))
 
     def stop(self) -> None:

@@ -15,8 +15,10 @@ import pymysql
 
 from fuzzfarm.targets.discovery.requirements import program
 from fuzzfarm.targets.support.errors import MissingError, one_line
+from fuzzfarm.targets.toolkit.servers.launcher import Launched
+from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
 from fuzzfarm.targets.toolkit.world.hang_detection import FROZEN, Patience
-from fuzzfarm.targets.toolkit.world.process import ServerProcess, StartError
+from fuzzfarm.targets.toolkit.world.process import StartError
 
 NAME: Final = "fuzzfarm"
 """The name of the database and of its user, who can only read on the replica."""
@@ -57,7 +59,9 @@ class Servers:
 
     def __init__(self, folder: pathlib.Path) -> None:
         self.password = secrets.token_hex(12)
-        self.processes: list[ServerProcess] = []
+        self.ports: list[int] = []
+        self.pids: list[int] = []
+        self._servers: list[Launched] = []
         self._folder = folder
         if shutil.disk_usage(folder.parent).free < ROOM_BYTES:
             raise self._full()
@@ -65,11 +69,11 @@ class Servers:
             self._install()
             self._start("primary", "--server-id=1", "--log-bin=log")
             self._start("replica", "--server-id=2", "--read-only", "--relay-log=relay")
-            primary, replica = (process.port for process in self.processes)
+            primary, replica = self.ports
             source = f"MASTER_HOST='127.0.0.1', MASTER_PORT={primary}, MASTER_USER='keeper'"
             self._ask(replica, f"CHANGE MASTER TO {source}, MASTER_PASSWORD='{self.password}'")
             self._ask(replica, "START SLAVE")
-        except (StartError, OSError, pymysql.Error) as error:
+        except (MissingError, StartError, OSError, pymysql.Error) as error:
             self.stop()
             raise MissingError(f"MariaDB does not start: {one_line(error)}") from error
         except SystemExit:  # the keeper is ending
@@ -83,22 +87,25 @@ class Servers:
         """
         if shutil.disk_usage(self._folder).free < FULL_BYTES:
             raise self._full()
-        for process in self.processes:
-            if Patience(process.pid).look() == FROZEN:
+        for pid in self.pids:
+            if Patience(pid).look() == FROZEN:
                 return FROZEN
         try:
-            self._ask(self.processes[0].port, "DO 1")
-            running = self._ask(self.processes[1].port, "SHOW SLAVE STATUS")["Slave_SQL_Running"]
+            self._ask(self.ports[0], "DO 1")
+            running = self._ask(self.ports[1], "SHOW SLAVE STATUS")["Slave_SQL_Running"]
         except pymysql.Error:
             return "killed"
         return "" if running == "Yes" else "no longer replicating"
 
     def stop(self) -> None:
         """Kill the servers and remove their data."""
-        for process in self.processes:
-            if process.ended() is None:
-                os.kill(process.pid, signal.SIGKILL)  # their data is disposable
-            process.stop()
+        # The data is disposable. A process that has died keeps its ID until it is stopped below.
+        for pid in self.pids:
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(pid, signal.SIGKILL)
+        for server in self._servers:
+            server.stop()
+        self.pids = []
         shutil.rmtree(self._folder, ignore_errors=True)
 
     def _full(self) -> MissingError:
@@ -126,9 +133,10 @@ class Servers:
             return False
 
         words = [*self._words("mariadbd", role), f"--init-file={self._folder}/users.sql"]
-        self.processes.append(
-            ServerProcess(lambda port: [*words, *_OPTIONS, *more, f"--port={port}"], answers)
-        )
+        command = (*words, *_OPTIONS, *more, "--port={port}")
+        self._servers.append(server := Launched(ServerSettings(role, command=command), answers))
+        self.ports.append(server.address[1])
+        self.pids.append(server.pid)
 
     def _ask(self, port: int, statement: str) -> Any:
         """Run a statement and return its first row as a dict."""

@@ -137,7 +137,7 @@ def test_the_suite_sees_faults(rig, name, fault):
 def test_a_proxy_by_its_address(servers, tmp_path, monkeypatch):
     primary, replica = servers.ports
     proxy = stands.served(servers, str(replica), "--fault=never-reset", "--sticky-seconds=600")
-    address = f"127.0.0.1:{proxy.port}"
+    address = f"127.0.0.1:{proxy.address[1]}"
     entry = (
         f'[tool.fuzzfarm.servers.mine]\ntarget="mysql_proxy"\naddress="{address}"\n'
         f'user="fuzzfarm"\nschema="fuzzfarm"\npassword="PW"\nprimary="127.0.0.1:{primary}"\n'
@@ -151,7 +151,9 @@ def test_a_proxy_by_its_address(servers, tmp_path, monkeypatch):
         subjects.at_address(address)
     monkeypatch.setenv("PW", servers.password)
     (tmp_path / "pyproject.toml").write_text(f'{entry}replicas=["127.0.0.1:{replica}"]')
-    with pymysql.connect(host="127.0.0.1", port=proxy.port, user="any", autocommit=True) as client:
+    with pymysql.connect(
+        host="127.0.0.1", port=proxy.address[1], user="any", autocommit=True
+    ) as client:
         assert client.cursor().execute("SELECT 1 UNION SELECT 2") == 2
     rig = subjects.at_address(address)
     play(rig, "dead-recycled")
