@@ -38,7 +38,7 @@ from fuzzfarm.harness.protocol import last_input
 from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.messages import Broke, Progress
 from fuzzfarm.harness.protocol.spec import Spec
-from fuzzfarm.harness.workers import leaks, lifecycle, limits, sanitizer
+from fuzzfarm.harness.workers import leaks, lifecycle, limits, sanitizer, server_guidance
 from fuzzfarm.harness.workers.failure_recorder import MAX_RECENT_BYTES, Keeper, recent_inputs
 from fuzzfarm.harness.workers.lifecycle import BROKE
 from fuzzfarm.harness.workers.loading import Loaded, Mutate
@@ -445,7 +445,8 @@ class Engine:
 
     @property
     def _patience(self) -> int:
-        return PATIENCE if self._grammar is None else 0
+        # A server runs too few inputs per second to wait for longer ones.
+        return PATIENCE if self._grammar is None and server_guidance.current is None else 0
 
 
 def _entries(path: str) -> str:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import bisect
+import itertools
 import re
 from collections.abc import Iterator
 from typing import Final
@@ -28,6 +29,18 @@ def strings(elf: Elf) -> Iterator[bytes]:
     for _, address in _references(elf, _LOAD_ADDRESS):
         if address in addresses and (word := _WORD.match(constants, address - addresses.start)):
             yield word[0]
+
+
+def unterminated_strings(elf: Elf) -> Iterator[bytes]:
+    """Yield the short strings that end where another constant begins, as those of Rust do."""
+    constants, addresses = elf.section(".rodata"), elf.addresses(".rodata")
+    loaded = {address for _, address in _references(elf, _LOAD_ADDRESS) if address in addresses}
+    used = sorted(loaded.union(it for _, it in elf.pointers() if it in addresses))
+    for start, end in itertools.pairwise(used):
+        if start in loaded:
+            text = constants[start - addresses.start : end - addresses.start]
+            if _WHOLE_WORD.fullmatch(text):
+                yield text
 
 
 def listed_strings(elf: Elf) -> Iterator[bytes]:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import contextlib
 import functools
-import itertools
 import os
 import pathlib
 from collections.abc import Iterator
@@ -107,5 +106,5 @@ def words_of(path: str) -> list[bytes]:
     if file is None or file.addresses(".go.buildinfo"):
         return []
     used = list(constants.strings(file)) or constants.all_strings(file)
-    words = set(itertools.chain(used, constants.listed_strings(file)))
+    words = {*used, *constants.listed_strings(file), *constants.unterminated_strings(file)}
     return sorted(words, key=lambda word: (len(word), word))[:MAX_WORDS]

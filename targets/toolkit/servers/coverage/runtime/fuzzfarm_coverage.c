@@ -15,7 +15,7 @@
 
 enum {
   MAP_BYTES = 1 << 22, MODULES = 255, SITES = 1 << 12, PAIRS = 1 << 14, ENTRIES = 1 << 11,
-  OPERAND_BYTES = 31, NUMBERS_PER_SITE = 16, STRINGS_PER_SITE = 128, GCC_BLOCKS = 1 << 16,
+  OPERAND_BYTES = 31, NUMBERS_PER_SITE = 16, STRINGS_PER_SITE = 128, GCC_EDGES = 1 << 16,
 };
 
 struct operand { uint8_t size, bytes[OPERAND_BYTES]; };
@@ -78,12 +78,16 @@ void __sanitizer_cov_trace_pc_guard(uint32_t *guard) {
   if (*guard && shared) count(*guard);
 }
 
-/* GCC does not number its blocks. The distance from this function is the same after a restart. */
+/* GCC reports blocks and does not number them, so an edge is a hash of two blocks in a row. Their
+ * distance from this file is the same after a restart. */
 void __sanitizer_cov_trace_pc(void) {
   static uint64_t first;
+  static __thread uint64_t previous;
   if (!shared) return;
-  if (!first) first = reserve(&first, GCC_BLOCKS);
-  count(first + (MIX(CALLER - (uintptr_t)attach, 0) >> 40) % GCC_BLOCKS);
+  if (!first) first = reserve(&first, GCC_EDGES);
+  uint64_t block = MIX(CALLER - (uintptr_t)attach, 0) >> 40;
+  count(first + (block ^ previous) % GCC_EDGES);
+  previous = block >> 1;
 }
 
 /* Return the log entry for a comparison, or NULL if it is a repeat or its site has used up its
