@@ -16,6 +16,7 @@ from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
 from fuzzfarm.targets.toolkit.servers.launcher import open_server
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings, from_record
 from fuzzfarm.targets.toolkit.servers.usage import watched
+from fuzzfarm.targets.toolkit.world.hang_detection import Undecided
 
 _PASS_THE_KEY: Final = "pass it the placeholder {key} in `command`, `environment` or `files`"
 
@@ -89,7 +90,7 @@ class Configured(remote.Remote):
         try:
             if settings.command or settings.log:
                 self._server.examine(suspect=True)
-        except ServerFailure as failure:
+        except (ServerFailure, Undecided) as failure:
             return failure
         except ServerGoneError:
             return error

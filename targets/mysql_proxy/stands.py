@@ -199,7 +199,9 @@ class Haproxy(OnMariaDB):
 def haproxy(behind: int) -> Launched:
     """Return HAProxy in front of a server port on 127.0.0.1. It starts on first use."""
     command = (program("haproxy") or "haproxy", "-db", "-f", "{dir}/haproxy.cfg")
-    settings = ServerSettings("haproxy", command=command, files={"haproxy.cfg": _HAPROXY})
+    settings = ServerSettings(
+        "haproxy", command=command, files={"haproxy.cfg": _HAPROXY}, late_seconds=0.0
+    )
     return Launched(settings, prepare=lambda _folder: {"primary_port": behind})
 
 

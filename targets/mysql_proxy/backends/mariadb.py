@@ -99,13 +99,8 @@ class Servers:
 
     def stop(self) -> None:
         """Kill the servers and remove their data."""
-        # The data is disposable. A process that has died keeps its ID until it is stopped below.
-        for pid in self.pids:
-            with contextlib.suppress(ProcessLookupError):
-                os.kill(pid, signal.SIGKILL)
         for server in self._servers:
             server.stop()
-        self.pids = []
         shutil.rmtree(self._folder, ignore_errors=True)
 
     def _full(self) -> MissingError:
