@@ -71,7 +71,7 @@ class Found:
     @property
     def runs_named_code(self) -> bool:
         """Whether the target runs code that the user names, such as a harness or a function."""
-        return any(subject.describe for subject in self.target.subjects.values())
+        return all(subject.describe for subject in self.target.subjects.values())
 
     @property
     def brings(self) -> tuple[pathlib.Path, ...]:

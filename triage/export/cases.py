@@ -9,6 +9,7 @@ from typing import cast
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.engines.registry import engine_of
 from fuzzfarm.harness.home import Home, default_root, open_home
+from fuzzfarm.targets.discovery import server_subjects
 from fuzzfarm.targets.discovery.own_code import named_in
 from fuzzfarm.targets.discovery.patterns import Pattern, parse
 from fuzzfarm.targets.discovery.registry import Found, Registry
@@ -16,8 +17,9 @@ from fuzzfarm.targets.discovery.selection import select
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import injection, input_sequences
 from fuzzfarm.targets.toolkit.kinds import Fuzz, Subject, Wire
+from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
 from fuzzfarm.triage import plain_native
-from fuzzfarm.triage.export import isolated
+from fuzzfarm.triage.export import isolated, servers
 from fuzzfarm.triage.export.function_calls import Call, call_of
 
 _DETECTING = "fuzzfarm.harness.injection.standalone:detecting"
@@ -37,6 +39,13 @@ class Case:
     """The path of the user's atheris harness, if that is the subject."""
     call: Call | None = None
     """The code that replaces the check and the adapter, if the subject is a named function."""
+    server: ServerSettings | None = None
+    """The entry of the user's server, if that is the subject."""
+
+    @property
+    def starts_server(self) -> bool:
+        """Whether the test starts a server. It then imports the launcher from fuzzfarm."""
+        return self.server is not None and bool(self.server.command)
 
     @property
     def is_isolated(self) -> bool:
@@ -63,7 +72,8 @@ class Case:
     def references(self) -> tuple[str, ...]:
         """The functions that the test calls."""
         usual = () if self.call else (self.check.check, self.subject.adapter)
-        return (*usual, *[_DETECTING] * bool(self.detector))
+        late = [servers.SETTLE] * self.starts_server
+        return (*usual, *[_DETECTING] * bool(self.detector), *late)
 
     @property
     def is_row(self) -> bool:
@@ -104,14 +114,16 @@ def case_of(crash: Crash, registry: Registry, home: Home | None) -> Case:
             f"{crash.id} is a crash of native code, which has no pytest test: store it as a "
             f"regression input with 'triage keep {crash.id}', or run its input with: {command}"
         )
-    if found.runs_named_code:
+    is_server = pattern.subject == server_subjects.SUBJECT and bool(subject.describe)
+    if found.runs_named_code and not is_server:
         return _named_case(crash, pattern, registry, home)
     if what := engine_of(check).not_exportable:
         raise FarmError(
             f"{crash.id} is {what}, not a file of bytes, so it cannot be exported as a test: "
             f"replay it with 'fuzz replay {crash.id}'"
         )
-    return Case(crash, pattern, found, cast("Fuzz | Wire", check), subject)
+    server = server_subjects.entry_named(pattern.argument) if is_server else None
+    return Case(crash, pattern, found, cast("Fuzz | Wire", check), subject, server=server)
 
 
 def _named_case(crash: Crash, pattern: Pattern, registry: Registry, home: Home | None) -> Case:

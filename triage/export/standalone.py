@@ -31,7 +31,7 @@ from fuzzfarm.targets.support.masking import mask
 from fuzzfarm.targets.toolkit import input_sequences, notes
 from fuzzfarm.targets.toolkit.kinds import Subject
 from fuzzfarm.triage import finding
-from fuzzfarm.triage.export import isolated, layout, printable
+from fuzzfarm.triage.export import isolated, layout, printable, servers
 from fuzzfarm.triage.export.cases import Case, case_of
 from fuzzfarm.triage.export.closure import Closure, Library
 from fuzzfarm.triage.export.dependencies import below
@@ -81,6 +81,9 @@ def _with_copied_code(case: Case, closure: Closure) -> str:
         constants["BEFORE"] = "[\n" + "".join(f"    {one!r},\n" for one in before) + "]"
     modules = ["base64", "zlib"] if any(map(is_packed, constants.values())) else []
     modules += ["contextlib"] if before else []
+    if case.server:
+        constants["SERVER"] = servers.record(case.server)
+        modules.append("os")
     if case.is_isolated:
         modules += isolated.modules(crash.kind)
     awaits = _may_be_asynchronous(case, closure)
@@ -124,6 +127,8 @@ def _roots(case: Case) -> tuple[str, ...]:
 
     If the subject's modules are elsewhere in that package, only the target's own module is copied.
     """
+    if case.starts_server:  # the launcher runs one of its own files as a program
+        return ()
     module = case.found.module
     top = module.partition(".")[0]
     outside = [name for name in case.subject.instrument if not below(name, module) and top != FARM]
@@ -167,9 +172,14 @@ def _calls(case: Case, *, flat: bool, metered: bool) -> isolated.Calls:
     if case.detector:
         check = f"detecting({check}, {(case.detector,)!r}, {case.roots!r})"
     made = f"{adapter}({case.pattern.argument!r})" if case.subject.argument else f"{adapter}()"
+    if case.server:
+        made = f"{adapter}(SERVER)"
     if case.harness:
         made = f"{adapter}({case.harness!r}, __file__)"
     calls = isolated.Calls((), made, check, behind=case.is_row)
+    if case.starts_server:  # the subject has to outlive the check, for a delayed failure
+        run = calls.run("subject")
+        calls = dataclasses.replace(calls, behind=True, statement=f"{run}\nsettle(waits=True)")
     if case.call:
         statement = f"{check}(DATA)" if case.detector else "subject()"
         calls = isolated.Calls((), "prepare()", check, statement=statement)
@@ -227,6 +237,7 @@ def _docstring(case: Case, closure: Closure) -> str:
         " ".join(_history(crash)),
         _promise(case, closure),
         f"Requirements: pip install {shlex.join(_needed(case, closure))}" + _programs(subject),
+        servers.needs(case.server) if case.server else "",
         f"To replay it with fuzzfarm: {crash.replay}",
     ]
     shown = [
@@ -278,7 +289,9 @@ def _others(case: Case, closure: Closure) -> dict[str, str]:
     environment contained only the subject's requirements.
     """
     subject, with_ = case.subject, case.crash.example.requirements
-    if case.harness:  # without atheris, its test must fail and not be skipped
+    if (
+        case.harness or case.starts_server
+    ):  # without atheris or fuzzfarm, the test must fail and not be skipped
         return {}
     if subject.package is not None and (
         with_ or _version(subject.package, tuple(sys.path)) != case.pattern.version

@@ -32,14 +32,7 @@ def attach(address: str) -> Server:
     if not separator or scheme not in ("wsgi", "asgi", "tcp"):
         raise FarmError(f"{address!r} is not a server address: {FORM}")
     if scheme == "tcp":
-        host, _, port = rest.rpartition(":")
-        if not host or not port.isdecimal():
-            raise FarmError(f"{address!r} lacks a host or port: {FORM}")
-        place = host.strip("[]"), int(port)
-        client = tcp.Client(place, rest)
-        made = _watched(address, client.ask)
-        mounted.announce(client.guess_mounts())
-        return made
+        return server_at(rest)
     if str(pathlib.Path.cwd()) not in sys.path:
         sys.path.append(str(pathlib.Path.cwd()))
     app = references.load(rest, address)
@@ -62,7 +55,13 @@ def asgi_app(name: str) -> Server:
 
 def server_at(address: str) -> Server:
     """Return the server that is running at `host:port`."""
-    return attach(f"tcp://{address}")
+    host, _, port = address.rpartition(":")
+    if not host or not port.isdecimal():
+        raise FarmError(f"'tcp://{address}' lacks a host or port: {FORM}")
+    client = tcp.Client((host.strip("[]"), int(port)), address)
+    made = _watched(f"tcp://{address}", client.ask)
+    mounted.announce(client.guess_mounts())
+    return made
 
 
 def _watched(address: str, ask: Ask) -> Server:
