@@ -46,7 +46,8 @@ def verify(home: Home, registry: Registry, crash: Crash, case: Case, times: int)
             for _ in range(share):
                 failure = replays.run(case.data).failure
                 seen = failure and replay_cases.sighting(job, failure, case.data, run, time.time())
-                name = seen and decided.ruled(of(seen)).id
+                found = seen and decided.ruled(of(seen))
+                name = found and (crash.id if crash.is_older_form_of(found) else found.id)
                 same.append(name == crash.id)
                 if seen and name not in (crash.id, *others):
                     known, _ = crashes.record(

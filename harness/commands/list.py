@@ -36,15 +36,40 @@ def command(selections: tuple[str, ...], as_json: bool) -> None:
     code, others = _own_code(selections, broken)
     shown = _shown(others, known) if others or not selections else []
     targets = [_record(found, names) for found, names in shown]
+    servers = [] if selections else _servers(known, broken)
     if as_json:
-        record = {"targets": targets, "project": code, "broken": broken}
+        record = {"targets": targets, "project": [*code, *servers], "broken": broken}
         click.echo(json.dumps(record, indent=2, ensure_ascii=False))
         return
-    rows = [f"  {it['kind']:8}  {it['command']}" for it in code]
-    own = ["\n".join(["your harnesses and functions", *rows])] if code else []
+    own = [
+        "\n".join([heading, *(f"  {it['kind']:8}  {it['command']}" for it in records)])
+        for heading, records in (("your harnesses and functions", code), ("your servers", servers))
+        if records
+    ]
     click.echo("\n\n".join([*map(_text, targets), *own]))
     for item in broken:
         click.echo(f"broken: {item['name']}: {item['error']}", err=True)
+
+
+def _servers(known: Registry, broken: list[dict[str, str]]) -> list[dict[str, Any]]:
+    """Return the records of the project's servers with a command. Add an error to `broken`."""
+    from fuzzfarm.targets.discovery.server_subjects import own_selections
+
+    try:
+        texts = own_selections(known.found)
+    except FarmError as error:
+        if all(str(error) != item["error"] for item in broken):
+            broken.append({"name": "pyproject.toml", "error": str(error)})
+        return []
+    return [
+        {
+            "name": text.partition("@")[2],
+            "kind": "server",
+            "selections": [text],
+            "command": shlex.join(["fuzz", "run", text]),
+        }
+        for text in texts
+    ]
 
 
 def _own_code(
@@ -85,7 +110,7 @@ def _shown(selections: tuple[str, ...], known: Registry) -> list[tuple[Found, se
     shown: dict[str, set[str]] = {}
     for item in selection.select(texts, known, suites=True):
         names = shown.setdefault(item.found.name, set())
-        names.update((f":{item.check_name}", f"@{item.subject_name}"))
+        names.update((f":{item.check_name}", f"@{item.subject_name.partition('://')[0]}"))
     return [(known.found[name], names) for name, names in shown.items()]
 
 

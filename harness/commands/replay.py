@@ -90,7 +90,7 @@ def _record(job: Job, case: Case, outcomes: Sequence[Outcome]) -> dict[str, obje
         "title": title(failure, _own(job)) if failure else None,
         "kind": failure.kind if failure else None,
         "fingerprint": line_of(failure, _own(job)) if failure else None,
-        "same": None if case.fingerprint is None else first.fingerprint == case.fingerprint,
+        "same": None if case.fingerprint is None else case.is_shown_by(first),
         "trace": failure.text if failure else None,
     }
 
@@ -143,7 +143,7 @@ def _print_outcome(job: Job, case: Case, outcome: Outcome) -> None:
     click.echo(failure.text.rstrip())
     click.echo(f"{name}: {failure.kind}: {title(failure, _own(job))}")
     if case.fingerprint is not None:
-        same = outcome.fingerprint == case.fingerprint
+        same = case.is_shown_by(outcome)
         click.echo(
             "this failure matches the stored crash"
             if same

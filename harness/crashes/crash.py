@@ -64,6 +64,8 @@ class Sighting:
     tries: int = 0
     source: str = ""
     """The digest of the subject's code, if it came from a local folder."""
+    former_packages: tuple[str, ...] = ()
+    """The addresses that stand for this server in the IDs of older crashes."""
 
     @property
     def crash(self) -> str:
@@ -168,6 +170,18 @@ class Crash:
         return self.target == REPORT_TARGET and self.package == REPORT_PACKAGE
 
     @property
+    def has_address(self) -> bool:
+        """Whether the crash was stored under the address and port of its server."""
+        return self.package.startswith("tcp://") and self.package.rpartition(":")[2].isdigit()
+
+    def is_older_form_of(self, other: Crash) -> bool:
+        """Return whether this is a server's crash that would get the ID of `other` today."""
+        if self.has_address and self.fingerprint == other.fingerprint:
+            return True
+        is_renamed = self.has_address or bool(other.example.failure.server)
+        return is_renamed and self.id in other.aliases
+
+    @property
     def replay(self) -> str:
         """The command that reproduces the crash."""
         return f"fuzz replay {self.id}"
@@ -200,6 +214,11 @@ def of(sighting: Sighting) -> Crash:
             failed=sighting.failed,
             tries=sighting.tries,
             source=sighting.source,
+        ),
+        aliases=tuple(
+            name
+            for package in sighting.former_packages
+            for name in ids_of(sighting.failure, Scope(sighting.target, package, sighting.own))
         ),
         trials={trial.key: trial} if sighting.tries else {},
     )
@@ -279,7 +298,9 @@ def merge(a: Crash, b: Crash) -> Crash:
     The smaller input is kept (by length, then by bytes), but an input that has reproduced is never
     replaced by one that was not replayed. Raise ValueError if the records are of different crashes.
     """
-    if (a.id, a.target, a.package) != (b.id, b.target, b.package):
+    # A user may have merged a server's crash into one that is named after its address.
+    packages = {it.package for it in (a, b) if not it.has_address} or {min(a.package, b.package)}
+    if (a.id, a.target) != (b.id, b.target) or len(packages) > 1:
         raise ValueError(f"{a.id} and {b.id} are different crashes")
     same = (a.fingerprint, a.example) == (b.fingerprint, b.example)
     better = a if same else min(a, b, key=_preference)
@@ -288,6 +309,7 @@ def merge(a: Crash, b: Crash) -> Crash:
         runs[run] = _joined(runs[run], seen) if run in runs else seen
     return dataclasses.replace(
         better,
+        package=min(packages),
         subjects=_union(a.subjects, b.subjects),
         checks=_union(a.checks, b.checks),
         aliases=_union(a.aliases, b.aliases),

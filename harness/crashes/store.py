@@ -319,10 +319,15 @@ def _adopted(home: Home, crash: Crash) -> Crash | None:
             example = dataclasses.replace(
                 known.example, failure=crash.example.failure, title=crash.example.title
             )
+            if known.has_address:  # the server's name outlasts its port
+                subject = crash.example.selection.partition("@")[2]
+                selection = f"{example.selection.partition('@')[0]}@{subject}"
+                example = dataclasses.replace(example, selection=selection)
             aliases = tuple(sorted({alias, *known.aliases, *crash.aliases} - {crash.id}))
             finer = dataclasses.replace(
                 known,
                 id=crash.id,
+                package=crash.package,
                 fingerprint=crash.fingerprint,
                 aliases=aliases,
                 example=example,

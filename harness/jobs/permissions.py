@@ -14,10 +14,12 @@ from fuzzfarm.harness.engines.registry import engine_of
 from fuzzfarm.harness.sandbox.attempts import TABLE
 from fuzzfarm.harness.sandbox.policy import Policy, is_within
 from fuzzfarm.targets.discovery.selection import Selected
+from fuzzfarm.targets.discovery.server_subjects import ADDRESS, entry_of
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.project import find_project
 from fuzzfarm.targets.support.settings_tables import read
 from fuzzfarm.targets.toolkit.permissions import Permissions
+from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
 
 VARIABLE: Final = "FUZZ_SANDBOX"
 """Environment variable that holds the mode, so that commands started by this one share it."""
@@ -25,7 +27,12 @@ ON, PYTHON_ONLY, OFF = "on", "python", "off"
 UNDECLARED: Final = Permissions(network=True, system_folders=True)
 """Permissions of a user's target that declares none."""
 EVERYTHING: Final = Permissions(write=("/",), network=True)
-_ADDRESS: Final = "HOST:PORT"
+_BUILDS: Final = {
+    "cargo": ("$CARGO_TARGET_DIR", "target"),
+    "go": ("$GOCACHE", "$XDG_CACHE_HOME/go-build", "~/.cache/go-build"),
+    "uv": ("$UV_CACHE_DIR", "$XDG_CACHE_HOME/uv", "~/.cache/uv"),
+}
+"""The candidates for the folder that a tool writes to before it runs a server, the best first."""
 _VARIABLE: Final = re.compile(r"\$\{?(\w+)")
 _TEMPORARY: Final = ("/tmp", "/var/tmp", "$TMPDIR", "$XDG_RUNTIME_DIR")
 _CACHES: Final = ("~/.cache", "$XDG_CACHE_HOME")
@@ -87,11 +94,19 @@ def permissions_of(selected: Selected, project: Project) -> Permissions:
     if declared is UNDECLARED and project.sets_network:
         declared = dataclasses.replace(declared, network=False)
     # A server that the user names may be on another machine.
-    described = selected.subject.described
-    server = described.settings.get("server") if described else None
-    is_remote = selected.subject.argument == _ADDRESS or bool(server and server["address"])
+    server = entry_of(selected.subject)
+    is_remote = selected.subject.argument == ADDRESS or bool(server and server.address)
     network = project.settings.network or is_remote
+    declared = dataclasses.replace(declared, write=(*declared.write, *_builds(server, project)))
     return dataclasses.replace(declared, network=declared.network or network)
+
+
+def _builds(server: ServerSettings | None, project: Project) -> list[str]:
+    """Return the build folder of a server's command such as `cargo run`, and create it."""
+    tool = pathlib.PurePath(server.command[0]).name if server and server.command else ""
+    paths = list(_paths(_BUILDS.get(tool, ()), project.folder))[:1]
+    _make_folders(paths, f"the build folder of {tool}")
+    return paths
 
 
 def policy_of(selected: Selected, home: pathlib.Path | None, root: pathlib.Path) -> Policy:

@@ -15,6 +15,7 @@ from fuzzfarm.harness.jobs.interpreter import Environment
 from fuzzfarm.harness.jobs.other_release import with_other_release
 from fuzzfarm.harness.protocol import subjects
 from fuzzfarm.harness.protocol.spec import Spec
+from fuzzfarm.targets.discovery import server_subjects
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.discovery.requirements import PROGRAM, installed, require
 from fuzzfarm.targets.discovery.selection import Selected, select
@@ -72,9 +73,17 @@ class Job:
         """The name that goes into crash IDs: the subject's distribution, or else its own name."""
         if self.engine.capabilities.tests_project:  # the path of the tests must not affect IDs
             return spelled(self.selected.subject_name).name
+        if self.server_names:
+            return self.server_names[0]
         subject = self.selected.subject
         project = subject.described.project if subject.described else self.selected.subject_name
         return subject.package or project
+
+    @property
+    def server_names(self) -> tuple[str, ...]:
+        """The name of the user's server in crash IDs and its former names, if the job has one."""
+        item = self.selected
+        return server_subjects.identity(item.found.name, item.subject_name, item.subject)
 
     @property
     def subject_version(self) -> str | None:
@@ -122,6 +131,11 @@ class Job:
 
         For the user's harness on a released version, it covers the harness alone.
         """
+        if self.server_names:  # the code of a server at an address is unknown
+            from fuzzfarm.harness.engines.server_digest import digest
+
+            entry = server_subjects.entry_of(self.selected.subject)
+            return digest(entry) if entry and entry.command else ""
         is_pinned = self.environment.version is not None
         code = "" if is_pinned else self.usual_engine.digest(self.selected)
         described = self.selected.subject.described

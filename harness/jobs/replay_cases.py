@@ -10,9 +10,10 @@ from fuzzfarm.harness.crashes.crash import Crash, Sighting, exact_fingerprint
 from fuzzfarm.harness.crashes.lifecycle import is_local
 from fuzzfarm.harness.failures.extension_reports import PYTHON_STACK
 from fuzzfarm.harness.failures.failure import Failure
+from fuzzfarm.harness.failures.fingerprint import former
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.plan import Job, make_jobs, with_instrumented_builds
-from fuzzfarm.harness.jobs.replay import Replayer
+from fuzzfarm.harness.jobs.replay import Outcome, Replayer
 from fuzzfarm.harness.jobs.replayers import replayer_for
 from fuzzfarm.targets.discovery.own_code import selection_of
 from fuzzfarm.targets.discovery.registry import Found, Registry
@@ -40,6 +41,15 @@ class Case:
     found_on: str = ""
     needs_sanitizer: bool = False
     """Whether the failure was reported by the sanitizer of an instrumented extension."""
+
+    def is_shown_by(self, outcome: Outcome) -> bool:
+        """Return whether a replay failed with the expected fingerprint.
+
+        An older crash of a server has the fingerprint of its exit code, without its report.
+        """
+        failure = outcome.failure
+        older = former(failure, ()) if failure and failure.server else ()
+        return self.fingerprint in (outcome.fingerprint, *older)
 
 
 def of_crash(crash: Crash, registry: Registry, selection: str | None = None) -> Case:
@@ -112,6 +122,7 @@ def sighting(job: Job, failure: Failure, data: bytes, run: str, time_s: float) -
         time_s=time_s,
         requirements=job.with_,
         source=job.source,
+        former_packages=job.server_names[1:],
     )
 
 

@@ -157,7 +157,7 @@ class Findings:
         current code. Jobs named in `resting` replay only their regression inputs. Return a notice
         if any crash folders cannot be read.
         """
-        names = {rechecks.name_of(job) for job in jobs}
+        names = {name for job in jobs for name in rechecks.names_of(job)}
         stored = list(crashes.crashes(self._home, names))
         known = [one for one in stored if isinstance(one, Crash)]
         for job in jobs:

@@ -1,4 +1,4 @@
-"""Shortens the names of jobs on functions and harnesses to what the user typed, for the console."""
+"""Shortens the names of jobs on functions, harnesses and servers to what the user typed."""
 
 from __future__ import annotations
 
@@ -10,6 +10,7 @@ from typing import Final
 _OWN_CODE: Final = re.compile(
     r"(?:py\w+|libfuzzer):\w+@(?:name|file)://([^?=#]+)(?:\?[^#]*?)?(==[^=&#]+)?(#\d+)?"
 )
+_SERVER: Final = "@server://"
 _IN_FOLDER: Final = re.compile(
     r"\w+:fuzz@(?:package|cargo)://([^?]+)\?(?:.*&)?(?:func|bin)=([\w-]+)[^#]*(#\d+)?"
 )
@@ -23,5 +24,6 @@ def shortened(jobs: Sequence[str]) -> dict[str, str]:
     """
     short = {job: it.expand(r"\1\2\3") if (it := _OWN_CODE.fullmatch(job)) else job for job in jobs}
     short |= {job: it.expand(r"\1:\2\3") for job in jobs if (it := _IN_FOLDER.fullmatch(job))}
+    short |= {job: job.replace(_SERVER, "@") for job in jobs if _SERVER in job}
     counts = collections.Counter(short.values())
     return {job: name if counts[name] == 1 else job for job, name in short.items()}

@@ -21,7 +21,7 @@ from fuzzfarm.harness.runs.options import ENDLESS_S, Options, new_name
 from fuzzfarm.harness.runs.request import RunRequest
 from fuzzfarm.targets.discovery import attached_servers
 from fuzzfarm.targets.discovery.own_code import Options as CodeOptions
-from fuzzfarm.targets.discovery.own_code import suite_of
+from fuzzfarm.targets.discovery.own_code import short_form, suite_of
 from fuzzfarm.targets.discovery.patterns import names_in, with_fault
 from fuzzfarm.targets.discovery.project_code import (
     buildable,
@@ -163,4 +163,4 @@ def _require_consent(jobs: Sequence[Job], consent: bool, warn: Callable[[str], N
                 f"{target}@{name}: a run {subject.changes}: allow it with --yes, or name the "
                 f"server in pyproject.toml: [{TABLE}.NAME]"
             )
-        warn(f"{target}@{name}: this run {subject.changes}")
+        warn(f"{short_form(f'{target}@{name}')}: this run {subject.changes}")

@@ -15,10 +15,14 @@ MOST: Final = 50
 """The maximum number of crashes per job that a run replays. The smallest inputs come first."""
 
 
-def name_of(job: Job) -> str:
-    """Return the job's selection without a version, such as `resp:parse@redis-py`."""
+def names_of(job: Job) -> list[str]:
+    """Return the job's selection without a version, such as `resp:parse@redis-py`.
+
+    For a server, the selections by address that older crashes have follow.
+    """
     selected = job.selected
-    return f"{selected.found.name}:{selected.check_name}@{selected.subject_name}"
+    subjects = (selected.subject_name, *job.server_names[1:])
+    return [f"{selected.found.name}:{selected.check_name}@{subject}" for subject in subjects]
 
 
 def due(stored: Sequence[Crash], job: Job) -> list[Crash]:
@@ -26,11 +30,11 @@ def due(stored: Sequence[Crash], job: Job) -> list[Crash]:
 
     Hangs are left to `triage verify`, because each one would take its whole time limit.
     """
-    name = name_of(job)
+    names = names_of(job)
     mine = [
         crash
         for crash in stored
-        if crash.example.selection.partition("==")[0] == name
+        if crash.example.selection.partition("==")[0] in names
         and not crash.example.requirements
         and crash.kind != "hang"
         and crash.trials

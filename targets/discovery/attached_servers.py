@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import dataclasses
 import pathlib
+import re
 from collections.abc import Mapping
 from typing import Any
 
@@ -77,6 +78,14 @@ def _entry(file: pathlib.Path, name: str, table_value: Any) -> ServerSettings:
             f"{where} needs a target and an address or a command: write, for example, "
             'target = "kv" and address = "127.0.0.1:6379", or command = ["./server", "{port}"]'
         )
+    if entry.address and not re.fullmatch(r".+:\d{1,5}", entry.address):
+        raise FarmError(f'{where}: address must be HOST:PORT, such as "127.0.0.1:6379"')
+    if entry.start_seconds <= 0 or entry.memory_mib <= 0 or entry.late_seconds < 0:
+        raise FarmError(f"{where}: start_seconds, late_seconds and memory_mib must be positive")
+    if any(name.startswith("/") or ".." in name.split("/") for name in entry.files):
+        raise FarmError(f"{where}: files are written into {{dir}}: use relative names without ..")
+    if any("\0" in word for word in (*entry.command, *entry.backend)):
+        raise FarmError(f"{where}: a command has a NUL character: remove it")
     if entry.address and entry.command:
         raise FarmError(
             f"{where} has an address and a command: keep the command if the farm should start the "

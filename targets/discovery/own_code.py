@@ -100,7 +100,7 @@ def short_form(selection: str) -> str:
     """
     found = _OWN.fullmatch(selection) or _IN_FOLDER.fullmatch(selection)
     if found is None:
-        return selection
+        return selection.replace("@server://", "@")
     from fuzzfarm.targets.toolkit.companions import FLAGS
 
     name, options = split_options(found[1])

@@ -8,12 +8,13 @@ import fnmatch
 import re
 from collections.abc import Collection, Iterable
 
-from fuzzfarm.targets.discovery import attached_servers
+from fuzzfarm.targets.discovery import attached_servers, server_subjects
 from fuzzfarm.targets.discovery.patterns import FORM, Pattern, is_glob, parse
 from fuzzfarm.targets.discovery.registry import Found, Registry
 from fuzzfarm.targets.discovery.server_subjects import SUBJECT
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit.kinds import Check, Subject, for_check, for_subject, spelled
+from fuzzfarm.targets.toolkit.servers.settings import TABLE, ServerSettings
 
 _LISTED = 8
 """The maximum number of names that an error message lists when it has no close match."""
@@ -73,7 +74,7 @@ def _expand(pattern: Pattern, registry: Registry) -> list[Selected]:
         check_name = _cased(pattern.check, names)
         _must_match(check_name, names, "check", of=_those(targets))
         pattern = dataclasses.replace(pattern, check=check_name)
-    pattern = _of_server(pattern, targets)
+    pattern = _of_server(pattern, targets, registry)
     if pattern.argument:
         _must_take(pattern, targets)
     elif pattern.subject is not None:
@@ -130,19 +131,41 @@ def _is_wanted(pattern: Pattern, name: str, check: Check) -> bool:
     return wanted is None or fnmatch.fnmatchcase(name, wanted)
 
 
-def _of_server(pattern: Pattern, targets: list[Found]) -> Pattern:
-    """If the pattern's subject names a configured server, replace it with that server's subject."""
-    name = pattern.subject
-    if name is None or pattern.argument or is_glob(name):
+def _of_server(pattern: Pattern, targets: list[Found], registry: Registry) -> Pattern:
+    """If the pattern's subject is a configured server's name or address, select that server."""
+    entry = _entry(pattern, targets)
+    if entry is None:
         return pattern
-    if any(name in found.target.subjects for found in targets):
-        return pattern
-    entry = attached_servers.named(name)
-    if entry is None or all(found.name != entry.target for found in targets):
-        return pattern
-    by_name = any(SUBJECT in it.target.subjects for it in targets if it.name == entry.target)
-    subject = f"{SUBJECT}://{name}" if by_name else f"tcp://{entry.address}"
-    return parse(f"{pattern.target}{f':{pattern.check}' if pattern.check else ''}@{subject}")
+    where = f"[{TABLE}.{entry.name}]"
+    server_subjects.require_target(entry, {*registry.found, *(it.name for it in registry.broken)})
+    # An entry is the consent to write to a running server, but only for its own target.
+    is_free = entry.command and not is_glob(pattern.target)
+    found = next((it for it in targets if is_free or it.name == entry.target), None)
+    if found is None:
+        raise FarmError(f"{where} has another target: select {entry.target}@{entry.name}")
+    if server_subjects.takes_servers(found.target):
+        subject = f"{SUBJECT}://{entry.name}"
+    elif entry.command:
+        raise FarmError(f"{where}: the target {found.name} cannot start a server: choose another")
+    else:
+        subject = f"tcp://{(attached_servers.named(entry.name) or entry).address}"
+    return parse(f"{found.name}{f':{pattern.check}' if pattern.check else ''}@{subject}")
+
+
+def _entry(pattern: Pattern, targets: list[Found]) -> ServerSettings | None:
+    """Return the entry that the pattern's subject stands for, or None."""
+    name, argument = pattern.subject, pattern.argument
+    if name == "tcp" and argument and len(targets) == 1:
+        by_name = server_subjects.takes_servers(targets[0].target)
+        return attached_servers.at(argument, targets[0].name) if by_name else None
+    if name == SUBJECT and argument:
+        return attached_servers.entries().get(argument)
+    if name is None or argument or is_glob(name):
+        return None
+    # The subject `server` needs an argument, so a server may have that name.
+    taken = (it.target.subjects.get(name) for it in targets)
+    is_taken = any(it is not None and not (name == SUBJECT and it.argument) for it in taken)
+    return None if is_taken else attached_servers.entries().get(name)
 
 
 def _cased(part: str, names: Collection[str]) -> str:

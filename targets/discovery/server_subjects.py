@@ -3,15 +3,68 @@
 from __future__ import annotations
 
 import dataclasses
+import difflib
+from collections.abc import Collection
 from typing import Final
 
 from fuzzfarm.targets.discovery import attached_servers
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.toolkit.kinds import Described, Subject
-from fuzzfarm.targets.toolkit.servers.settings import TABLE, ServerSettings
+from fuzzfarm.targets.toolkit.kinds import Described, Subject, Target, spelled
+from fuzzfarm.targets.toolkit.servers.settings import TABLE, ServerSettings, from_record
 
 SUBJECT: Final = "server"
 """The name of the subject in each target that tests the user's servers."""
+_LOOPBACK: Final = ("localhost", "127.0.0.1", "[::1]")
+
+ADDRESS: Final = "HOST:PORT"
+"""The `Subject.argument` of a subject that is a server's address."""
+
+
+def entry_of(subject: Subject) -> ServerSettings | None:
+    """Return the settings of a subject that is a configured server, and None for any other."""
+    settings = subject.described.settings if subject.described else {}
+    return from_record(settings) if SUBJECT in settings else None
+
+
+def takes_servers(target: Target) -> bool:
+    """Return whether a target has the subject `server://NAME`."""
+    return SUBJECT in target.subjects and bool(target.subjects[SUBJECT].argument)
+
+
+def require_target(entry: ServerSettings, names: Collection[str]) -> None:
+    """Raise FarmError unless the entry's target is one of these."""
+    if entry.target not in names:
+        near = difflib.get_close_matches(entry.target.lower(), names, n=1)
+        fix = f'write "{near[0]}"' if near else "`fuzz list` shows the targets"
+        raise FarmError(f'[{TABLE}.{entry.name}]: target = "{entry.target}" is unknown: {fix}')
+
+
+def own_selections(names: Collection[str]) -> tuple[str, ...]:
+    """Return a selection for each server of the project that has a command.
+
+    `names` are the known targets. Raise FarmError if an entry has another one.
+    """
+    started = [entry for entry in attached_servers.entries().values() if entry.command]
+    for entry in started:
+        require_target(entry, names)
+    return tuple(f"{entry.target}@{entry.name}" for entry in started)
+
+
+def identity(target: str, spelling: str, subject: Subject) -> tuple[str, ...]:
+    """Return a server's name in crash IDs, followed by the names that older crashes have.
+
+    The result is empty if the subject is no server.
+    """
+    entry = entry_of(subject)
+    if entry is None and subject.argument != ADDRESS:
+        return ()
+    address = entry.address if entry else spelled(spelling).argument
+    host, _, port = address.rpartition(":")
+    hosts = _LOOPBACK if host in _LOOPBACK else (host,) if host else ()
+    entry = entry or attached_servers.at(address, target)
+    scheme = "tcp" if subject.described else spelled(spelling).name
+    name = f"server {entry.name}" if entry else f"{scheme}://{next(iter(hosts), '')}"
+    return (name, *(f"{scheme}://{it}:{port}" for it in hosts))
 
 
 def entry_named(name: str) -> ServerSettings:

@@ -59,6 +59,7 @@ def minimize_crash(
     """
     job = replay_cases.job_of(replay_cases.of_crash(crash, registry), registry, home)
     decided = rulings.read(rulings.place(job.selected.found))
+    crash = _renamed(home, crash, job, decided)
     place = crashes.place(home, crash.id)
     unfinished = place / UNFINISHED
     if not (place / ORIGINAL).exists():
@@ -83,6 +84,18 @@ def minimize_crash(
     known = _store(home, crash, job, result)
     others = _record_others(home, crash, job, result, decided)
     return Minimized(known, result, _original_bytes(known, place), others)
+
+
+def _renamed(home: Home, crash: Crash, job: Job, decided: Rulings) -> Crash:
+    """Return an older crash of a server under the ID of its report, which takes a replay."""
+    old = crash.example.failure
+    if old.server or not old.about.startswith("wire: the server died"):
+        return crash
+    with replay_cases.replaying(home, job) as replays:
+        failure = replays.run(crash.data).failure
+    if failure is not None:
+        crashes.record(home, _sighting(job, failure, crash.data, f"minimize-{crash.id}"), decided)
+    return crashes.load(home, crash.id)
 
 
 class _Save:
