@@ -23,7 +23,8 @@ def project(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch):
 def test_a_server_is_selected_by_its_name(project: pathlib.Path) -> None:
     project.write_text(STAGING + 'database = 3\npassword = "NOT_SET_ANYWHERE"\n')
     (item,) = select(["kv:agree@staging"], discover())
-    assert item.name == "kv:agree@tcp://127.0.0.1:6400"
+    assert item.name == "kv:agree@server://staging"
+    assert select(["kv:agree@tcp://localhost:6400"], discover())[0].name == item.name
     entry = attached_servers.at("127.0.0.1:6400", "kv")
     assert entry is not None
     assert (entry.database, attached_servers.at("127.0.0.1:6400", "path")) == (3, None)
@@ -45,9 +46,8 @@ def test_every_spelling_of_an_address_has_its_settings(project: pathlib.Path, wr
 
 def test_a_server_never_gets_the_database_of_another_entry(project: pathlib.Path) -> None:
     project.write_text(STAGING + STAGING.replace("staging", "scratch") + "database = 3\n")
-    assert select(["kv:agree@staging"], discover())
-    with pytest.raises(FarmError, match=r"scratch\] has the address of .*staging"):
-        select(["kv:agree@scratch"], discover())
+    items = select(["kv:agree@staging", "kv:agree@scratch"], discover())
+    assert [it.subject.described.settings["server"]["database"] for it in items] == [0, 3]
 
 
 @pytest.mark.parametrize("value", ['"hunter24711"', "24711"])
@@ -62,7 +62,7 @@ def test_a_password_written_in_place_of_its_variable_is_not_repeated(
 
 def test_other_targets_do_not_know_it(project: pathlib.Path) -> None:
     project.write_text(STAGING)
-    with pytest.raises(FarmError, match="unknown subject 'staging' of path"):
+    with pytest.raises(FarmError, match="has another target: select kv@staging"):
         select(["path@staging"], discover())
 
 
@@ -71,13 +71,16 @@ def test_other_targets_do_not_know_it(project: pathlib.Path) -> None:
     [
         (
             STAGING + "datebase = 3\n",
-            "has the unknown key 'datebase': use target, address, database",
+            "has the unknown key 'datebase': use target, address, ",
         ),
         (STAGING + 'database = "3"\n', "database = '3' has the wrong type: give a number"),
         (
             '[tool.fuzzfarm.servers.staging]\ntarget = "kv"\n',
             'for example, target = "kv" and address',
         ),
+        (STAGING.replace('"kv"', '"KV"'), 'target = "KV" is unknown: write "kv"'),
+        (STAGING.replace(":6400", ""), "address must be HOST:PORT"),
+        (STAGING + 'files = {"../x" = ""}', "use relative names"),
         ('[tool.fuzzfarm]\nservers = "x"\n', "must be a table"),
         (
             '[tool.fuzzfarm.servers]\nstaging = "127.0.0.1:1"\n',

@@ -1,0 +1,74 @@
+"""Hashes the code of a server that the farm starts, so that a rebuild counts as new code."""
+
+from __future__ import annotations
+
+import contextlib
+import functools
+import hashlib
+import itertools
+import json
+import os
+import pathlib
+import re
+import shutil
+from collections.abc import Iterator
+from typing import Final
+
+from fuzzfarm.harness.engines.source_digest import DIGITS
+from fuzzfarm.targets.toolkit.servers.settings import ServerSettings, filled
+
+MOST_FILES: Final = 5000
+"""The number of a project's source files that are hashed."""
+_SOURCES: Final = (".py", ".rs", ".go", ".js", ".mjs", ".ts", ".rb", ".php", ".lua", ".java", ".ex")
+_NO_SOURCES: Final = frozenset(("__pycache__", "node_modules", "site-packages", "target"))
+_ELF, _SCRIPT = b"\x7fELF", b"#!"
+_WORD: Final = re.compile(r"[\w./+-]+")
+
+
+@functools.cache
+def digest(entry: ServerSettings) -> str:
+    """Return a digest of a server's settings, its program and the files that its command names.
+
+    If the command runs no binary of the project, as with `python -m` or `cargo run`, the project's
+    sources count as well.
+    """
+    project = pathlib.Path(entry.project)
+    words = [filled(word, {"project": project}) for word in entry.command]
+    named = [shutil.which(words[0]) or "", *_WORD.findall(" ".join(words)), *words]
+    files = _existing(project, named)
+    for script in [it for it in files if _head(it).startswith(_SCRIPT) or it.suffix == ".sh"]:
+        words = _WORD.findall(_head(script, 1 << 16).decode(errors="replace"))
+        # A script may name logs and data, which change without a rebuild.
+        candidates = _existing(project, [*words, *(word.lstrip("/") for word in words)])
+        files += [it for it in candidates if _head(it).startswith((_ELF, _SCRIPT))]
+    if not any(_is_built(file, project) for file in files):
+        files += itertools.islice(_sources(project), MOST_FILES)
+    settings = json.dumps([entry.command, entry.files, entry.environment], default=str)
+    whole = hashlib.sha256(settings.encode())
+    for file in dict.fromkeys(files):
+        with contextlib.suppress(OSError), file.open("rb") as content:
+            whole.update(hashlib.file_digest(content, "sha256").digest())
+    return whole.hexdigest()[:DIGITS]
+
+
+def _existing(project: pathlib.Path, names: list[str]) -> list[pathlib.Path]:
+    paths = (project / name for name in dict.fromkeys(names))
+    return [path for path in paths if os.path.isfile(path)]  # noqa: PTH113 - never raises
+
+
+def _is_built(file: pathlib.Path, project: pathlib.Path) -> bool:
+    """Return whether a file is a binary in the project, other than an environment's Python."""
+    is_own = file.is_relative_to(project) and not file.name.startswith("python")
+    return is_own and _head(file) == _ELF
+
+
+def _head(file: pathlib.Path, size: int = len(_ELF)) -> bytes:
+    with contextlib.suppress(OSError), file.open("rb") as content:
+        return content.read(size)
+    return b""
+
+
+def _sources(project: pathlib.Path) -> Iterator[pathlib.Path]:
+    for folder, below, names in os.walk(project):
+        below[:] = sorted(it for it in below if it not in _NO_SOURCES and not it.startswith("."))
+        yield from _existing(pathlib.Path(folder), sorted(n for n in names if n.endswith(_SOURCES)))
