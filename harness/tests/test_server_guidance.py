@@ -45,7 +45,8 @@ def check(data, server):
 
 @pytest.fixture(scope="module")
 def programs(tmp_path_factory):
-    return {name: servers.build(name, tmp_path_factory.mktemp(name)) for name in ("clang", "none")}
+    names = ("clang", "inline", "none")
+    return {name: servers.build(name, tmp_path_factory.mktemp(name)) for name in names}
 
 
 @pytest.fixture
@@ -75,6 +76,12 @@ def test_a_compared_password_is_found(project, check, variables):
     assert not run.of("LeftOut")
 
 
+def test_counters_in_the_servers_own_memory_are_read_in_the_sandbox(project):
+    run = project.run("mine:bytes@inline", executions=30)
+    assert (run.code, run.of("AttemptBlocked"), run.of("LeftOut")) == (0, [], [])
+    assert run.of("JobFinished")[0]["edges"] >= 5
+
+
 @pytest.mark.nightly
 @pytest.mark.parametrize("check", ["bytes", "values"])
 def test_a_slow_input_is_not_kept(project, check):
@@ -98,7 +105,7 @@ def test_the_doctor_reports_which_servers_are_instrumented(project, programs, mo
     with (project.folder / "pyproject.toml").open("a") as file:
         file.write('[tool.fuzzfarm.servers.lost]\ntarget = "mine"\ncommand = ["./lost"]\n')
     monkeypatch.chdir(project.folder)
-    clang, none, lost, *flags = doctor.of_servers()
+    clang, _, none, lost, *flags = doctor.of_servers()
     assert clang.detail == f"{programs['clang']} is instrumented (SanitizerCoverage)"
     assert "is not instrumented" in none.detail
     assert (none.state, lost.state) == ("ok", "missing")

@@ -2,9 +2,15 @@
 
 from __future__ import annotations
 
-import contextlib
+import ctypes
 import os
 import weakref
+from typing import Final
+
+_LIBC: Final = ctypes.CDLL(None)
+_Range: Final = ctypes.c_size_t * 2
+"""A `struct iovec`: an address and a size."""
+_ONE, _NO_FLAGS = ctypes.c_ulong(1), ctypes.c_ulong(0)
 
 
 class SharedCounters:
@@ -24,24 +30,36 @@ class SharedCounters:
 
 
 class InlineCounters:
-    """Counters in a section of one process. Creating them raises OSError without access to it."""
+    """Counters in a section of one of the server's processes.
+
+    Creating them raises OSError without the right to debug that process.
+    """
 
     def __init__(self, pid: int, addresses: range, first_edge: int) -> None:
         self.first_edge = first_edge
-        self._address, self._zeros = addresses.start, bytes(len(addresses))
-        # The descriptor refers to the address space, so it never reaches a later program or
-        # another process with the same ID.
-        self._memory = os.open(f"/proc/{pid}/mem", os.O_RDWR)
+        self._pid, self._addresses = pid, addresses
+        self._zeros = ctypes.create_string_buffer(len(addresses))
+        self._source = _Range(ctypes.addressof(self._zeros), len(addresses))
+        self._destination = _Range(addresses.start, len(addresses))
+        # A worker may not open files in /proc for writing, so clearing uses a system call.
+        self._memory = os.open(f"/proc/{pid}/mem", os.O_RDONLY)
         weakref.finalize(self, os.close, self._memory)
 
     def clear(self) -> None:
         """Set all counters to zero."""
-        with contextlib.suppress(OSError):  # the launcher reports a server that has died
-            os.pwrite(self._memory, self._zeros, self._address)
+        # The descriptor refers to the address space. It has no content once the process has ended
+        # or runs another program, whose memory must not be written.
+        if self._read(1):
+            _LIBC.process_vm_writev(
+                self._pid, self._source, _ONE, self._destination, _ONE, _NO_FLAGS
+            )
 
     def read(self) -> bytes:
         """Return a copy of the counters, or nothing if the process has ended."""
+        return self._read(len(self._addresses))
+
+    def _read(self, size: int) -> bytes:
         try:
-            return os.pread(self._memory, len(self._zeros), self._address)
+            return os.pread(self._memory, size, self._addresses.start)
         except OSError:
             return b""

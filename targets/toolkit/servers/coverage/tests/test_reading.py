@@ -68,6 +68,9 @@ def test_a_new_path_has_new_features(built, name, mode, kind, compares):
         before = coverage.edges
         assert explore(server, PASSWORD)
         assert coverage.edges > before
+        last = set(coverage.reached())
+        explore(server, WRONG)
+        assert last - set(coverage.reached()), "the counters were not cleared"
         assert name == "go" or b"VERSION" in coverage.words()
 
 
