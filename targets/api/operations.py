@@ -26,7 +26,7 @@ class Link(NamedTuple):
 
 def first_line(error: BaseException) -> str:
     """Return the beginning of a library's error message on one line."""
-    return " ".join(str(error).split())[:200] or type(error).__name__
+    return " ".join(str(error).split())[:80] or type(error).__name__
 
 
 class Operations:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import json
+import re
 import urllib.parse
 from collections.abc import Iterator
 from typing import Any
@@ -82,7 +83,7 @@ class Exchange:
         place = "/".join(map(str, getattr(failure, "schema_path", ())))
         kind = type(failure).__name__
         key = f"{self._label}: {self._reply.status} {kind} {place}".strip()
-        title = failure.title[:1].lower() + failure.title[1:]
+        title = re.sub(r"^[A-Z](?=[a-z])", lambda it: it[0].lower(), failure.title)
         summary = f"{self._label}: {title} (status {self._reply.status})"
         detail = getattr(failure, "validation_message", "") or failure.message
         return Violation(

@@ -8,6 +8,7 @@ and atheris can share it.
 from __future__ import annotations
 
 import mmap
+from collections.abc import Callable
 from typing import Any, cast
 
 from hypothesis import HealthCheck, Phase, given, settings
@@ -23,10 +24,11 @@ from fuzzfarm.targets.toolkit.kinds import Fuzz
 class Drawn:
     """A job's `Fuzz` check as a Hypothesis test. Each input is written to `memory` before it runs.
 
+    `remember` receives each input of a `Generated` check.
     The constructor raises FarmError if the strategy cannot be loaded or created.
     """
 
-    def __init__(self, loaded: Loaded, memory: mmap.mmap) -> None:
+    def __init__(self, loaded: Loaded, memory: mmap.mmap, remember: Callable[[bytes], None]) -> None:
         self.value = b""
         """The input of the latest execution."""
         max_size_bytes = self._max_size_bytes = loaded.check.max_size_bytes
@@ -53,6 +55,8 @@ class Drawn:
             end = last_input.HEADER_BYTES + len(value)
             memory[last_input.HEADER_BYTES : end] = value
             memory[: last_input.COUNT_AT] = (len(value) + 1).to_bytes(8, "little")
+            if check.is_generated:
+                remember(value)
             run(value, subject)
 
         self.case: Case = of_test(test)

@@ -27,7 +27,7 @@ from fuzzfarm.harness.protocol.messages import INITIAL, SEARCH, Coverage, Progre
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.workers import limits
 from fuzzfarm.harness.workers.corpus_backlog import Item
-from fuzzfarm.harness.workers.failure_recorder import Keeper
+from fuzzfarm.harness.workers.failure_recorder import Keeper, recent_inputs
 from fuzzfarm.harness.workers.loading import Loaded
 from fuzzfarm.harness.workers.watchdog import Watch
 from fuzzfarm.targets.toolkit import deviations, remarks
@@ -36,6 +36,8 @@ REPORT_S: Final = 0.5
 """The wall-clock seconds between two progress messages."""
 FRESH_GENERATED: Final = 0.7
 """The share of random test cases for a `Generated` check, which is slow and has few features."""
+RECENT_GENERATED: Final = 1000
+"""The number of inputs of a `Generated` check that are kept, in case a failure needs their data."""
 REJECTED: Final = "assume() or filter() reject every test case; loosen the condition"
 
 
@@ -48,7 +50,8 @@ class Engine:
         self._loaded = loaded
         self._shelf = Shelf(spec, channel, loaded.check.max_size_bytes)
         folder = pathlib.Path(spec.folder)
-        self._keeper = Keeper(channel, folder, loaded.own)
+        recent = recent_inputs(RECENT_GENERATED)
+        self._keeper = Keeper(channel, folder, loaded.own, recent)
         self._reported_s = 0.0
         feedback = Feedback(loaded.own)
         feedback.install()
@@ -62,7 +65,7 @@ class Engine:
             self._search = Search(loaded.case, around, rng)
         elif loaded.inputs.strategy is not None:
             around.memory = None
-            drawn = self._drawn = Drawn(loaded, memory)
+            drawn = self._drawn = Drawn(loaded, memory, recent.append)
             self._search = Search(drawn.case, around, rng, form=lambda _: drawn.value)
             if drawn.is_generated:
                 self._search.explorer.fresh_share = FRESH_GENERATED
