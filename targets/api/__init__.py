@@ -32,6 +32,7 @@ TARGET = Target(
             strategy=f"{ME}.generating:strategy",
             tokens=f"{ME}.steps:tokens",
             dictionary=None,
+            detect=(),
             max_size_bytes=1 << 16,
             timeout_s=30.0,
             memory_mib=4096,

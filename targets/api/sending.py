@@ -20,6 +20,8 @@ _PATHS: Final = "check `base_path`, and that the document belongs to this server
 REJECTIONS: Final = {401: _LOGIN, 403: _LOGIN, 404: _PATHS, 405: _PATHS, 429: "lift its rate limit"}
 """The statuses with which a server turns a request away before it looks at it, and the fix."""
 NEARLY_ALL: Final = 0.9
+ENOUGH: Final = 10
+"""The number of rejections before which their share means nothing."""
 
 
 def check(data: bytes, api: Api) -> None:
@@ -139,7 +141,8 @@ def _reason(api: Api, status: int) -> str:
     rejected = sum(api.statuses[it] for it in REJECTIONS)
     # A server may reject a malformed request before it looks at the path or the login.
     judged = api.statuses.total() - api.statuses[400] - api.statuses[422]
-    if status in (401, 429) or (status >= 400 and rejected and rejected >= NEARLY_ALL * judged):
+    is_usual = rejected >= max(NEARLY_ALL * judged, ENOUGH)
+    if status in (401, 429) or (status >= 400 and is_usual):
         usual = max(REJECTIONS, key=api.statuses.__getitem__)
         return f"the server answers with status {usual}: {REJECTIONS[usual]}"
     return ""

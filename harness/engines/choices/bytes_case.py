@@ -28,7 +28,9 @@ class Drawn:
     The constructor raises FarmError if the strategy cannot be loaded or created.
     """
 
-    def __init__(self, loaded: Loaded, memory: mmap.mmap, remember: Callable[[bytes], None]) -> None:
+    def __init__(
+        self, loaded: Loaded, memory: mmap.mmap, remember: Callable[[bytes], None]
+    ) -> None:
         self.value = b""
         """The input of the latest execution."""
         max_size_bytes = self._max_size_bytes = loaded.check.max_size_bytes

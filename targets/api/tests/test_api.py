@@ -190,7 +190,12 @@ def test_the_curl_line_repeats_the_request_without_showing_the_secret(
 
 @pytest.mark.parametrize(
     ("statuses", "reason"),
-    [([401], "password"), ([400, 404], "base_path"), ([200, 429], "limit"), ([200, 404], "")],
+    [
+        ([401], "password"),
+        ([400, 404] * 10, "base_path"),
+        ([200, 429], "limit"),
+        ([200, 404] * 10, ""),
+    ],
 )
 def test_a_server_that_turns_requests_away_is_untested(server, opened, statuses, reason):
     api, before = opened(), sum(remarks.untested_counts().values())
