@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import collections
+import functools
 import itertools
 import random
 import re
@@ -13,11 +14,15 @@ from fuzzfarm.harness.engines.wire import length_fields
 from fuzzfarm.harness.engines.wire.words import Words
 from fuzzfarm.targets.toolkit.wire.dialogs import SEND, Dialog, Message
 
-MOST_PER_INPUT: Final = 150
+MOST_PER_INPUT: Final = 100
 MOST_WAITING: Final = 20_000
 MOST_REMEMBERED: Final = 200_000
 _MOST_PLACES: Final = 4
 """The number of occurrences of a compared value that are tried in each message."""
+_MOST_PAIRS: Final = 300
+_SMALL: Final = 127
+"""The largest operand that is more likely a character or an index than a number in the text."""
+_ENDS: Final = (b"", b"\0", b"\r", b"\n")
 _TEXT: Final = re.compile(rb"[ -~]{2,}")
 _LINE_END: Final = re.compile(rb"\r?\n|(?<!\n)\Z")
 _Change = tuple[Dialog, int, int, int, bytes]
@@ -37,27 +42,32 @@ class Replacements:
 
     def learn(self, dialog: Dialog, comparisons: Iterable[tuple[bytes, bytes]]) -> None:
         """Queue the replacements that would make the comparisons of a sequence equal."""
-        pairs = dict.fromkeys(form for pair in comparisons for form in _forms(*pair))
         everything = b"".join(message.data for message in dialog)
-        found: dict[int, _Change] = {}
-        for there, wanted in pairs:
-            if there == wanted or not wanted or there not in everything:
-                continue
-            if there and _TEXT.fullmatch(wanted) and not wanted.lstrip(b"-").isdigit():
-                self._words.add((wanted,))
-            for index, message in enumerate(dialog):
-                data = message.data
-                for at in itertools.islice(_places(data, there), _MOST_PLACES):
-                    context = hash((data[: min(at, 4)], data[max(at - 2, 0) : at], wanted))
-                    if context not in self._tried and message.direction == SEND:
-                        found[context] = dialog, index, at, at + len(there), wanted
-        chosen = self._rng.sample([*found], len(found))
+        pairs = [*{it: 0 for pair in comparisons for it in _forms(pair) if it[0] in everything}]
+        self._rng.shuffle(pairs)
         # A match of several bytes is rarely a coincidence.
-        chosen.sort(key=lambda context: found[context][3] - found[context][2] < 2)
+        pairs.sort(key=lambda pair: len(pair[0]) < 2)
         if len(self._tried) > MOST_REMEMBERED:
             self._tried.clear()
-        self._tried.update(chosen[:MOST_PER_INPUT])
-        self._waiting.extend(found[context] for context in chosen[:MOST_PER_INPUT])
+        found: list[_Change] = []
+        for there, wanted in pairs[:_MOST_PAIRS]:
+            if len(there) > 1 and _TEXT.fullmatch(wanted) and not wanted.isdigit():
+                self._words.add((wanted,))
+            if len(found) < MOST_PER_INPUT:
+                found += self._untried(dialog, there, wanted)
+        self._waiting.extend(reversed(found))
+
+    def _untried(self, dialog: Dialog, there: bytes, wanted: bytes) -> Iterator[_Change]:
+        for index, message in enumerate(dialog):
+            data = message.data
+            if there not in data or message.direction != SEND:
+                continue
+            for at in itertools.islice(_places(data, there), _MOST_PLACES):
+                # The start of a message usually names its command.
+                context = hash((data[: min(at, 4)], data[max(at - 2, 0) : at], wanted))
+                if context not in self._tried:
+                    self._tried.add(context)
+                    yield dialog, index, at, at + len(there), wanted
 
     def take(self) -> Dialog:
         """Return the next sequence. Recent finds come first, so that a word grows quickly."""
@@ -78,18 +88,18 @@ def _places(data: bytes, there: bytes) -> Iterator[int]:
         at = data.find(there, at + 1)
 
 
-def _forms(left: bytes, right: bytes) -> Iterator[tuple[bytes, bytes]]:
-    """Yield the ways in which either operand may occur in a message, with its replacement."""
-    forms = [(left, right)]
+@functools.lru_cache(1 << 15)
+def _forms(pair: tuple[bytes, bytes]) -> tuple[tuple[bytes, bytes], ...]:
+    """Return the ways in which either operand may occur in a message, with its replacement."""
+    left, right = pair
+    forms = [pair]
     if len(left) == len(right) and len(left) in (1, 2, 4, 8):
-        one, other = (int.from_bytes(side, "little") for side in (left, right))
-        size = max((one | other).bit_length() + 7, 8) // 8
-        short = left[:size], right[:size]
-        forms += [short, (short[0][::-1], short[1][::-1])]
-        if len(left) > 1 and not _TEXT.fullmatch(left):
+        if len(left) > 1:
+            forms.append((left[::-1], right[::-1]))
+        one, other = (int.from_bytes(side, "little") for side in pair)
+        if not _TEXT.fullmatch(left) and max(one, other) > _SMALL:
             forms.append((b"%d" % one, b"%d" % other))
-    for there, wanted in (*forms, *(form[::-1] for form in forms)):
-        yield there, wanted
-        # A server that reads past the end of a short word finds a terminator there.
-        if there in (b"\0", b"\r", b"\n") and wanted.isalnum():
-            yield b"", wanted
+    forms += [form[::-1] for form in forms]
+    # A server that reads past the end of a short word finds a terminator there.
+    forms += [(b"", wanted) for there, wanted in forms if there in _ENDS and wanted.isalnum()]
+    return tuple((there, wanted) for there, wanted in forms if wanted and there != wanted)

@@ -16,6 +16,7 @@ class Entry:
     """A kept sequence. `spent` is the cost of its mutations so far, in ordinary executions."""
 
     dialog: Dialog
+    size: int
     weight: float
     spent: float = 5.0
 
@@ -25,11 +26,11 @@ class Pool:
 
     def __init__(self, rng: random.Random) -> None:
         self._random = rng.random
-        self._entries = [Entry((), 1.0)]  # mutations of the empty sequence invent messages
+        self._entries = [Entry((), 0, 1.0)]  # mutations of the empty sequence invent messages
 
-    def add(self, dialog: Dialog, weight: float) -> None:
-        """Add a sequence, whose share of the time is in proportion to `weight`."""
-        self._entries.append(Entry(dialog, weight))
+    def add(self, entry: Entry) -> None:
+        """Add an entry, whose share of the time is in proportion to its weight."""
+        self._entries.append(entry)
 
     def choose(self) -> Entry:
         """Return the one of a few random entries that has had the least of its share."""

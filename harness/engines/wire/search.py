@@ -5,14 +5,15 @@ from __future__ import annotations
 import collections
 import random
 import time
-from collections.abc import Callable, Collection, Iterator, Sequence
+from collections.abc import Callable, Collection, Sequence
 from typing import Final, NamedTuple
 
 from fuzzfarm.harness.engines.wire.feedback import Feedback
 from fuzzfarm.harness.engines.wire.mutations import Mutator
 from fuzzfarm.harness.engines.wire.operands import Replacements
-from fuzzfarm.harness.engines.wire.pool import Pool
+from fuzzfarm.harness.engines.wire.pool import Entry, Pool
 from fuzzfarm.harness.engines.wire.throttle import Throttle
+from fuzzfarm.harness.engines.wire.trimming import Trimmer
 from fuzzfarm.targets.toolkit.wire.dialogs import RECEIVE, Dialog
 from fuzzfarm.targets.toolkit.wire.player import Exchange
 
@@ -24,7 +25,11 @@ SLOW_FACTOR: Final = 10
 """A sequence is slow if each message takes this many times the usual time, and all `SLOW_S`."""
 STRIKES: Final = 3
 """The number of times that a feature may fail to repeat before it counts as unstable."""
-MOST_TRIMS: Final = 12
+MOST_GROWTH_BYTES: Final = 2
+"""The growth up to which a mutation is kept for running known edges more often.
+
+Repeating a message or a word always does that, and would fill the corpus.
+"""
 Execute = Callable[[Dialog], Exchange | None]
 """A function that runs a sequence, and returns None if it failed."""
 
@@ -66,19 +71,31 @@ class Search:
     def step(self) -> None:
         """Run one new sequence."""
         if self._replacements and self._random() < 0.5:
-            self.offer(self._replacements.take())
+            self.offer(self._replacements.take(), counts=True)
             return
         entry = self._pool.choose()
-        entry.spent += self.offer(self._mutator.mutate(entry.dialog))
+        dialog = self._mutator.mutate(entry.dialog)
+        counts = _size(dialog) <= entry.size + MOST_GROWTH_BYTES
+        entry.spent += self.offer(dialog, counts=counts)
 
-    def offer(self, dialog: Dialog) -> float:
-        """Run a sequence, keep a short form of it if it is novel, and return its cost."""
+    def offer(self, dialog: Dialog, *, counts: bool = False) -> float:
+        """Run a sequence, keep a short form of it if it is novel, and return its cost.
+
+        With `counts`, running a known edge a new small number of times is novel too.
+        """
         if not dialog or not self._throttle.admits(dialog):
             return 1.0
         first = self._run(dialog)
-        if first.features and (confirmed := self._confirmed(dialog, first)):
-            dialog = self._trimmed(dialog, confirmed.features)
-            self._add(dialog, confirmed)
+        if not first.features or not self.feedback.novel(first.features, counts=counts):
+            return first.cost
+        confirmed = self._confirmed(dialog, first)
+        if confirmed is None:
+            return first.cost
+        edges = self.feedback.novel(confirmed.features, counts=False)
+        wanted = edges or self.feedback.novel(confirmed.features, counts=counts)
+        if wanted:
+            dialog = Trimmer(lambda it: wanted <= set(self._run(it).features)).trimmed(dialog)
+            self._add(dialog, wanted)
             self._keep(dialog)
         return first.cost
 
@@ -94,9 +111,9 @@ class Search:
         self.failed = first.exchange is None
         confirmed = self._confirmed(dialog, first) if first.features else None
         if confirmed is not None:
-            self._add(dialog, confirmed)
+            self._add(dialog, confirmed.features)
         elif is_seed and first.exchange is not None and not first.exchange.is_held:
-            self._add(dialog, first._replace(features=()))
+            self._add(dialog, ())
         return confirmed is not None
 
     def _run(self, dialog: Dialog) -> Trial:
@@ -125,7 +142,7 @@ class Search:
         if first.is_slow and again.is_slow:  # one slow run may be the fault of a busy machine
             self._throttle.charge(dialog, FAILURE_COST / 2)
             return None
-        lost = set(first.features).symmetric_difference(again.features)
+        lost = set(first.features).difference(again.features)
         self._strikes.update(lost)
         unstable = [feature for feature in lost if self._strikes[feature] >= STRIKES]
         if unstable:
@@ -133,36 +150,22 @@ class Search:
         stable = set(first.features) - lost
         return again._replace(features=stable) if stable else None
 
-    def _trimmed(self, dialog: Dialog, features: Collection[int]) -> Dialog:
-        """Return the sequence without the messages that its new features do not need."""
-        tries = MOST_TRIMS
-        size = len(dialog) // 2
-        while size and tries:
-            for shorter in _without(dialog, size):
-                tries -= 1
-                if set(self._run(shorter).features).issuperset(features):
-                    dialog, size = shorter, min(2 * size, len(shorter))
-                    break
-                if not tries:
-                    break
-            size //= 2
-        return dialog
-
-    def _add(self, dialog: Dialog, trial: Trial) -> None:
-        edges = self.feedback.edges
-        self.feedback.accept([*trial.features], ())
-        self.features += len(trial.features)
+    def _add(self, dialog: Dialog, stable: Collection[int]) -> None:
+        trial, edges = self._run(dialog), self.feedback.edges
+        if trial.exchange is not None:
+            self._replacements.learn(dialog, self.feedback.comparisons())
+        # New edges that were not confirmed stay unknown, so that another input can claim them.
+        known = set(trial.features) - self.feedback.novel(trial.features, counts=False)
+        self.feedback.accept([*known.union(stable)], ())
+        self.features += len(known.union(stable))
         # A sequence that only repeats known edges more often is a poor start for mutations.
-        is_new = self.feedback.edges > edges or not trial.features
-        self._pool.add(dialog, 1.0 if is_new else 0.2)
+        is_new = self.feedback.edges > edges or not stable
+        self._pool.add(Entry(dialog, _size(dialog), 1.0 if is_new else 0.2))
         self._mutator.learn(dialog)
         for connection in trial.exchange.connections if trial.exchange else ():
             for reply in connection.received[:8]:
                 self._mutator.words.add_from(reply)
-        if self._run(dialog).exchange is not None:
-            self._replacements.learn(dialog, self.feedback.comparisons())
 
 
-def _without(dialog: Dialog, size: int) -> Iterator[Dialog]:
-    for start in range(0, len(dialog), size):
-        yield dialog[:start] + dialog[start + size :]
+def _size(dialog: Dialog) -> int:
+    return sum([len(message.data) + 1 for message in dialog])

@@ -24,7 +24,7 @@ from fuzzfarm.targets.toolkit.wire.activity import Activity
 from fuzzfarm.targets.toolkit.wire.connections import Connection, Dialer
 from fuzzfarm.targets.toolkit.wire.dialogs import CLOSE, PASSWORD, SEND, Dialog
 from fuzzfarm.targets.toolkit.wire.waiting import Delays, Stuck, Waiter, is_readable
-from fuzzfarm.targets.toolkit.world.hang_detection import FROZEN, HANGS, Undecided, disturbed
+from fuzzfarm.targets.toolkit.world.hang_detection import Undecided
 
 GREETING_S: Final = 0.1
 """The seconds for which the first connection waits to see whether the server speaks first."""
@@ -61,6 +61,8 @@ class Player(Running):
         self._address = ("", 0)
         self._closing = 0.5
         """The recent share of the connections that the server closed after the client did."""
+        self._is_busy = False
+        """Whether the server has replied to the last message, and may not be done with it."""
         self._silent = 0
         self._has_responded = False
         self._encoded: tuple[bytes, Dialog] = (b"", ())
@@ -109,13 +111,9 @@ class Player(Running):
                 if self.server.coverage is not None:
                     self.server.coverage.begin()
                 self._exchange(dialog, exchange)
-        except Stuck as stuck:
+        except Stuck:  # the launcher has waited longer, and found neither a hang nor a death
             self.close()
-            if str(stuck) == HANGS:
-                raise ServerFailure("the server hangs", None, "") from None
-            if str(stuck) == FROZEN:
-                raise disturbed(FROZEN) from None
-            raise Undecided("restarts of a server that did not come to rest") from None
+            raise Undecided("restarts of a server that was busy for long") from None
         except OSError:  # a command may have closed the port, or blocked the server
             self.close()
             raise Undecided("connections that the server did not accept", _REFUSING) from None
@@ -173,13 +171,15 @@ class Player(Running):
         if connection.received:
             connection.receive()  # the rest of an earlier reply must not pass for the next one
         connection.send(data.replace(PASSWORD, self.password) if self.password else data)
-        if data and self._waiter.readable(connection.socket, self._replies):
+        self._is_busy = bool(data) and self._waiter.readable(connection.socket, self._replies)
+        if self._is_busy:
             connection.receive()
 
     def _finish(self, connection: Connection, exchange: Exchange) -> None:
         """Let the server finish, close the sending side, and read until the server closes too."""
         if not connection.has_ended:
-            self._waiter.settle()
+            if self._is_busy:
+                self._waiter.settle()
             with contextlib.suppress(OSError):  # the server may have reset the connection
                 connection.socket.shutdown(socket.SHUT_WR)
             for _ in range(MOST_READS):

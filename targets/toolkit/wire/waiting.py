@@ -8,6 +8,7 @@ import socket
 import time
 from typing import Final
 
+from fuzzfarm.targets.toolkit.servers import waits
 from fuzzfarm.targets.toolkit.wire.activity import Activity
 from fuzzfarm.targets.toolkit.world.hang_detection import FROZEN, HANGS, LOOK_S, Patience
 
@@ -20,16 +21,12 @@ BLIND_S: Final = 0.002
 """The shortest wait for a server whose threads cannot be watched."""
 FIRST_LOOK_S: Final = 0.0001
 LONGEST_LOOK_S: Final = 0.005
-HANG_ROUNDS: Final = 4
-"""How often a server may use up the CPU time of `Patience` for one message."""
-LONGEST_S: Final = 15.0
-RESTLESS: Final = "restless"
-"""The state of a server that works for `LONGEST_S` without using CPU time in its own process."""
+LONGEST_S: Final = 10.0
 _SAMPLES: Final = 32
 
 
 class Stuck(Exception):
-    """The server keeps working on a message, or is frozen. The message is the state."""
+    """The server keeps working on a message, or is frozen. The launcher decides which."""
 
 
 class Delays:
@@ -89,7 +86,7 @@ class Waiter:
             return False
         if connection is not None and is_readable(connection, FIRST_LOOK_S):
             return True
-        look_s, waited_s, rounds, looks = FIRST_LOOK_S, 0.0, 0, 0
+        look_s, waited_s, looked_s = FIRST_LOOK_S, 0.0, 0.0
         patience = None
         # The second look catches a thread that was woken by one that the first look saw later.
         while not (activity.is_idle() and (connection is None or activity.is_idle())):
@@ -97,24 +94,13 @@ class Waiter:
                 return True
             waited_s += look_s
             look_s = min(2 * look_s, LONGEST_LOOK_S)
-            if waited_s >= LOOK_S:
-                waited_s, patience = 0.0, patience or Patience(activity.pid)
-                rounds += _has_used_up(patience)
-                if rounds >= HANG_ROUNDS:
-                    raise Stuck(HANGS)
-                looks += 1
-                if looks * LOOK_S >= LONGEST_S:
-                    raise Stuck(RESTLESS)
-        return is_readable(connection, 0.0)
-
-
-def _has_used_up(patience: Patience) -> bool:
-    what = patience.look()
-    if what == FROZEN:
-        raise Stuck(FROZEN)
-    if what == HANGS:
-        patience.begin()
-    return what == HANGS
+            if waited_s >= looked_s + LOOK_S:
+                looked_s, patience = waited_s, patience or Patience(activity.pid)
+                for listener in waits.listeners:
+                    listener()
+                if patience.look() in (HANGS, FROZEN) or waited_s >= LONGEST_S:
+                    raise Stuck
+        return connection is not None and is_readable(connection, 0.0)
 
 
 def is_readable(connection: socket.socket | None, limit_s: float) -> bool:
