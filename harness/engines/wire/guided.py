@@ -26,7 +26,7 @@ from fuzzfarm.targets.toolkit.wire import dialogs
 from fuzzfarm.targets.toolkit.wire.dialogs import PASSWORD, SEND, Dialog, Message
 from fuzzfarm.targets.toolkit.wire.player import Exchange, Player
 
-RESTART_S: Final = 10.0
+RESTART_S: Final = 5.0
 """The seconds after which a server is restarted, because a command may have reconfigured it."""
 RESTART_FACTOR: Final = 40
 """A server is used at least this many times as long as its restart takes."""

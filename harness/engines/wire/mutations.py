@@ -26,6 +26,7 @@ _LIMITS: Final = (
 )
 _SIZES: Final = (9, 17, 33, 65, 129, 251, 257, 1025, 4097, 16385)
 _ENDINGS: Final = (b"\r\n", b"\r\n", b"\n", b"\r\n\r\n", b"\0", b"")
+_HEADER_SIZES: Final = (4, 8, 16, 24, 32)
 _ROUNDS: Final = (1, 1, 1, 1, 2, 2, 3, 5)
 
 
@@ -41,6 +42,7 @@ class Mutator:
         self._program = program_words
         self._messages = Words()
         self._dialogs: list[Dialog] = []
+        self._current: list[Message] = []
         self._bytes = ByteMutator(rng, self.words.all, self._messages.all)
         self._edits: tuple[Callable[[bytes], bytes], ...] = (
             *(self._change_bytes,) * 5,
@@ -48,7 +50,7 @@ class Mutator:
             *(self._add_token,) * 3,
             *(self._change_number,) * 2,
             *(self._drop_token, self._stretch_token, self._change_length, self._graft),
-            self._change_letter,
+            *(self._change_letter, self._clear_rest),
         )
         self._moves: tuple[Callable[[list[Message], int], None], ...] = (
             *(self._insert,) * 4,
@@ -67,7 +69,7 @@ class Mutator:
 
     def mutate(self, dialog: Dialog) -> Dialog:
         """Return a changed sequence. An empty one gets a message that is made from nothing."""
-        messages = list(dialog)
+        self._current = messages = list(dialog)
         for _ in range(self._pick(_ROUNDS)):
             if not messages:
                 messages.append(Message(SEND, self._invent()))
@@ -91,6 +93,9 @@ class Mutator:
         return choices[int(self._random() * len(choices))]
 
     def _word(self) -> bytes:
+        if self._current and self._random() < 0.15:  # messages that go together name one thing
+            data = self._pick(self._current).data
+            return data[slice(*self._span(data))]
         words = self._pick((self.words.all, self.operands.all, self._program, ()))
         if words:
             return self._pick(words)
@@ -100,7 +105,7 @@ class Mutator:
 
     def _invent(self) -> bytes:
         if self._random() < 0.25:
-            size = self._pick((4, 8, 16, 24, 32))
+            size = self._pick(_HEADER_SIZES)
             return self._rng.randbytes(1 + self._below(2)).ljust(size, b"\0")
         return b" ".join(self._word() for _ in range(1 + self._below(3))) + self._pick(_ENDINGS)
 
@@ -139,6 +144,12 @@ class Mutator:
     def _change_letter(self, data: bytes) -> bytes:
         at = self._pick(self._span(data))
         return data[:at] + bytes((33 + self._below(94),)) + data[at + self._below(2) :]
+
+    def _clear_rest(self, data: bytes) -> bytes:
+        """Return the first bytes and then zeros, which make most binary headers valid."""
+        if data[:1].isalnum():
+            return self._change_letter(data)
+        return data[: 1 + self._below(4)].ljust(self._pick(_HEADER_SIZES), b"\0")
 
     def _change_number(self, data: bytes) -> bytes:
         start, end = self._span(data, _NUMBER)

@@ -27,10 +27,13 @@ class Pool:
     def __init__(self, rng: random.Random) -> None:
         self._random = rng.random
         self._entries = [Entry((), 0, 1.0)]  # mutations of the empty sequence invent messages
+        self._dialogs: set[Dialog] = set()
 
     def add(self, entry: Entry) -> None:
         """Add an entry, whose share of the time is in proportion to its weight."""
-        self._entries.append(entry)
+        if entry.dialog not in self._dialogs:  # it may reach more in another state of the server
+            self._dialogs.add(entry.dialog)
+            self._entries.append(entry)
 
     def choose(self) -> Entry:
         """Return the one of a few random entries that has had the least of its share."""

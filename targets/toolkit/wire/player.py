@@ -62,7 +62,7 @@ class Player(Running):
         self._closing = 0.5
         """The recent share of the connections that the server closed after the client did."""
         self._is_busy = False
-        """Whether the server has replied to the last message, and may not be done with it."""
+        """Whether the server has replied to the last message, but may not have read all of it."""
         self._silent = 0
         self._has_responded = False
         self._encoded: tuple[bytes, Dialog] = (b"", ())
@@ -171,9 +171,11 @@ class Player(Running):
         if connection.received:
             connection.receive()  # the rest of an earlier reply must not pass for the next one
         connection.send(data.replace(PASSWORD, self.password) if self.password else data)
-        self._is_busy = bool(data) and self._waiter.readable(connection.socket, self._replies)
-        if self._is_busy:
+        self._is_busy = False
+        if data and self._waiter.readable(connection.socket, self._replies):
             connection.receive()
+            # Only a single line is certain to hold no further request.
+            self._is_busy = data.find(b"\n") != len(data) - 1
 
     def _finish(self, connection: Connection, exchange: Exchange) -> None:
         """Let the server finish, close the sending side, and read until the server closes too."""

@@ -1,0 +1,61 @@
+"""A line server with habits that a test chooses. Usage: desk.py PORT [HABIT...]
+
+It dies if a client that has said `open` sends `store` with more than eight bytes.
+"""
+
+import contextlib
+import os
+import select
+import socket
+import sys
+import threading
+import time
+
+HABITS = set(sys.argv[2:])
+
+
+def answer(line, state):
+    word, _, rest = line.strip().partition(b" ")
+    if word == b"open":
+        state.add("open")
+    elif word == b"store" and "open" in state and len(rest) > 8:
+        print("the drawer is full", flush=True)
+        os._exit(3)
+    elif word == b"halt":
+        os._exit(0)
+    elif word == b"hold":
+        state.add("held")
+    elif word == b"spin" and "spins" in HABITS:
+        while True:
+            pass
+    elif word == b"login":
+        return b"welcome\n" if rest == os.environb.get(b"DESK_PASSWORD") else b"denied\n"
+    return b"done " + word + b"\n" if word in (b"open", b"store", b"hold") else b"unknown\n"
+
+
+def is_readable(client):
+    return bool(select.select([client], [], [], 0)[0])
+
+
+def serve(client):
+    state = set()
+    with client, contextlib.suppress(OSError), client.makefile("rb", 0) as lines:
+        if "strict" in HABITS:
+            time.sleep(0.01)
+            if is_readable(client):
+                return
+            client.sendall(b"hello\n")
+        for line in lines:
+            if "strict" in HABITS:
+                time.sleep(0.01)
+                if is_readable(client):  # an early message, or a half-close
+                    return
+            client.sendall(answer(line, state))
+        if "held" in state:
+            threading.Event().wait()
+
+
+if __name__ == "__main__":
+    with socket.create_server(("127.0.0.1", int(sys.argv[1]))) as door:
+        while True:
+            threading.Thread(target=serve, args=(door.accept()[0],), daemon=True).start()

@@ -1,0 +1,67 @@
+"""The client of `wire` gets along with servers of different habits."""
+
+from __future__ import annotations
+
+import contextlib
+import pathlib
+import sys
+
+import pytest
+
+from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
+from fuzzfarm.targets.toolkit.servers.launcher import open_server
+from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
+from fuzzfarm.targets.toolkit.wire import dialogs
+from fuzzfarm.targets.toolkit.wire.dialogs import SEND, Message
+from fuzzfarm.targets.toolkit.wire.player import Player
+
+DESK = str(pathlib.Path(__file__).with_name("desk.py"))
+
+
+def desk(*habits, **settings):
+    command = (sys.executable, "-S", DESK, "{port}", *habits)
+    server = open_server(ServerSettings("desk", "wire", command=command, **settings))
+    return contextlib.closing(Player(server))
+
+
+def play(player, *lines):
+    return player.play(dialogs.write(Message(SEND, line) for line in lines))
+
+
+def replies(exchange):
+    return b"".join(exchange.connections[0].received)
+
+
+def test_a_server_that_greets_and_rejects_early_input_gets_every_message():
+    with desk("strict") as player:
+        for _ in range(3):
+            exchange = play(player, b"open\n", b"store a\n")
+            assert replies(exchange) == b"hello\ndone open\ndone store\n"
+
+
+def test_a_death_is_a_failure_and_a_clean_exit_is_not():
+    with desk() as player:
+        assert play(player, b"halt\n").is_void
+        with pytest.raises(ServerFailure) as caught:
+            play(player, b"open\n", b"sto", b"re 123456789\n")
+        assert "the drawer is full" in caught.value.output
+        assert replies(play(player, b"open\n")) == b"done open\n"
+
+
+def test_a_connection_that_the_server_holds_is_marked():
+    with desk() as player:
+        assert not any(play(player, b"open\n").is_held for _ in range(60))
+        assert play(player, b"hold\n").is_held
+
+
+def test_the_placeholder_is_sent_as_the_password(monkeypatch):
+    monkeypatch.setenv("DESK_PASSWORD", "dummy-4711")
+    environment = {"DESK_PASSWORD": "dummy-4711"}
+    with desk(password="DESK_PASSWORD", environment=environment) as player:
+        assert replies(play(player, b"login {password}\n")) == b"welcome\n"
+
+
+@pytest.mark.nightly
+def test_a_server_that_spins_hangs():
+    with desk("spins") as player, pytest.raises(ServerFailure, match="hangs"):
+        play(player, b"spin\n")
