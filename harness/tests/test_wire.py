@@ -20,7 +20,7 @@ from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.toolkit.wire.dialogs import read
 
 pytest.importorskip("boofuzz")
-DOCUMENT = pathlib.Path(__file__).parents[2] / "docs" / "wire.md"
+DOCUMENT = pathlib.Path(__file__).parents[2] / "docs" / "wire-checks.md"
 SERVER = """
 import os, socketserver, sys
 
