@@ -8,7 +8,6 @@ import json
 import pathlib
 import random
 import signal
-import subprocess
 import sys
 
 import pytest
@@ -74,9 +73,9 @@ def test_recorded_traffic_leads_to_a_crash(tmp_path):
     assert farm.wait_until_alone(10) == []
 
 
-def test_a_failing_client_keeps_its_traffic_without_the_password(tmp_path, monkeypatch):
-    monkeypatch.setenv("DESK_PASSWORD", "dummy-4711")
+def test_a_failing_client_keeps_its_traffic_without_the_password(tmp_path):
     farm = project(tmp_path, command=COMMAND, password="DESK_PASSWORD")
+    farm.variables["DESK_PASSWORD"] = "dummy-4711"
     done = farm.fuzz(*record("sys.exit(5)"))
     assert done.code == 1
     assert "the client exited with code 5" in done.stderr
@@ -93,9 +92,8 @@ def test_a_client_that_never_connects_is_an_error(tmp_path):
 @pytest.mark.nightly
 def test_an_interrupted_recording_is_saved(tmp_path):
     farm = project(tmp_path, command=COMMAND)
-    command = [sys.executable, "-m", "fuzzfarm.harness", *record("time.sleep(99)")]
-    with subprocess.Popen(command, cwd=farm.project, stdout=subprocess.PIPE) as running:
-        assert b"done store\n" in iter(running.stdout.readline, b"")
+    with farm.start(*record("time.sleep(99)")) as running:
+        assert "done store\n" in iter(running.stdout.readline, "")
         running.send_signal(signal.SIGINT)
         assert running.wait(60) == 130
     assert len(seeds(farm)) == 1
