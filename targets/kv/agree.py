@@ -14,6 +14,7 @@ from collections.abc import Mapping, Sequence
 from typing import Final
 
 from fuzzfarm.targets.kv import culprits, dialog, repertoire
+from fuzzfarm.targets.kv.adapted import DISCONNECTED
 from fuzzfarm.targets.kv.choices import Choice, choices, keys_of
 from fuzzfarm.targets.kv.commands import Command
 from fuzzfarm.targets.kv.compare import PLAIN, Terms, difference, kind
@@ -21,15 +22,18 @@ from fuzzfarm.targets.kv.confined import confine
 from fuzzfarm.targets.kv.dialog import Step
 from fuzzfarm.targets.kv.differences import ENDED_FIELDS, claims, is_excused, terms_of
 from fuzzfarm.targets.kv.play import LOOKS, Heard, Player, Server
+from fuzzfarm.targets.kv.prefix import key_prefix
 from fuzzfarm.targets.kv.sendable import Said, sendable
 from fuzzfarm.targets.kv.servers import Pair, watched
 from fuzzfarm.targets.kv.shared import Shared
-from fuzzfarm.targets.kv.talk import UNKNOWN, Closed, Hung, Line, Refusal, Reply, encode
+from fuzzfarm.targets.kv.speakers import Speakers, dialect_of
+from fuzzfarm.targets.kv.talk import Closed, Hung, Line, Refusal, Reply, encode, is_unknown
 from fuzzfarm.targets.kv.values import FEW
 from fuzzfarm.targets.kv.wording import violation
 from fuzzfarm.targets.toolkit import custom_coverage, resource
 from fuzzfarm.targets.toolkit.leftovers import cleaning
 from fuzzfarm.targets.toolkit.notes import note
+from fuzzfarm.targets.toolkit.remarks import leave_out
 
 AGAIN: Final = 2
 """The number of replays in which a difference must repeat."""
@@ -53,7 +57,6 @@ CONTENTS: Final = {
     b"stream": (b"XRANGE", b"-", b"+"),
 }
 """The command that reads the whole value of a key, for each key type."""
-_LACKS: Final = (UNKNOWN, b"ERR unknown subcommand")
 _ANY_ORDER: Final = {b"hash": Terms(pairs=True), b"set": Terms(unordered=True)}
 _KEY_DIFFERS: Final = "it leaves a key behind that differs in"
 LOOKED: Final = ("whether it exists", "its type", "its time to live", "its length")
@@ -73,7 +76,41 @@ def check(data: bytes, pair: Pair) -> None:
         known = repertoire.current().commands
     if not known:  # the execution has been counted as untested
         return
-    steps = [step for step in sendable(dialog.parse(data), known) if not _is_too_new(step)]
+    if not _is_users(pair.subject):
+        _check(data, dialog.parse(data), pair)
+        return
+    # The rest of an input is tested without the commands that the server turns out to lack.
+    lacks, before = repertoire.current().lacks, -1
+    while len(lacks) > before:
+        before = len(lacks)
+        _check(data, [step for step in dialog.parse(data) if _is_supported(step, pair)], pair)
+
+
+def _is_users(server: Server) -> bool:
+    return isinstance(server, Speakers) and server.is_users
+
+
+def _is_confined(server: Server) -> bool:
+    return isinstance(server, Speakers) and server.is_confined
+
+
+def _lack(name: str, subject: Server) -> None:
+    """Stop generating a command that the subject does not know."""
+    repertoire.current().lack(name)
+    if _is_users(subject):
+        leave_out(name)
+
+
+def _is_supported(step: Step, pair: Pair) -> bool:
+    """Return whether the subject supports a step, as far as is known."""
+    if not isinstance(step, dialog.Send):
+        return True
+    return repertoire.current().has(step.words) and dialect_of(pair.subject).takes(step.words)
+
+
+def _check(data: bytes, parsed: Sequence[Step], pair: Pair) -> None:
+    known = repertoire.current().commands
+    steps = [step for step in sendable(parsed, known) if not _is_too_new(step)]
     said = [step for step in steps if isinstance(step, Said)]
     short = len(said) <= ALONE
     waits = _speakers(said) > 1 and any(one.waits for one in said)
@@ -122,9 +159,10 @@ def _places(pair: Pair, data: bytes, *, short: bool, waits: bool) -> list[Server
 def _compare(
     data: bytes, steps: Sequence[Step | Said], pair: Pair, subject: Server, *, short: bool
 ) -> None:
-    prefix = b""
-    if isinstance(subject, Shared):
+    prefix, load_bytes = b"", 0
+    if _is_confined(subject):
         steps, load_bytes = confine(steps, pair.judge)
+    if isinstance(subject, Shared):
         subject.admit(load_bytes, data)
         prefix = subject.prefix
     note(
@@ -183,8 +221,8 @@ class Match:
             if not isinstance(said, Said) or heard.given_up:
                 continue
             name = said.command.name
-            if isinstance(heard.reply, Refusal) and heard.reply.startswith(_LACKS):
-                repertoire.current().lack(name)
+            if is_unknown(heard.reply):
+                _lack(name, self.subject)
                 return None
             queue = queues.setdefault(said.step.speaker, [])
             if heard.trouble or heard.closed:
@@ -231,7 +269,9 @@ class Match:
     def _may_send(self, said: Said) -> bool:
         """Return whether the safety filters allow a modified step to be sent unchanged."""
         passed = sendable([said.step], repertoire.current().commands)
-        return said in (confine(passed, self.pair.judge)[0] if self.prefix else passed)
+        if _is_confined(self.subject):
+            passed = confine(passed, self.pair.judge)[0]
+        return said in passed
 
     @property
     def _sets(self) -> bool:
@@ -284,9 +324,8 @@ class Match:
             return found
         for place, (mine, theirs) in enumerate(zip(heard.looks, right.looks, strict=False)):
             look = place % (len(LOOKS) + 1)
-            lacks = isinstance(mine, Refusal) and mine.startswith(_LACKS)
             terms = Terms(slack=2 + self.slow_ms) if LOOKED[look] == "its time to live" else PLAIN
-            if not lacks and difference(mine, theirs, terms):
+            if not is_unknown(mine) and difference(mine, theirs, terms):
                 is_hlen = look == len(LOOKS) and b"hash" in right.looks[place - look : place]
                 if is_hlen and ENDED_FIELDS.excuses(self.steps):
                     continue
@@ -307,6 +346,9 @@ class Match:
                     return found
             return SAME
         words = said.step.words
+        if mine is DISCONNECTED and not isinstance(theirs, Refusal) and culprits.has_options(said):
+            leave_out(f"some options of {said.command.name}")  # that is how this server rejects
+            return EXCUSED
         what = difference(
             mine, theirs, terms_of(said.command, words, self.slow_ms, sets=self._sets)
         )
@@ -391,7 +433,7 @@ class Match:
                 asked.append((ends, Terms(slack=2 + self.slow_ms // 1000)))
             for question, terms in asked:
                 mine, theirs = self.subject.ask(*question), self.pair.judge.ask(*question)
-                if isinstance(mine, Refusal) and mine.startswith(_LACKS):
+                if is_unknown(mine):
                     continue
                 what = difference(mine, theirs, terms)
                 if what and not is_excused(question, mine, theirs, claimed=self._claimed):
@@ -404,7 +446,7 @@ class Match:
         self.subject.hang_up(1)
         try:
             talk = self.subject.talk(1)
-            talk.send(encode((b"DEL", self.prefix) if self.prefix else (b"PING",)))
+            talk.send(encode((b"DEL", key_prefix()) if _is_users(self.subject) else (b"PING",)))
             talk.read()
         except (Closed, Hung) as error:
             self.subject.hang_up(1)
@@ -423,6 +465,8 @@ def _manner(heard: Heard, right: Heard) -> str:
         return "texts come as lines"
     if isinstance(reply, Refusal) and not reply.split(b" ")[0].isupper():
         return "errors come without their kind"
+    if isinstance(reply, Refusal) and reply.wrapped and isinstance(judged, Refusal):
+        return "" if judged.wrapped else "an error code such as WRONGTYPE is wrapped in ERR"
     return ""
 
 

@@ -38,6 +38,9 @@ WRITES: Final = b"write"
 Ask = Callable[..., Reply]
 """A function that sends the words of one command to a server and returns the reply."""
 
+COMPATIBLE: Final = "compatible"
+"""The name for another product, which reports the Redis version that it imitates."""
+
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Argument:
@@ -136,7 +139,9 @@ def version_of(server: Ask) -> tuple[str, tuple[int, ...]]:
     lines = dict(line.split(":", 1) for line in said.decode().splitlines() if ":" in line)
     if "valkey_version" in lines:
         return "valkey", numbers(lines["valkey_version"])
-    return "redis", numbers(lines.get("redis_version", ""))
+    products = {name for name in lines if name.endswith("_version")}
+    family = COMPATIBLE if products - {"redis_version", "gcc_version"} else "redis"
+    return family, numbers(lines.get("redis_version", ""))
 
 
 def numbers(version: str) -> tuple[int, ...]:

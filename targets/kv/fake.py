@@ -93,6 +93,9 @@ class TcpFake(launcher.Server):
         if self._thread is not None and not self._thread.is_alive():
             raise ServerFailure("the server thread has ended", 1, "")
 
+    def linger(self, seconds: float) -> None:
+        """Do nothing, because an exception in the server does not end its thread."""
+
     def stop(self) -> None:
         """Stop the server and close its listening socket."""
         self._stopping()

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 
-from fuzzfarm.targets.kv.talk import Refusal, Reply, Talk
+from fuzzfarm.targets.kv.talk import Malformed, Refusal, Reply, Talk
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit.servers.settings import TABLE, ServerSettings
 
@@ -34,11 +34,22 @@ def must_accept(
 ) -> None:
     """Raise FarmError if the reply is an error. The message advises to check `settings`."""
     if isinstance(reply, Refusal):
-        server = f"the server at {entry.address}" if entry.address else f"server {entry.name}"
         raise FarmError(
-            f"{server} rejects {what}: {reply.decode('utf-8', 'replace').rstrip('.')}; "
+            f"{_named(entry)} rejects {what}: {reply.decode('utf-8', 'replace').rstrip('.')}; "
             f"check {settings} in [{TABLE}.NAME]"
         )
+
+
+def other_protocol(entry: ServerSettings, error: Malformed) -> FarmError:
+    """Return the error for a server whose first reply is malformed."""
+    return FarmError(
+        f"{_named(entry)} does not speak the Redis protocol: it replies {error}; "
+        "check the port, and turn TLS off"
+    )
+
+
+def _named(entry: ServerSettings) -> str:
+    return f"the server at {entry.address}" if entry.address else f"server {entry.name}"
 
 
 def _without_secret(reply: Reply, secret: bytes) -> Reply:

@@ -8,6 +8,7 @@ from typing import Final
 from fuzzfarm.targets.kv.commands import Ask
 from fuzzfarm.targets.kv.headroom import optional
 from fuzzfarm.targets.kv.talk import Line, Refusal, Reply, encode
+from fuzzfarm.targets.toolkit.remarks import leave_out
 
 _PONG: Final = b"PONG"
 
@@ -41,4 +42,8 @@ def of_server(ask: Ask) -> Marker | None:
         if marker.is_reply(optional(ask, marker.command, text), text):
             return marker
     plain = Marker(echoes=False)
-    return plain if plain.is_reply(optional(ask, plain.command), text) else None
+    if plain.is_reply(optional(ask, plain.command), text):
+        leave_out("PING with a text")
+        return plain
+    leave_out("PING")
+    return None

@@ -9,14 +9,31 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
-from collections.abc import Callable, Iterable
-from typing import Final
+import re
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from typing import Final, TypeVar
 
 from fuzzfarm.targets.kv.prefix import key_prefix
 from fuzzfarm.targets.kv.talk import UNKNOWN, Line, Refusal, Reply
 from fuzzfarm.targets.kv.values import FEW
+from fuzzfarm.targets.toolkit.world.hang_detection import Undecided
 
+T = TypeVar("T")
 OK: Final = Line(b"OK")
+UNAVAILABLE: Final = "the store timed out or could not be reached: check that it runs"
+_UNAVAILABLE: Final = re.compile(
+    r"(?i)time[d -]*out|deadline.?exceeded|unavailable|connection.?(?:error|failed|refused|reset)"
+    r"|database is locked"
+)
+"""A pattern for the class name or message of an error that leaves a call's outcome unknown."""
+_MOST_CAUSES: Final = 8
+
+
+class OutcomeUnknown(Undecided):
+    """A call timed out or lost its connection, so it may take effect at any later time."""
+
+    def __init__(self) -> None:
+        super().__init__("test cases in which the store timed out or was unreachable", UNAVAILABLE)
 
 
 @dataclasses.dataclass(frozen=True, slots=True, kw_only=True)
@@ -40,27 +57,44 @@ class Store:
 
 
 class Own:
-    """The subject for your own store. Each call of `open_store` must return a new client."""
+    """The subject for your own store. Each call of `open_store` must return a new client.
 
-    def __init__(self, open_store: Callable[[], Store]) -> None:
+    `unavailable` lists the exceptions of your client, other than timeouts and lost connections,
+    after which a call may or may not have taken effect. They are not reported as crashes.
+    """
+
+    def __init__(
+        self, open_store: Callable[[], Store], unavailable: Sequence[type[Exception]] = ()
+    ) -> None:
         self._open = open_store
+        self._unavailable = (TimeoutError, ConnectionError, *unavailable)
         self._clients: dict[int, Store] = {}
+        self._generation = 0
+        """The number of times that the keys were replaced, because a late call may change them."""
+        self._is_in_doubt = False
 
     def client(self, number: int) -> Store:
         """Return the functions of one client, which add the prefix to each key."""
         found = self._clients.get(number)
         if found is None:
-            found = self._clients[number] = _prefixed(self._open())
+            found = self._clients[number] = self._prefixed(self._called(self._open))
         return found
 
+    def takes(self, words: Sequence[bytes]) -> bool:
+        """Return whether the store has the functions for a command of the `concurrent` check."""
+        counts = self.client(0).add is not None
+        return words[0] in (b"GET", b"SET", b"DEL") or (words[0] == b"INCR" and counts)
+
     def ask(self, *words: bytes, client: int = 0) -> Reply:
-        """Run a Redis command with the store's functions, and return the result as a Redis
-        reply."""
+        """Run a Redis command with the store's functions, and return the result as a Redis reply.
+
+        Raise OutcomeUnknown if a function times out.
+        """
         try:
             return self._answer(self.client(client), *words)
         except ValueError as error:
             # The text can become part of a crash ID, which must not depend on the process.
-            return Refusal(f"ERR {error}".encode().replace(key_prefix(), b""))
+            return Refusal(f"ERR {error}".encode().replace(self._prefix, b""))
 
     def _answer(self, store: Store, name: bytes, key: bytes, *rest: bytes) -> Reply:
         match name, list(rest):
@@ -77,12 +111,15 @@ class Own:
                 return store.add(key, int(more))
             case b"PEXPIRE", [ms] if store.expire is not None:
                 there = store.get(key) is not None
-                store.expire(key, int(ms) / 1000)
+                if there:
+                    store.expire(key, int(ms) / 1000)
                 return int(there)
         return Refusal(UNKNOWN)
 
     def clear(self) -> None:
-        """Remove the keys that checks use."""
+        """Remove the keys that checks use. After an unknown outcome, switch to new keys."""
+        if self._is_in_doubt:
+            self._generation, self._is_in_doubt = self._generation + 1, False
         for key in FEW:
             self.client(0).delete(key)
 
@@ -100,13 +137,47 @@ class Own:
             store.delete(key)
         return there
 
+    @property
+    def _prefix(self) -> bytes:
+        return key_prefix() + (b"%d:" % self._generation if self._generation else b"")
 
-def _prefixed(store: Store) -> Store:
-    add, expire = store.add, store.expire
-    return Store(
-        get=lambda key: store.get(key_prefix() + key),
-        put=lambda key, value: store.put(key_prefix() + key, value),
-        delete=lambda key: store.delete(key_prefix() + key),
-        add=None if add is None else lambda key, more: add(key_prefix() + key, more),
-        expire=None if expire is None else lambda key, life_s: expire(key_prefix() + key, life_s),
-    )
+    def _prefixed(self, store: Store) -> Store:
+        def get(key: bytes) -> bytes | None:
+            value = self._called(store.get, self._prefix + key)
+            return bytes(value) if isinstance(value, bytearray | memoryview) else value
+
+        def on_own_keys(function: Callable[..., T]) -> Callable[..., T]:
+            return lambda key, *rest: self._called(function, self._prefix + key, *rest)
+
+        return Store(
+            get=get,
+            put=on_own_keys(store.put),
+            delete=on_own_keys(store.delete),
+            add=store.add and on_own_keys(store.add),
+            expire=store.expire and on_own_keys(store.expire),
+        )
+
+    def _called(self, function: Callable[..., T], *arguments: object) -> T:
+        """Call a function of the store. Raise OutcomeUnknown if the store is unavailable."""
+        try:
+            return function(*arguments)
+        except Exception as error:  # all other errors are raised again
+            if not any(map(self._is_unavailable, _causes(error))):
+                raise
+            self._is_in_doubt = True
+            raise OutcomeUnknown from error
+
+    def _is_unavailable(self, error: BaseException) -> bool:
+        if isinstance(error, self._unavailable):
+            return True
+        # A mistake in the store's code may mention a variable or an argument named `timeout`.
+        is_mistake = isinstance(error, NameError | AttributeError | TypeError | LookupError)
+        return not is_mistake and bool(_UNAVAILABLE.search(f"{type(error).__name__} {error}"))
+
+
+def _causes(error: BaseException | None) -> Iterator[BaseException]:
+    """Yield an error and those that it was raised from, because clients wrap network errors."""
+    for _ in range(_MOST_CAUSES):
+        if error is not None:
+            yield error
+            error = error.__cause__

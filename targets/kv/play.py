@@ -15,8 +15,9 @@ from typing import Final, Protocol
 
 from fuzzfarm.targets.kv import dialog, markers
 from fuzzfarm.targets.kv.dialog import Send, Step, Wait
+from fuzzfarm.targets.kv.prefix import key_prefix
 from fuzzfarm.targets.kv.sendable import may_wait
-from fuzzfarm.targets.kv.shared import Shared
+from fuzzfarm.targets.kv.speakers import dialect_of
 from fuzzfarm.targets.kv.talk import Closed, Hung, Malformed, Reply, encode
 from fuzzfarm.targets.kv.values import NAMES
 
@@ -122,7 +123,7 @@ class Player:
         prefix: bytes = b"",
     ) -> None:
         self._server = server
-        self._marker = server.marker() if isinstance(server, Shared) else markers.USUAL
+        self._marker = dialect_of(server).marker
         self._writes = writes
         self._blocks = blocks
         self._now_s = now_s
@@ -159,7 +160,9 @@ class Player:
                 self._say(step, heard[-1], number)
         self._waits.clear()
         self._hear_all()
-        for late in self._queued:
+        # A missing or extra reply must not reach the next input. Without a marker, it goes unseen.
+        in_doubt = self._marker is None or any(one.trouble for one in heard)
+        for late in self._unread if in_doubt else self._queued:
             self._server.hang_up(late)
         return heard
 
@@ -182,8 +185,9 @@ class Player:
             self._queued[step.speaker] = set()
             self._transacts.add(step.speaker)
         else:
-            mark = b"#%d" % number
-            data.append(self._marker.request(mark))
+            if self._marker is not None:
+                mark = b"#%d" % number
+                data.append(self._marker.request(mark))
             if (name in self._writes or name in _ENDS) and not dialog.life_ms(words):
                 for key in dict.fromkeys(keys[:MOST_LOOKED_AT]):
                     named = self._prefix + key
@@ -211,7 +215,9 @@ class Player:
                 self._hear(speaker, unread)
             if unread:
                 # A reply on another connection shows that the server has read the command.
-                self._server.ask(self._marker.command)
+                self._server.ask(
+                    *(self._marker.command,) if self._marker else (b"DEL", key_prefix())
+                )
 
     def _attempt(self, speaker: int, data: bytes) -> None:
         with contextlib.suppress(Closed):  # the first missing reply reports this
@@ -232,7 +238,7 @@ class Player:
             talk.resp3 = False  # the connection is reused between inputs
             heard.reply = talk.read()
             got = True
-            if sent.mark:
+            if self._marker is not None and sent.mark:
                 _to_the_mark(talk, self._marker, sent.mark, heard)
             heard.looks = [talk.read() for _ in range(sent.looks)]
             heard.resp3 = talk.resp3

@@ -18,6 +18,7 @@ from fuzzfarm.targets.kv.speakers import Speakers
 from fuzzfarm.targets.kv.talk import PATIENCE_S, Closed, Hung, Malformed, Refusal, Talk
 from fuzzfarm.targets.kv.wording import violation
 from fuzzfarm.targets.support.errors import MissingError
+from fuzzfarm.targets.toolkit.remarks import leave_out
 from fuzzfarm.targets.toolkit.servers import launcher
 from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
@@ -51,6 +52,8 @@ SMALL: Final[Settings] = (
 LATE: Final = "inputs abandoned because a server replied too slowly"
 """The remark for an input without a verdict, because the machine was busy or suspended."""
 SLOW: Final = "a server did not reply within 5 s: check whether it hangs or the machine is busy"
+ASSUMED: Final = (7, 0, 0)
+"""The Redis release whose behaviour is expected of a user's server whose version is unknown."""
 FORKED: Final = (7, 2, 4)
 """The Redis release from which Valkey was forked."""
 
@@ -80,15 +83,15 @@ class Private(Speakers):
     @property
     def address(self) -> tuple[str, int]:
         """The host and port. Reading this starts the server if necessary."""
-        self.settle()
-        if self._address is None:
-            address = self.server.address
+        address = self.server.address
+        if address != self._address:  # the launcher may have restarted the server
+            self.hang_up_all()
             if self._settings:
                 with contextlib.closing(Talk(address)) as talk:
                     for setting in self._settings:
                         talk.ask(*setting)  # older releases reject some settings, which is harmless
             self._address = address
-        return self._address
+        return address
 
     @property
     def port(self) -> int:
@@ -120,6 +123,7 @@ class Private(Speakers):
     def clear(self) -> None:
         """Remove all keys. If the server has crashed or hangs, stop it and raise Violation."""
         try:
+            _ = self.address  # this drops the connections to a server that has been replaced
             self.flush()
         except (Closed, Hung) as error:
             try:
@@ -161,11 +165,15 @@ class Private(Speakers):
         failure = self.halt()
         if failure.code in KILLED:
             raise disturbed("killed") from None
-        return self.described(failure) if failure.oracle else (what, _tail(failure.output))
+        return self.described(failure, what)
 
-    def described(self, failure: ServerFailure) -> tuple[str, str]:
-        """Return the phrase for a failure in crash keys, and the server's last output lines."""
-        return f"died with exit code {failure.code}", _tail(failure.output)
+    def described(self, failure: ServerFailure, what: str) -> tuple[str, str]:
+        """Return the phrase for a failure in crash keys, and the server's last output lines.
+
+        `what` is the symptom that a client saw.
+        """
+        phrase = what if failure.code is None else f"died with exit code {failure.code}"
+        return phrase, "\n".join(failure.output.splitlines()[-5:])
 
     def halt(self) -> ServerFailure:
         """Stop a server that does not answer, and return its failure.
@@ -190,10 +198,6 @@ class Private(Speakers):
         self._address = None
         if self._server is not None:
             self._server.stop()
-
-
-def _tail(output: str) -> str:
-    return "\n".join(output.splitlines()[-5:])
 
 
 def reporting(server: object) -> contextlib.AbstractContextManager[None]:
@@ -268,7 +272,12 @@ class Pair:
     def _known(self) -> Repertoire:
         """Build the repertoire from the oracle's commands and the subject's version."""
         family, version = commands.version_of(self.subject.ask)
+        # Other products report an old Redis version, although they have many newer commands.
+        not_known = not version or (family == commands.COMPATIBLE and version < ASSUMED)
         # Valkey's versions continue from Redis 7.2, so newer numbers do not apply to Redis.
+        if not_known and isinstance(self.subject, Speakers) and self.subject.is_users:
+            leave_out("features newer than Redis 7.0")
+            version = ASSUMED
         known = version if family == "valkey" else min(version, FORKED)
         return Repertoire(commands.of_release(self.judge.ask), known)
 

@@ -6,20 +6,22 @@ Every check connects through `Shared.connect`, and calls `admit` or `require_roo
 from __future__ import annotations
 
 import contextlib
+import functools
 from collections.abc import Callable, Iterable, Sequence
 from typing import Final, TypeVar
 
 from fuzzfarm.targets.discovery import attached_servers
-from fuzzfarm.targets.kv import headroom, markers
+from fuzzfarm.targets.kv import headroom
+from fuzzfarm.targets.kv.dialect import Dialect, Prober
 from fuzzfarm.targets.kv.headroom import Headroom, optional
-from fuzzfarm.targets.kv.login import logged_in, must_accept
+from fuzzfarm.targets.kv.login import logged_in, must_accept, other_protocol
 from fuzzfarm.targets.kv.prefix import OWN, is_left_over, key_prefix
-from fuzzfarm.targets.kv.speakers import Speakers
+from fuzzfarm.targets.kv.speakers import REDIS, Speakers
 from fuzzfarm.targets.kv.talk import PATIENCE_S, Closed, Hung, Malformed, Refusal, Reply, Talk
 from fuzzfarm.targets.kv.values import FEW, NAMES
-from fuzzfarm.targets.support.errors import FarmError, MissingError, ServerGoneError
+from fuzzfarm.targets.support.errors import FarmError, ServerGoneError
 from fuzzfarm.targets.toolkit import liveness
-from fuzzfarm.targets.toolkit.remarks import remark, told
+from fuzzfarm.targets.toolkit.remarks import remark
 from fuzzfarm.targets.toolkit.servers.launcher import Attached, Server
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
 from fuzzfarm.targets.toolkit.world.hang_detection import Undecided
@@ -31,7 +33,6 @@ MAX_IDLE_SCANS: Final = 1000
 """Calls of SCAN without a leftover after which the search ends, so that a worker starts soon."""
 NO_ROOM: Final = "inputs not sent because the server is close to its memory limit"
 UNKNOWN_ROOM: Final = "inputs sent although the server does not report its memory limit"
-NO_ECHO: Final = "server whose PING ignores its text (a plain PING was the marker)"
 FULL: Final = "the server was close to its memory limit: raise maxmemory or use another server"
 REJECTS: Final = "the server rejected DEL on the farm's keys: check the user's login and ACL"
 _INFO: Final = (b"INFO", b"memory")
@@ -81,6 +82,8 @@ class _Heeding(Talk):
 class Shared(Speakers):
     """A user's running server at a TCP address."""
 
+    is_users = True
+
     def __init__(self, address: str, entry: ServerSettings | None = None) -> None:
         """Raise FarmError unless the server accepts the login and has memory for small inputs."""
         super().__init__()
@@ -89,7 +92,7 @@ class Shared(Speakers):
         self.name = address
         entry = entry or attached_servers.at(address, "kv")
         self._entry = entry or ServerSettings(address, "kv", address)
-        self._attached = Attached(self._entry, self._answers) if self._entry.log else None
+        self._attached: Attached | None = None
         self._unreported: Headroom | None = None
         """The assumed headroom if the server does not report it.
 
@@ -98,6 +101,7 @@ class Shared(Speakers):
         self.last_input: bytes | None = None
         """The input that a check sent last, for the message if the server dies."""
         self._is_gone = False
+        self._dialect = REDIS
         try:
             must_accept(self._entry, self.ask(b"DEL", self.prefix))
             self._delete_leftovers()
@@ -108,12 +112,9 @@ class Shared(Speakers):
             self._must_fit(self._headroom(), "even a small input", 0)
             must_accept(self._entry, self.ask(b"SET", self.prefix, b""))
             must_accept(self._entry, self.ask(b"DEL", self.prefix))
-            self._marker = markers.of_server(self._ask_apart)
+            self._dialect = Prober(self.connect, key_prefix).dialect()
         except Malformed as error:
-            raise FarmError(
-                f"the server at {address} does not speak the Redis protocol: it replies {error}; "
-                "check the port, and turn TLS off"
-            ) from None
+            raise other_protocol(self._entry, error) from None
         except Undecided as error:
             raise FarmError(f"{address}: {error}; fix the server's condition first") from None
         except (Closed, Hung) as error:
@@ -123,11 +124,23 @@ class Shared(Speakers):
             ) from None
         finally:
             self.hang_up_all()
+        if self._entry.log:  # this comes last, so that no input is blamed for what a probe logged
+            self._attached = Attached(self._entry)
 
     @property
     def prefix(self) -> bytes:
         """The prefix of this process's keys."""
         return key_prefix()
+
+    @property
+    def dialect(self) -> Dialect:
+        """The features of the server."""
+        return self._dialect
+
+    @property
+    def is_confined(self) -> bool:
+        """True, because all other keys are the user's."""
+        return True
 
     @property
     def reporter(self) -> Server | None:
@@ -140,18 +153,6 @@ class Shared(Speakers):
         AUTH and SELECT last for one connection, so no other code may connect to this server.
         """
         return logged_in(_Heeding(self.address, patience_s, self.hang_up_all), self._entry)
-
-    def marker(self, *, must_echo: bool = False) -> markers.Marker:
-        """Return the marker of this server. Raise MissingError if it has no suitable one."""
-        if self._marker is None or (must_echo and not self._marker.echoes):
-            lacks = "PING" if self._marker is None else "a PING that returns its text"
-            raise MissingError(
-                f"the server at {self.name} has neither {lacks} nor ECHO, which this check needs "
-                "to match replies with commands; add one, or run kv:machine and kv:concurrent"
-            )
-        if not self._marker.echoes and NO_ECHO not in told():
-            remark(NO_ECHO)
-        return self._marker
 
     def admit(self, load_bytes: int = 0, data: bytes | None = None) -> None:
         """Raise Undecided unless the server has memory for an input of this load right now.
@@ -188,16 +189,15 @@ class Shared(Speakers):
         """Raise ServerGoneError unless the server answers, and Undecided if it rejects commands."""
         self._delete(self.prefix)
 
-    def delete(self, pipelines: Iterable[Sequence[bytes]]) -> None:
-        """Send pipelines of encoded DEL commands, as far as the server still accepts them.
+    def delete(self, batches: Iterable[Sequence[bytes]]) -> None:
+        """Delete batches of keys, as far as the server still accepts that.
 
         An error here would hide the failure of the scenario. The next run deletes what is left.
         """
         try:
-            for requests in pipelines:
-                self.talk(0).send(b"".join(requests))
-                for _ in requests:
-                    self.talk(0).read()
+            for keys in batches:
+                for words in self._dialect.deletions(keys):
+                    self.talk(0).ask(*words)
         except (Closed, Hung, Malformed, Undecided):
             self.hang_up_all()
 
@@ -222,10 +222,11 @@ class Shared(Speakers):
             self.clear()
 
     def _delete(self, *keys: bytes) -> None:
-        reply = self._patiently(lambda: self.ask(b"DEL", *keys))
-        if isinstance(reply, Refusal):
-            self.hang_up_all()  # the next connection logs in again
-            raise Undecided(f"inputs abandoned because DEL failed with {reply.kind}", REJECTS)
+        for words in self._dialect.deletions(keys):
+            reply = self._patiently(functools.partial(self.ask, *words))
+            if isinstance(reply, Refusal):
+                self.hang_up_all()  # the next connection logs in again
+                raise Undecided(f"inputs abandoned because DEL failed with {reply.kind}", REJECTS)
 
     def _patiently(self, attempt: Callable[[], T]) -> T:
         """Return the result of an exchange, also if the server has to restart first."""
@@ -250,14 +251,6 @@ class Shared(Speakers):
         if not room.fits(load_bytes):
             alternative = f", or {fix}" if fix else ""
             raise FarmError(f"{self.name}: {room.objection(what, load_bytes)}{alternative}")
-
-    def _answers(self, _port: int) -> bool:
-        """Return True if the server answers, and otherwise raise OSError."""
-        try:
-            self._ask_apart(b"DEL", self.prefix)  # the server may lack PING
-        except (Closed, Hung) as error:
-            raise ConnectionError(str(error)) from None
-        return True
 
     def _ask_apart(self, *words: bytes) -> Reply:
         """Send a command on a new connection, which an unknown command may leave unusable."""

@@ -5,12 +5,18 @@ from __future__ import annotations
 import contextlib
 import os
 from collections.abc import Iterator
+from typing import Final
 
+from fuzzfarm.targets.kv.adapted import Adapted
+from fuzzfarm.targets.kv.dialect import Dialect
 from fuzzfarm.targets.kv.talk import PATIENCE_S, Closed, Hung, Reply, Talk
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
 from fuzzfarm.targets.toolkit.servers.launcher import Server
 from fuzzfarm.targets.toolkit.world.hang_detection import Undecided
+
+REDIS: Final = Dialect()
+"""The dialect of the built-in subjects, which are not probed."""
 
 
 class Speakers:
@@ -19,13 +25,26 @@ class Speakers:
     Number 0 is the control connection, unused by inputs.
     """
 
+    is_users = False
+    """Whether this is a user's server, and not a built-in subject or the oracle."""
+
     def __init__(self) -> None:
-        self._talks: dict[int, Talk] = {}
+        self._talks: dict[int, Talk | Adapted] = {}
         self._pid = os.getpid()
 
     def connect(self, patience_s: float = PATIENCE_S) -> Talk:
         """Open a connection. Raise Closed if the server does not accept it."""
         raise NotImplementedError
+
+    @property
+    def dialect(self) -> Dialect:
+        """The features of the server."""
+        return REDIS
+
+    @property
+    def is_confined(self) -> bool:
+        """Whether inputs must keep to the keys that `clear` deletes by name."""
+        return False
 
     @property
     def reporter(self) -> Server | None:
@@ -62,12 +81,14 @@ class Speakers:
         """Drop the state that was inherited from the parent process."""
         self._talks = {}
 
-    def talk(self, speaker: int) -> Talk:
+    def talk(self, speaker: int) -> Talk | Adapted:
         """Return the connection with this number, and open it if necessary."""
         self.settle()
         found = self._talks.get(speaker)
         if found is None:
-            found = self._talks[speaker] = self.connect()
+            dialect = self.dialect
+            found = self.connect() if dialect.is_usual else Adapted(self.connect, dialect)
+            self._talks[speaker] = found
         return found
 
     def hang_up(self, speaker: int) -> None:
@@ -97,3 +118,8 @@ class Speakers:
         if self._pid != os.getpid():
             self._pid = os.getpid()
             self.forget()
+
+
+def dialect_of(server: object) -> Dialect:
+    """Return the dialect of a server, which may also be one that runs in this process."""
+    return server.dialect if isinstance(server, Speakers) else REDIS

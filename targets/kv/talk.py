@@ -6,6 +6,7 @@ confuses them is wrong, although many clients do not notice.
 
 from __future__ import annotations
 
+import re
 import socket
 import weakref
 from collections.abc import Sequence
@@ -23,10 +24,16 @@ KINDS: Final = frozenset(
     }
 )
 """The known error codes other than `ERR`."""
+_WRAPPED: Final = re.compile(rb"ERR [A-Za-z ]+: ([A-Z]+) ")
 
 
 UNKNOWN: Final = b"ERR unknown command"
 """The start of the error reply to a command that the server does not have."""
+_OTHER_WORDS: Final = re.compile(
+    rb"(?i)(?:ERR(?:OR)?:? )?(?:"
+    rb"(?:unknown|unknown or disabled|unsupported|unrecogni[sz]ed|unimplemented) (?:sub)?command\b"
+    rb"|command (?:\S+ )?(?:is )?not (?:yet )?(?:supported|implemented)\W*$)"
+)
 
 
 class Line(bytes):
@@ -41,8 +48,19 @@ class Refusal(bytes):
     __slots__ = ()
 
     @property
+    def wrapped(self) -> str:
+        """The known error code that follows the text of a generic error, or an empty string."""
+        found = _WRAPPED.match(self)
+        return found[1].decode() if found and found[1] in KINDS else ""
+
+    @property
     def kind(self) -> str:
-        """The error code, such as `ERR` or `WRONGTYPE`. A known code in second place wins."""
+        """The error code, such as `ERR` or `WRONGTYPE`. A known code in second place wins.
+
+        So does one that a generic error wraps, as in `ERR Invalid argument: WRONGTYPE ...`.
+        """
+        if wrapped := self.wrapped:
+            return wrapped
         first, second, *_ = (*self.split(b" ", 2), b"", b"")
         kind = second if second in KINDS else first
         return kind.decode() if kind.isalpha() and kind.isupper() else "ERR"
@@ -50,6 +68,15 @@ class Refusal(bytes):
 
 Reply = int | bytes | None | list["Reply"]
 """A parsed reply: a `Line`, a `Refusal`, a bulk string, an integer, None or a list of replies."""
+
+
+def is_unknown(reply: Reply) -> bool:
+    """Return whether a reply states, in any of the common wordings, that a command is unknown.
+
+    >>> is_unknown(Refusal(b"ERR command 'FOO' is not implemented"))
+    True
+    """
+    return isinstance(reply, Refusal) and _OTHER_WORDS.match(reply) is not None
 
 
 class Malformed(Exception):

@@ -24,6 +24,9 @@ class Rejection(NamedTuple):
 _rejected: Final[collections.Counter[Rejection]] = collections.Counter()
 _counts: Final[collections.Counter[str]] = collections.Counter()
 _untested: Final[collections.Counter[str]] = collections.Counter()
+_left_out: Final[dict[str, None]] = {}
+MOST_NAMED: Final = 40
+"""The number of features that the summary names as left out. It counts the others."""
 
 
 def remark(what: str) -> None:
@@ -34,9 +37,18 @@ def remark(what: str) -> None:
     _counts[what] += 1
 
 
+def leave_out(feature: str) -> None:
+    """Name a feature in the run's summary as untested, because the subject does not support it."""
+    _left_out[feature] = None
+
+
 def told() -> str:
     """Return this process's remarks and their counts as one line, which is empty if it has none."""
-    return ", ".join(f"{count} {what}" for what, count in sorted(_counts.items()))
+    counted = ", ".join(f"{count} {what}" for what, count in sorted(_counts.items()))
+    features = list(_left_out)
+    named, more = ", ".join(sorted(features[:MOST_NAMED])), len(features[MOST_NAMED:])
+    left_out = named and f"left out as unsupported: {named}" + f" and {more} more" * bool(more)
+    return "; ".join(filter(None, (counted, left_out)))
 
 
 def untested(reason: str) -> None:

@@ -11,7 +11,7 @@ from detangle import lin
 from fuzzfarm.targets.kv.concurrent import threads
 from fuzzfarm.targets.kv.concurrent.clients import Crowd
 from fuzzfarm.targets.kv.concurrent.history import TooManyOrders, explain
-from fuzzfarm.targets.kv.concurrent.plan import Plan
+from fuzzfarm.targets.kv.concurrent.plan import Plan, within
 from fuzzfarm.targets.kv.own import Own
 from fuzzfarm.targets.kv.servers import Pair, Private, watched
 from fuzzfarm.targets.kv.shared import Shared, heed
@@ -19,6 +19,7 @@ from fuzzfarm.targets.toolkit import resource
 from fuzzfarm.targets.toolkit.leftovers import cleaning
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.remarks import remark, untested
+from fuzzfarm.targets.toolkit.world.hang_detection import Undecided
 
 TRIES: Final = 100
 """The number of times that a replay runs a plan, because races occur only by chance."""
@@ -43,7 +44,7 @@ def _players(subject: Pair | Own) -> Callable[[Plan], lin.History] | None:
         def with_threads(plan: Plan) -> lin.History:
             with cleaning(subject.rest):
                 subject.clear()
-                return threads.play(plan, subject)
+                return threads.play(within(plan, subject.takes), subject)
 
         return with_threads
     server = subject.networked
@@ -52,6 +53,7 @@ def _players(subject: Pair | Own) -> Callable[[Plan], lin.History] | None:
 
     def with_connections(plan: Plan) -> lin.History:
         server.clear()  # this may restart the server on another port
+        plan = within(plan, server.dialect.takes)
         if isinstance(server, Private):
             return _crowd(server, server.address).play(plan, server, b"")
         server.admit(data=_written(plan))
@@ -73,7 +75,10 @@ def check(plan: Plan, subject: Pair | Own) -> None:
     A history with too many possible orders is counted as untested.
     """
     if isinstance(subject, Own) or subject.networked is None:
-        _check(plan, subject)
+        try:
+            _check(plan, subject)
+        except Undecided as nothing:
+            nothing.remark()
         return
     with watched(subject.networked):
         _check(plan, subject)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import selectors
 import time
 import weakref
@@ -13,7 +14,8 @@ from detangle import lin
 from fuzzfarm.targets.kv.concurrent.history import plain
 from fuzzfarm.targets.kv.concurrent.plan import Plan
 from fuzzfarm.targets.kv.speakers import Speakers
-from fuzzfarm.targets.kv.talk import UNKNOWN, Closed, Refusal, Replies, Reply, encode
+from fuzzfarm.targets.kv.talk import Closed, Replies, Reply, encode
+from fuzzfarm.targets.toolkit.remarks import leave_out
 from fuzzfarm.targets.toolkit.world.hang_detection import Undecided
 
 PATIENCE_S: Final = 5.0
@@ -38,6 +40,18 @@ class Client(Replies):
         if not data:
             raise Closed("")
         self.feed(data)
+
+
+def _is_lacking(
+    server: Speakers, operation: lin.Operation | None, reply: Reply, *, closed: bool = False
+) -> bool:
+    """Return whether the server does not have the command of an operation, and remember that."""
+    if operation is None or not server.dialect.lacks(operation.arg[0], reply, closed=closed):
+        return False
+    if server.is_users:
+        server.dialect.known[operation.arg[0]] = False
+        leave_out(operation.f)
+    return True
 
 
 class Crowd:
@@ -81,15 +95,13 @@ class Crowd:
                         reply = self._clients[number].read()
                     except (Closed, OSError):
                         selector.unregister(key.fileobj)
+                        if _is_lacking(server, opened.get(number), None, closed=True):
+                            history.fail(opened.pop(number))
+                            answered = True
                         self._lose(number, opened, history, server)
                         continue
-                    if self._heed is not None:
-                        try:
-                            self._heed(reply)
-                        except Undecided:
-                            self.close()  # otherwise the next plan would read the pending replies
-                            raise
-                    if isinstance(reply, Refusal) and reply.startswith(UNKNOWN):
+                    self._check_condition(reply)
+                    if _is_lacking(server, opened[number], reply):
                         history.fail(opened.pop(number))
                     else:
                         history.ok(opened.pop(number), plain(reply))
@@ -109,6 +121,15 @@ class Crowd:
             client.socket.close()
         self._clients.clear()
 
+    def _check_condition(self, reply: Reply) -> None:
+        """Raise Undecided if a reply reports a condition of the server, such as a full disk."""
+        if self._heed is not None:
+            try:
+                self._heed(reply)
+            except Undecided:
+                self.close()  # otherwise the next plan would read the pending replies
+                raise
+
     def _next(
         self,
         number: int,
@@ -123,7 +144,8 @@ class Crowd:
         words = left.pop()
         sent: Sequence[bytes] = (words[0], prefix + words[1], *words[2:])
         opened[number] = history.invoke(number, words[0].decode(), words)
-        self._clients[number].socket.sendall(encode(sent))
+        with contextlib.suppress(ConnectionError):  # the missing reply reports this
+            self._clients[number].socket.sendall(encode(sent))
 
     def _lose(
         self, number: int, opened: dict[int, lin.Operation], history: lin.History, server: Speakers

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import Final
 
 from hypothesis import strategies as st
@@ -46,6 +47,15 @@ def plans(draw: st.DrawFn) -> Plan:
 
     clients = draw(st.integers(2, MOST_CLIENTS))
     return [[command() for _ in range(draw(st.integers(1, MOST_COMMANDS)))] for _ in range(clients)]
+
+
+def within(plan: Plan, takes: Callable[[Command], bool]) -> Plan:
+    """Replace the commands that a store lacks with SET or GET, so that every plan tests it."""
+
+    def simple(words: Command) -> Command:
+        return (b"SET", words[1], words[-1]) if words[2:] else (b"GET", words[1])
+
+    return [[words if takes(words) else simple(words) for words in own] for own in plan]
 
 
 def strategy() -> st.SearchStrategy[Plan]:

@@ -8,20 +8,28 @@ from detangle import lin
 
 from fuzzfarm.targets.kv.concurrent.history import DONE, plain
 from fuzzfarm.targets.kv.concurrent.plan import Plan
-from fuzzfarm.targets.kv.own import Own
+from fuzzfarm.targets.kv.own import OutcomeUnknown, Own
 from fuzzfarm.targets.kv.talk import UNKNOWN, Refusal
+from fuzzfarm.targets.toolkit.remarks import remark
 from fuzzfarm.targets.toolkit.world.threads import at_once
 
 
 def play(plan: Plan, store: Own) -> lin.History:
-    """Run a plan and return its history. Exceptions from the store's functions propagate."""
+    """Run a plan and return its history. The store's errors propagate, except timeouts."""
     history, lock = lin.History(), threading.Lock()
+    unknown: list[OutcomeUnknown] = []
 
     def run(number: int) -> None:
         for words in plan[number]:
             with lock:
                 operation = history.invoke(number, words[0].decode(), words)
-            reply = store.ask(*words, client=number + 1)
+            try:
+                reply = store.ask(*words, client=number + 1)
+            except OutcomeUnknown as error:
+                with lock:
+                    history.info(operation)
+                    unknown.append(error)
+                return  # the call stays open, so this client cannot make another
             with lock:
                 if isinstance(reply, Refusal) and reply.startswith(UNKNOWN):
                     history.fail(operation)
@@ -35,4 +43,8 @@ def play(plan: Plan, store: Own) -> lin.History:
         # Connect first, or early clients would finish before late ones start.
         store.client(number + 1)
     at_once(len(plan), run)
+    if unknown and not any(operation.status == lin.OK for operation in history.operations):
+        raise unknown[0]  # every order would explain this history
+    if unknown:
+        remark(str(unknown[0]))
     return history

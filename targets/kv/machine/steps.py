@@ -11,9 +11,11 @@ from hypothesis.stateful import RuleBasedStateMachine, precondition, rule
 from fuzzfarm.targets.kv.compare import Terms, difference
 from fuzzfarm.targets.kv.machine.keys import Keys
 from fuzzfarm.targets.kv.machine.model import COMMANDS, answer
-from fuzzfarm.targets.kv.talk import UNKNOWN, Refusal, Reply
+from fuzzfarm.targets.kv.speakers import dialect_of
+from fuzzfarm.targets.kv.talk import Reply, is_unknown
 from fuzzfarm.targets.kv.values import FEW, LONG
 from fuzzfarm.targets.kv.wording import violation
+from fuzzfarm.targets.toolkit.remarks import leave_out
 from fuzzfarm.targets.toolkit.world.clock import Clock
 
 KEYS: Final = FEW
@@ -145,8 +147,10 @@ class Steps(RuleBasedStateMachine):
         if self.holds(command):
             for key in {word: None for word in command[1:3] if word in KEYS}:
                 length = LENGTHS.get(self.keys.kind(key), b"EXISTS")
-                for look in (b"TYPE", b"PTTL", length):
-                    self.holds((look, key), behind=command[0])
+                looks = (b"TYPE", b"PTTL", length)
+                # A store without these commands shows the effect of a write only with GET.
+                if not sum(self.holds((look, key), behind=command[0]) for look in looks):
+                    self.holds((b"GET", key), behind=command[0])
 
     @precondition(lambda self: any(self.keys.kind(key) != "none" for key in KEYS))
     @rule(data=st.data(), ms=st.just(100_000) | st.integers(2, SHORT_MS), write=_WRITES)
@@ -178,14 +182,18 @@ class Steps(RuleBasedStateMachine):
         names the earlier command whose effect is being checked.
         """
         form = b" ".join((command[0], *command[3:4])) if command[0] == b"SET" else command[0]
-        if form in self.lacks:
+        dialect = dialect_of(self.store)
+        if command[0] == b"DEL" and not dialect.deletes_many:
+            command = command[:2]
+        if form in self.lacks or not dialect.takes(command):
             return False
         self.keys.now_ms = self.clock()
         sent = [b"x" * 70_000 if word == BIG else word for word in command]
         reply = self.asked(sent)
         self.slowest_ms = max(self.slowest_ms, self.clock() - self.keys.now_ms)
-        if isinstance(reply, Refusal) and reply.startswith(UNKNOWN):
+        if is_unknown(reply):
             self.lacks.add(form)
+            leave_out(form.decode())
             return False
         if self.refuses(sent, reply):
             return False

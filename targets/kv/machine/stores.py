@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import contextlib
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from typing import Final
 
 from hypothesis import reject
@@ -12,7 +12,7 @@ from hypothesis.stateful import RuleBasedStateMachine
 from fuzzfarm.targets.kv.embedded import Embedded
 from fuzzfarm.targets.kv.machine.guarded import Guarded
 from fuzzfarm.targets.kv.machine.steps import Steps, Store, prefixed, words
-from fuzzfarm.targets.kv.own import Own
+from fuzzfarm.targets.kv.own import OutcomeUnknown, Own
 from fuzzfarm.targets.kv.play import Server
 from fuzzfarm.targets.kv.reference.session import COMMANDS
 from fuzzfarm.targets.kv.servers import Pair, watched
@@ -42,6 +42,29 @@ class Tidy(Steps):
     def teardown(self) -> None:
         """Remove the keys of this test case."""
         self._cleanup.close()
+
+
+class Owned(Tidy):
+    """The state machine for a Python store. A timeout ends the test case without a verdict."""
+
+    def begin(self) -> None:
+        """Remove the keys of the previous test case."""
+        with _rejecting():
+            super().begin()
+
+    def asked(self, words: Sequence[bytes]) -> Reply:
+        """Run a command and return its reply."""
+        with _rejecting():
+            return super().asked(words)
+
+
+@contextlib.contextmanager
+def _rejecting() -> Iterator[None]:
+    try:
+        yield
+    except OutcomeUnknown as error:
+        error.remark()
+        reject()
 
 
 class Served(Steps):
@@ -108,5 +131,5 @@ def machine(subject: Pair | Store) -> type[RuleBasedStateMachine]:
     terms = {"make": staticmethod(make), "lacks": set(), "commands": words()}
     kind: type[Steps] = Served if isinstance(subject, Pair) else Steps
     if isinstance(store, Own | Shared):
-        kind = Tidy if isinstance(store, Own) else Attached
+        kind = Owned if isinstance(store, Own) else Attached
     return type("StoreMachine", (kind,), terms)

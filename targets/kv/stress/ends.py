@@ -48,7 +48,7 @@ def expiry_deadline() -> machine_load.Deadline:
 
 def _delete(server: Shared, keys: list[bytes]) -> None:
     starts = range(0, len(keys), TOGETHER)
-    server.delete([encode((b"DEL", *keys[first : first + TOGETHER]))] for first in starts)
+    server.delete(keys[first : first + TOGETHER] for first in starts)
 
 
 def _watch(talk: Talk, lives: dict[bytes, int]) -> float:

@@ -5,15 +5,18 @@ from __future__ import annotations
 import pathlib
 from typing import Final
 
-from fuzzfarm.targets.kv.own import Own
+from fuzzfarm.targets.kv.dialect import Dialect
+from fuzzfarm.targets.kv.own import UNAVAILABLE, OutcomeUnknown, Own
 from fuzzfarm.targets.kv.servers import Pair, Private
 from fuzzfarm.targets.kv.shared import Shared
+from fuzzfarm.targets.kv.speakers import Speakers
 from fuzzfarm.targets.kv.stress import guards, owned
 from fuzzfarm.targets.kv.stress.ends import ends
 from fuzzfarm.targets.kv.stress.storm import storm
 from fuzzfarm.targets.kv.talk import Closed, Hung, Refusal
-from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.errors import FarmError, MissingError, one_line
 from fuzzfarm.targets.toolkit import scenario
+from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
 from fuzzfarm.targets.toolkit.world.hang_detection import Undecided
 
 SCENARIOS: Final = ("storm", "ends", "compression", "tenants", "memory")
@@ -25,7 +28,23 @@ def check(data: bytes, pair: Pair | Own) -> str:
     Violation."""
     name, scale = scenario.read(data, SCENARIOS)
     if isinstance(pair, Own):
-        return {"storm": owned.storm, "ends": owned.ends}.get(name, _not_here)(pair, scale)
+        try:
+            return {"storm": owned.storm, "ends": owned.ends}.get(name, _not_here)(pair, scale)
+        except OutcomeUnknown as error:  # a suite that stopped half-way must not pass
+            cause = one_line(error.__cause__ or error)
+            raise MissingError(f"{UNAVAILABLE}, or lower --scale ({cause})") from None
+    server = pair.networked
+    if not isinstance(server, Speakers) or server.reporter is None:
+        return _run(name, pair, scale)
+    try:
+        with server.reporter.watch():  # a death explains a lost connection or a wrong reply
+            return _run(name, pair, scale)
+    except ServerFailure:
+        server.stop()
+        raise
+
+
+def _run(name: str, pair: Pair, scale: float) -> str:
     if name in ("storm", "ends"):
         return _on_any(name, pair, scale)
     if name == "memory":
@@ -48,6 +67,8 @@ def _not_here(_store: Own, _scale: float) -> str:
 def _on_any(name: str, pair: Pair, scale: float) -> str:
     server = pair.networked
     play = {"storm": storm, "ends": ends}[name]
+    if isinstance(server, Speakers) and (missing := _missing(name, server.dialect)):
+        return f"left out: the server does not support {missing}"
     if isinstance(server, Shared):
         try:
             try:
@@ -61,8 +82,17 @@ def _on_any(name: str, pair: Pair, scale: float) -> str:
         return "left out: this release has no TCP server"
     server.clear()
     told = f"{play(server, scale)}; {_memory_of(server)}"
-    server.clear()
+    server.stop()  # its replacement starts empty, also if the server cannot be flushed
     return told
+
+
+def _missing(name: str, dialect: Dialect) -> str:
+    """Return a feature that a scenario needs and the server lacks, or an empty string."""
+    if not dialect.pipelines:
+        return "pipelines"
+    if name == "ends" and b"PX" in dialect.missing_options:
+        return "SET with PX"
+    return "EXISTS" if name == "ends" and not dialect.has(b"EXISTS") else ""
 
 
 def _limited(pair: Pair) -> Private | None:

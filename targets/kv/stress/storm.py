@@ -50,7 +50,7 @@ def storm(server: Speakers, scale: float) -> str:
                 server.require_room("the rest of scenario storm", 0, "lower --scale")
         return not is_ending()
 
-    with cleaning(lambda: server.delete(map(_deletes, blocks[:reached]))) as is_ending:
+    with cleaning(lambda: server.delete(_keys(blocks[:reached]))) as is_ending:
         return _play(server, blocks, goes_on)
 
 
@@ -75,10 +75,11 @@ def _blocks(prefix: bytes, keys: int) -> list[Block]:
     return [_pairs(prefix, first, min(first + TOGETHER, keys)) for first in starts]
 
 
-def _deletes(block: Block) -> list[bytes]:
-    """Return the commands that delete one block of every client."""
-    request = encode((b"DEL", *(key for key, _ in block)))
-    return [request.replace(_WHO, name) for name in _NAMES]
+def _keys(blocks: list[Block]) -> Iterator[list[bytes]]:
+    """Yield the keys of these blocks, in one batch for each block and client."""
+    for block in blocks:
+        for name in _NAMES:
+            yield [key.replace(_WHO, name) for key, _ in block]
 
 
 def _pairs(prefix: bytes, first: int, end: int) -> list[tuple[bytes, bytes]]:

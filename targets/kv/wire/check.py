@@ -14,6 +14,7 @@ import weakref
 from collections.abc import Iterable, Sequence
 from typing import Final
 
+from fuzzfarm.targets.kv.prefix import OWN
 from fuzzfarm.targets.kv.servers import Pair
 from fuzzfarm.targets.kv.shared import Shared
 from fuzzfarm.targets.kv.talk import Closed, Hung, Malformed, Refusal, Reply, Talk, encode
@@ -31,6 +32,8 @@ from fuzzfarm.targets.toolkit.wire.dialogs import CLOSE, SEND, Dialog, read
 from fuzzfarm.targets.toolkit.world.hang_detection import Undecided
 
 PING: Final = encode((b"PING",))
+_NO_EFFECT: Final = encode((b"GET", OWN))
+"""The first command on a connection to a user's server, which may lack PING."""
 _STATE: Final = frozenset({b"MULTI", b"EXEC"})
 """The commands that change the state of a connection, so that it cannot be reused."""
 _attacked: Final[weakref.WeakKeyDictionary[Pair, Attacked]] = weakref.WeakKeyDictionary()
@@ -119,7 +122,7 @@ def _play_shared(
         if left:
             _close(clients)
             server.stop()  # its connections may have unread replies
-            shared.delete([[encode((b"DEL", *left))]])
+            shared.delete([[*left]])
 
     with cleaning(delete):
         _play(server, renamed, clients)
@@ -184,9 +187,7 @@ def _play(server: Attacked, steps: Sequence[Step], clients: Iterable[Client]) ->
                 _finish(client)
         troubles = [_trouble(server, client) for client in here]
         # This comes last, because a server reads a new connection later than an established one.
-        mark = server.mark()
-        server.ask_for(mark, set().union(*(guard.keys_of(one.heard.possible) for one in clients)))
-        server.wait_for(mark)
+        server.round_trip(set().union(*(guard.keys_of(one.heard.possible) for one in clients)))
     except (Closed, Hung) as error:
         raise server.lost(error) from None
     except Malformed as error:
@@ -222,7 +223,7 @@ def _joined(server: Attacked, steps: Sequence[Step]) -> list[Step]:
         data = given
         before = sent.get(id(client), 0)
         sent[id(client)] = before + len(given or b"")
-        if given is not None and last[id(client)] == at and client.is_plain:
+        if given is not None and last[id(client)] == at and client.is_plain and server.marker:
             client.mark = server.mark()
             data = given + server.marker.request(client.mark)
         if data and joined and joined[-1][0] is client and before in client.heard.borders:
@@ -244,12 +245,10 @@ def _send(server: Attacked, client: Client, data: bytes) -> None:
             data = login + data
         elif client.pieces > 1:
             # A server reads a new connection later than an established one, so establish it.
-            client.talk.send(login or PING)
+            client.talk.send(login or (_NO_EFFECT if server.is_users else PING))
             client.talk.read()
     elif begun not in client.heard.borders:
-        mark = server.mark()
-        server.ask_for(mark)
-        server.wait_for(mark)
+        server.round_trip()
     if not client.gone:
         try:
             client.talk.send(data)
@@ -313,6 +312,8 @@ def _trouble(server: Attacked, client: Client) -> tuple[str, str] | None:
         most -= in_step  # there are extra bytes after the last reply
     if heard.end == LOST or least <= len(replies) <= most:
         return None
+    if len(replies) < least and server.dialect.is_stepwise:
+        return None  # the server drops pipelined commands, or closes at one that it rejects
     if 0 < len(replies) < least and not heard.known:
         return None  # Redis 8 drops unauthenticated clients with unread replies to save memory
     what = "a command without a reply" if len(replies) < least else "more replies than commands"

@@ -13,11 +13,13 @@ import struct
 from collections.abc import Callable, Iterable
 from typing import Final
 
-from fuzzfarm.targets.kv import markers
+from fuzzfarm.targets.kv.dialect import Dialect
+from fuzzfarm.targets.kv.markers import Marker
+from fuzzfarm.targets.kv.prefix import key_prefix
 from fuzzfarm.targets.kv.servers import HOST, Pair, Private
 from fuzzfarm.targets.kv.shared import Shared
 from fuzzfarm.targets.kv.started import Started
-from fuzzfarm.targets.kv.talk import Closed, Hung, Malformed, Talk, encode
+from fuzzfarm.targets.kv.talk import Closed, Hung, Malformed, Refusal, Talk, encode
 from fuzzfarm.targets.kv.wire import PASSWORD
 from fuzzfarm.targets.kv.wire.requests import LOGIN
 from fuzzfarm.targets.support.errors import MissingError
@@ -90,6 +92,7 @@ class Watched(Talk):
 class _Running:
     """The connections to the server since it was last started."""
 
+    address: tuple[str, int]
     control: Talk
     """The control connection, which inputs do not use."""
     connect: Callable[[], Talk]
@@ -113,11 +116,21 @@ class Attacked:
         elif not isinstance(server, Private | Shared):
             raise MissingError("this release has no TCP server: choose another subject")
         self._server: Private | Shared = server
-        self.marker = server.marker(must_echo=True) if isinstance(server, Shared) else markers.USUAL
         self._running: _Running | None = None
         self._ran = False
         self._pid = os.getpid()
         self._marks = 0
+
+    @property
+    def dialect(self) -> Dialect:
+        """The features of the server."""
+        return self._server.dialect
+
+    @property
+    def marker(self) -> Marker | None:
+        """The marker that can follow a client's commands in a pipeline, or None."""
+        marker = self.dialect.marker
+        return marker if marker and marker.echoes and not self.dialect.is_stepwise else None
 
     @property
     def is_shared(self) -> bool:
@@ -142,7 +155,7 @@ class Attacked:
         """Ensure that the server is running. Raise ServerGoneError if a user's server is not."""
         if self._pid != os.getpid():  # connections belong to the process that opened them
             self._pid, self._running = os.getpid(), None
-        if self._running is not None:
+        if self._running is not None and self._running.address == self._server.address:
             return
         if self.shared is not None:
             self.shared.require_alive()
@@ -180,18 +193,22 @@ class Attacked:
         self._marks += 1
         return b"#%d#" % self._marks
 
-    def ask_for(self, mark: bytes, without: Iterable[bytes] = ()) -> None:
-        """Delete the keys in `without`, and then send a PING, both on the control connection."""
-        keys = tuple(without)
-        data = encode((b"DEL", *keys)) if keys else b""
-        self._now.control.send(data + self.marker.request(mark))
+    def round_trip(self, without: Iterable[bytes] = ()) -> None:
+        """Delete the keys in `without` on the control connection, and wait for the server's reply.
 
-    def wait_for(self, mark: bytes) -> None:
-        """Read up to the reply to the PING with this mark, or raise Closed, Hung or Malformed."""
-        for _ in range(2):
-            if self._now.control.read() == mark:
-                return
-        raise Malformed("a PING was answered with something else")
+        Raise Closed, Hung or Malformed if it does not arrive.
+        """
+        control, marker = self._now.control, self.marker
+        deletions = self.dialect.deletions(tuple(without))
+        if marker is None:
+            for words in deletions or [(b"DEL", key_prefix())]:
+                if not isinstance(control.ask(*words), int | Refusal):
+                    raise Malformed("a DEL was answered with something else")
+            return
+        mark = self.mark()
+        control.send(b"".join(map(encode, deletions)) + marker.request(mark))
+        if all(control.read() != mark for _ in range(len(deletions) + 1)):
+            raise Malformed("a PING was answered with something else")
 
     def lost(self, error: Exception) -> Exception:
         """Return the exception that describes why a connection was lost.
@@ -227,8 +244,9 @@ class Attacked:
         server = self._server
         if isinstance(server, Shared):
             control = server.connect()
-            control.ask(self.marker.command)
-            return _Running(control, server.connect, [])
+            control.ask(b"DEL", server.prefix)
+            return _Running(server.address, control, server.connect, [])
+        _ = server.dialect  # a probe may restart the server, on another port
         port, pid = server.port, server.pid
         patience = Patience(pid or os.getpid())
 
@@ -238,7 +256,7 @@ class Attacked:
         control = connect()
         if not self.is_users:
             control.ask(b"AUTH", PASSWORD)
-        return _Running(control, connect, [])
+        return _Running(server.address, control, connect, [])
 
 
 def _timeval(seconds: float) -> bytes:
