@@ -99,13 +99,6 @@ class Dialect:
                 leave_out(name.decode("latin-1"))
         return not self.known[name]
 
-    def has(self, name: bytes) -> bool:
-        """Return whether the server has a command that takes one key."""
-        if self.prober is None:
-            return True
-        reply = self.prober.ask(name, self.prober.key)
-        return not self.lacks(name, reply, closed=reply is None)
-
     def resembles_rejection(self, name: bytes, reply: Reply, *, closed: bool) -> bool:
         """Return whether the server reacted to a command as it does to an unknown one."""
         if closed or self.rejection is None:
@@ -189,7 +182,11 @@ class Prober:
             option[0] for option in _SET_OPTIONS if not self._accepts(b"SET", _VALUE, *option)
         )
         found.deletes_many = self._accepts(b"DEL", self.key + b"2")
+        exists = self.ask(b"EXISTS", self.key)  # a scenario needs to know this before it starts
+        found.known[b"EXISTS"] = not found.lacks(b"EXISTS", exists, closed=exists is None)
         self.ask(b"DEL", self.key)
+        if not found.known[b"EXISTS"]:
+            leave_out("EXISTS")
         if not found.pipelines:
             leave_out("pipelines")
         if not found.deletes_many:

@@ -92,7 +92,7 @@ def _missing(name: str, dialect: Dialect) -> str:
         return "pipelines"
     if name == "ends" and b"PX" in dialect.missing_options:
         return "SET with PX"
-    return "EXISTS" if name == "ends" and not dialect.has(b"EXISTS") else ""
+    return "EXISTS" if name == "ends" and not dialect.takes((b"EXISTS",)) else ""
 
 
 def _limited(pair: Pair) -> Private | None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import re
 
 import pytest
 
@@ -14,7 +15,7 @@ from fuzzfarm.targets.kv.stress import scenarios
 from fuzzfarm.targets.kv.talk import encode
 from fuzzfarm.targets.kv.tests.test_kv_wire import KEY, LOGIN, dialog
 from fuzzfarm.targets.kv.wire import check as wire
-from fuzzfarm.targets.support.errors import FarmError, MissingError, ServerGoneError
+from fuzzfarm.targets.support.errors import FarmError, ServerGoneError
 from fuzzfarm.targets.tests.broken_servers import Commands, starter
 from fuzzfarm.targets.toolkit import remarks
 from fuzzfarm.targets.toolkit.oracles import Violation
@@ -121,15 +122,14 @@ def test_agree_does_not_need_a_ping_that_echoes(attach, replies) -> None:
 
 def test_wire_uses_echo_if_there_is_no_ping(attach) -> None:
     CHECKS["wire"](attach({b"PING": UNKNOWN}))
-    assert (remarks.told(), remarks.untested_counts()) == ("", {})
+    assert ("PING" in remarks.told(), remarks.untested_counts()) == (False, {})
 
 
 @pytest.mark.parametrize(("name", "ping"), [("agree", UNKNOWN), ("wire", b"+PONG\r\n")])
 def test_a_missing_marker_is_named(attach, name: str, ping: bytes) -> None:
-    pair = attach({b"PING": ping, b"ECHO": UNKNOWN})
-    with pytest.raises(MissingError, match=r"neither .*PING.* nor ECHO"):
-        CHECKS[name](pair)
-    CHECKS["machine"](pair)
+    CHECKS[name](attach({b"PING": ping, b"ECHO": UNKNOWN}))
+    assert re.search("left out as unsupported: .*PING", remarks.told())
+    assert remarks.untested_counts() == {}
 
 
 @pytest.mark.parametrize("name", ["agree", "concurrent", "wire"])
