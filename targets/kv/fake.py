@@ -72,7 +72,7 @@ class TcpFake(launcher.Server):
     """The TCP server of fakeredis, running in a thread of this process."""
 
     def __init__(self, server_class: Callable[..., Any]) -> None:
-        self.settings = ServerSettings("fakeredis", "kv")
+        super().__init__(ServerSettings("fakeredis", "kv"))
         self._class = server_class
         self._thread: threading.Thread | None = None
         self._port = 0

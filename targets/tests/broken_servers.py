@@ -65,7 +65,7 @@ class Commands(Replies):
 def starter(monkeypatch: pytest.MonkeyPatch) -> Iterator[Callable[..., Fragile]]:
     """Yield a function that starts servers. Remarks begin at zero, and waits are short."""
     monkeypatch.setattr(liveness, "RETRIES", 1)
-    for counts in ("_counts", "_untested", "_left_out"):
+    for counts in ("_counts", "_untested"):
         monkeypatch.setattr(remarks, counts, type(remarks._counts)())
     with contextlib.ExitStack() as stack:
 

@@ -24,7 +24,8 @@ class Rejection(NamedTuple):
 _rejected: Final[collections.Counter[Rejection]] = collections.Counter()
 _counts: Final[collections.Counter[str]] = collections.Counter()
 _untested: Final[collections.Counter[str]] = collections.Counter()
-_left_out: Final[dict[str, None]] = {}
+_LEFT_OUT: Final = "left out as unsupported: "
+"""The start of the keys in `_counts` that name a feature, and whose counts are not shown."""
 MOST_NAMED: Final = 40
 """The number of features that the summary names as left out. It counts the others."""
 
@@ -39,15 +40,16 @@ def remark(what: str) -> None:
 
 def leave_out(feature: str) -> None:
     """Name a feature in the run's summary as untested, because the subject does not support it."""
-    _left_out[feature] = None
+    _counts[_LEFT_OUT + feature] = 1
 
 
 def told() -> str:
     """Return this process's remarks and their counts as one line, which is empty if it has none."""
-    counted = ", ".join(f"{count} {what}" for what, count in sorted(_counts.items()))
-    features = list(_left_out)
+    counts = sorted(item for item in _counts.items() if not item[0].startswith(_LEFT_OUT))
+    counted = ", ".join(f"{count} {what}" for what, count in counts)
+    features = [what.removeprefix(_LEFT_OUT) for what in _counts if what.startswith(_LEFT_OUT)]
     named, more = ", ".join(sorted(features[:MOST_NAMED])), len(features[MOST_NAMED:])
-    left_out = named and f"left out as unsupported: {named}" + f" and {more} more" * bool(more)
+    left_out = named and _LEFT_OUT + named + f" and {more} more" * bool(more)
     return "; ".join(filter(None, (counted, left_out)))
 
 

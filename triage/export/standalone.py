@@ -29,7 +29,7 @@ from fuzzfarm.targets.discovery.requirements import PROGRAM, installed
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.masking import mask
 from fuzzfarm.targets.toolkit import input_sequences, notes
-from fuzzfarm.targets.toolkit.kinds import Subject
+from fuzzfarm.targets.toolkit.kinds import for_check
 from fuzzfarm.triage import finding
 from fuzzfarm.triage.export import isolated, layout, printable, servers
 from fuzzfarm.triage.export.cases import Case, case_of
@@ -41,7 +41,7 @@ from fuzzfarm.triage.export.statements import Import, is_standard
 _METER = "fuzzfarm.targets.toolkit.resource"
 _ASYNC = re.compile(r"async|await|aio|coroutine", re.IGNORECASE)
 _WIDTH = 96
-_MACHINERY = ("contextlib", "importlib.abc", "importlib.machinery", "linecache", "sys")
+_MACHINERY = ("contextlib", "importlib.abc", "importlib.machinery", "linecache", "os", "sys")
 """The modules that the importer in `embedded.py.txt` needs."""
 
 
@@ -236,8 +236,8 @@ def _docstring(case: Case, closure: Closure) -> str:
         *values[: finding.MAX_LINES],
         " ".join(_history(crash)),
         _promise(case, closure),
-        f"Requirements: pip install {shlex.join(_needed(case, closure))}" + _programs(subject),
-        servers.needs(case.server) if case.server else "",
+        f"Requirements: pip install {shlex.join(_needed(case, closure))}" + _programs(case),
+        _server(case),
         f"To replay it with fuzzfarm: {crash.replay}",
     ]
     shown = [
@@ -248,9 +248,21 @@ def _docstring(case: Case, closure: Closure) -> str:
     return '"""' + "\n\n".join(shown) + '\n"""'
 
 
-def _programs(subject: Subject) -> str:
-    names = [text.removeprefix(PROGRAM) for text in subject.requires if text.startswith(PROGRAM)]
+def _programs(case: Case) -> str:
+    names = [text.removeprefix(PROGRAM) for text in _requires(case) if text.startswith(PROGRAM)]
     return f", and on PATH: {', '.join(names)}" if names else ""
+
+
+def _requires(case: Case) -> tuple[str, ...]:
+    return for_check(case.subject, case.pattern.subject or "", case.check).requires
+
+
+def _server(case: Case) -> str:
+    """Return the sentences about the server that the test talks to, if there is one."""
+    if case.server:
+        return servers.needs(case.server)
+    is_address = case.subject.argument == "HOST:PORT"
+    return f"It also needs a running server at {case.pattern.argument}." if is_address else ""
 
 
 def _history(crash: Crash) -> Iterator[str]:
@@ -279,6 +291,8 @@ def _needed(case: Case, closure: Closure) -> list[str]:
     needed = ["pytest", *(["atheris"] if case.harness else _others(case, closure).values())]
     if subject.package is not None:
         needed[1:1] = wanted_requirements(subject, case.pattern.version, with_) or [subject.package]
+    else:
+        needed[1:1] = [text for text in _requires(case) if not text.startswith(PROGRAM)]
     return needed
 
 

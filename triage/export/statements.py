@@ -23,6 +23,9 @@ Any other decorator may register the object that it decorates.
 """
 _STANDARD = sys.stdlib_module_names | {"__future__"}
 
+_PROGRAMS = frozenset({"fuzzfarm.targets.toolkit.processes.guardian"})
+"""The modules that copied code runs as programs, which need their `__main__` block."""
+
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Import:
@@ -103,7 +106,7 @@ def parse(name: str, source: str, package: bool) -> Module:
                 Piece(item.statement, frozenset({item.name}), frozenset(), item)
                 for item in _imports(node, parent_package)
             )
-        elif not _is_idle(node):
+        elif name in _PROGRAMS or not _is_idle(node):
             following = body[at + 1] if at + 1 < len(body) else None
             end = following if following is not None and _explains(node, following) else node
             pieces.append(_piece(node, end, lines, parent_package))

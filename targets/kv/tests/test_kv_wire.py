@@ -142,6 +142,7 @@ def test_a_server_of_the_users_keeps_its_keys(valkey) -> None:
     judge = valkey.judge
     judge.ask(b"SET", b"s", b"mine")
     pair = subjects.at_address(f"127.0.0.1:{judge.port}")
+    judge.ask(b"CONFIG", b"RESETSTAT")  # one of the probes is an unknown command
     check.check(dialog(LOGIN + encode((b"SET", KEY, b"1")), encode((b"APPEND", KEY, b"1"))), pair)
     for harmful in (
         encode((b"DEL", b"s")),
