@@ -116,8 +116,8 @@ def test_a_planted_fault_is_noticed(fault: str, pieces: list[bytes], said: str) 
         pair = subjects.reference()
         with pytest.raises(Violation, match=said) as caught:
             check.check(dialog(*pieces), pair)
-        if "server" in said:
-            assert "listening on" in caught.value.__notes__[0]
+        if "died" in said:
+            assert "assertion failed" in caught.value.__notes__[0]
         check.check(dialog(LOGIN + encode((b"GET", KEY))), pair)  # on a new server
         check.stop(pair)
 
