@@ -11,6 +11,7 @@ from fuzzfarm.harness.failures.exit_cause import cause_of
 from fuzzfarm.harness.failures.failure import MAX_TEXT, Failure
 from fuzzfarm.harness.failures.native import report
 from fuzzfarm.harness.failures.tracebacks.text import read
+from fuzzfarm.targets.toolkit.oracles import KEY_NOTE
 from fuzzfarm.targets.toolkit.servers import failures
 from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
 
@@ -46,6 +47,10 @@ def named(error: ServerFailure, plain: Failure) -> Failure:
     if found is None:
         return dataclasses.replace(plain, type="Violation", server=error.oracle)
     text = f"{error.summary}\n{error.output.strip()[-(MAX_TEXT // 2) :]}\n"
+    # A check may have added notes to those of the error itself, such as its request.
+    own = (KEY_NOTE, "The server's last output")
+    notes = "\n".join(it for it in getattr(error, "__notes__", ()) if not it.startswith(own))
+    text += f"{notes[-(MAX_TEXT // 3) :]}\n" if notes else ""
     return dataclasses.replace(found, text=text, server=error.oracle)
 
 

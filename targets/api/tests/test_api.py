@@ -16,6 +16,7 @@ import threading
 import pytest
 
 from fuzzfarm.harness.tests.farm import Farm, named
+from fuzzfarm.harness.workers import servers
 from fuzzfarm.targets.api import reference, steps, transport
 from fuzzfarm.targets.api.steps import Step
 from fuzzfarm.targets.discovery import registry, requirements
@@ -115,7 +116,7 @@ def test_a_death_shows_the_request_and_the_next_input_gets_a_new_server():
     with faults.planted("exit-on-array"), contextlib.closing(subjects.reference()) as api:
         failure = violation(api, create("[]"))
         assert isinstance(failure, ServerFailure)
-        assert "--data-raw '[]'" in failure.__notes__[-1]
+        assert "--data-raw '[]'" in servers.failure_of(failure).text
         send(api, create('{"text": ""}'), READ)
         assert api.statuses == {201: 1, 200: 1}
 
