@@ -80,6 +80,7 @@ def _answers(port: int) -> bool:
     return False
 
 
+@pytest.mark.nightly
 def test_ten_thousand_inputs_take_few_requests(server: Server, tmp_path: pathlib.Path) -> None:
     """Both ways, counted by the server; and all of them come back."""
     home, other = open_home(tmp_path / "home"), open_home(tmp_path / "other")

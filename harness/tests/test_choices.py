@@ -63,6 +63,7 @@ def test_nested_comparisons_are_solved(farm: Farm) -> None:
     assert "value=(31337, 94018, 94019, 3_735_928_559)" in farm.fuzz("replay", found["id"]).stdout
 
 
+@pytest.mark.nightly
 def test_steps_in_the_right_order_are_found(farm: Farm) -> None:
     """A machine with a bug behind five steps, one of them with a number to guess."""
     done = farm.hunt("run", "deep:lock", *MANY, crashes=1)

@@ -47,6 +47,7 @@ def run(farm, executions):
     return done, [json.loads(line) for line in done.stdout.splitlines()]
 
 
+@pytest.mark.nightly
 def test_a_new_engine_gets_run_replay_and_minimize(tmp_path):
     farm = toy_farm(tmp_path)
     done, events = run(farm, 12)

@@ -147,6 +147,7 @@ def test_a_targets_mutator_is_called_under_the_preload(farm: Farm) -> None:
     assert "heap-buffer-overflow in copy_name: WRITE of size 9" in done.stdout
 
 
+@pytest.mark.nightly
 def test_a_crash_is_minimized_and_verified_after_a_rebuild(farm: Farm) -> None:
     """It does not slip to the shorter crashes, and does not count as fixed without a sanitizer."""
     name = harness(farm, "records.run(data[:1].replace(b'h', b'').replace(b'f', b'') + data[1:])")

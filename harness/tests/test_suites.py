@@ -197,6 +197,7 @@ def test_a_test_case_is_minimized_by_its_choices(fuzzed: tuple[Farm, Done]) -> N
     assert "text='zebra'" in farm.fuzz("replay", crash).stdout
 
 
+@pytest.mark.nightly
 def test_a_budget_is_shared_among_hundreds_of_tests(farm: Farm) -> None:
     """Each has a turn soon, long before one of them had all that it wants."""
     seen = farm.project / "seen"

@@ -239,6 +239,7 @@ def guided(tmp_path_factory: pytest.TempPathFactory) -> Farm:
     return farm
 
 
+@pytest.mark.nightly
 def test_a_suite_has_the_same_crashes_without_guidance(
     guided: Farm, renamed: pathlib.Path, tmp_path: pathlib.Path
 ) -> None:

@@ -31,6 +31,7 @@ def test_the_sandboxed_worker_logs_the_bugs_that_it_triggers(tmp_path: pathlib.P
         assert keepgoing.ours(seed, 60.0, folder, enough=1).bugs > 0
 
 
+@pytest.mark.nightly
 def test_both_sides_of_the_overhead_are_measured(tmp_path: pathlib.Path) -> None:
     """Executions per CPU second are positive on both sides, and the ratio is that of them.
 
@@ -46,6 +47,7 @@ def test_both_sides_of_the_overhead_are_measured(tmp_path: pathlib.Path) -> None
     assert measured.ratio == ours / plain
 
 
+@pytest.mark.nightly
 def test_all_starts_are_measured(tmp_path: pathlib.Path) -> None:
     """Seconds to the first execution: of plain atheris, and of a run in each kind of home."""
     measured = start.measure(start.chosen("canary:sing"), 1, tmp_path)

@@ -176,6 +176,7 @@ def test_shifting_moves_lines_only() -> None:
     assert len(moved.splitlines()) > len(SOURCE.splitlines())
 
 
+@pytest.mark.nightly
 def test_every_route_is_really_run(package: planted.Package, tmp_path: pathlib.Path) -> None:
     """One sighting for each route that needs no other package; each shows its bug and its paths."""
     python = (pathlib.Path(sys.executable), "3.11")

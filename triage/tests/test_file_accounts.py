@@ -47,6 +47,7 @@ class Farm:
         )
 
 
+@pytest.mark.nightly
 def test_two_accounts_and_eight_machines_file_each_bug_once(
     hub: GitHub, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:

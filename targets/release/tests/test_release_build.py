@@ -113,6 +113,7 @@ def test_launchers_are_programs_of_windows(here: pathlib.Path) -> None:
     assert windows.defect(made[:-30]) == "the appended zip archive is missing"
 
 
+@pytest.mark.nightly
 def test_a_release_is_tried_where_the_farm_does_not_run(here: pathlib.Path) -> None:
     """On macOS the action runs the suite by itself: with `packaging` and uv, without the farm's
     other packages, and without what only Linux has."""
