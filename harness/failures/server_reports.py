@@ -71,4 +71,5 @@ def _last_words(error: ServerFailure) -> Failure:
     # A fault gives no time for last words, so an ordinary line before it is unrelated.
     is_sudden = cause.startswith("SIG") and cause != "SIGABRT"
     line = server_output.of(_OF_WRAPPER.sub("", error.output), only_fatal=is_sudden)
+    line = re.sub(r"_(?:[.,:-]?_)+", "_", line)  # a long number has several parts
     return report.failure(TOOL, cause, line, (), line)

@@ -60,8 +60,9 @@ def test_a_dead_server_is_reported_and_starts_again_with_an_empty_folder(launch)
     assert list(server.folder.iterdir()) == []
 
 
-def test_a_wrapper_hides_neither_the_server_nor_its_signal(launch):
-    server = launch(WRAPPED)
+@pytest.mark.parametrize("ending", ["exit $?", "true", "kill 0"])
+def test_a_wrapper_hides_neither_the_server_nor_its_signal(launch, ending):
+    server = launch(("sh", "-c", WRAPPED[-1].replace("exit $?", ending)))
     assert b"\0line_server.py\0" in pathlib.Path(f"/proc/{server.pid}/cmdline").read_bytes()
     family = guardian.descendants(int(guardian.status(str(server.pid))[1]))
     with pytest.raises(ServerFailure) as caught:

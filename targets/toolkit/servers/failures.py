@@ -39,7 +39,7 @@ class ServerFailure(Violation):
 
 def of_exit(code: int, output: str) -> ServerFailure | Undecided:
     """Return the error for an exit, which is undecided if another process caused it."""
-    if (code in KILLED or 128 - code in KILLED) and not reports.is_unfinished(output):
+    if (code in KILLED or 128 - code in KILLED) and not reports.shows_bug(output):
         return disturbed("killed")
     return ServerFailure(f"{DIED} with exit code {code}", code, output)
 

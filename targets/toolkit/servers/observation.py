@@ -136,6 +136,7 @@ class Observed:
             return ServerFailure(failures.TOO_BIG, None, output)
         if code is None:
             return ServerFailure(failures.DIED, None, output)
-        if self.pid != self._tree.pid and code - 128 in signal.valid_signals():
-            code = 128 - code  # this is how a shell reports a signal
+        if self.pid != self._tree.pid:  # a shell adds 128 to a signal, or only prints its name
+            code = 128 - code if code - 128 in signal.valid_signals() else code
+            code = -reports.signal_of_child(output) or code
         return failures.of_exit(code, output)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import signal
 from collections.abc import Sequence
 from typing import Final
 
@@ -22,9 +23,24 @@ _START: Final = re.compile(
 )
 TRACEBACK: Final = "Traceback (most recent call last):"
 _DISCONNECTED: Final = re.compile(
-    r"\b(?:BrokenPipeError|Connection(?:Reset|Aborted)Error|ClientDisconnect\w*)(?::.*)?$", re.M
+    r"\b(?:BrokenPipeError|Connection(?:Reset|Aborted)Error|ClientDisconnect\w*"
+    r"|KeyboardInterrupt)(?::.*)?$",
+    re.M,
 )
-"""The exceptions that a client causes by hanging up, which many correct servers log."""
+"""The exceptions that correct servers log when a client hangs up or a user interrupts them."""
+_SIGNALS: Final = {
+    "segmentation fault": signal.SIGSEGV,
+    "aborted": signal.SIGABRT,
+    "bus error": signal.SIGBUS,
+    "illegal instruction": signal.SIGILL,
+    "floating point exception": signal.SIGFPE,
+    "killed": signal.SIGKILL,
+    "terminated": signal.SIGTERM,
+}
+_CHILD_ENDED: Final = re.compile(
+    rf"(?im)^(?:signal: |\S+: line \d+: +\d+ )?({'|'.join(_SIGNALS)})"
+    r"(?: +\(core dumped\).*|  .*| \S*/.*)?$"
+)
 
 
 class Reports:
@@ -87,6 +103,12 @@ def lost_worker(text: str) -> str:
     """Return the number or name of the signal that ended a forked worker, or "" if none did."""
     found = _LOST_WORKER.search(text)
     return found[1] or found[2] if found else ""
+
+
+def signal_of_child(text: str) -> int:
+    """Return the signal that a shell or `go run` has printed as the end of its child, or 0."""
+    found = _CHILD_ENDED.findall(text)
+    return _SIGNALS[found[-1].lower()] if found else 0
 
 
 def _is_bug(traceback: str) -> bool:
