@@ -50,9 +50,20 @@ class _Command:
         group = os.getpgid(pid)
         if group not in self._denied_groups:
             self._denied_groups.add(group)
-            job, folder = attempts.worker_of(str(self.root), group)
+            # A server has a process group of its own, so its worker is among its ancestors.
+            workers = (attempts.worker_of(str(self.root), it) for it in _groups_above(pid))
+            job, folder = next((it for it in workers if it[0]), ("", ""))
             data = last_input.read(pathlib.Path(folder)) if folder else None
             attempts.record(str(self.root), Attempt(job, CONNECT, address, ALLOW_NETWORK, data))
+
+
+def _groups_above(pid: int) -> Iterator[int]:
+    """Yield the process groups of a process and its ancestors."""
+    from fuzzfarm.targets.toolkit.processes.guardian import status  # few commands need it
+
+    while fields := status(str(pid)):
+        yield int(fields[2])
+        pid = int(fields[1])
 
 
 _command = functools.cache(_Command)

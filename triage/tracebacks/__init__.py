@@ -1,1 +1,1 @@
-"""Parses tracebacks and native stacks from text, in the formats of many logs and tools."""
+"""Finds the failure in a log file, and explains when its crash ID may be unreliable."""

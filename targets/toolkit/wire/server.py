@@ -28,10 +28,8 @@ from fuzzfarm.targets.toolkit.world.hang_detection import (
 from fuzzfarm.targets.toolkit.world.process import KILLED, Command
 
 HOST: Final = "127.0.0.1"
-DYING_S: Final = 10.0
-"""The wall-clock seconds to wait for a server to exit once it stops accepting connections."""
-MOST_LINES: Final = 200
-"""The number of lines of a server's log that a failure shows. Crash reports can be long."""
+CONNECT_S: Final = 10.0
+"""The wall-clock seconds that a server may take to accept a connection."""
 _READ_BYTES: Final = 1 << 16
 _DROPS: Final = "hangs up on a client without a reason"
 _WORDING: Final = {
@@ -80,7 +78,7 @@ class Client:
     def __init__(self, port: int) -> None:
         self.sent = b""
         self.received = b""
-        self._socket = socket.create_connection((HOST, port), DYING_S)
+        self._socket = socket.create_connection((HOST, port), CONNECT_S)
         self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
 
     def send(self, data: bytes) -> None:

@@ -10,7 +10,6 @@ from __future__ import annotations
 import contextlib
 import ctypes
 import os
-import pathlib
 import resource
 import signal
 import socket
@@ -35,8 +34,6 @@ MEMORY_BYTES: Final = 8 << 30
 Correct servers use far less, but may reserve memory for a size that a client announces.
 """
 _PR_SET_PDEATHSIG: Final = 1
-_PF_EXITING: Final = 4
-"""The kernel's flag for a process that is exiting."""
 _LIBC: Final = ctypes.CDLL(None, use_errno=True)
 KILLED: Final = frozenset(
     -number for number in (signal.SIGKILL, signal.SIGTERM, signal.SIGINT, signal.SIGHUP)
@@ -121,16 +118,6 @@ class ServerProcess:
     def pid(self) -> int:
         """The process ID of the server."""
         return self._process.pid
-
-    @property
-    def is_ending(self) -> bool:
-        """Whether the server has exited or is exiting. Its connections close before it is gone."""
-        try:
-            stat = pathlib.Path(f"/proc/{self.pid}/stat").read_text(encoding="utf-8")
-        except OSError:
-            return True
-        fields = stat.rpartition(")")[2].split()
-        return fields[0] in "ZX" or bool(int(fields[6]) & _PF_EXITING)
 
     def ended(self, patience_s: float = 0.0) -> int | None:
         """Return the exit code (negative for a signal), or None if the server is still running.
