@@ -15,6 +15,8 @@ _RUSTFLAGS: Final = (
     *(f"-Cllvm-args=-sanitizer-coverage-{option}" for option in _SANCOV),
     # An inlined comparison of slices would hide its operands, as it does without -fno-builtin in C.
     "-Cllvm-args=-max-loads-per-memcmp=0",
+    # The optimizer would merge the tests of neighbouring bytes into one branch.
+    "-Cllvm-args=-simplifycfg-branch-fold-threshold=0",
     f"-Clink-arg={_OBJECT}",
 )
 
