@@ -35,7 +35,7 @@ def answer(word):
         print("chatter " * 1_000_000)
     elif word == b"grow":
         kept = b"x" * (200 << 20)
-        time.sleep(len(kept))
+        threading.Event().wait(len(kept))
     while word == b"spin":
         pass
 

@@ -16,7 +16,7 @@ import subprocess
 import sys
 import weakref
 from collections.abc import Mapping, Sequence
-from typing import Final
+from typing import Any, Final
 
 from fuzzfarm.targets.support import descriptors
 from fuzzfarm.targets.toolkit.processes import guardian, waits
@@ -42,7 +42,7 @@ class ProcessTree:
         with theirs:
             self._guardian = subprocess.Popen(
                 [sys.executable, "-I", "-S", guardian.__file__, *temporary],
-                stdin=theirs,
+                stdin=theirs.fileno(),
                 stdout=output,
                 stderr=output,
                 cwd="/",
@@ -121,7 +121,7 @@ class ProcessTree:
         self.is_closed = True
         self._closing()
 
-    def _ask(self, request: tuple[object, ...], *answers: int) -> None:
+    def _ask(self, request: tuple[Any, ...], *answers: int) -> None:
         with contextlib.suppress(OSError):  # the guardian is gone, which the next read shows
             self._socket.send(marshal.dumps(request))
         for _ in waits.polls(ANSWER_S):
