@@ -328,6 +328,7 @@ def _adopted(home: Home, crash: Crash) -> Crash | None:
                 known,
                 id=crash.id,
                 package=crash.package,
+                kind=crash.kind,
                 fingerprint=crash.fingerprint,
                 aliases=aliases,
                 example=example,
