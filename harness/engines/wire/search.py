@@ -17,7 +17,7 @@ from fuzzfarm.harness.engines.wire.trimming import Trimmer
 from fuzzfarm.targets.toolkit.wire.dialogs import RECEIVE, Dialog
 from fuzzfarm.targets.toolkit.wire.player import Exchange
 
-FAILURE_COST: Final = 500.0
+FAILURE_COST: Final = 1000.0
 """The cost of an input after which the server must be restarted, in ordinary executions."""
 HELD_COST: Final = 20.0
 SLOW_S: Final = 0.02

@@ -9,7 +9,7 @@ from typing import Final
 
 from fuzzfarm.targets.toolkit.wire.dialogs import Dialog
 
-ALLOWED: Final = 3.0
+ALLOWED: Final = 1.0
 """The mean cost that inputs with a word may add, in ordinary executions."""
 MOST_SUSPECTS: Final = 4096
 _WORD: Final = re.compile(rb"[A-Za-z_]{3,32}")
@@ -44,9 +44,14 @@ class Throttle:
 
     def charge(self, dialog: Dialog, cost: float) -> None:
         """Record that a sequence took as long as `cost` ordinary ones."""
-        for word in set(_words(dialog)):
-            if word in self._records or len(self._records) < MOST_SUSPECTS:
-                record = self._records.setdefault(word, _Record(uses=1))
+        known, words = self._records, set(_words(dialog))
+        # Only the likeliest culprits are charged, so that common words stay free.
+        rates = {word: known[word].incidents / known[word].uses for word in known.keys() & words}
+        highest = max(rates.values(), default=0.0)
+        for word in words:
+            is_likely = rates[word] >= highest / 2 if word in rates else len(known) < MOST_SUSPECTS
+            if is_likely:
+                record = known.setdefault(word, _Record(uses=1))
                 record.incidents += 1
                 record.cost += cost
 

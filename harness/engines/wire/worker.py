@@ -36,6 +36,8 @@ class Engine:
             raise ValueError(f"{spec.job} is not a check that this engine can run")
         self._spec = spec
         self._graph = loaded.check.graph
+        folders = loaded.subject.described.folders if loaded.subject.described else ()
+        self._farm = (*spec.farm, *folders) if spec.farm else ()
         self._most_bytes = loaded.check.max_size_bytes
         self._executions = Executions(spec, channel, loaded)
         is_guided = isinstance(loaded.adapter, Player)
@@ -49,7 +51,7 @@ class Engine:
         deadly = frozenset(self._spec.deadly)
         is_needed = self._graph or self._guided is None
         # An unprintable byte takes up to six characters in the stored form.
-        arguments = self._graph, self._spec.seed, self._most_bytes // 2, self._spec.farm
+        arguments = self._graph, self._spec.seed, self._most_bytes // 2, self._farm
         source = iter(Source(*arguments)) if is_needed else None
         self._executions.begin()
         if self._guided is not None:
