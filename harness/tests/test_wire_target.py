@@ -171,3 +171,17 @@ def test_only_the_word_that_stops_a_server_is_throttled():
         gets += sum(throttle.admits(common) for _ in range(500))
     assert halts < 10
     assert gets > 45_000
+
+
+def test_a_word_is_completed_letter_by_letter_without_new_edges():
+    def compared(data):
+        return [(bytes([a]), bytes([b])) for a, b in zip(data[4:], b"tea", strict=False) if a != b][
+            :1
+        ]
+
+    replacements = Replacements(random.Random(1), Words())
+    replacements.learn((Message(SEND, b"ask x\n"),), compared(b"ask x\n"))
+    while replacements:
+        data = replacements.take()[0].data
+        replacements.follow(lambda data=data: compared(data))
+    assert data == b"ask tea\n"

@@ -103,7 +103,9 @@ class Guided:
         return added
 
     def _report(self, origin: str) -> None:
-        self._channel.say(Coverage(self._search.feedback.edges, self._search.features, origin))
+        feedback = self._search.feedback
+        edges = feedback.edges if isinstance(feedback, Edges) else 0
+        self._channel.say(Coverage(edges, self._search.features, origin))
 
     def _restart_if_due(self) -> None:
         began_s = time.monotonic()

@@ -7,7 +7,7 @@ import functools
 import itertools
 import random
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Final
 
 from fuzzfarm.harness.engines.wire import length_fields
@@ -20,6 +20,8 @@ MOST_REMEMBERED: Final = 200_000
 _MOST_PLACES: Final = 4
 """The number of occurrences of a compared value that are tried in each message."""
 _MOST_PAIRS: Final = 300
+_MOST_LETTERS: Final = 2
+"""The number of letters that a byte of a word may be compared with. More indicate a table."""
 _SMALL: Final = 127
 """The largest operand that is more likely a character or an index than a number in the text."""
 _ENDS: Final = (b"", b"\0", b"\r", b"\n")
@@ -36,6 +38,8 @@ class Replacements:
         self._rng, self._words = rng, words
         self._waiting: collections.deque[_Change] = collections.deque(maxlen=MOST_WAITING)
         self._tried: set[int] = set()
+        self._last: tuple[Dialog, int, int, bytes, bytes] | None = None
+        """The latest sequence, message and next position, with the old and the new letter."""
 
     def __bool__(self) -> bool:
         return bool(self._waiting)
@@ -63,10 +67,7 @@ class Replacements:
             if there not in data or message.direction != SEND:
                 continue
             for at in itertools.islice(_places(data, there), _MOST_PLACES):
-                # The start of a message usually names its command.
-                context = hash((data[: min(at, 4)], data[max(at - 2, 0) : at], wanted))
-                if context not in self._tried:
-                    self._tried.add(context)
+                if self._is_new(data, at, wanted):
                     yield dialog, index, at, at + len(there), wanted
 
     def take(self) -> Dialog:
@@ -74,7 +75,37 @@ class Replacements:
         dialog, index, start, end, wanted = self._waiting.pop()
         old = dialog[index]
         new = length_fields.repaired(old.data, old.data[:start] + wanted + old.data[end:])
-        return (*dialog[:index], Message(SEND, new, old.connection), *dialog[index + 1 :])
+        made = (*dialog[:index], Message(SEND, new, old.connection), *dialog[index + 1 :])
+        is_letter = len(wanted) == 1 and wanted.isalnum()
+        self._last = (made, index, start + 1, old.data[start:end], wanted) if is_letter else None
+        return made
+
+    def follow(self, comparisons: Callable[[], Sequence[tuple[bytes, bytes]]]) -> None:
+        """Go on with the next letter if the last replacement has made a comparison equal.
+
+        A word that is compared in a loop, or without branches, gives no new edge until its end.
+        """
+        if self._last is None:
+            return
+        dialog, index, at, before, after = self._last
+        pairs = comparisons()
+        if (before, after) in pairs or (after, before) in pairs:
+            return
+        data = dialog[index].data
+        there = data[at : at + 1].strip(b"\r\n")
+        sides = (there,) if there else _ENDS
+        others = [b if a in sides else a for a, b in pairs if a in sides or b in sides]
+        letters = [other for other in others if len(other) == 1 and other.isalpha()]
+        for wanted in letters if len(letters) <= _MOST_LETTERS else ():
+            if self._is_new(data, at, wanted):
+                self._waiting.append((dialog, index, at, at + len(there), wanted))
+
+    def _is_new(self, data: bytes, at: int, wanted: bytes) -> bool:
+        # The start of a message usually names its command.
+        context = hash((data[: min(at, 4)], data[max(at - 2, 0) : at], wanted))
+        is_new = context not in self._tried
+        self._tried.add(context)
+        return is_new
 
 
 def _places(data: bytes, there: bytes) -> Iterator[int]:

@@ -71,7 +71,10 @@ class Search:
     def step(self) -> None:
         """Run one new sequence."""
         if self._replacements and self._random() < 0.5:
+            features = self.features
             self.offer(self._replacements.take(), counts=True)
+            if self.features == features:
+                self._replacements.follow(self.feedback.comparisons)
             return
         entry = self._pool.choose()
         dialog = self._mutator.mutate(entry.dialog)
