@@ -33,7 +33,5 @@ def needs(entry: ServerSettings) -> str:
     found += [f"the path {it}" for it in dict.fromkeys(paths) if it and it not in programs]
     if entry.password:
         found.append("the environment variable that `password` in SERVER names")
-    elif entry.target == "functions" and entry.address:
-        found.append("the signing key in FUNCTIONS_KEY")
     listed = "; ".join(found).replace("{project}/", "")
     return f"It also needs {listed}. Run it in the folder that has the project's pyproject.toml."

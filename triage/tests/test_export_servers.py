@@ -16,14 +16,14 @@ SERVER = """
 import http.server, os, sys
 class Handler(http.server.SimpleHTTPRequestHandler):
     def translate_path(self, path):
-        return sys.argv[2] + path if "secret" in path else super().translate_path(path)
+        return sys.argv[2] + path if path == "/../secret.txt" else super().translate_path(path)
 os.chdir(sys.argv[2])
 http.server.HTTPServer(("127.0.0.1", int(sys.argv[1])), Handler).serve_forever()
 """
 
 
 @pytest.mark.nightly
-def test_it_fails_until_the_server_is_fixed(tmp_path):
+def test_an_exported_test_fails_until_the_server_is_fixed(tmp_path):
     def python(*words):
         command = [sys.executable, "-P", *words]
         return subprocess.run(
@@ -33,7 +33,9 @@ def test_it_fails_until_the_server_is_fixed(tmp_path):
     (tmp_path / "pyproject.toml").write_text(ENTRY)
     (tmp_path / "web.py").write_text(SERVER)
     farm = Farm(tmp_path / "home", tmp_path)
-    options = ("--executions", "300", "--jobs", "1", "--seed", "1")
+    (tmp_path / "seeds").mkdir()
+    (tmp_path / "seeds" / "climb").write_text("/../secret.txt")
+    options = ("--seeds", "seeds", "--executions", "300", "--jobs", "1", "--seed", "1")
     farm.start("run", "path:contain@web", *options).communicate(timeout=300)
     crash = next(name for name, it in farm.crashes.items() if "leaks a file" in str(it))
     export = ("export", "--format", "pytest", crash, "--home", "home", "-o", "test_it.py")
@@ -42,5 +44,5 @@ def test_it_fails_until_the_server_is_fixed(tmp_path):
     assert "It also needs fuzzfarm" in text
     assert f"the program {sys.executable}; the path web.py" in text
     assert "leaks a file" in python("-m", "pytest", "test_it.py").stdout.partition("FAILURES")[2]
-    (tmp_path / "web.py").write_text(SERVER.replace('"secret" in path', "False"))
+    (tmp_path / "web.py").write_text(SERVER.replace("/../secret.txt", "never"))
     assert python("-m", "pytest", "test_it.py").returncode == 0
