@@ -8,6 +8,7 @@ from collections.abc import Collection
 from typing import Final
 
 from fuzzfarm.targets.discovery import attached_servers
+from fuzzfarm.targets.discovery.patterns import parse
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit.kinds import Described, Subject, Target, spelled
 from fuzzfarm.targets.toolkit.servers.settings import TABLE, ServerSettings, from_record
@@ -81,6 +82,8 @@ def described(subject: Subject, name: str) -> Subject:
     The adapter receives a record for `toolkit.servers.settings.from_record`.
     """
     entry = entry_named(name)
+    if entry.address:
+        parse(f"{entry.target}@tcp://{entry.address}")  # this rejects hosts other than loopback
     facts = Described(project=f"server {name}", settings={"server": dataclasses.asdict(entry)})
     changes = subject.changes if entry.address else ""
     return dataclasses.replace(subject, describe=None, described=facts, changes=changes)

@@ -11,7 +11,7 @@ import tomllib
 import pytest
 
 from fuzzfarm.targets.mysql_proxy.tests.conftest import need
-from fuzzfarm.targets.path import canaries, contain, grammar, mounted, total, vitals
+from fuzzfarm.targets.path import TARGET, canaries, contain, grammar, mounted, total, vitals
 from fuzzfarm.targets.path.servers import configured
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import remarks
@@ -134,3 +134,11 @@ def test_a_death_is_reported_and_the_server_restarts(start, check):
 def test_a_wrong_entry_is_rejected(start, fields):
     with pytest.raises(FarmError, match=next(iter(fields))):
         start(command=(*STDLIB, "{root}"), **fields)
+
+
+def test_an_address_on_another_machine_is_rejected(tmp_path, monkeypatch):
+    entry = '[tool.fuzzfarm.servers.far]\ntarget = "path"\naddress = "192.0.2.1:80"\n'
+    (tmp_path / "pyproject.toml").write_text(entry)
+    monkeypatch.chdir(tmp_path)
+    with pytest.raises(FarmError, match="only servers on this machine"):
+        TARGET.subject("server://far")  # this describes the subject, and connects to nothing
