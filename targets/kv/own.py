@@ -67,7 +67,11 @@ class Own:
         self, open_store: Callable[[], Store], unavailable: Sequence[type[Exception]] = ()
     ) -> None:
         self._open = open_store
-        self._unavailable = (TimeoutError, ConnectionError, *unavailable)
+        self._unavailable: tuple[type[Exception], ...] = (
+            TimeoutError,
+            ConnectionError,
+            *unavailable,
+        )
         self._clients: dict[int, Store] = {}
         self._generation = 0
         """The number of times that the keys were replaced, because a late call may change them."""

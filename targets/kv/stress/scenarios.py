@@ -9,7 +9,6 @@ from fuzzfarm.targets.kv.dialect import Dialect
 from fuzzfarm.targets.kv.own import UNAVAILABLE, OutcomeUnknown, Own
 from fuzzfarm.targets.kv.servers import Pair, Private
 from fuzzfarm.targets.kv.shared import Shared
-from fuzzfarm.targets.kv.speakers import Speakers
 from fuzzfarm.targets.kv.stress import guards, owned
 from fuzzfarm.targets.kv.stress.ends import ends
 from fuzzfarm.targets.kv.stress.storm import storm
@@ -34,7 +33,7 @@ def check(data: bytes, pair: Pair | Own) -> str:
             cause = one_line(error.__cause__ or error)
             raise MissingError(f"{UNAVAILABLE}, or lower --scale ({cause})") from None
     server = pair.networked
-    if not isinstance(server, Speakers) or server.reporter is None:
+    if not isinstance(server, Private | Shared) or server.reporter is None:
         return _run(name, pair, scale)
     try:
         with server.reporter.watch():  # a death explains a lost connection or a wrong reply
@@ -67,7 +66,7 @@ def _not_here(_store: Own, _scale: float) -> str:
 def _on_any(name: str, pair: Pair, scale: float) -> str:
     server = pair.networked
     play = {"storm": storm, "ends": ends}[name]
-    if isinstance(server, Speakers) and (missing := _missing(name, server.dialect)):
+    if isinstance(server, Private | Shared) and (missing := _missing(name, server.dialect)):
         return f"left out: the server does not support {missing}"
     if isinstance(server, Shared):
         try:

@@ -285,8 +285,11 @@ def _trouble(server: Attacked, client: Client) -> tuple[str, str] | None:
     least = len(heard.commands) + client.logins
     most = least + heard.empty + (heard.end != WHOLE)
     in_step = False
+    # Such a proxy keeps a half-closed connection with a truncated frame open, so do not wait.
+    may_linger = server.dialect.closes and not server.is_shared and heard.end not in (WHOLE, LOST)
+    wanted = least if may_linger else most + 1
     try:
-        while not in_step and (heard.end == LOST or len(replies) <= most):
+        while not in_step and (heard.end == LOST or len(replies) < wanted):
             reply = talk.read()
             in_step = reply == client.mark and not isinstance(reply, Refusal) and reply != b""
             replies.append(reply)
