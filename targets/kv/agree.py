@@ -21,6 +21,7 @@ from fuzzfarm.targets.kv.compare import PLAIN, Terms, difference, kind
 from fuzzfarm.targets.kv.confined import confine
 from fuzzfarm.targets.kv.dialog import Step
 from fuzzfarm.targets.kv.differences import ENDED_FIELDS, claims, is_excused, terms_of
+from fuzzfarm.targets.kv.findings import compared_at, manner_of, replies_of
 from fuzzfarm.targets.kv.play import LOOKS, Heard, Player, Server
 from fuzzfarm.targets.kv.prefix import key_prefix
 from fuzzfarm.targets.kv.sendable import Said, sendable
@@ -229,10 +230,10 @@ class Match:
                 what, last_words = self.subject.examine()
                 if what:
                     return self._deadly(what, last_words)
-            manner = _manner(heard, right) if self.short else ""
+            manner = manner_of(heard, right) if self.short else ""
             if manner:
-                self.replies = _replies(heard, right)
-                return f"agree: {manner}", _compared(said.step)
+                self.replies = replies_of(heard, right)
+                return f"agree: {manner}", compared_at(said.step)
             found = self._of_step(said, heard, right, queue)
             options = repertoire.current().options(said.command).keys() & said.step.words
             for option in (b"", *options):
@@ -243,8 +244,8 @@ class Match:
             if found != SAME and (heard.trouble or not self._choice(place).covers(told)):
                 is_plain = heard.trouble or Refusal in (type(heard.reply), type(right.reply))
                 self.is_named = bool(is_plain) or not culprits.has_options(said)
-                self.replies = _replies(heard, right, of_keys=found[1].startswith(_KEY_DIFFERS))
-                return self._name(said, place, found, last=last), _compared(said.step)
+                self.replies = replies_of(heard, right, of_keys=found[1].startswith(_KEY_DIFFERS))
+                return self._name(said, place, found, last=last), compared_at(said.step)
             if right.reply == b"QUEUED" and isinstance(right.reply, Line):
                 queue.append(said)
             elif name in ("EXEC", "DISCARD"):
@@ -438,7 +439,7 @@ class Match:
                 what = difference(mine, theirs, terms)
                 if what and not is_excused(question, mine, theirs, claimed=self._claimed):
                     shown = tuple(name if word == key else word for word in question)
-                    return type_.decode(), what, _compared(dialog.Send(shown)), mine, theirs
+                    return type_.decode(), what, compared_at(dialog.Send(shown)), mine, theirs
         return None
 
     def _of_the_next(self) -> Found | None:
@@ -452,40 +453,3 @@ class Match:
             self.subject.hang_up(1)
             return "agree: a client is turned away behind one that left", repr(error)
         return None
-
-
-def _manner(heard: Heard, right: Heard) -> str:
-    """Describe a protocol defect that would affect most replies, or return an empty string."""
-    reply, judged = heard.reply, right.reply
-    if heard.closed and isinstance(reply, Refusal):
-        return "the connection is closed behind an error"
-    if heard.resp3 and not right.resp3:
-        return "frames of RESP3 come to a client of RESP2"
-    if isinstance(reply, Line) and reply == judged and not isinstance(judged, Line):
-        return "texts come as lines"
-    if isinstance(reply, Refusal) and not reply.split(b" ")[0].isupper():
-        return "errors come without their kind"
-    if isinstance(reply, Refusal) and reply.wrapped and isinstance(judged, Refusal):
-        return "" if judged.wrapped else "an error code such as WRONGTYPE is wrapped in ERR"
-    return ""
-
-
-def _compared(step: Step) -> str:
-    """Return the detail of a finding: the command whose replies were compared."""
-    return f"compared with Valkey at `{dialog.line(step).decode('latin-1'):.200}`"
-
-
-def _replies(heard: Heard, right: Heard, *, of_keys: bool = False) -> dict[str, object]:
-    """Return the expected and actual reply, or with `of_keys` the state of the written keys."""
-    if of_keys:
-        return {"expected": _key_states(right), "actual": _key_states(heard)}
-    if heard.trouble:
-        return {"expected": right.reply}
-    return {"expected": right.reply, "actual": heard.reply}
-
-
-def _key_states(heard: Heard) -> list[dict[str, Reply]]:
-    """Label the replies with which each key was inspected after a write."""
-    labels = (*map(bytes.decode, LOOKS), "length")
-    starts = range(0, len(heard.looks), len(labels))
-    return [dict(zip(labels, heard.looks[start:], strict=False)) for start in starts]

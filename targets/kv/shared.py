@@ -209,9 +209,7 @@ class Shared(Speakers):
         try:
             self.ask(b"DEL", self.prefix)  # the server may lack PING
         except (Closed, Hung) as error:
-            if self._attached is not None:
-                with contextlib.suppress(ServerGoneError):  # the next input reports that
-                    self._attached.examine(suspect=True)
+            self._name_death()
             return "does not answer any more", str(error)
         return "", ""
 
@@ -219,7 +217,18 @@ class Shared(Speakers):
         """Delete this process's keys, because this input may be the last one."""
         # The input has already reported the cause, and the next input retries the deletion.
         with contextlib.suppress(Undecided):
-            self.clear()
+            try:
+                self.clear()
+            except ServerGoneError:
+                if self._attached is None:
+                    raise
+                self._name_death()  # the loss of the server must not replace its report
+
+    def _name_death(self) -> None:
+        """Raise ServerFailure if the server's log has a report that has not been raised yet."""
+        if self._attached is not None:
+            with contextlib.suppress(ServerGoneError):  # the next input reports that
+                self._attached.examine(suspect=True)
 
     def _delete(self, *keys: bytes) -> None:
         for words in self._dialect.deletions(keys):

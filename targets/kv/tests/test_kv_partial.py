@@ -99,6 +99,19 @@ def test_a_death_comes_with_its_report_and_the_server_restarts(open_pair, quirk)
         agree.check(b"SET s 1\nGET s\n", pair)
 
 
+def test_the_log_of_a_server_at_an_address_names_its_death(open_pair, tmp_path) -> None:
+    log = tmp_path / "server.log"
+    command = ("sh", "-c", f'exec "$@" 2>{log}', "sh", *by_command().command)
+    server = Launched(ServerSettings("mine", "kv", command=command))
+    with contextlib.ExitStack() as stack:
+        stack.callback(server.stop)
+        address = f"127.0.0.1:{server.address[1]}"
+        pair = open_pair(ServerSettings("mine", "kv", address, log=str(log)))
+        with pytest.raises(ServerFailure) as caught:
+            agree.check(b"SET s fatal\n", pair)
+    assert "cannot be stored" in caught.value.output
+
+
 def test_a_probe_that_ends_the_server_is_counted(open_pair) -> None:
     agree.check(b"SET s 1\nGET s\n", open_pair(by_command("dies-of-unknown")))
     assert f"1 {started.PROBE_FAILED}" in remarks.told()
