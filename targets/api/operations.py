@@ -57,13 +57,13 @@ class Operations:
                 every.pop(label, None)
                 broken.pop(label, None)
         if not every:
-            causes = [f" ({label}: {first_line(error)})" for label, error in broken.items()]
+            causes = [f" ({label}: {first_line(it)})" for label, it in broken.items()]
             raise FarmError(
                 f"{where} has no operation to test{''.join(causes[:1])}: check its `paths` and "
                 "the setting `exclude`"
             )
-        for label, error in broken.items():
-            remarks.remark(f"malformed operation left out ({label}: {first_line(error)})")
+        for label, cause in broken.items():
+            remarks.remark(f"malformed operation left out ({label}: {first_line(cause)})")
         self.by_label: dict[str, Any] = every
         self._links: dict[str, list[Link]] = {}
         self._is_inferred = False
