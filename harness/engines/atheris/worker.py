@@ -80,8 +80,7 @@ class Engine:
         is_harness = isinstance(loaded.adapter, Callback)
         self._harness = HarnessSearch(loaded.adapter, spec) if is_harness else None
         self._max_len = self._harness.max_len if self._harness else loaded.check.max_size_bytes
-        most = MAX_RECENT_BYTES // self._max_len
-        self._recent = recent_inputs(min(most, 1000))
+        self._recent = recent_inputs(min(MAX_RECENT_BYTES // self._max_len, 1000))
         self._keeper = Keeper(channel, self._folder, loaded.own, self._recent)
         self._incidence = Incidence()
         self._counters: Counters | TracedCounters | None = None
