@@ -174,10 +174,9 @@ class Engine:
 
     def _usual(self) -> Run:
         plain = server_feedback.recording(self._loaded.run, self._forget)
-        deadly = frozenset(self._spec.deadly)
         if self._harness is not None:
             plain = self._harness.rejecting(plain, self._forget)
-        if not deadly:
+        if not (deadly := frozenset(self._spec.deadly)):
             return plain
 
         def passing_over(data: bytes, subject: Any) -> object:
