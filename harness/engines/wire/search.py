@@ -9,6 +9,7 @@ from collections.abc import Callable, Collection, Sequence
 from typing import Final, NamedTuple
 
 from fuzzfarm.harness.engines.wire.feedback import Feedback
+from fuzzfarm.harness.engines.wire.haste import Haste, hastened
 from fuzzfarm.harness.engines.wire.mutations import Mutator
 from fuzzfarm.harness.engines.wire.operands import Replacements
 from fuzzfarm.harness.engines.wire.pool import Entry, Pool
@@ -62,6 +63,9 @@ class Search:
         self._mutator, self._pool, self._throttle = Mutator(rng, words), Pool(rng), Throttle(rng)
         self._replacements = Replacements(rng, self._mutator.operands)
         self._strikes: collections.Counter[int] = collections.Counter()
+        self._haste = Haste()
+        self._is_hasty = False
+        """Whether the runs of the current sequence close their connection without waiting."""
         self._usual_s = 0.0
         """An estimate of the median time for one message."""
         self.features = 0
@@ -88,6 +92,8 @@ class Search:
         """
         if not dialog or not self._throttle.admits(dialog):
             return 1.0
+        # Some runs stay patient, in case the server drops only certain requests.
+        self._is_hasty = self._haste.is_safe and self._random() < 0.95
         first = self._run(dialog)
         if not first.features or not self.feedback.novel(first.features, counts=counts):
             return first.cost
@@ -110,6 +116,7 @@ class Search:
         for message in stored:
             self._mutator.words.add_from(message.data)
         dialog = tuple(message for message in stored if message.direction != RECEIVE)
+        self._is_hasty = False
         first = self._run(dialog)
         self.failed = first.exchange is None
         confirmed = self._confirmed(dialog, first) if first.features else None
@@ -121,7 +128,7 @@ class Search:
 
     def _run(self, dialog: Dialog) -> Trial:
         began_s = time.monotonic()
-        exchange = self._execute(dialog)
+        exchange = self._execute(hastened(dialog) if self._is_hasty else dialog)
         took_s = time.monotonic() - began_s
         if exchange is None or exchange.is_void:
             self._throttle.charge(dialog, FAILURE_COST)
@@ -154,9 +161,13 @@ class Search:
         return again._replace(features=stable) if stable else None
 
     def _add(self, dialog: Dialog, stable: Collection[int]) -> None:
+        self._is_hasty = False
         trial, edges = self._run(dialog), self.feedback.edges
         if trial.exchange is not None:
             self._replacements.learn(dialog, self.feedback.comparisons())
+            self._is_hasty = True
+            if (hasty := self._run(dialog).exchange) is not None:
+                self._haste.compare(trial.exchange, hasty)
         # New edges that were not confirmed stay unknown, so that another input can claim them.
         known = set(trial.features) - self.feedback.novel(trial.features, counts=False)
         self.feedback.accept([*known.union(stable)], ())

@@ -2,6 +2,7 @@
 
 Each message is sent when the server has replied to the previous one or has come to rest. The
 sending side is closed only after that, because many servers drop the input that is still pending.
+A `close` right after a `send` does not wait.
 """
 
 from __future__ import annotations
@@ -9,6 +10,7 @@ from __future__ import annotations
 import contextlib
 import dataclasses
 import functools
+import itertools
 import socket
 import time
 from typing import Final
@@ -22,7 +24,7 @@ from fuzzfarm.targets.toolkit.servers.launcher import Server
 from fuzzfarm.targets.toolkit.wire import dialogs
 from fuzzfarm.targets.toolkit.wire.activity import Activity
 from fuzzfarm.targets.toolkit.wire.connections import Connection, Dialer
-from fuzzfarm.targets.toolkit.wire.dialogs import CLOSE, PASSWORD, SEND, Dialog
+from fuzzfarm.targets.toolkit.wire.dialogs import CLOSE, PASSWORD, RECEIVE, SEND, Dialog
 from fuzzfarm.targets.toolkit.wire.waiting import Delays, Stuck, Waiter, is_readable
 from fuzzfarm.targets.toolkit.world.hang_detection import Undecided
 
@@ -78,7 +80,7 @@ class Player(Running):
         Raise ServerFailure if the server dies or hangs, and FarmError if `data` is malformed.
         """
         try:
-            dialog = self._encoded[1] if data is self._encoded[0] else dialogs.read(data)
+            dialog = self._encoded[1] if data is self._encoded[0] else _actions(data)
         except ValueError as error:
             raise FarmError(f"the input is not a message sequence: {error}") from None
         exchange = Exchange()
@@ -143,15 +145,17 @@ class Player(Running):
         waiter = self._waiter
         opened: dict[int, Connection] = {}
         last = None
-        for message in dialog:
+        for message, following in itertools.zip_longest(dialog, dialog[1:]):
             connection = opened.get(message.connection)
             if message.direction == SEND:
                 if last is not None and connection is not last:
                     waiter.settle()  # the order of two clients must not depend on a race
                 if connection is None:
                     connection = opened[message.connection] = self._open(exchange)
+                is_last = following is not None and following.direction == CLOSE
+                waits = not (is_last and following.connection == message.connection)
                 if not connection.has_ended:
-                    self._send(connection, message.data)
+                    self._send(connection, message.data, waits=waits)
                 last = connection
             elif message.direction == CLOSE and connection is not None:
                 self._finish(opened.pop(message.connection), exchange)
@@ -167,12 +171,12 @@ class Player(Running):
             self._waiter.settle()
         return connection
 
-    def _send(self, connection: Connection, data: bytes) -> None:
-        if connection.received:
+    def _send(self, connection: Connection, data: bytes, *, waits: bool) -> None:
+        if waits and connection.received:
             connection.receive()  # the rest of an earlier reply must not pass for the next one
         connection.send(data.replace(PASSWORD, self.password) if self.password else data)
         self._is_busy = False
-        if data and self._waiter.readable(connection.socket, self._replies):
+        if waits and data and self._waiter.readable(connection.socket, self._replies):
             connection.receive()
             # Only a single line is certain to hold no further request.
             self._is_busy = data.find(b"\n") != len(data) - 1
@@ -206,6 +210,10 @@ class Player(Running):
                 remarks.remark("restarts of a server that stopped responding")
                 self._silent, self._has_responded = 0, False
                 self.close()
+
+
+def _actions(data: bytes) -> Dialog:
+    return tuple(message for message in dialogs.read(data) if message.direction != RECEIVE)
 
 
 def _comes_to_rest(activity: Activity) -> bool:

@@ -12,7 +12,7 @@ from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
 from fuzzfarm.targets.toolkit.servers.launcher import open_server
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
 from fuzzfarm.targets.toolkit.wire import dialogs
-from fuzzfarm.targets.toolkit.wire.dialogs import SEND, Message
+from fuzzfarm.targets.toolkit.wire.dialogs import CLOSE, SEND, Message
 from fuzzfarm.targets.toolkit.wire.player import Player
 
 DESK = str(pathlib.Path(__file__).with_name("desk.py"))
@@ -37,6 +37,12 @@ def test_a_server_that_greets_and_rejects_early_input_gets_every_message():
         for _ in range(3):
             exchange = play(player, b"open\n", b"store a\n")
             assert replies(exchange) == b"hello\ndone open\ndone store\n"
+
+
+def test_a_close_right_after_a_send_does_not_wait():
+    hasty = dialogs.write([Message(SEND, b"open\n"), Message(CLOSE)])
+    with desk("strict") as player:
+        assert any(replies(player.play(hasty)) == b"hello\n" for _ in range(20))
 
 
 def test_a_death_is_a_failure_and_a_clean_exit_is_not():
