@@ -21,7 +21,7 @@ _HEADER_BYTES: Final = 8
 
 def features_of(exchange: Exchange) -> set[int]:
     """Return a feature for the shape of each reply, and for each two shapes in a row."""
-    features = set()
+    features: set[int] = set()
     for connection in exchange.connections:
         sent = b"".join(connection.sent).lower()
         before = 0

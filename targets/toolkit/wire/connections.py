@@ -52,18 +52,19 @@ class Connection:
             except OSError:
                 self.has_ended = self.was_reset = True
 
-    def receive(self) -> None:
-        """Read the bytes that have arrived, without waiting."""
+    def receive(self) -> bool:
+        """Read the bytes that have arrived, without waiting, and return whether more may come."""
         try:
             data = self.socket.recv(_READ_BYTES, _NOW)
         except BlockingIOError:
-            return
+            return True
         except OSError:
             data, self.was_reset = b"", True
         if data:
             self.received.append(data)
             self.size_bytes += len(data)
         self.has_ended = not data or self.size_bytes > MOST_RECEIVED_BYTES
+        return not self.has_ended
 
 
 class Dialer:

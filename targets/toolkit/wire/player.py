@@ -191,8 +191,7 @@ class Player(Running):
             for _ in range(MOST_READS):
                 if not self._waiter.readable(connection.socket, self._closes):
                     break
-                connection.receive()
-                if connection.has_ended:
+                if not connection.receive():
                     break
             exchange.is_held |= not connection.has_ended and self._closing > 0.75
             self._closing += (connection.has_ended - self._closing) / 50

@@ -1,4 +1,6 @@
-"""A line server with habits that a test chooses. Usage: desk.py PORT [HABIT...]
+"""A line server with habits that a test chooses.
+
+Usage: `python desk.py PORT [HABIT...]`
 
 It dies if a client that has said `open` sends `store` with more than eight bytes.
 """
@@ -9,7 +11,6 @@ import select
 import socket
 import sys
 import threading
-import time
 
 HABITS = set(sys.argv[2:])
 
@@ -33,23 +34,21 @@ def answer(line, state):
     return b"done " + word + b"\n" if word in (b"open", b"store", b"hold") else b"unknown\n"
 
 
-def is_readable(client):
-    return bool(select.select([client], [], [], 0)[0])
+def is_early(client):
+    """Return whether the client sends or closes within the pause before a strict reply."""
+    return "strict" in HABITS and bool(select.select([client], [], [], 0.01)[0])
 
 
 def serve(client):
     state = set()
     with client, contextlib.suppress(OSError), client.makefile("rb", 0) as lines:
         if "strict" in HABITS:
-            time.sleep(0.01)
-            if is_readable(client):
+            if is_early(client):
                 return
             client.sendall(b"hello\n")
         for line in lines:
-            if "strict" in HABITS:
-                time.sleep(0.01)
-                if is_readable(client):  # an early message, or a half-close
-                    return
+            if is_early(client):
+                return
             client.sendall(answer(line, state))
         if "held" in state:
             threading.Event().wait()
