@@ -5,11 +5,13 @@ from __future__ import annotations
 import dataclasses
 import typing
 from collections.abc import Mapping
-from typing import Any, TypeVar
+from typing import Any, Final, TypeVar
 
 from fuzzfarm.targets.support.errors import FarmError
 
 T = TypeVar("T")
+COMMAND_LINE: Final = {"command_line": True}
+"""The metadata of a field that holds a command line, whose arguments may be empty strings."""
 _WORDS = {
     str: "string",
     int: "number",
@@ -37,7 +39,8 @@ def read(kind: type[T], table: object, where: str, *, dashes: bool = False, **kn
     for key, value in table.items():
         if key not in hints:
             raise FarmError(f"{where} has the unknown key {key!r}: use {', '.join(hints)}")
-        found = _fitting(value, hints[key])
+        is_command = key.replace("-", "_") in _command_lines(kind)
+        found = _command_line(value) if is_command else _fitting(value, hints[key])
         if found is None:
             raise FarmError(
                 f"{where}: {key} = {value!r} has the wrong type: give a {_WORDS[hints[key]]}"
@@ -57,6 +60,17 @@ def _needed(kind: Any) -> list[dataclasses.Field[Any]]:
         for field in dataclasses.fields(kind)
         if field.default is absent and field.default_factory is absent
     ]
+
+
+def _command_lines(kind: Any) -> set[str]:
+    return {field.name for field in dataclasses.fields(kind) if field.metadata == COMMAND_LINE}
+
+
+def _command_line(value: object) -> tuple[str, ...] | None:
+    """Return the value as a command line, or None unless it lists a program and its arguments."""
+    if isinstance(value, list) and all(isinstance(it, str) for it in value) and all(value[:1]):
+        return tuple(value)
+    return None
 
 
 def _fitting(value: object, hint: Any) -> Any:

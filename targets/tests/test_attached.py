@@ -60,6 +60,11 @@ def test_a_password_written_in_place_of_its_variable_is_not_repeated(
     assert "24711" not in str(caught.value)
 
 
+def test_a_command_may_have_an_empty_argument(project: pathlib.Path) -> None:
+    project.write_text('[tool.fuzzfarm.servers.a]\ntarget = "kv"\ncommand = ["x", "--save", ""]')
+    assert attached_servers.entries()["a"].command == ("x", "--save", "")
+
+
 def test_other_targets_do_not_know_it(project: pathlib.Path) -> None:
     project.write_text(STAGING)
     with pytest.raises(FarmError, match="has another target: select kv@staging"):
@@ -80,6 +85,7 @@ def test_other_targets_do_not_know_it(project: pathlib.Path) -> None:
         ),
         (STAGING.replace('"kv"', '"KV"'), 'target = "KV" is unknown: write "kv"'),
         (STAGING.replace(":6400", ""), "address must be HOST:PORT"),
+        (STAGING + 'backend = ["", "x"]', "has the wrong type"),
         (STAGING + 'files = {"../x" = ""}', "use relative names"),
         ('[tool.fuzzfarm]\nservers = "x"\n', "must be a table"),
         (

@@ -9,6 +9,7 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.settings_tables import COMMAND_LINE
 
 TABLE: Final = "tool.fuzzfarm.servers"
 _VARIABLE: Final = re.compile(r"[A-Z]+(?:_[A-Z0-9_]*)?")
@@ -28,13 +29,13 @@ class ServerSettings:
     project: str = ""
     """The absolute path of the folder with `pyproject.toml`, where relative paths start."""
 
-    command: tuple[str, ...] = ()
+    command: tuple[str, ...] = dataclasses.field(default=(), metadata=COMMAND_LINE)
     """The command line that starts the server, with placeholders such as `{port}` and `{dir}`."""
     environment: dict[str, Any] = dataclasses.field(default_factory=dict, hash=False)
     """Additional environment variables of the server. Their values may have placeholders."""
     files: dict[str, Any] = dataclasses.field(default_factory=dict, hash=False)
     """Text files to write into `{dir}` before each start, by name. They may have placeholders."""
-    backend: tuple[str, ...] = ()
+    backend: tuple[str, ...] = dataclasses.field(default=(), metadata=COMMAND_LINE)
     """The command line of a second server that this one needs. It listens on `{backend_port}`."""
     log: str = ""
     """The file to which the server writes its log, if not to stdout or stderr."""
