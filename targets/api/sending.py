@@ -47,7 +47,8 @@ def check(data: bytes, api: Api) -> None:
         api.untested = _reason(api, status)
         if api.untested:
             remarks.untested(api.untested)
-        if last is not None and (violations := last.violations()):
+        # With a wrong login or base path, every operation would get a crash for its error page.
+        if last and not (api.untested and status >= 400) and (violations := last.violations()):
             raise violations[report % len(violations)]
     except Violation as violation:
         api.untested = ""

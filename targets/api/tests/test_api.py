@@ -207,6 +207,16 @@ def test_a_server_that_turns_requests_away_is_untested(server, opened, statuses,
     assert sum(remarks.untested_counts().values()) - before == bool(reason)
 
 
+def test_the_error_page_of_a_rejected_login_is_no_violation(server, opened):
+    page = {"description": "", "content": {"application/json": {"schema": {"type": "object"}}}}
+    paths = {"/notes": {"get": {"responses": {"default": page}}}}
+    api = opened({**reference.DOCUMENT, "paths": paths})
+    server.reply = (400, JSON, "no")
+    assert violation(api, LIST).oracle.endswith("type")
+    server.reply = (401, JSON, "no")
+    send(api, LIST)
+
+
 def test_a_json_schema_may_refer_to_other_files(server, opened, tmp_path):
     (tmp_path / "parts").mkdir()
     (tmp_path / "parts/reply.yaml").write_text("items: {$ref: 'id.yaml#/$defs/id'}")
