@@ -12,6 +12,8 @@ from typing import Final
 
 _STAT_BYTES: Final = 64
 _AT_REST: Final = b"SZXI"
+_FIRST_GLANCES: Final = 200
+_SAMPLING: Final = 8
 _MOST_THREADS: Final = 256
 """The maximum number of threads to watch, each of which takes a file descriptor."""
 
@@ -25,14 +27,27 @@ class Activity:
         self._links = 0
         self._tasks = f"/proc/{pid}/task"
         self._has_children = False
+        self._last_busy = -1
+        self._glances = 0
         self.refresh()
+
+    def seems_idle(self) -> bool:
+        """Return `is_idle`, but mostly look only at the thread that was last seen working."""
+        self._glances += 1
+        is_sampled = self._glances < _FIRST_GLANCES or self._glances % _SAMPLING == 0
+        if is_sampled or self._has_children or self._last_busy not in self._files.values():
+            return self.is_idle()
+        try:
+            return not _is_running(self._last_busy)
+        except OSError:  # the thread has ended
+            return self.is_idle()
 
     def is_idle(self) -> bool:
         """Return whether no thread is running, waiting for a CPU, or stopped."""
         try:
             for fd in self._files.values():
-                stat = os.pread(fd, _STAT_BYTES, 0)
-                if stat[stat.rindex(b")") + 2] not in _AT_REST:
+                if _is_running(fd):
+                    self._last_busy = fd
                     return False
             # The number of links to this folder follows the number of threads.
             links = os.stat(self._tasks).st_nlink  # noqa: PTH116 - pathlib is too slow here
@@ -66,6 +81,11 @@ class Activity:
         """Close the files of the threads."""
         while self._files:
             os.close(self._files.popitem()[1])
+
+
+def _is_running(fd: int) -> bool:
+    stat = os.pread(fd, _STAT_BYTES, 0)
+    return stat[stat.rindex(b")") + 2] not in _AT_REST
 
 
 def _listed(folder: str) -> list[str]:

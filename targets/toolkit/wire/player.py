@@ -161,7 +161,7 @@ class Player(Running):
                 self._finish(opened.pop(message.connection), exchange)
         for connection in opened.values():
             self._finish(connection, exchange)
-        waiter.settle()  # a dying server closes its connections first
+        waiter.let_finish()  # a dying server closes its connections first
 
     def _open(self, exchange: Exchange) -> Connection:
         connection = self._dialer.connect(self._address)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import collections
+import os
 import select
 import socket
 import time
@@ -22,6 +23,7 @@ BLIND_S: Final = 0.002
 FIRST_LOOK_S: Final = 0.0001
 LONGEST_LOOK_S: Final = 0.005
 LONGEST_S: Final = 10.0
+_YIELDS: Final = 8
 _SAMPLES: Final = 32
 
 
@@ -75,6 +77,15 @@ class Waiter:
         if is_patient and not has_responded:
             self._wasted_s += limit_s
         return has_responded
+
+    def let_finish(self) -> None:
+        """Wait for the cleanup after an exchange, which usually takes less time than any sleep."""
+        if self.activity is not None:
+            for _ in range(_YIELDS):
+                if self.activity.seems_idle():
+                    return
+                os.sched_yield()
+            self.settle()
 
     def settle(self, connection: socket.socket | None = None) -> bool:
         """Wait until the server is idle, or return True as soon as the connection is readable.
