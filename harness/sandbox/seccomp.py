@@ -13,7 +13,6 @@ import ctypes
 import errno
 import fcntl
 import os
-import pathlib
 import select
 import signal
 import socket
@@ -34,6 +33,8 @@ class _Machine(NamedTuple):
     sendto: int
 
 
+_SET_FLAGS: Final = 0x4008_2104
+_WAKE_ON_SAME_CORE: Final = 1
 _MACHINE: Final = {
     "x86_64": _Machine(0xC000_003E, 317, 42, 44),
     "aarch64": _Machine(0xC000_00B7, 277, 203, 206),
@@ -121,6 +122,8 @@ class Monitor:
                     for listener in socket.recv_fds(inbox, 1, 1)[1]:
                         os.set_inheritable(listener, False)
                         poller.register(listener, select.POLLIN)
+                        with contextlib.suppress(OSError):  # it needs Linux 6.6
+                            fcntl.ioctl(listener, _SET_FLAGS, _WAKE_ON_SAME_CORE)
                 elif events & select.POLLIN:
                     with contextlib.suppress(OSError):  # the process was interrupted or killed
                         self._answer(ready)
@@ -149,7 +152,7 @@ def _remote_address(pid: int, pointer: int) -> str | None:
     An address that cannot be read is allowed, because denying it would also deny loopback.
     """
     try:
-        with pathlib.Path(f"/proc/{pid}/mem").open("rb", buffering=0) as memory:
+        with open(f"/proc/{pid}/mem", "rb", buffering=0) as memory:  # noqa: PTH123 - it is faster
             raw = os.pread(memory.fileno(), 24, pointer).ljust(24, b"\0")
     except (OSError, OverflowError):
         return None

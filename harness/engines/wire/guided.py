@@ -13,6 +13,7 @@ from fuzzfarm.harness.engines.choices.stored_cases import Shelf
 from fuzzfarm.harness.engines.wire import words
 from fuzzfarm.harness.engines.wire.feedback import Edges, Replies
 from fuzzfarm.harness.engines.wire.mutations import MOST_BYTES
+from fuzzfarm.harness.engines.wire.placement import Placement
 from fuzzfarm.harness.engines.wire.search import Search
 from fuzzfarm.harness.instrumentation import code_words
 from fuzzfarm.harness.protocol.channel import Channel
@@ -63,7 +64,10 @@ class Guided:
         for item in self._shelf.first():
             self._take(item)
         self._report(INITIAL)
+        placement = Placement()
         while True:
+            if self._player.running_pid is not None:
+                placement.update(self._player.running_pid)
             for _ in range(_STEPS):
                 if generated is not None:
                     self._search.offer(dialogs.read(next(generated)))
@@ -109,7 +113,7 @@ class Guided:
 
     def _restart_if_due(self) -> None:
         began_s = time.monotonic()
-        if began_s >= self._restart_s and self._player.server.pid is not None:
+        if began_s >= self._restart_s and self._player.server.settings.command:
             self._player.close()
             self._execute(())
             took_s = time.monotonic() - began_s

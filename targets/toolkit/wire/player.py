@@ -69,6 +69,11 @@ class Player(Running):
         self._has_responded = False
         self._encoded: tuple[bytes, Dialog] = (b"", ())
 
+    @property
+    def running_pid(self) -> int | None:
+        """The process ID of the server that was last started, if its threads are watched."""
+        return self._waiter.activity.pid if self._waiter.activity else None
+
     def encode(self, dialog: Dialog) -> bytes:
         """Return the stored form of a sequence, which `play` then need not decode."""
         self._encoded = dialogs.write(dialog), dialog
