@@ -95,8 +95,12 @@ class Waiter:
         activity = self.activity
         if activity is None:
             return False
-        if connection is not None and is_readable(connection, FIRST_LOOK_S):
-            return True
+        if connection is not None:
+            if is_readable(connection, 0.0):
+                return True
+            os.sched_yield()  # a server on the same core can reply without the cost of a timer
+            if is_readable(connection, 0.0):
+                return True
         look_s, waited_s, looked_s = FIRST_LOOK_S, 0.0, 0.0
         patience = None
         # The second look catches a thread that was woken by one that the first look saw later.
