@@ -30,6 +30,8 @@ from fuzzfarm.targets.toolkit.world.hang_detection import Undecided
 
 GREETING_S: Final = 0.1
 """The seconds for which the first connection waits to see whether the server speaks first."""
+HELD_S: Final = 0.03
+"""The seconds to wait for an idle server that usually closes a connection, but has not yet."""
 MOST_SILENT: Final = 30
 """The number of exchanges in a row without any response after which a server is restarted."""
 MOST_READS: Final = 64
@@ -194,9 +196,11 @@ class Player(Running):
             with contextlib.suppress(OSError):  # the server may have reset the connection
                 connection.socket.shutdown(socket.SHUT_WR)
             for _ in range(MOST_READS):
-                if not self._waiter.readable(connection.socket, self._closes):
-                    break
-                if not connection.receive():
+                has_more = self._waiter.readable(connection.socket, self._closes)
+                # A dying server may pause before its report, as Go's runtime does.
+                if not has_more and self._closing > 0.5:
+                    has_more = is_readable(connection.socket, HELD_S)
+                if not has_more or not connection.receive():
                     break
             exchange.is_held |= not connection.has_ended and self._closing > 0.75
             self._closing += (connection.has_ended - self._closing) / 50
