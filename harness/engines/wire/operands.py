@@ -69,6 +69,10 @@ class Replacements:
             for at in itertools.islice(_places(data, there), _MOST_PLACES):
                 if self._is_new(data, at, wanted):
                     yield dialog, index, at, at + len(there), wanted
+                # A compiler may test equal bytes against each other, and only one against a value.
+                run = len(data) - at - len(data[at:].lstrip(there)) if len(there) == 1 else 0
+                if 1 < run <= _MOST_PLACES and self._is_new(data, at, wanted * run):
+                    yield dialog, index, at, at + run, wanted * run
 
     def take(self) -> Dialog:
         """Return the next sequence. Recent finds come first, so that a word grows quickly."""
