@@ -74,6 +74,10 @@ class Replacements:
                 if 1 < run <= _MOST_PLACES and self._is_new(data, at, wanted * run):
                     yield dialog, index, at, at + run, wanted * run
 
+    def forget(self) -> None:
+        """Allow every replacement to be tried again."""
+        self._tried.clear()
+
     def take(self) -> Dialog:
         """Return the next sequence. Recent finds come first, so that a word grows quickly."""
         dialog, index, start, end, wanted = self._waiting.pop()

@@ -24,6 +24,8 @@ HELD_COST: Final = 20.0
 SLOW_S: Final = 0.02
 SLOW_FACTOR: Final = 10
 """A sequence is slow if each message takes this many times the usual time, and all `SLOW_S`."""
+REVISITS: Final = 0.005
+"""The share of the steps that try the comparisons of a kept sequence again."""
 STRIKES: Final = 3
 """The number of times that a feature may fail to repeat before it counts as unstable."""
 MOST_GROWTH_BYTES: Final = 2
@@ -81,6 +83,11 @@ class Search:
                 self._replacements.follow(self.feedback.comparisons)
             return
         entry = self._pool.choose()
+        if not self._replacements and self._random() < REVISITS:
+            # A replacement that led nowhere in one input may succeed in a similar one.
+            self._replacements.forget()
+            if self._run(entry.dialog).exchange is not None:
+                self._replacements.learn(entry.dialog, self.feedback.comparisons())
         dialog = self._mutator.mutate(entry.dialog)
         counts = _size(dialog) <= entry.size + MOST_GROWTH_BYTES
         entry.spent += self.offer(dialog, counts=counts)

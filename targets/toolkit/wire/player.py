@@ -198,7 +198,8 @@ class Player(Running):
             for _ in range(MOST_READS):
                 has_more = self._waiter.readable(connection.socket, self._closes)
                 # A dying server may pause before its report, as Go's runtime does.
-                if not has_more and self._closing > 0.5:
+                if not has_more and self._closing > 0.75:
+                    exchange.is_held = True
                     has_more = is_readable(connection.socket, HELD_S)
                 if not has_more or not connection.receive():
                     break
