@@ -29,6 +29,7 @@ from fuzzfarm.targets.toolkit import (
     resource,
 )
 from fuzzfarm.targets.toolkit.kinds import (
+    BOOFUZZ,
     Check,
     Fuzz,
     Inputs,
@@ -38,7 +39,7 @@ from fuzzfarm.targets.toolkit.kinds import (
     Suite,
     Wire,
 )
-from fuzzfarm.targets.toolkit.wire import BOOFUZZ, dialogs
+from fuzzfarm.targets.toolkit.wire import dialogs
 from fuzzfarm.targets.toolkit.wire.source import Source
 
 _MISFITS = (TypeError, AttributeError, NameError)

@@ -16,8 +16,11 @@ from typing import TYPE_CHECKING, Any, ClassVar, Final
 from fuzzfarm.targets.toolkit.injection import unknown_kind
 from fuzzfarm.targets.toolkit.permissions import Permissions
 from fuzzfarm.targets.toolkit.references import load
-from fuzzfarm.targets.toolkit.wire import BOOFUZZ, EXTRA
 
+BOOFUZZ: Final = "boofuzz>=0.4.2,<0.5"
+"""The requirement that every `Wire` check has in addition to those of its subject."""
+BOOFUZZ_EXTRA: Final = "pip install 'fuzzfarm[wire]'"
+"""The command that installs boofuzz."""
 Reference = str
 """A `"package.module:object"` string. The module is imported only when the object is needed."""
 
@@ -401,7 +404,7 @@ class Wire(Check):
     @property
     def engine_requires(self) -> tuple[str, str] | None:
         """The requirement for boofuzz and the command that installs it, if there is a graph."""
-        return (BOOFUZZ, EXTRA) if self.graph else None
+        return (BOOFUZZ, BOOFUZZ_EXTRA) if self.graph else None
 
     def inputs(self, subject: Subject) -> Inputs:
         """Return the subject's own description of the inputs, or else that of the check."""

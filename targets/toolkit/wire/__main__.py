@@ -21,8 +21,8 @@ from unittest import mock
 
 from fuzzfarm.targets.support import old_names
 from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.toolkit.kinds import BOOFUZZ_EXTRA
 from fuzzfarm.targets.toolkit.references import load
-from fuzzfarm.targets.toolkit.wire import EXTRA
 from fuzzfarm.targets.toolkit.wire.deliveries import delivered, one_by_one
 from fuzzfarm.targets.toolkit.wire.dialogs import Message, write
 
@@ -52,7 +52,7 @@ def serve(reference: str, seed: int, most_bytes: int, out: BinaryIO) -> None:
             from fuzzfarm.targets.toolkit.wire.graphs import Walk
     except ModuleNotFoundError as error:
         raise MissingError(
-            f"wire checks need {error.name}, which is not installed: {EXTRA}"
+            f"wire checks need {error.name}, which is not installed: {BOOFUZZ_EXTRA}"
         ) from None
     finally:
         for name in WEB:
