@@ -1,0 +1,1 @@
+"""Your own cluster of real programs, under process and network faults; see docs/clusters.md."""

@@ -1,0 +1,66 @@
+"""The settings of a user's cluster, from a `[tool.fuzzfarm.clusters.NAME]` table."""
+
+from __future__ import annotations
+
+import dataclasses
+from collections.abc import Mapping
+from typing import Any, Final
+
+from fuzzfarm.targets.support.settings_tables import COMMAND_LINE
+
+TABLE: Final = "tool.fuzzfarm.clusters"
+PROMISES: Final = ("membership", "convergence", "one-leader", "durable", "linearizable")
+FAULTS: Final = ("kill", "stop", "pause", "wipe", "partition", "one-way", "join", "leave")
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class ClusterSettings:
+    """The settings of one cluster.
+
+    Commands, variables and files may contain `{name}`, `{index}`, `{address}`, `{dir}`, `{peers}`,
+    `{first}` (the first node's address) and `{project}`.
+    """
+
+    name: str
+    project: str = ""
+    """The absolute path of the folder with `pyproject.toml`, where relative paths start."""
+    nodes: int = 3
+    command: tuple[str, ...] = dataclasses.field(default=(), metadata=COMMAND_LINE)
+    """The command line of a node."""
+    sidecar: tuple[str, ...] = dataclasses.field(default=(), metadata=COMMAND_LINE)
+    """The command line of a second process on each node, which shares the node's faults."""
+    peer: str = "{address}"
+    """The form of one node in `{peers}`, which lists all nodes with commas between them."""
+    environment: dict[str, Any] = dataclasses.field(default_factory=dict, hash=False)
+    files: dict[str, Any] = dataclasses.field(default_factory=dict, hash=False)
+    """Text files to write into an empty `{dir}`, by name."""
+    setup: tuple[str, ...] = dataclasses.field(default=(), metadata=COMMAND_LINE)
+    """A command that runs once, after the first nodes have started."""
+    join: tuple[str, ...] = dataclasses.field(default=(), metadata=COMMAND_LINE)
+    """A command that introduces a node without data to the cluster."""
+    leave: tuple[str, ...] = dataclasses.field(default=(), metadata=COMMAND_LINE)
+    """A command that removes a node from the cluster."""
+
+    client: str = ""
+    """`resp://{address}:PORT`, `mysql://USER@{address}:PORT/SCHEMA` or `module:Class`."""
+    members: tuple[str, ...] = dataclasses.field(default=(), metadata=COMMAND_LINE)
+    """A command that prints the names or addresses of the members that a node considers alive."""
+    leader: tuple[str, ...] = dataclasses.field(default=(), metadata=COMMAND_LINE)
+    """A command that exits with 0 if a node considers itself the leader, and with 1 if not."""
+
+    promises: tuple[str, ...] = ()
+    """The properties to check, from `PROMISES`."""
+    faults: tuple[str, ...] = ()
+    """The faults to inject, from `FAULTS`. The default is all that the other settings allow."""
+    limits: dict[str, Any] = dataclasses.field(default_factory=dict, hash=False)
+    """Time limits in seconds, by the name of a promise or scenario, in place of the defaults."""
+    start_seconds: float = 30.0
+    memory_mib: int = 4096
+
+
+def from_record(record: Mapping[str, Any]) -> ClusterSettings:
+    """Return the settings that an adapter receives as JSON data."""
+    values: dict[str, Any] = {
+        key: tuple(it) if isinstance(it, list) else it for key, it in record["cluster"].items()
+    }
+    return ClusterSettings(**values)
