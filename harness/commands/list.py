@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import shlex
+from collections.abc import Callable
 from typing import Any
 
 import click
@@ -37,13 +38,18 @@ def command(selections: tuple[str, ...], as_json: bool) -> None:
     shown = _shown(others, known) if others or not selections else []
     targets = [_record(found, names) for found, names in shown]
     servers = [] if selections else _servers(known, broken)
+    clusters = [] if selections else _clusters(known, broken)
     if as_json:
-        record = {"targets": targets, "project": [*code, *servers], "broken": broken}
+        record = {"targets": targets, "project": [*code, *servers, *clusters], "broken": broken}
         click.echo(json.dumps(record, indent=2, ensure_ascii=False))
         return
     own = [
         "\n".join([heading, *(f"  {it['kind']:8}  {it['command']}" for it in records)])
-        for heading, records in (("your harnesses and functions", code), ("your servers", servers))
+        for heading, records in (
+            ("your harnesses and functions", code),
+            ("your servers", servers),
+            ("your clusters", clusters),
+        )
         if records
     ]
     click.echo("\n\n".join([*map(_text, targets), *own]))
@@ -55,8 +61,22 @@ def _servers(known: Registry, broken: list[dict[str, str]]) -> list[dict[str, An
     """Return the records of the project's servers with a command. Add an error to `broken`."""
     from fuzzfarm.targets.discovery.server_subjects import own_selections
 
+    return _configured("server", lambda: own_selections(known.found), broken)
+
+
+def _clusters(known: Registry, broken: list[dict[str, str]]) -> list[dict[str, Any]]:
+    """Return the records of the project's clusters. Add an error to `broken`."""
+    from fuzzfarm.targets.discovery.cluster_subjects import own_selections
+
+    is_available = "cluster" in known.found and known.found["cluster"].built_in
+    return _configured("cluster", own_selections, broken) if is_available else []
+
+
+def _configured(
+    kind: str, selections: Callable[[], tuple[str, ...]], broken: list[dict[str, str]]
+) -> list[dict[str, Any]]:
     try:
-        texts = own_selections(known.found)
+        texts = selections()
     except FarmError as error:
         if all(str(error) != item["error"] for item in broken):
             broken.append({"name": "pyproject.toml", "error": str(error)})
@@ -64,7 +84,7 @@ def _servers(known: Registry, broken: list[dict[str, str]]) -> list[dict[str, An
     return [
         {
             "name": text.partition("@")[2],
-            "kind": "server",
+            "kind": kind,
             "selections": [text],
             "command": shlex.join(["fuzz", "run", text]),
         }

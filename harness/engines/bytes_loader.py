@@ -10,13 +10,13 @@ from typing import cast
 from fuzzfarm.harness.workers.loading import Loaded, LoadRequest
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import awaiting
-from fuzzfarm.targets.toolkit.kinds import Fuzz, Suite, Wire
+from fuzzfarm.targets.toolkit.kinds import Fuzz, Schedules, Suite, Wire
 from fuzzfarm.targets.toolkit.references import load
 
 
 def load_function(loaded: Loaded, request: LoadRequest) -> Loaded:
     """Add the check's function and mutator. Raise FarmError if one cannot be loaded."""
-    reference = cast("Fuzz | Suite | Wire", loaded.check).check
+    reference = cast("Fuzz | Schedules | Suite | Wire", loaded.check).check
     where = f"{request.where}: {reference}"
     run = load(reference, request.where)
     _must_take_two(run, where)

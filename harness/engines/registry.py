@@ -20,6 +20,7 @@ ENGINES: Final = {
     "libfuzzer": "fuzzfarm.harness.engines.libfuzzer.engine:ENGINE",
     "pytest": "fuzzfarm.harness.engines.choices.engine:PYTEST",
     "scenarios": "fuzzfarm.harness.engines.scenarios.engine:ENGINE",
+    "schedules": "fuzzfarm.harness.engines.schedules.engine:ENGINE",
     "strategy": "fuzzfarm.harness.engines.choices.engine:STRATEGY",
     "wire": "fuzzfarm.harness.engines.wire.engine:ENGINE",
 }

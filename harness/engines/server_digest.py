@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import dataclasses
 import functools
 import hashlib
 import itertools
@@ -15,6 +16,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from fuzzfarm.harness.engines.source_digest import DIGITS
+from fuzzfarm.targets.cluster.settings import ClusterSettings
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings, filled
 
 MOST_FILES: Final = 5000
@@ -49,6 +51,20 @@ def digest(entry: ServerSettings) -> str:
         with contextlib.suppress(OSError), file.open("rb") as content:
             whole.update(hashlib.file_digest(content, "sha256").digest())
     return whole.hexdigest()[:DIGITS]
+
+
+def cluster_digest(entry: ClusterSettings) -> str:
+    """Return a digest of a cluster's settings and of the programs that its nodes run."""
+    # The project's path differs between checkouts of the same code.
+    settings = {"settings": dataclasses.asdict(dataclasses.replace(entry, project=""))}
+    return digest.__wrapped__(
+        ServerSettings(
+            entry.name,
+            project=entry.project,
+            command=(*entry.command, *(shutil.which(it) or it for it in entry.sidecar)),
+            files=settings,
+        )
+    )
 
 
 def _existing(project: pathlib.Path, names: list[str]) -> list[pathlib.Path]:

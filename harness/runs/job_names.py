@@ -10,7 +10,7 @@ from typing import Final
 _OWN_CODE: Final = re.compile(
     r"(?:py\w+|libfuzzer):\w+@(?:name|file)://([^?=#]+)(?:\?[^#]*?)?(==[^=&#]+)?(#\d+)?"
 )
-_SERVER: Final = "@server://"
+_CONFIGURED: Final = re.compile(r"@(?:server|cluster)://")
 _IN_FOLDER: Final = re.compile(
     r"\w+:fuzz@(?:package|cargo)://([^?]+)\?(?:.*&)?(?:func|bin)=([\w-]+)[^#]*(#\d+)?"
 )
@@ -24,6 +24,6 @@ def shortened(jobs: Sequence[str]) -> dict[str, str]:
     """
     short = {job: it.expand(r"\1\2\3") if (it := _OWN_CODE.fullmatch(job)) else job for job in jobs}
     short |= {job: it.expand(r"\1:\2\3") for job in jobs if (it := _IN_FOLDER.fullmatch(job))}
-    short |= {job: job.replace(_SERVER, "@") for job in jobs if _SERVER in job}
+    short |= {job: _CONFIGURED.sub("@", job) for job in jobs if _CONFIGURED.search(job)}
     counts = collections.Counter(short.values())
     return {job: name if counts[name] == 1 else job for job, name in short.items()}

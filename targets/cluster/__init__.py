@@ -1,1 +1,31 @@
-"""Your own cluster of real programs, under process and network faults; see docs/clusters.md."""
+"""Your own cluster of real programs, under process and network faults."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from fuzzfarm.targets.toolkit.kinds import Schedules, Subject, Suite, Target
+
+ME: Final = "fuzzfarm.targets.cluster"
+
+TARGET = Target(
+    subjects={
+        "cluster": Subject(
+            adapter=f"{ME}.settings:from_record",
+            summary="your own cluster, as [tool.fuzzfarm.clusters.NAME] describes it",
+            argument="NAME",
+            describe="fuzzfarm.targets.discovery.cluster_subjects:described",
+        ),
+    },
+    checks={
+        "faults": Schedules(
+            check=f"{ME}.replaying:check",
+            summary="the cluster keeps its promises under kills, pauses and partitions",
+        ),
+        "scenarios": Suite(
+            check=f"{ME}.suite:check",
+            scenarios=f"{ME}.suite:scenarios",
+            summary="gossip, election, replication and failover finish within their time limits",
+        ),
+    },
+)

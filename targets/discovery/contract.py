@@ -36,6 +36,7 @@ from fuzzfarm.targets.toolkit.kinds import (
     Machine,
     Property,
     Running,
+    Schedules,
     Suite,
     Wire,
 )
@@ -139,8 +140,8 @@ def _(check: Property | Machine, found: Found, name: str, adapted: dict[str, Any
 
 
 @_of_check.register
-def _(check: Suite, found: Found, name: str, adapted: dict[str, Any]) -> Iterator[str]:
-    del adapted  # its scenarios take minutes, so the check is only loaded
+def _(check: Schedules | Suite, found: Found, name: str, adapted: dict[str, Any]) -> Iterator[str]:
+    del adapted  # its inputs take minutes, so the check is only loaded
     try:
         _function(check, f"{found.name}:{name}")
     except FarmError as error:
@@ -157,7 +158,7 @@ def _(check: Wire, found: Found, name: str, adapted: dict[str, Any]) -> Iterator
     return _of_function(check, found, name, adapted, functools.partial(_of_dialogs, found, check))
 
 
-def _function(check: Fuzz | Suite | Wire, where: str) -> Callable[..., object]:
+def _function(check: Fuzz | Schedules | Suite | Wire, where: str) -> Callable[..., object]:
     return awaiting.checking(references.load(check.check, where), f"{where}: {check.check}")
 
 

@@ -36,7 +36,7 @@ MACHINERY = frozenset({"discovery", "support", "toolkit"})
 """The packages below `fuzzfarm.targets` that are not targets."""
 RENAMED = {f"{BUILT_IN}.wire_protocol": "wire"}
 """The names of the built-in targets whose packages have other names."""
-REPLACEABLE = frozenset({"api", "wire"})
+REPLACEABLE = frozenset({"api", "cluster", "wire"})
 """The built-in targets that give way to a user's target with the same name."""
 DESCRIPTIONS = "FUZZ_DESCRIPTIONS"
 """The environment variable that names a folder of descriptions to use instead of importing."""

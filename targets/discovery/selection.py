@@ -8,7 +8,7 @@ import fnmatch
 import re
 from collections.abc import Collection, Iterable
 
-from fuzzfarm.targets.discovery import attached_servers, server_subjects
+from fuzzfarm.targets.discovery import attached_servers, cluster_subjects, server_subjects
 from fuzzfarm.targets.discovery.patterns import FORM, Pattern, is_glob, parse
 from fuzzfarm.targets.discovery.registry import Found, Registry
 from fuzzfarm.targets.discovery.server_subjects import SUBJECT
@@ -74,7 +74,7 @@ def _expand(pattern: Pattern, registry: Registry) -> list[Selected]:
         check_name = _cased(pattern.check, names)
         _must_match(check_name, names, "check", of=_those(targets))
         pattern = dataclasses.replace(pattern, check=check_name)
-    pattern = _of_server(pattern, targets, registry)
+    pattern = _of_cluster(pattern, targets) or _of_server(pattern, targets, registry)
     if pattern.argument:
         _must_take(pattern, targets)
     elif pattern.subject is not None:
@@ -129,6 +129,18 @@ def _is_wanted(pattern: Pattern, name: str, check: Check) -> bool:
     if check.needs_full_name and not pattern.suites:
         return wanted == name
     return wanted is None or fnmatch.fnmatchcase(name, wanted)
+
+
+def _of_cluster(pattern: Pattern, targets: list[Found]) -> Pattern | None:
+    """Return the pattern for the cluster that `cluster@NAME` names, or None for other targets."""
+    if is_glob(pattern.target) or not cluster_subjects.takes_clusters(targets[0].target):
+        return None
+    if pattern.argument or pattern.fault or pattern.version or is_glob(pattern.subject or ""):
+        return None
+    names = [pattern.subject] if pattern.subject else cluster_subjects.names() or ["NAME"]
+    if len(names) > 1:
+        raise FarmError(f"name a cluster: {', '.join(f'{pattern.text}@{it}' for it in names)}")
+    return dataclasses.replace(pattern, subject=cluster_subjects.SUBJECT, argument=names[0])
 
 
 def _of_server(pattern: Pattern, targets: list[Found], registry: Registry) -> Pattern:

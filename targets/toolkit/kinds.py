@@ -376,6 +376,19 @@ class Suite(Check):
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
+class Schedules(Check):
+    """A check whose inputs are fault schedules, which are played against a real cluster."""
+
+    engine = "schedules"
+
+    check: Reference
+    """A reference to a function `check(data: bytes, subject)` that replays one schedule."""
+    summary: str
+    timeout_s: float = dataclasses.field(default=600.0, kw_only=True)
+    memory_mib: int = dataclasses.field(default=4096, kw_only=True)
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
 class Wire(Check):
     """A check that sends message sequences to a server. boofuzz generates them from a graph.
 

@@ -1,0 +1,1 @@
+"""The schedules engine: generates fault schedules for a real cluster, and shrinks failing ones."""

@@ -1,0 +1,19 @@
+"""The `Engine` record of the schedules engine."""
+
+from __future__ import annotations
+
+from fuzzfarm.harness.engines.interface import Capabilities, Engine, Forking
+from fuzzfarm.harness.engines.python_program import REPLAY, python_program, subject_digest
+
+WORKER = "fuzzfarm.harness.engines.schedules.worker"
+
+ENGINE = Engine(
+    name="schedules",
+    fuzz=python_program(WORKER),
+    replay=REPLAY,
+    digest=subject_digest,
+    # The nodes run in real time, and one worker runs several trials at once.
+    capabilities=Capabilities(can_pause=False, runs_in_parallel=False),
+    forking=Forking(WORKER, waits_for_server=True),
+    not_exportable="a fault schedule for a cluster",
+)
