@@ -15,6 +15,7 @@ __all__ = [
     "MissingError",
     "Permissions",
     "Property",
+    "Rejected",
     "RunRequest",
     "ServerGoneError",
     "Subject",
@@ -38,6 +39,7 @@ _EXPORTS = {
     "MissingError": "fuzzfarm.targets.support.errors",
     "Permissions": "fuzzfarm.targets.toolkit.permissions",
     "Property": "fuzzfarm.targets.toolkit.kinds",
+    "Rejected": "fuzzfarm.targets.cluster.interfaces",
     "RunRequest": "fuzzfarm.harness.runs.request",
     "ServerGoneError": "fuzzfarm.targets.support.errors",
     "Subject": "fuzzfarm.targets.toolkit.kinds",
@@ -55,6 +57,7 @@ TYPE_CHECKING = False  # importing `typing` would delay every process
 if TYPE_CHECKING:
     from fuzzfarm.harness.runs.api import run
     from fuzzfarm.harness.runs.request import RunRequest
+    from fuzzfarm.targets.cluster.interfaces import Rejected
     from fuzzfarm.targets.discovery.contract_check import check_contract
     from fuzzfarm.targets.support.errors import FarmError, MissingError, ServerGoneError
     from fuzzfarm.targets.toolkit.drawing import Draw
