@@ -8,6 +8,9 @@ import pathlib
 import socket
 from typing import Final
 
+from fuzzfarm.targets.support import private_networks
+
+_NODES: Final = bytes(map(int, private_networks.NETWORK.split(".")))
 _MAPPED_IPV4: Final = bytes(10) + b"\xff\xff"
 
 
@@ -23,6 +26,18 @@ def is_loopback(packed: bytes) -> bool:
     if len(packed) == 4:
         return packed[0] == 127 or not any(packed)
     return int.from_bytes(packed) <= 1
+
+
+def is_private_peer(host: str, sender: int, outside: bytes) -> bool:
+    """Return whether a socket would reach a cluster's node without leaving its private network.
+
+    The address must be in the nodes' range, and the socket in another network namespace than
+    `outside`. The socket decides, because a process can take one along into a new namespace.
+    """
+    packed = (packed_address(host) or b"").removeprefix(_MAPPED_IPV4)
+    if len(packed) != 4 or packed[:3] != _NODES:
+        return False
+    return private_networks.identity(sender) not in (outside, b"")
 
 
 def packed_address(host: str) -> bytes | None:

@@ -20,6 +20,7 @@ from typing import Any, Final
 from fuzzfarm.harness.sandbox import addresses, audit, mounts
 from fuzzfarm.harness.sandbox.attempts import ALLOW_NETWORK, BLOCKED, CONNECT, remedy
 from fuzzfarm.harness.sandbox.policy import Policy, Rules, is_within
+from fuzzfarm.targets.support import private_networks
 from fuzzfarm.targets.support.unpatched import Patches
 
 _WRITING: Final = os.O_WRONLY | os.O_RDWR | os.O_CREAT | os.O_TRUNC
@@ -41,6 +42,7 @@ class Guard:
         self._policy = policy
         self._original = original
         self._report = report
+        self._network = private_networks.identity()
         self._active = True
         self._has_blocked = False
         self._database: str | None = None
@@ -196,7 +198,8 @@ class Guard:
         if address is None or sender.family not in (socket.AF_INET, socket.AF_INET6):
             return
         host = _text(address[0])
-        if not addresses.leads_to_loopback(host):
+        is_node = addresses.is_private_peer(host, sender.fileno(), self._network)
+        if not is_node and not addresses.leads_to_loopback(host):
             resource = addresses.shown(host, address[1])
             raise PermissionError(errno.EACCES, self._reported(CONNECT, resource, ALLOW_NETWORK))
 

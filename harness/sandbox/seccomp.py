@@ -13,6 +13,7 @@ import ctypes
 import errno
 import fcntl
 import os
+import pathlib
 import select
 import signal
 import socket
@@ -22,6 +23,7 @@ from collections.abc import Callable, Iterator
 from typing import Final, NamedTuple
 
 from fuzzfarm.harness.sandbox import addresses, libc
+from fuzzfarm.targets.support import private_networks
 
 
 class _Machine(NamedTuple):
@@ -50,6 +52,7 @@ _RECEIVE, _SEND = 0xC050_2100, 0xC018_2101
 _REQUEST: Final = struct.Struct("=QIIiIQ6Q")
 _RESPONSE: Final = struct.Struct("=QqiI")
 _CONTINUE: Final = 1
+_PIDFD_OPEN, _PIDFD_GETFD = 434, 438
 
 Blocked = Callable[[int, str], None]
 """A function that is called with the ID of a suspended process and the address that it was
@@ -102,6 +105,7 @@ class Monitor:
 
     def __init__(self, root: str, blocked: Blocked) -> None:
         self._blocked = blocked
+        self._network = private_networks.identity()
         with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as inbox:
             with _socket_path(root) as path:
                 inbox.bind(path)
@@ -137,16 +141,34 @@ class Monitor:
         number, pid, _, call, _, _, *arguments = _REQUEST.unpack(request)
         is_connect = _MACHINE is not None and call == _MACHINE.connect
         remote = _remote_address(pid, arguments[1 if is_connect else 4])
-        if remote is None:
+        if remote is None or self._stays_private(pid, arguments[0], remote[0]):
             fcntl.ioctl(listener, _SEND, _RESPONSE.pack(number, 0, 0, _CONTINUE))
             return
         try:
-            self._blocked(pid, remote)
+            self._blocked(pid, addresses.shown(*remote))
         finally:
             fcntl.ioctl(listener, _SEND, _RESPONSE.pack(number, 0, -errno.EACCES, 0))
 
+    def _stays_private(self, thread: int, descriptor: int, host: str) -> bool:
+        """Return whether a thread's socket leads to a node in a private network."""
+        try:
+            status = pathlib.Path(f"/proc/{thread}/status").read_bytes()
+            process = libc.call(
+                "syscall", _PIDFD_OPEN, int(status.split(b"\nTgid:")[1].split()[0]), 0
+            )
+            try:
+                copy = libc.call("syscall", _PIDFD_GETFD, process, descriptor, 0)
+            finally:
+                os.close(process)
+        except OSError:
+            return False
+        try:
+            return addresses.is_private_peer(host, copy, self._network)
+        finally:
+            os.close(copy)
 
-def _remote_address(pid: int, pointer: int) -> str | None:
+
+def _remote_address(pid: int, pointer: int) -> tuple[str, int] | None:
     """Return the address at `pointer` in a process if it is beyond loopback, and otherwise None.
 
     An address that cannot be read is allowed, because denying it would also deny loopback.
@@ -160,7 +182,7 @@ def _remote_address(pid: int, pointer: int) -> str | None:
     packed = {socket.AF_INET: raw[4:8], socket.AF_INET6: raw[8:24]}.get(family)
     if packed is None or addresses.is_loopback(packed):
         return None
-    return addresses.shown(socket.inet_ntop(family, packed), int.from_bytes(raw[2:4]))
+    return socket.inet_ntop(family, packed), int.from_bytes(raw[2:4])
 
 
 @contextlib.contextmanager

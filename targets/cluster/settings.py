@@ -10,6 +10,8 @@ from fuzzfarm.targets.support.settings_tables import COMMAND_LINE
 
 TABLE: Final = "tool.fuzzfarm.clusters"
 PROMISES: Final = ("membership", "convergence", "one-leader", "durable", "linearizable")
+ROLES: Final = ("first", "found", "join", "restart")
+"""The kinds of start: of the first founder, of any other, of a node without data, and with data."""
 FAULTS: Final = ("kill", "stop", "pause", "wipe", "partition", "one-way", "join", "leave")
 
 
@@ -18,7 +20,7 @@ class ClusterSettings:
     """The settings of one cluster.
 
     Commands, variables and files may contain `{name}`, `{index}`, `{address}`, `{dir}`, `{peers}`,
-    `{first}` (the first node's address) and `{project}`.
+    `{first}` and the other placeholders in docs/clusters/nodes.md.
     """
 
     name: str
@@ -29,6 +31,8 @@ class ClusterSettings:
     """The command line of a node."""
     sidecar: tuple[str, ...] = dataclasses.field(default=(), metadata=COMMAND_LINE)
     """The command line of a second process on each node, which shares the node's faults."""
+    arguments: dict[str, Any] = dataclasses.field(default_factory=dict, hash=False)
+    """Lists of arguments to append to `command`, by the kind of start: see `ROLES`."""
     peer: str = "{address}"
     """The form of one node in `{peers}`, which lists all nodes with commas between them."""
     environment: dict[str, Any] = dataclasses.field(default_factory=dict, hash=False)
@@ -36,8 +40,10 @@ class ClusterSettings:
     """Text files to write into an empty `{dir}`, by name."""
     setup: tuple[str, ...] = dataclasses.field(default=(), metadata=COMMAND_LINE)
     """A command that runs once, after the first nodes have started."""
+    admit: tuple[str, ...] = dataclasses.field(default=(), metadata=COMMAND_LINE)
+    """A command that must succeed before a later node without data starts."""
     join: tuple[str, ...] = dataclasses.field(default=(), metadata=COMMAND_LINE)
-    """A command that introduces a node without data to the cluster."""
+    """A command that introduces a started node without data, and founders if `setup` is empty."""
     leave: tuple[str, ...] = dataclasses.field(default=(), metadata=COMMAND_LINE)
     """A command that removes a node from the cluster."""
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import collections
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 
 class Rejection(NamedTuple):
@@ -66,6 +66,21 @@ def untested(reason: str) -> None:
 def untested_counts() -> dict[str, int]:
     """Return the number of executions without a verdict in this process, by reason."""
     return dict(_untested)
+
+
+def drain() -> list[collections.Counter[Any]]:
+    """Remove and return all counts, so that a fork can pass them to its parent's `merge`."""
+    counters: list[collections.Counter[Any]] = [_counts, _untested, _rejected]
+    copies = [counter.copy() for counter in counters]
+    for counter in counters:
+        counter.clear()
+    return copies
+
+
+def merge(drained: list[collections.Counter[Any]]) -> None:
+    """Add the counts that `drain` has returned."""
+    for counter, counts in zip((_counts, _untested, _rejected), drained, strict=True):
+        counter.update(counts)
 
 
 def reject(rejection: Rejection) -> None:

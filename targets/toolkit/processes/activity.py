@@ -5,7 +5,7 @@ from __future__ import annotations
 import contextlib
 import os
 import pathlib
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
 from fuzzfarm.targets.toolkit.processes.guardian import status
@@ -37,17 +37,28 @@ def is_alive(pid: int) -> bool:
 
 def listeners(pids: Sequence[int], port: int) -> list[int]:
     """Return those of the processes that hold a listening TCP socket on a port."""
-    sockets = set()
-    for table in ("tcp", "tcp6"):
-        with contextlib.suppress(OSError), pathlib.Path("/proc/net", table).open("rb") as rows:
+    rows = _sockets("/proc/net", ("tcp", "tcp6"))
+    sockets = {name for address, name in rows if address.endswith(f":{port:04X}")}
+    return [pid for pid in pids if not sockets.isdisjoint(_files(pid))]
+
+
+def serves(pids: Sequence[int]) -> bool:
+    """Return whether any of the processes holds a listening TCP socket or a UDP socket."""
+    rows = _sockets(f"/proc/{pids[0]}/net", ("tcp", "tcp6", "udp", "udp6")) if pids else ()
+    sockets = {name for _, name in rows}
+    return bool(sockets) and any(not sockets.isdisjoint(_files(pid)) for pid in pids)
+
+
+def _sockets(folder: str, tables: Sequence[str]) -> Iterator[tuple[str, str]]:
+    """Yield the local address and the file name of each socket that waits for peers."""
+    for table in tables:
+        with contextlib.suppress(OSError), pathlib.Path(folder, table).open("rb") as rows:
             next(rows, None)
             for row in rows:
                 fields = row.decode().split()
-                if fields[3] != _LISTENING:  # they come first, and thousands of others may follow
-                    break
-                if fields[1].endswith(f":{port:04X}"):
-                    sockets.add(f"socket:[{fields[9]}]")
-    return [pid for pid in pids if not sockets.isdisjoint(_files(pid))]
+                if table.startswith("tcp") and fields[3] != _LISTENING:
+                    break  # listeners come first, and thousands of others may follow
+                yield fields[1], f"socket:[{fields[9]}]"
 
 
 def _files(pid: int) -> list[str]:

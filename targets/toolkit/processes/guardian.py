@@ -7,8 +7,8 @@ worker. It runs as a script without the farm on its path, so it uses only the st
 Its stdin is a socket to the owner, and its stdout is the server's log. The arguments are folders to
 remove at the end. Each message is a marshalled tuple:
 
-- `(START, command, environment, folder, memory_bytes, logs)` is answered with `(STARTED, pid)` or
-  `(FAILED, errno)`.
+- `(START, command, environment, folder, memory_bytes, logs, stdout)` is answered with
+  `(STARTED, pid)` or `(FAILED, errno)`.
 - `(KILL,)` is answered with `(CLEAN, 0)` when no descendant is left.
 - `(EXITED, code)` and `(TOO_BIG, bytes)` are sent without a request.
 """
@@ -85,8 +85,8 @@ class _Guardian:
                 kind, *arguments = marshal.loads(data)
                 self.kill()
                 if kind == START:
-                    command, environment, folder, self._memory_bytes, self._logs = arguments
-                    self._start(command, environment, folder)
+                    command, environment, folder, self._memory_bytes, self._logs, stdout = arguments
+                    self._start(command, environment, folder, stdout)
                 else:
                     _send(CLEAN, 0)
             elif self._server and time.monotonic() > due_s:
@@ -113,12 +113,14 @@ class _Guardian:
             return False
         return True
 
-    def _start(self, command: list[str], environment: dict[str, str], folder: str) -> None:
+    def _start(
+        self, command: list[str], environment: dict[str, str], folder: str, stdout: str
+    ) -> None:
         problem, report = os.pipe()
         pid = os.fork()
         if pid == 0:
             try:
-                _become(command, environment, folder)
+                _become(command, environment, folder, stdout)
             except OSError as error:
                 os.write(report, b"%d" % (error.errno or 0))
             finally:
@@ -146,11 +148,13 @@ class _Guardian:
                 os.close(descriptor)
 
 
-def _become(command: list[str], environment: dict[str, str], folder: str) -> None:
+def _become(command: list[str], environment: dict[str, str], folder: str, stdout: str) -> None:
     """Replace this fork with the server."""
     _LIBC.prctl(_PR_SET_PDEATHSIG, signal.SIGKILL)
     os.setpgid(0, 0)  # a script's `kill 0` must reach neither the guardian nor the worker
     os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
+    if stdout:
+        os.dup2(os.open(stdout, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), 1)
     for number in (signal.SIGPIPE, signal.SIGXFSZ):  # Python ignores these
         signal.signal(number, signal.SIG_DFL)
     os.chdir(folder)

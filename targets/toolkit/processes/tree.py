@@ -66,15 +66,17 @@ class ProcessTree:
         folder: str,
         memory_mib: int = MEMORY_MIB,
         logs: Sequence[str] = (),
+        *,
+        stdout: str = "",
     ) -> None:
         """End any earlier command, and start this one in `folder`. Raise OSError if that fails.
 
         All processes are killed if one has more than `memory_mib` of resident memory. Only the end
-        of the files in `logs` is kept.
+        of the files in `logs` is kept. `stdout` is a file that receives stdout in place of the log.
         """
         self.kill()
         self._received.clear()
-        request = (list(command), dict(environment), folder, memory_mib << 20, list(logs))
+        request = (list(command), dict(environment), folder, memory_mib << 20, list(logs), stdout)
         self._ask((guardian.START, *request), guardian.STARTED, guardian.FAILED)
         if guardian.STARTED not in self._received:
             number = self._received.get(guardian.FAILED, 0)

@@ -59,31 +59,34 @@ def start(
     logs = [tree.log, *([Log(log)] if log else [])]
     for left in reversed(range(TRIES)):
         port, begins = free_port(), [it.size() for it in logs]
-        _spawn(tree, settings, launch(port), log)
+        spawn(tree, settings, launch(port), log)
         if _await_ready(tree, settings.start_seconds, ready, port):
             observed = Observed(tree, port, logs)
             if tree.exit_code() is None and (observed.listeners or not _is_taken(logs, begins)):
                 return observed
-        problem = _explained(tree, settings, _output(logs, begins))
+        problem = explained(tree, settings, _output(logs, begins))
         tree.kill()
         if not left or not _is_taken(logs, begins):
             break
     raise problem
 
 
-def _spawn(
+def spawn(
     tree: ProcessTree,
     settings: ServerSettings,
     launch: tuple[Sequence[str], Mapping[str, str]],
-    log: str,
+    log: str = "",
+    stdout: str = "",
 ) -> None:
+    """Start a command with the variables that make its reports readable, or raise NotStarted."""
     command, additional = launch
     variables = {**_DEFAULTS, **os.environ, **additional}
     for name, options in _SANITIZERS.items():
         variables[name] = ":".join(filter(None, (options, variables.get(name), _REQUIRED)))
     own_logs = [log] if settings.log.startswith("{dir}") and log else []
     try:
-        tree.start(command, variables, settings.project or "/", settings.memory_mib, own_logs)
+        folder = settings.project or "/"
+        tree.start(command, variables, folder, settings.memory_mib, own_logs, stdout=stdout)
     except OSError as error:
         program = command[0]
         if error.errno != errno.ENOENT:
@@ -115,7 +118,8 @@ def _is_taken(logs: Sequence[Log], begins: Sequence[int]) -> bool:
     return _TAKEN.search(_output(logs, begins)) is not None
 
 
-def _explained(tree: ProcessTree, settings: ServerSettings, output: str) -> NotStarted:
+def explained(tree: ProcessTree, settings: ServerSettings, output: str) -> NotStarted:
+    """Return the cause and the fix for a command that has ended or has not become ready."""
     code = tree.exit_code()
     last = " ".join(" ".join(output.strip().splitlines()[-3:]).split())[-SHOWN_CHARACTERS:]
     if tree.is_too_big:

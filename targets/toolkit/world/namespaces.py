@@ -8,15 +8,15 @@ from __future__ import annotations
 
 import contextlib
 import contextvars
-import ctypes
 import fcntl
 import os
 import random
 import socket
 import struct
-from collections.abc import Iterator
 from typing import Final
 
+from fuzzfarm.targets.support import private_networks
+from fuzzfarm.targets.support.private_networks import NETWORK
 from fuzzfarm.targets.toolkit.world.hosts import World
 from fuzzfarm.targets.toolkit.world.links import Address, Link
 from fuzzfarm.targets.toolkit.world.loop import Lives
@@ -24,11 +24,6 @@ from fuzzfarm.targets.toolkit.world.network import Network
 from fuzzfarm.targets.toolkit.world.real_sockets import Edge, RealLoop, RealWorld
 from fuzzfarm.targets.toolkit.world.streams import Stream
 
-NETWORK: Final = "198.51.100"
-"""The prefix of all host addresses. The range is reserved for documentation, so it is unused."""
-_LIBC: Final = ctypes.CDLL(None, use_errno=True)
-_CLONE_NEWNET: Final = 0x40000000
-_HERE: Final = "/proc/thread-self/ns/net"
 _SET_ADDRESS, _SET_MASK, _SET_FLAGS, _SET_SIZE = 0x8916, 0x891C, 0x8914, 0x8922
 """The ioctl numbers SIOCSIFADDR, SIOCSIFNETMASK, SIOCSIFFLAGS and SIOCSIFMTU."""
 _MAKE_TUNNEL: Final = 0x400454CA
@@ -46,40 +41,18 @@ class Namespace:
     """The network namespace of one host. Its packets are read from and written to `tunnel`."""
 
     def __init__(self, address: str) -> None:
-        original = os.open(_HERE, os.O_RDONLY)
-        try:
-            _call(_LIBC.unshare(_CLONE_NEWNET))
-            try:
-                self.tunnel = _tunnel(address)
-                self._itself = os.open(_HERE, os.O_RDONLY)
-            finally:
-                _call(_LIBC.setns(original, _CLONE_NEWNET))
-        finally:
-            os.close(original)
+        with private_networks.entered(None):
+            self.tunnel = _tunnel(address)
+            self._itself = private_networks.current()
 
-    @contextlib.contextmanager
-    def entered(self) -> Iterator[None]:
+    def entered(self) -> contextlib.AbstractContextManager[None]:
         """Enter the namespace, so that sockets created inside the context belong to it."""
-        original = os.open(_HERE, os.O_RDONLY)
-        try:
-            _call(_LIBC.setns(self._itself, _CLONE_NEWNET))
-            try:
-                yield
-            finally:
-                _call(_LIBC.setns(original, _CLONE_NEWNET))
-        finally:
-            os.close(original)
+        return private_networks.entered(self._itself)
 
     def close(self) -> None:
         """Release the namespace. The kernel removes it once its sockets are closed."""
         os.close(self.tunnel)
         os.close(self._itself)
-
-
-def _call(result: int) -> None:
-    if result:
-        number = ctypes.get_errno()
-        raise OSError(number, os.strerror(number))
 
 
 def _tunnel(address: str) -> int:

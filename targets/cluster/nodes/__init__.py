@@ -1,0 +1,1 @@
+"""The real nodes of a cluster: their processes, commands and life cycle."""
