@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
+from fuzzfarm.targets.cluster.suite import THRESHOLDS
 from fuzzfarm.targets.toolkit.kinds import Schedules, Subject, Suite, Target
 
 ME: Final = "fuzzfarm.targets.cluster"
@@ -23,9 +24,10 @@ TARGET = Target(
             summary="the cluster keeps its promises under kills, pauses and partitions",
         ),
         "scenarios": Suite(
-            check=f"{ME}.suite:check",
-            scenarios=f"{ME}.suite:scenarios",
+            check=f"{ME}.suite.registry:check",
+            scenarios=f"{ME}.suite.registry:scenarios",
             summary="gossip, election, replication and failover finish within their time limits",
+            thresholds=THRESHOLDS,
         ),
     },
 )
