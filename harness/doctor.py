@@ -50,6 +50,7 @@ def examine(home: pathlib.Path, registry: Registry) -> list[Finding]:
         *_machine(),
         *of_home(home),
         *of_sandbox(),
+        of_partitions(),
         *of_toolchains(),
         *of_subjects(registry),
         *of_servers(),
@@ -150,6 +151,16 @@ def of_sandbox() -> list[Finding]:
         Finding("sandbox files", "ok", f"Landlock (ABI {abi}) and Python-level guard"),
         Finding("sandbox network", "ok", network),
     ]
+
+
+def of_partitions() -> Finding:
+    """Report whether the nodes of a cluster get network namespaces, which partitions need."""
+    from fuzzfarm.targets.toolkit.world import lans
+
+    if obstacle := lans.obstacle():
+        detail = f"not available, because {obstacle}; clusters get process faults only"
+        return Finding("partitions", "ok", detail, "see docs/clusters/network.md")
+    return Finding("partitions", "ok", "available; each node of a cluster gets a network namespace")
 
 
 def of_toolchains() -> list[Finding]:

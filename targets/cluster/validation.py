@@ -8,11 +8,11 @@ import re
 from collections.abc import Collection, Iterator
 from typing import Final
 
-from fuzzfarm.targets.cluster.settings import FAULTS, PROMISES, ClusterSettings
+from fuzzfarm.targets.cluster.nodes.placeholders import NAMES as PLACEHOLDERS
+from fuzzfarm.targets.cluster.settings import FAULTS, PROMISES, ROLES, ClusterSettings
 
-PLACEHOLDERS: Final = ("name", "index", "address", "dir", "peers", "first", "project")
 MOST_NODES: Final = 50
-_COMMANDS: Final = ("command", "sidecar", "setup", "join", "leave", "members", "leader")
+_COMMANDS: Final = ("command", "sidecar", "setup", "admit", "join", "leave", "members", "leader")
 _PLACEHOLDER: Final = re.compile(r"(?<![$%{])\{(\w+)\}")
 """A word in braces, unless it belongs to the syntax of a shell, of curl or of a Go template."""
 _CLASS: Final = re.compile(r"[^\W\d][\w.]*:[^\W\d][\w.]*")
@@ -48,6 +48,11 @@ def _of_nodes(settings: ClusterSettings) -> Iterator[str]:
     for name, text in settings.files.items():
         if not isinstance(text, str):
             yield f'files.{name} is not text: put a name with a dot in quotes, as in "a.conf" = "…"'
+    for role, words in settings.arguments.items():
+        if role not in ROLES:
+            yield f"arguments.{role} is unknown: {_choice(role, ROLES)}"
+        elif not isinstance(words, list | tuple) or not all(isinstance(it, str) for it in words):
+            yield f'arguments.{role} is not a list of strings: write, for example, ["--join"]'
     for key in _COMMANDS:
         if any("\0" in word for word in getattr(settings, key)):
             yield f"{key} has a NUL character: remove it"
@@ -56,6 +61,8 @@ def _of_nodes(settings: ClusterSettings) -> Iterator[str]:
 def _of_placeholders(settings: ClusterSettings) -> Iterator[str]:
     texts = [(key, word) for key in _COMMANDS for word in getattr(settings, key)]
     texts += [("peer", settings.peer)]
+    lists = [words for words in settings.arguments.values() if isinstance(words, list | tuple)]
+    texts += [("arguments", str(word)) for words in lists for word in words]
     texts += [("environment", str(value)) for value in settings.environment.values()]
     texts += [("files", str(value)) for value in settings.files.values()]
     for key, text in texts:

@@ -11,8 +11,9 @@ from fuzzfarm.targets.cluster.interfaces import Node
 from fuzzfarm.targets.cluster.settings import ClusterSettings
 from fuzzfarm.targets.toolkit.servers.settings import filled
 
-NAMES: Final = frozenset(
-    {"name", "index", "address", "dir", "project", "first", "contact", "state", "peers", "others"}
+NAMES: Final = (
+    *("name", "index", "address", "dir", "peers", "first", "project"),
+    *("others", "contact", "state"),
 )
 
 
