@@ -7,6 +7,7 @@ from collections.abc import Iterator, Sequence
 
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.failures.failure import Failure
+from fuzzfarm.targets.cluster import evidence
 from fuzzfarm.targets.support.masking import mask
 from fuzzfarm.targets.toolkit import injection, notes
 from fuzzfarm.triage.crash_entry import Entry, path_of
@@ -30,6 +31,8 @@ _EVENTS = {
 def verdict(crash: Crash) -> str:
     """Return what the crash means for the package. Only an exception or a crash proves a bug."""
     name = crash.package if crash.versions else ""
+    if crash.kind == "oracle" and evidence.sections(crash.example.failure.text):
+        return f"{crash.package} broke a promise that its settings list"
     if crash.kind == "oracle":
         subject = name or "the subject"
         return injection.attribution(crash.title, subject) or (
@@ -66,7 +69,7 @@ def stack(failure: Failure) -> str:
     """
     sent, rest = _split(failure)
     is_shown = len(sent) <= MAX_LINES and all(len(line) <= MAX_LINE for line in sent)
-    text = rest if is_shown else failure.text
+    text = evidence.shortened(rest if is_shown else failure.text)
     if text.strip():
         return text.strip("\n").rstrip()
     frames = [f"{frame.file}:{frame.line} in {frame.function}" for frame in failure.frames]
@@ -87,6 +90,8 @@ def _split(failure: Failure) -> tuple[list[str], str]:
 
 def _sent(crash: Crash) -> Sequence[str]:
     """Return the last notes or steps of the test case; without either, the input itself."""
+    if schedule := evidence.sections(crash.example.failure.text).get(evidence.SCHEDULE):
+        return ["schedule:", *(f"  {line}" for line in schedule)]
     lines = _split(crash.example.failure)[0]
     if len(lines) > MAX_LINES:
         return [f"… {len(lines) - MAX_LINES} earlier lines", *lines[-MAX_LINES:]]
@@ -108,8 +113,9 @@ def _observed(failure: Failure) -> Iterator[str]:
 
 
 def _location(entry: Entry, root: pathlib.Path) -> Iterator[str]:
-    # A line in the oracles of named functions is the same for every finding.
-    if (frame := entry.where) and not frame.module.startswith("fuzzfarm.targets.pyfunction."):
+    # A line in the oracles of named functions or of clusters is the same for every finding.
+    shared = ("fuzzfarm.targets.pyfunction.", "fuzzfarm.targets.cluster.replaying")
+    if (frame := entry.where) and not frame.module.startswith(shared):
         line = f":{frame.line}" if frame.line > 0 else ""
         yield f"where: {path_of(frame, root)}{line} in {frame.function}"
         if source := frame.source or frame.statement:

@@ -10,6 +10,7 @@ from fuzzfarm.harness.crashes import rulings
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.crash import Crash, Trial, of, tried
 from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.engines.interface import PASSES_FOR_A_FIX
 from fuzzfarm.harness.jobs import replay_cases
 from fuzzfarm.harness.jobs.replay_cases import Case
 from fuzzfarm.targets.discovery.registry import Registry
@@ -40,7 +41,11 @@ def verify(home: Home, registry: Registry, crash: Crash, case: Case, times: int)
     run = f"verify-{time.strftime('%Y%m%d-%H%M%S', time.gmtime())}"
     others: list[str] = []
     by_process: list[list[bool]] = []
-    for share in _shares(times):
+    is_random = job.usual_engine.capabilities.repeats_trials
+    extra = [1] * (PASSES_FOR_A_FIX - times) if is_random else []
+    for number, share in enumerate([*_shares(times), *extra]):
+        if number >= len(_shares(times)) and any(map(any, by_process)):
+            break  # the extra replays only keep bad luck from looking like a fix
         same: list[bool] = []
         with replay_cases.replaying(home, job) as replays:
             for _ in range(share):
@@ -56,7 +61,10 @@ def verify(home: Home, registry: Registry, crash: Crash, case: Case, times: int)
                     others.append(known.id)
         by_process.append(same)
     failed = sum(map(sum, by_process))
+    times = sum(map(len, by_process))
     reason = suspected(crash.kind, by_process)
+    if reason and is_random:
+        reason = "the result depends on the timing of the nodes"
     trial = Trial(job.subject_version, time.time(), failed, times, reason, job.source)
     known = crashes.change(home, crash.id, lambda stored: tried(stored, trial))
     return Verified(known, trial, tuple(others))

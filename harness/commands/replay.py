@@ -21,6 +21,7 @@ from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Outcome
 from fuzzfarm.harness.jobs.replay_cases import LARGEST_BYTES, Case
 from fuzzfarm.harness.subcommands import python_option
+from fuzzfarm.targets.cluster import evidence
 from fuzzfarm.targets.discovery.own_code import selection_of, short_form
 from fuzzfarm.targets.discovery.registry import Registry, discover
 from fuzzfarm.targets.pyharness.source import is_harness
@@ -140,7 +141,7 @@ def _print_outcome(job: Job, case: Case, outcome: Outcome) -> None:
         click.echo(f"{name}: did not fail")
         return
     failure = masked(outcome.failure, Scope(own=_own(job)))
-    click.echo(failure.text.rstrip())
+    click.echo(evidence.shortened(failure.text).rstrip())
     click.echo(f"{name}: {failure.kind}: {title(failure, _own(job))}")
     if case.fingerprint is not None:
         same = case.is_shown_by(outcome)

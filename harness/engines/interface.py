@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import dataclasses
 from collections.abc import Callable, Iterable, Mapping
-from typing import TYPE_CHECKING, Literal, NamedTuple, Protocol
+from typing import TYPE_CHECKING, Final, Literal, NamedTuple, Protocol
 
 if TYPE_CHECKING:
     import pathlib
@@ -78,7 +78,7 @@ MakeProgram = Callable[[Setting], Program]
 class InputFormat(NamedTuple):
     """The format of an engine's stored inputs."""
 
-    name: Literal["bytes", "messages", "choices", "go"] = "bytes"
+    name: Literal["bytes", "messages", "choices", "go", "schedules"] = "bytes"
     """The format's name, which selects the minimizer's passes.
 
     Choices are displayed as the test case that they draw.
@@ -95,6 +95,10 @@ class InputFormat(NamedTuple):
         return self.name == "choices"
 
 
+PASSES_FOR_A_FIX: Final = 5
+"""The number of replays that must pass to count as a fix, if the engine repeats trials."""
+
+
 class Capabilities(NamedTuple):
     """The facts about an engine that scheduling, limits and triage depend on."""
 
@@ -105,6 +109,11 @@ class Capabilities(NamedTuple):
     is_finite: bool = False
     """Whether the engine runs a fixed list of long scenarios and then exits, instead of
     searching."""
+    repeats_trials: bool = False
+    """Whether executions are slow trials that are not deterministic.
+
+    The worker then confirms and shrinks its failures itself, and one passing replay proves nothing.
+    """
     tests_project: bool = False
     """Whether all of the user's project is under test. The subject's argument then names tests."""
     memory_limit: Literal["address-space", "resident", "engine"] = "address-space"

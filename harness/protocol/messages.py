@@ -126,6 +126,20 @@ class Sighting(NamedTuple):
     input: str
 
 
+class Reproduced(NamedTuple):
+    """A `Sighting` that the worker itself repeats in clean processes: `failed` of `tries` failed.
+
+    Each such message replaces the earlier ones with its fingerprint, until one `is_final`.
+    """
+
+    fingerprint: str
+    failure: dict[str, Any]
+    input: str
+    failed: int
+    tries: int
+    is_final: bool
+
+
 class Blocked(NamedTuple):
     """The number of additional executions that ended because the sandbox blocked an operation."""
 
@@ -229,6 +243,7 @@ Message = (
     | Progress
     | Coverage
     | Sighting
+    | Reproduced
     | Blocked
     | Growing
     | LeftOut

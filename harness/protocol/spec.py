@@ -59,6 +59,10 @@ class Spec:
     known_hangs: tuple[str, ...] = ()
     """The call paths of the hangs for which earlier workers of the job have waited a full
     timeout."""
+    known_failures: tuple[str, ...] = ()
+    """The fingerprints of stored crashes, which a worker that repeats trials need not shrink."""
+    budget_s: float = 0.0
+    """The time budget of the whole run."""
     inputs: tuple[str, ...] = ()
     """Files to run once each, in order. A replay runs only these, and a worker starts with them."""
     measure: bool = False

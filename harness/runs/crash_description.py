@@ -13,6 +13,7 @@ from fuzzfarm.harness.failures.fingerprint import blamed, title
 from fuzzfarm.harness.failures.origin import causes, with_group_calls
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.runs.events import CrashTold
+from fuzzfarm.targets.cluster import evidence
 from fuzzfarm.targets.gofuzz import values as go_values
 from fuzzfarm.targets.support.masking import hidden
 from fuzzfarm.targets.toolkit import injection, input_sequences, notes
@@ -43,6 +44,8 @@ def told(crash: Crash, job: Job, suffix: str = "") -> CrashTold:
     location = f"{_short(frame.file)}:{frame.line}" if frame and frame.file else ""
     package = job.selected.subject.package
     is_bytes = not job.usual_engine.inputs.is_choices
+    of_cluster = evidence.brief(example.failure.text)
+    details = _details(example.failure, crash.title)
     return CrashTold(
         crash=crash.id,
         title=crash.title,
@@ -56,9 +59,11 @@ def told(crash: Crash, job: Job, suffix: str = "") -> CrashTold:
         test=_test(crash, job),
         causes=_causes(example.failure, example.own),
         kind=crash.kind,
-        notes=tuple(map(_cut_line, notes.split(example.failure.text)[0][-MOST_LINES:])),
-        details=_details(example.failure, crash.title),
-        checked_at="" if location else _checked_at(example.failure),
+        notes=(*details, *of_cluster)
+        if of_cluster
+        else tuple(map(_cut_line, notes.split(example.failure.text)[0][-MOST_LINES:])),
+        details=() if of_cluster else details,
+        checked_at="" if location or of_cluster else _checked_at(example.failure),
     )
 
 

@@ -178,7 +178,7 @@ class LeftOut(NamedTuple):
 
     `kind` is `test`, `package`, `module` or `function`. It is `guidance` if tests ran without
     coverage guidance, and `names` then holds the release of Hypothesis. It is `server` if a
-    server offered no coverage.
+    server offered no coverage, and `fault` for the faults that a cluster did not get.
     """
 
     kind: str
@@ -248,6 +248,8 @@ class JobFinished(NamedTuple):
     """The number of executions that the sandbox ended, accurate to within one percent."""
     rejections: tuple[dict[str, Any], ...] = ()
     """The errors with which a function rejected input on purpose, with their counts."""
+    unit: str = "execution"
+    """The name of one execution: `schedule` for a cluster, whose `note` then has its counts."""
 
 
 class RunFinished(NamedTuple):

@@ -67,6 +67,7 @@ class Findings:
         self._suffix = suffix
         self._known: dict[tuple[str, str], _Known] = {}
         self._sightings: dict[str, Sighting] = {}
+        self._provisional: dict[tuple[str, str], Verdict] = {}
         self._jobs: dict[str, Job] = {}
         self._rulings: dict[str, Rulings] = {}
         self.found: dict[str, CrashFound] = {}
@@ -108,6 +109,26 @@ class Findings:
         self._trials.add(
             Suspect(job, fingerprint, failure, data, earlier=before), can_wait=known is not None
         )
+
+    def take(self, verdict: Verdict, *, is_final: bool) -> Iterator[CrashFound]:
+        """Store a failure that its worker reproduces itself: when it is new, and when it is final.
+
+        `settle` stores the latest verdict if the run ends in between.
+        """
+        suspect = verdict.suspect
+        key = (suspect.job.selected.name, suspect.fingerprint)
+        is_first = key not in self._known
+        known = self._known.setdefault(key, _Known(len(suspect.data)))
+        self._provisional.pop(key, None)
+        if not is_first and not is_final:
+            self._provisional[key] = verdict
+        elif event := self._store(verdict, known, replaces=verdict.tries > 0):
+            yield event
+
+    def settle(self) -> Iterator[tuple[Job, CrashFound]]:
+        """Store the failures that their workers had not finished shrinking."""
+        for verdict in list(self._provisional.values()):
+            yield from ((verdict.suspect.job, it) for it in self.take(verdict, is_final=True))
 
     def try_out(self, job: Job, data: bytes) -> None:
         """Queue an input that has not failed yet for replay. It is a crash only if it fails then.
@@ -250,7 +271,9 @@ class Findings:
     def _notice(self, text: str) -> None:
         self._notices.setdefault(text, False)
 
-    def _store(self, verdict: Verdict, known: _Known) -> CrashFound | None:
+    def _store(
+        self, verdict: Verdict, known: _Known, *, replaces: bool = False
+    ) -> CrashFound | None:
         suspect = verdict.suspect
         if not verdict.failed and suspect.failure.type in EXTERNAL:
             return None
@@ -274,8 +297,15 @@ class Findings:
         self._sightings[crash.id] = sighting
         self._jobs.setdefault(crash.id, job)
         before = self.found.get(crash.id)
-        if before is not None and not (verdict.failed and not before.failed_again):
+        if before is not None and not replaces and not (verdict.failed and not before.failed_again):
             return None
+        if not verdict.tries and job.engine.capabilities.repeats_trials:
+            # A known crash is not repeated, so its stored rate applies.
+            verdict = (
+                dataclasses.replace(verdict, failed=crash.example.failed, tries=crash.example.tries)
+                if crash.example.failed
+                else verdict
+            )
         event = CrashFound(
             crash=crash.id,
             new=accepted is None and (new if before is None else before.new),

@@ -40,6 +40,8 @@ class Facts:
     waited_s: float = 0.0
     has_work: bool = True
     """Whether the job still had work left when the run ended."""
+    is_in_trial: bool = False
+    """Whether the job was running trials, which count as executions only when they end."""
 
 
 def check(facts: Facts) -> JobNotTested | None:
@@ -56,7 +58,9 @@ def _ended_early(facts: Facts) -> Iterator[JobNotTested]:
 def _did_nothing(facts: Facts) -> Iterator[JobNotTested]:
     if facts.executions:
         return
-    if facts.has_work:
+    if facts.is_in_trial:
+        yield JobNotTested("idle", f"no trial ended in {facts.waited_s:.0f} s", "give it more time")
+    elif facts.has_work:
         cause = f"no input was run: the worker was still starting after {facts.waited_s:.0f} s"
         yield JobNotTested("idle", cause, "give it more time")
     else:

@@ -41,5 +41,5 @@ def line_of(kind: str, names: Sequence[str], reason: str) -> str:
     shown = SHOWN if sum(map(len, names[:SHOWN])) <= MAX_CHARACTERS else SHOWN_IF_LONG
     more = f" and {len(names) - shown:,} more" if len(names) > shown else ""
     subject = f"1 {kind} was" if len(names) == 1 else f"{len(names):,} {kind}s were"
-    state = "left out" if kind == "test" else "not instrumented"
+    state = "left out" if kind in ("test", "fault") else "not instrumented"
     return f"{subject} {state} ({', '.join(names[:shown])}{more}): {reason}"

@@ -43,6 +43,13 @@ def due(stored: Sequence[Crash], job: Job) -> list[Crash]:
     return sorted(mine, key=lambda crash: (len(crash.data), crash.id))[:MOST]
 
 
+def reproduced(job: Job) -> tuple[str, ...]:
+    """Return the fingerprints of the job's stored crashes that have reproduced and are not fixed."""
+    stored = crashes.crashes(Home(job.home), names_of(job)) if job.home else ()
+    mine = [it for it in stored if isinstance(it, Crash) and it.package == job.package]
+    return tuple(it.fingerprint for it in mine if it.example.failed and it.state != "fixed")
+
+
 def passed(home: Home, job: Job, crash: str, tries: int) -> Crash:
     """Record that the crash did not reproduce on the job's code, and return the updated crash."""
     trial = Trial(job.subject_version, time.time(), 0, tries, source=job.source)

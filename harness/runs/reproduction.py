@@ -8,6 +8,7 @@ import pathlib
 import time
 from collections.abc import Callable, Generator, Hashable, Iterator, Sequence
 
+from fuzzfarm.harness.engines.interface import PASSES_FOR_A_FIX
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.jobs.fork_servers import subject_of
 from fuzzfarm.harness.jobs.plan import Job
@@ -46,7 +47,8 @@ class Suspect:
     def most_tries(self) -> int:
         """The number of passing attempts after which the crash is flaky; 0 skips reproduction."""
         if self.regression:
-            return 1
+            is_random = self.job.usual_engine.capabilities.repeats_trials
+            return PASSES_FOR_A_FIX if is_random and self.stored else 1
         return self.job.selected.check.reproduction_attempts(TRIES)
 
     @property
@@ -199,6 +201,8 @@ class Trials:
             yield from self._continue_search(trial, None)
         else:
             tries = trial.tries if outcome.refused is None else trial.tries - 1
+            if trial.suspect.stored and outcome.refused is not None:
+                tries = 0  # too few replays have passed to count as a fix
             yield _not_again(trial.suspect, tries)
 
     def _is_to_fail_again(self, last: Verdict) -> bool:

@@ -36,6 +36,7 @@ def job_finished(places: Places, index: int, findings: Findings) -> JobFinished:
         note=totals.note,
         blocked_executions=totals.blocked,
         rejections=rejections.records(totals.rejections),
+        unit="schedule" if running.job.engine.capabilities.repeats_trials else "execution",
     )
 
 
@@ -69,6 +70,7 @@ def not_tested(
             idle_tests=tuple(test.test for test in running.tally.finished() if test.idle),
             waited_s=places.worked_s(index),
             has_work=not running.over,
+            is_in_trial=running.ready and job.engine.capabilities.repeats_trials,
         )
         if (problem := health.check(facts)) is not None:
             found.append((job, problem))

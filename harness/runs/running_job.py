@@ -159,6 +159,8 @@ class Running:
             farm=(sys.executable, ROOT, *job.selected.found.sys_path),
             deadly=tuple(self._deadly),
             known_hangs=self._known_hangs,
+            known_failures=self._known_failures(),
+            budget_s=self._options.budget_s,
             measure=job.lane == 1,
             executions=self._left(),
             scale=self._options.scale,
@@ -168,6 +170,13 @@ class Running:
         self.ready, self._died, self.started = False, None, True
         self._requested_s = time.monotonic()
         self.worker = Worker(job.engine.fuzz(job.setting), spec, begin=stock.begin(job))
+
+    def _known_failures(self) -> tuple[str, ...]:
+        if not self.job.engine.capabilities.repeats_trials:
+            return ()
+        from fuzzfarm.harness.runs import rechecks  # the crash store would delay other workers
+
+        return rechecks.reproduced(self.job)
 
     def begin_again(self) -> None:
         """End the worker and reset its failures, so that the next starts with new exclusions."""

@@ -89,6 +89,10 @@ def summary(heard: Heard, run: RunFinished, idle: str = "") -> Iterator[str]:
     yield from blocked_attempts(heard)
     yield from _tests(heard.tests)
     for job, end in heard.finished.items():
+        if end.unit != "execution":  # neither coverage nor speed means anything for a cluster
+            yield f"{job}: {counted(end.executions, end.unit)} in {end.active_s:.1f} s"
+            yield from (f"  {line}" for line in end.note.splitlines())
+            continue
         if end.executions and heard.tests and not end.edges and not heard.has_lost_guidance:
             continue  # a suite of scenarios, whose results are already listed
         yield from _job(job, end, heard.deaths.get(job, 0), alone=len(heard.finished) == 1)

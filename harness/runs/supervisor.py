@@ -50,6 +50,7 @@ from fuzzfarm.harness.runs.findings import Findings
 from fuzzfarm.harness.runs.instrumentation_fallback import Remedies
 from fuzzfarm.harness.runs.omissions import Omissions
 from fuzzfarm.harness.runs.options import Options, Stop
+from fuzzfarm.harness.runs.reproduction import Suspect, Verdict
 from fuzzfarm.harness.runs.resource_growth import Growth
 from fuzzfarm.harness.runs.results import job_finished, not_tested, run_finished
 from fuzzfarm.harness.runs.run_status import cause_of
@@ -127,7 +128,7 @@ class Supervisor:
         finally:
             self._places.close()
             abandoned = self._trials.abandon()
-        for job, found in self._findings.judge(abandoned):
+        for job, found in (*self._findings.settle(), *self._findings.judge(abandoned)):
             yield self._envelope(found, job)
         yield from self._remedy(0.0)
         self._findings.flush()
@@ -269,6 +270,8 @@ class Supervisor:
                 data = pathlib.Path(name).read_bytes()
                 recent = pathlib.Path(name).with_suffix(RECENT)
                 self._suspect((running.job, mark, from_record(record), data, recent))
+            case messages.Reproduced():
+                yield from self._take_reproduced(running.job, message)
             case messages.Growing():
                 self._growth.hear(running.job, message)
             case messages.LeftOut(what=kind, names=names, reason=reason):
@@ -280,6 +283,13 @@ class Supervisor:
                 self._remedies.judge(running, verdicts, damaged)
             case messages.Broke(text=text):
                 raise Broke(text)
+
+    def _take_reproduced(self, job: Job, message: messages.Reproduced) -> Iterator[Said]:
+        failure, mark = from_record(message.failure), message.fingerprint
+        suspect = Suspect(job, mark, failure, pathlib.Path(message.input).read_bytes())
+        verdict = Verdict(suspect, failure, mark, message.failed, message.tries)
+        for found in self._findings.take(verdict, is_final=message.is_final):
+            yield self._envelope(found, job)
 
     def _suspect(self, sighted: Sighted) -> None:
         """Queue a failure for reproduction.

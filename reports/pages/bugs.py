@@ -13,6 +13,7 @@ from fuzzfarm.harness.failures.fingerprint import Parts, blamed, parts
 from fuzzfarm.harness.failures.frames import Sieve
 from fuzzfarm.harness.failures.origin import origin, resolved
 from fuzzfarm.harness.runs.crash_description import preview
+from fuzzfarm.targets.cluster import evidence
 from fuzzfarm.targets.toolkit import input_sequences, notes
 from fuzzfarm.targets.toolkit.wire import dialogs
 
@@ -36,7 +37,7 @@ _MARK: Final = re.compile(r"# at (\d[\d.]{0,15}) s: (.{1,20})")
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Moment:
-    """One step of a simulated cluster, with its virtual time in seconds and the nodes involved."""
+    """One step of a cluster, with its time in seconds and the nodes involved."""
 
     step: str
     time: str
@@ -60,6 +61,8 @@ class Bug:
         self.state = crash.state if accepted is None or crash.state == "fixed" else "accepted"
         self.rank = URGENCY.index(self.state)
         self.call = blamed(self.example.failure, self.example.own)
+        self.evidence = evidence.sections(self.example.failure.text)
+        """The schedule, the operations and the logs of a real cluster, by heading."""
         head, _, rest = self.example.failure.text.partition("\n\n")
         is_case = rest and head.startswith(("Failing test case", "Falsifying example", "state = "))
         self.program = head.splitlines() if is_case else []
@@ -95,6 +98,8 @@ class Bug:
             )
         if self.program:
             return " ".join(line.strip() for line in self.program[1:-1] or self.program)
+        if schedule := self.evidence.get(evidence.SCHEDULE):
+            return " → ".join(line.partition(" ")[2] for line in schedule[1:-1]) or "no faults"
         if self.dialog:
             return " → ".join(preview(message.data) for message in self.dialog[:3])
         if self.notes:  # the input only stands for what the subject received
@@ -134,7 +139,9 @@ class Bug:
 
     @functools.cached_property
     def timeline(self) -> list[Moment]:
-        """The last steps of the test case, if it has marks from `targets.toolkit.world.marks`."""
+        """The events of a real cluster, or the last steps of a test case that has marks."""
+        if real := evidence.moments(self.example.failure.text):
+            return [Moment(text, f"{time_s:.3f}", nodes) for time_s, text, nodes in real]
         found: list[Moment] = []
         marks: list[re.Match[str]] = []
         for line in self.program:

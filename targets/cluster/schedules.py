@@ -24,9 +24,14 @@ REPAIRS: Final = ("start", "resume", "heal")
 LEADER: Final = "leader"
 """A node name that stands for the current leader, or for the first node if none is known."""
 OTHERS: Final = "others"
-"""A name in the second group of a cut that stands for all nodes outside the first."""
+"""A name in one group of a cut that stands for all nodes outside the other group."""
 CUTS: Final = ("partition", "one-way")
 """The actions that need network namespaces."""
+REPAIR_OF: Final = {
+    **dict.fromkeys(("kill", "stop", "wipe"), "start"),
+    **dict.fromkeys(CUTS, "heal"),
+    "pause": "resume",
+}
 LONGEST_S: Final = 300.0
 _NODE: Final = re.compile(rf"n[1-9]\d{{0,2}}|{LEADER}")
 
@@ -55,6 +60,8 @@ class Schedule:
     steps: tuple[Step, ...]
     end_s: float
     seed: int = 0
+    expected: str = ""
+    """The failure that a replay reports if the trial has several."""
 
     @property
     def faults(self) -> tuple[Step, ...]:
@@ -64,17 +71,20 @@ class Schedule:
     def __str__(self) -> str:
         """Return the text form."""
         lines = (f"seed {self.seed}", *self.steps, Step(self.end_s, "end"))
-        return "".join(f"{line}\n" for line in lines)
+        last = f"expect {self.expected}\n" if self.expected else ""
+        return "".join(f"{line}\n" for line in lines) + last
 
 
 def parse(text: str) -> Schedule:
     """Return the schedule for a text. Raise FarmError, naming the line, if it is malformed."""
-    seed, steps = 0, []
+    seed, expected, steps = 0, "", []
     for number, line in enumerate(text.splitlines(), 1):
         words = line.partition("#")[0].replace("|", " | ").split()
         try:
             if re.fullmatch(r"seed \d+", " ".join(words)):
                 seed = int(words[1])
+            elif line.startswith("expect "):
+                expected = line.removeprefix("expect ").strip()
             elif words:
                 steps.append(_step(words))
         except ValueError as error:
@@ -82,7 +92,7 @@ def parse(text: str) -> Schedule:
     steps.sort(key=lambda step: (step.time_s, step.action == "end"))
     if not steps or [step for step in steps if step.action == "end"] != steps[-1:]:
         raise FarmError("a schedule needs one last step such as `9.0 end`, after all others")
-    return Schedule(tuple(steps[:-1]), steps[-1].time_s, seed)
+    return Schedule(tuple(steps[:-1]), steps[-1].time_s, seed, expected)
 
 
 def _step(words: list[str]) -> Step:
@@ -100,6 +110,8 @@ def _step(words: list[str]) -> Step:
         names, targets = names[: names.index("|")], names[names.index("|") + 1 :]
     elif not names and action in FAULT_ACTIONS and action != "join":
         raise ValueError(f"name a node, as in `{action} n1`")
-    if not all(map(_NODE.fullmatch, (*names, *(it for it in targets if it != OTHERS)))):
+    if not all(
+        map(_NODE.fullmatch, (it for it in (*names, *targets) if it != OTHERS or not targets))
+    ):
         raise ValueError(f"the nodes are called n1, n2 and so on, or {LEADER}")
     return Step(time_s, action, tuple(names), tuple(targets))

@@ -60,6 +60,8 @@ class ClusterSettings:
     """The faults to inject, from `FAULTS`. The default is all that the other settings allow."""
     limits: dict[str, Any] = dataclasses.field(default_factory=dict, hash=False)
     """Time limits in seconds, by the name of a promise or scenario, in place of the defaults."""
+    parallel: int = 0
+    """The number of trials that run at once, or 0 to choose it from the cores and the nodes."""
     start_seconds: float = 30.0
     memory_mib: int = 4096
 

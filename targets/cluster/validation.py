@@ -43,6 +43,8 @@ def _of_nodes(settings: ClusterSettings) -> Iterator[str]:
         yield f"nodes = {settings.nodes} is out of range: use 1 to {MOST_NODES}"
     if not 0 < settings.start_seconds < math.inf or settings.memory_mib <= 0:
         yield "start_seconds and memory_mib must be positive"
+    if not 0 <= settings.parallel <= MOST_NODES:
+        yield f"parallel = {settings.parallel} is out of range: use 1 to {MOST_NODES}"
     if any(name.startswith("/") or ".." in name.split("/") for name in settings.files):
         yield "files are written into {dir}: use relative names without .."
     for name, text in settings.files.items():

@@ -73,6 +73,10 @@ def minimize_crash(
             mark = exact_fingerprint(crash)
             if crash.kind == "leak" and not crash.example.failure.tool:  # LSan needs one execution
                 result = minimize_leak(home, job, crash, mark)
+            elif job.usual_engine.inputs.name == "schedules":
+                from fuzzfarm.triage.minimize.schedules import minimize_schedule
+
+                result = minimize_schedule(job, crash.data, folder, mark, options, save.take)
             else:
                 result = minimize_job(job, crash.data, folder, mark, options, save.take)
         finally:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from fuzzfarm.harness.engines.interface import Capabilities, Engine, Forking
+from fuzzfarm.harness.engines.interface import Capabilities, Engine, Forking, InputFormat
 from fuzzfarm.harness.engines.python_program import REPLAY, python_program, subject_digest
 
 WORKER = "fuzzfarm.harness.engines.schedules.worker"
@@ -12,8 +12,15 @@ ENGINE = Engine(
     fuzz=python_program(WORKER),
     replay=REPLAY,
     digest=subject_digest,
+    inputs=InputFormat("schedules"),
     # The nodes run in real time, and one worker runs several trials at once.
-    capabilities=Capabilities(can_pause=False, runs_in_parallel=False),
+    capabilities=Capabilities(
+        can_pause=False,
+        runs_in_parallel=False,
+        repeats_trials=True,
+        execution_cost=1000,
+        stop_s=1.0,
+    ),
     forking=Forking(WORKER, waits_for_server=True),
     not_exportable="a fault schedule for a cluster",
 )

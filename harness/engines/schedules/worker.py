@@ -1,0 +1,146 @@
+"""The worker that tries generated fault schedules on a cluster, and shrinks those that fail."""
+
+from __future__ import annotations
+
+import dataclasses
+import os
+import signal
+import sys
+import time
+from typing import Final
+
+from fuzzfarm.harness.engines.schedules.counts import Counts
+from fuzzfarm.harness.engines.schedules.findings import Findings
+from fuzzfarm.harness.engines.schedules.pool import Pool, Result
+from fuzzfarm.harness.protocol.channel import Channel
+from fuzzfarm.harness.protocol.messages import Broke, LeftOut, Over, Progress
+from fuzzfarm.harness.protocol.spec import Spec
+from fuzzfarm.harness.workers import lifecycle
+from fuzzfarm.harness.workers.loading import Loaded
+from fuzzfarm.targets.cluster import generating, replaying
+from fuzzfarm.targets.cluster.running import can_partition
+from fuzzfarm.targets.cluster.schedules import CUTS, Schedule
+from fuzzfarm.targets.cluster.settings import ClusterSettings
+from fuzzfarm.targets.support.errors import FarmError, MissingError
+
+POLL_S: Final = 0.2
+SHRINKING_SHARE: Final = 0.5
+"""The share of the time budget that may go into shrinking."""
+MOST_REFUSALS: Final = 3
+"""The number of trials in a row that may fail to start after the cluster has worked once."""
+
+
+class Engine:
+    """The state of a worker that keeps several trials running."""
+
+    def __init__(self, spec: Spec, channel: Channel, loaded: Loaded) -> None:
+        settings: ClusterSettings = loaded.adapter
+        self._spec = spec
+        self._channel = channel
+        self._faults = _possible_faults(settings, channel)
+        self._schedules = generating.schedules(settings.nodes, self._faults, spec.seed)
+        self._at_once = replaying.trials_at_once(settings)
+        self._pool = Pool(settings, loaded.check.timeout_s)
+        self._findings = Findings(spec, channel)
+        self._counts = Counts()
+        self._generated: list[Schedule] = []
+        """The running trials that belong to the search, and not to a finding."""
+        self._shrinking_s = 0.0
+        self._refusals = 0
+        self._is_stopping = False
+
+    def fuzz(self) -> None:
+        """Try schedules until SIGTERM arrives or `Spec.executions` are done, and then exit."""
+        signal.signal(signal.SIGTERM, self._stop)
+        self._channel.say_ready()
+        while not self._is_stopping:
+            self._fill()
+            if not self._pool.running:
+                self._channel.say(Over())
+                break
+            began_s = time.monotonic()
+            for result in self._pool.finished(POLL_S):
+                if result.failures or not self._is_stopping:  # SIGTERM also ends the trials
+                    self._take(result)
+            self._shrinking_s += (time.monotonic() - began_s) * self._findings.are_open
+            self._report()
+        os._exit(0)
+
+    def _stop(self, _number: int, _frame: object) -> None:
+        self._is_stopping = True
+
+    def _fill(self) -> None:
+        """Start trials in the free slots. Findings come before the search."""
+        may_shrink = self._shrinking_s < SHRINKING_SHARE * self._spec.budget_s
+        # After a failure to start, one trial alone shows whether the load was the cause.
+        while len(self._pool.running) < (1 if self._refusals else self._at_once):
+            schedule = self._findings.next(self._pool.running, may_shrink=may_shrink)
+            if schedule is None:
+                if self._counts.schedules + len(self._generated) == self._spec.executions:
+                    return
+                schedule = next(self._schedules)
+                self._generated.append(schedule)
+            self._pool.start(schedule)
+
+    def _take(self, result: Result) -> None:
+        if result.bug:
+            self._channel.say(Broke(result.bug))
+            os._exit(lifecycle.BROKE)
+        self._refusals = self._refusals + 1 if result.refusal else 0
+        if result.refusal:
+            has_worked = self._counts.schedules > self._counts.untested.total()
+            is_hopeless = self._refusals >= MOST_REFUSALS or not (has_worked or self._pool.running)
+            if is_hopeless or not isinstance(result.refusal, MissingError):
+                raise result.refusal
+            result = dataclasses.replace(result, undecided=(str(result.refusal).split("\n")[0],))
+        is_repeat = result.schedule not in self._generated
+        if not is_repeat:
+            self._generated.remove(result.schedule)
+        self._counts.add(result, is_repeat=is_repeat)
+        self._findings.add(result)
+
+    def _report(self) -> None:
+        counts, failures = self._counts, dict(self._findings.counts)
+        self._findings.counts.clear()
+        doing = f" (shrinking, {counts.repeats} trials so far)" if self._findings.are_open else ""
+        self._channel.say(
+            Progress(
+                executions=counts.schedules,
+                slowest_s=0.0,
+                counts=failures,
+                known_hangs=(),
+                sampled=0,
+                seen=0,
+                singletons=0,
+                note=counts.note(self._faults),
+                untested=dict(counts.untested),
+                scenario=f"{counts.schedules + (not doing)}{doing}",
+            )
+        )
+
+
+def _possible_faults(settings: ClusterSettings, channel: Channel) -> tuple[str, ...]:
+    """Return the faults that this machine can inject, and report the others as left out."""
+    allowed = generating.allowed_faults(settings)
+    if not allowed:
+        raise FarmError(
+            f"a single node cannot have the faults {', '.join(settings.faults)}: add nodes"
+        )
+    cuts = () if can_partition() else tuple(it for it in allowed if it in CUTS)
+    if cuts == allowed:
+        raise MissingError(f"all of its faults cut the network, but {replaying.NO_NAMESPACES}")
+    if cuts:
+        channel.say(LeftOut("fault", cuts, replaying.NO_NAMESPACES))
+    return tuple(it for it in allowed if it not in cuts)
+
+
+DRIVE = lifecycle.Drive(Engine)
+
+
+def main(arguments: list[str]) -> int:
+    """Run the job in the spec file named by the only argument."""
+    return lifecycle.main(arguments, DRIVE)
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))
