@@ -9,8 +9,8 @@ from collections.abc import Sequence
 from fuzzfarm.harness.crashes import rulings
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.crash import Crash, Trial, of, tried
-from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.engines.interface import PASSES_FOR_A_FIX
+from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import replay_cases
 from fuzzfarm.harness.jobs.replay_cases import Case
 from fuzzfarm.targets.discovery.registry import Registry

@@ -44,7 +44,7 @@ def due(stored: Sequence[Crash], job: Job) -> list[Crash]:
 
 
 def reproduced(job: Job) -> tuple[str, ...]:
-    """Return the fingerprints of the job's stored crashes that have reproduced and are not fixed."""
+    """Return the fingerprints of the job's crashes that have reproduced and are not fixed."""
     stored = crashes.crashes(Home(job.home), names_of(job)) if job.home else ()
     mine = [it for it in stored if isinstance(it, Crash) and it.package == job.package]
     return tuple(it.fingerprint for it in mine if it.example.failed and it.state != "fixed")

@@ -21,6 +21,7 @@ from fuzzfarm.harness.runs import events
 from fuzzfarm.harness.tests import cli_page
 from fuzzfarm.harness.tests.cli_page import GROUPS, group
 from fuzzfarm.reports.nightly import jobs as nightly
+from fuzzfarm.targets.cluster.settings import ClusterSettings
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support import credentials, project
 from fuzzfarm.targets.support.errors import FarmError, MissingError
@@ -174,6 +175,7 @@ def test_every_command_and_option_has_help(program: str) -> None:
         ("sandbox", dataclasses.fields(permissions.Settings)),
         ("secrets", dataclasses.fields(credentials.Settings)),
         ("servers", dataclasses.fields(ServerSettings)),
+        ("clusters", dataclasses.fields(ClusterSettings)),
     ],
 )
 def test_every_setting_is_documented(page, keys) -> None:

@@ -28,9 +28,10 @@ def allowed_faults(settings: ClusterSettings) -> tuple[str, ...]:
     """Return the faults that the user lists, or else those that the cluster must tolerate."""
     # A node that forgets its votes and its log may legitimately break the other promises.
     may_forget = set(settings.promises) <= {"membership", "convergence"}
+    can_join = bool(settings.join or settings.admit or settings.arguments.get("join"))
     is_legitimate = {
-        "wipe": bool(settings.join) and may_forget,
-        "join": bool(settings.join),
+        "wipe": can_join and may_forget,
+        "join": can_join,
         "leave": bool(settings.leave),
     }
     wanted = settings.faults or [it for it in FAULTS if is_legitimate.get(it, True)]

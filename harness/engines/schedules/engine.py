@@ -19,7 +19,7 @@ ENGINE = Engine(
         runs_in_parallel=False,
         repeats_trials=True,
         execution_cost=1000,
-        stop_s=1.0,
+        stop_s=2.0,
     ),
     forking=Forking(WORKER, waits_for_server=True),
     not_exportable="a fault schedule for a cluster",

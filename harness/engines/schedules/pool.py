@@ -7,6 +7,7 @@ import dataclasses
 import multiprocessing.connection
 import os
 import signal
+import sys
 import time
 import traceback
 from collections.abc import Iterator
@@ -68,7 +69,7 @@ class Pool:
         pid = os.fork()
         if pid == 0:
             try:
-                signal.signal(signal.SIGTERM, signal.SIG_DFL)
+                signal.signal(signal.SIGTERM, _unwind)
                 limits.die_with_parent()
                 channel.disconnect()
                 writer.send(_tried(self._settings, schedule))
@@ -90,6 +91,20 @@ class Pool:
             os.kill(fork.pid, signal.SIGKILL)
             os.waitpid(fork.pid, 0)
             yield result
+
+    def close(self, wait_s: float) -> None:
+        """Ask the running trials to end, and give them up to `wait_s` to clean up."""
+        deadline_s = time.monotonic() + wait_s
+        for fork in self._forks.values():
+            os.kill(fork.pid, signal.SIGTERM)
+        for reader in self._forks:
+            reader.poll(max(deadline_s - time.monotonic(), 0.0))
+
+
+def _unwind(_number: int, _frame: object) -> None:
+    """End a trial through its `finally` blocks, which a second signal must not interrupt."""
+    signal.signal(signal.SIGTERM, signal.SIG_IGN)
+    sys.exit()
 
 
 def _tried(settings: ClusterSettings, schedule: Schedule) -> Result:

@@ -24,6 +24,7 @@ from fuzzfarm.targets.cluster.settings import ClusterSettings
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 
 POLL_S: Final = 0.2
+CLEAN_UP_S: Final = 1.5
 SHRINKING_SHARE: Final = 0.5
 """The share of the time budget that may go into shrinking."""
 MOST_REFUSALS: Final = 3
@@ -53,6 +54,13 @@ class Engine:
         """Try schedules until SIGTERM arrives or `Spec.executions` are done, and then exit."""
         signal.signal(signal.SIGTERM, self._stop)
         self._channel.say_ready()
+        try:
+            self._search()
+        finally:
+            self._pool.close(CLEAN_UP_S)
+        os._exit(0)
+
+    def _search(self) -> None:
         while not self._is_stopping:
             self._fill()
             if not self._pool.running:
@@ -64,7 +72,6 @@ class Engine:
                     self._take(result)
             self._shrinking_s += (time.monotonic() - began_s) * self._findings.are_open
             self._report()
-        os._exit(0)
 
     def _stop(self, _number: int, _frame: object) -> None:
         self._is_stopping = True
