@@ -10,8 +10,10 @@ from typing import Final
 
 from fuzzfarm.targets.cluster.nodes.placeholders import NAMES as PLACEHOLDERS
 from fuzzfarm.targets.cluster.settings import FAULTS, PROMISES, ROLES, ClusterSettings
+from fuzzfarm.targets.cluster.suite import THRESHOLDS
 
 MOST_NODES: Final = 50
+_LIMITS: Final = (*PROMISES, *THRESHOLDS, "step-down", "start")
 _COMMANDS: Final = ("command", "sidecar", "setup", "admit", "join", "leave", "members", "leader")
 _PLACEHOLDER: Final = re.compile(r"(?<![$%{])\{(\w+)\}")
 """A word in braces, unless it belongs to the syntax of a shell, of curl or of a Go template."""
@@ -32,7 +34,9 @@ def mistakes(settings: ClusterSettings) -> Iterator[str]:
         if fault not in FAULTS:
             yield f'the fault "{fault}" is unknown: {_choice(fault, FAULTS)}'
     for name, limit in settings.limits.items():
-        if type(limit) not in (int, float) or not 0 < limit < math.inf:
+        if name not in _LIMITS:
+            yield f"limits.{name} is unknown: {_choice(name, _LIMITS)}"
+        elif type(limit) not in (int, float) or not 0 < limit < math.inf:
             yield f"limits.{name} = {limit!r} is not a time: give a positive number of seconds"
 
 
