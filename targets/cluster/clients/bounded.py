@@ -16,6 +16,10 @@ from fuzzfarm.targets.support.errors import FarmError, one_line
 _Request = tuple[str, tuple[str, ...]] | None
 
 
+class NotConnected(Rejected):
+    """An operation was never sent, because no connection could be made."""
+
+
 class BoundedClient:
     """A client whose calls raise only Rejected, Unreachable or FarmError.
 
@@ -103,4 +107,4 @@ def _translated(error: BaseException, reference: str, method: str) -> Exception:
     if reference and (bug := user_class.bug_in(reference, method, error)):
         return bug
     text = f"{type(error).__name__}: {one_line(error)}"
-    return Rejected(text) if method == "__init__" else Unreachable(text)
+    return NotConnected(text) if method == "__init__" else Unreachable(text)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Final
 
+from fuzzfarm.targets.cluster.clients.bounded import NotConnected
 from fuzzfarm.targets.cluster.clients.locations import Location
 from fuzzfarm.targets.cluster.interfaces import Rejected, Unreachable
 from fuzzfarm.targets.kv.talk import Closed, Hung, Refusal, Reply, Talk
@@ -82,7 +83,7 @@ class RespClient:
                 connection = Talk(server, self._seconds)
                 self._prepare(connection, is_local)
             except (Closed, Hung) as error:
-                raise Rejected(f"cannot connect to {server[0]}:{server[1]}: {error}") from None
+                raise NotConnected(f"port {server[1]}: {error}") from None
             self._connections[server, is_local] = connection
         return self._connections[server, is_local]
 
@@ -95,7 +96,7 @@ class RespClient:
         for command in commands:
             reply = connection.ask(*map(str.encode, command))
             if isinstance(reply, Refusal):
-                raise Rejected(f"{command[0]} fails: {reply.decode(errors='replace')}")
+                raise NotConnected(f"{command[0]} fails: {reply.decode(errors='replace')}")
         if is_local:
             connection.ask(b"READONLY")  # only a sharded cluster needs this, and others reject it
 

@@ -1,0 +1,1 @@
+"""The checks of the promises that a cluster's settings make."""
