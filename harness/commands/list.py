@@ -66,7 +66,7 @@ def _servers(known: Registry, broken: list[dict[str, str]]) -> list[dict[str, An
 
 def _clusters(known: Registry, broken: list[dict[str, str]]) -> list[dict[str, Any]]:
     """Return the records of the project's clusters. Add an error to `broken`."""
-    from fuzzfarm.targets.discovery.cluster_subjects import own_selections
+    from fuzzfarm.targets.cluster.describing import own_selections
 
     is_available = "cluster" in known.found and known.found["cluster"].built_in
     return _configured("cluster", own_selections, broken) if is_available else []

@@ -15,7 +15,8 @@ from fuzzfarm.harness.jobs.interpreter import Environment
 from fuzzfarm.harness.jobs.other_release import with_other_release
 from fuzzfarm.harness.protocol import subjects
 from fuzzfarm.harness.protocol.spec import Spec
-from fuzzfarm.targets.discovery import cluster_subjects, server_subjects
+from fuzzfarm.targets.cluster import describing as clusters
+from fuzzfarm.targets.discovery import server_subjects
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.discovery.requirements import PROGRAM, installed, require
 from fuzzfarm.targets.discovery.selection import Selected, select
@@ -136,7 +137,7 @@ class Job:
 
             entry = server_subjects.entry_of(self.selected.subject)
             return digest(entry) if entry and entry.command else ""
-        if cluster := cluster_subjects.entry_of(self.selected.subject):
+        if cluster := clusters.entry_of(self.selected.subject):
             from fuzzfarm.harness.engines.server_digest import cluster_digest
 
             return cluster_digest(cluster)

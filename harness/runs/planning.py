@@ -19,7 +19,8 @@ from fuzzfarm.harness.runs import code_options, libfuzzer_arguments
 from fuzzfarm.harness.runs.corpora import is_traced
 from fuzzfarm.harness.runs.options import ENDLESS_S, Options, new_name
 from fuzzfarm.harness.runs.request import RunRequest
-from fuzzfarm.targets.discovery import attached_servers, cluster_subjects
+from fuzzfarm.targets.cluster import describing as clusters
+from fuzzfarm.targets.discovery import attached_servers
 from fuzzfarm.targets.discovery.own_code import Options as CodeOptions
 from fuzzfarm.targets.discovery.own_code import short_form, suite_of
 from fuzzfarm.targets.discovery.patterns import names_in, with_fault
@@ -125,7 +126,7 @@ def selected(
                 warn(line)
         selections = (*selections, *code)
     if not selections and not suites:  # a cluster cannot share a worker slot with other jobs
-        selections = cluster_subjects.own_selections()
+        selections = clusters.own_selections()
     if not selections and not suites:
         raise FarmError(
             "nothing is selected, and this project has no targets: name a built-in target (fuzz "

@@ -15,7 +15,7 @@ TARGET = Target(
             adapter=f"{ME}.settings:from_record",
             summary="your own cluster, as [tool.fuzzfarm.clusters.NAME] describes it",
             argument="NAME",
-            describe="fuzzfarm.targets.discovery.cluster_subjects:described",
+            describe=f"{ME}.describing:described",
         ),
     },
     checks={

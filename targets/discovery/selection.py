@@ -8,7 +8,7 @@ import fnmatch
 import re
 from collections.abc import Collection, Iterable
 
-from fuzzfarm.targets.discovery import attached_servers, cluster_subjects, server_subjects
+from fuzzfarm.targets.discovery import attached_servers, cluster_tables, server_subjects
 from fuzzfarm.targets.discovery.patterns import FORM, Pattern, is_glob, parse
 from fuzzfarm.targets.discovery.registry import Found, Registry
 from fuzzfarm.targets.discovery.server_subjects import SUBJECT
@@ -133,14 +133,14 @@ def _is_wanted(pattern: Pattern, name: str, check: Check) -> bool:
 
 def _of_cluster(pattern: Pattern, targets: list[Found]) -> Pattern | None:
     """Return the pattern for the cluster that `cluster@NAME` names, or None for other targets."""
-    if is_glob(pattern.target) or not cluster_subjects.takes_clusters(targets[0].target):
+    if pattern.target != cluster_tables.NAME or not targets[0].built_in:
         return None
     if pattern.argument or pattern.fault or pattern.version or is_glob(pattern.subject or ""):
         return None
-    names = [pattern.subject] if pattern.subject else cluster_subjects.names() or ["NAME"]
+    names = [pattern.subject] if pattern.subject else [*cluster_tables.tables()[1]] or ["NAME"]
     if len(names) > 1:
         raise FarmError(f"name a cluster: {', '.join(f'{pattern.text}@{it}' for it in names)}")
-    return dataclasses.replace(pattern, subject=cluster_subjects.SUBJECT, argument=names[0])
+    return dataclasses.replace(pattern, subject=cluster_tables.NAME, argument=names[0])
 
 
 def _of_server(pattern: Pattern, targets: list[Found], registry: Registry) -> Pattern:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 import os
+import pathlib
 import signal
 import sys
 import time
@@ -12,6 +13,7 @@ from typing import Final
 from fuzzfarm.harness.engines.schedules.counts import Counts
 from fuzzfarm.harness.engines.schedules.findings import Findings
 from fuzzfarm.harness.engines.schedules.pool import Pool, Result
+from fuzzfarm.harness.protocol import last_input
 from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.messages import Broke, LeftOut, Over, Progress
 from fuzzfarm.harness.protocol.spec import Spec
@@ -38,6 +40,8 @@ class Engine:
         settings: ClusterSettings = loaded.adapter
         self._spec = spec
         self._channel = channel
+        # It stays empty: if the worker dies, no schedule is to blame.
+        last_input.create(pathlib.Path(spec.folder), 0)
         self._faults = _possible_faults(settings, channel)
         self._schedules = generating.schedules(settings.nodes, self._faults, spec.seed)
         self._at_once = replaying.trials_at_once(settings)

@@ -9,7 +9,8 @@ import pytest
 
 from fuzzfarm.harness.engines.server_digest import cluster_digest
 from fuzzfarm.harness.runs.job_names import shortened
-from fuzzfarm.targets.discovery import cluster_subjects, registry
+from fuzzfarm.targets.cluster import describing
+from fuzzfarm.targets.discovery import registry
 from fuzzfarm.targets.discovery.selection import select
 from fuzzfarm.targets.support.errors import FarmError
 
@@ -62,20 +63,20 @@ def test_the_example_of_the_manual_selects_one_job(tmp_path, text):
 def test_a_mistake_gets_one_line(write, changes, message):
     write(**changes)
     with pytest.raises(FarmError, match=re.escape(message)) as raised:
-        cluster_subjects.entry_named("a")
+        describing.entry_named("a")
     assert "\n" not in str(raised.value)
 
 
 def test_the_braces_of_other_languages_are_no_placeholders(write):
     write(command="""["sh", "-c", "echo ${HOME} | awk '{print}'", "%{http_code}", "{{end}}"]""")
-    assert cluster_subjects.own_selections() == ("cluster@a",)
+    assert describing.own_selections() == ("cluster@a",)
 
 
 def test_the_digest_follows_the_programs_and_the_settings(write, tmp_path):
     def digest(program, **changes):
         (tmp_path / "server").write_bytes(b"\x7fELF" + program)
         write(**changes)
-        return cluster_digest(cluster_subjects.entry_named("a"))
+        return cluster_digest(describing.entry_named("a"))
 
     assert digest(b"1") == digest(b"1")
     assert len({digest(b"1"), digest(b"2"), digest(b"1", nodes="5")}) == 3

@@ -3,47 +3,33 @@
 from __future__ import annotations
 
 import dataclasses
-import pathlib
 import re
-from collections.abc import Mapping
-from typing import Any, Final
 
 from fuzzfarm.targets.cluster import TARGET
 from fuzzfarm.targets.cluster.settings import TABLE, ClusterSettings, from_record
+from fuzzfarm.targets.discovery import cluster_tables
+from fuzzfarm.targets.discovery.cluster_tables import NAME
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.support.project import find_project
 from fuzzfarm.targets.support.settings_tables import read
-from fuzzfarm.targets.toolkit.kinds import Described, Subject, Target
-
-SUBJECT: Final = "cluster"
-
-
-def takes_clusters(target: Target) -> bool:
-    """Return whether a target is the built-in `cluster`, and not a user's with that name."""
-    return target is TARGET
+from fuzzfarm.targets.toolkit.kinds import Described, Subject
 
 
 def entry_of(subject: Subject) -> ClusterSettings | None:
     """Return the settings of a subject that is a cluster, and None for any other."""
     settings = subject.described.settings if subject.described else {}
-    return from_record(settings) if SUBJECT in settings else None
-
-
-def names() -> list[str]:
-    """Return the names of the project's clusters."""
-    return list(_tables()[1])
+    return from_record(settings) if NAME in settings else None
 
 
 def own_selections() -> tuple[str, ...]:
     """Return a selection for each of the project's clusters. Raise FarmError for a mistake."""
-    return tuple(f"{SUBJECT}@{entry_named(name).name}" for name in names())
+    return tuple(f"{NAME}@{entry_named(name).name}" for name in cluster_tables.tables()[1])
 
 
 def entry_named(name: str) -> ClusterSettings:
     """Return the settings of a cluster. Raise FarmError if they are missing or have a mistake."""
     from fuzzfarm.targets.cluster.validation import mistakes  # most commands never need it
 
-    file, tables = _tables()
+    file, tables = cluster_tables.tables()
     if name not in tables:
         add = f"describe it in [{TABLE}.{name}] in pyproject.toml (see docs/clusters.md)"
         fix = f"choose from {', '.join(tables)}" if tables else add
@@ -62,15 +48,7 @@ def described(name: str) -> Subject:
     entry = entry_named(name)
     facts = Described(
         project=f"cluster {name}",
-        settings={SUBJECT: dataclasses.asdict(entry)},
+        settings={NAME: dataclasses.asdict(entry)},
         folders=(entry.project,),
     )
-    return dataclasses.replace(TARGET.subjects[SUBJECT], describe=None, described=facts)
-
-
-def _tables() -> tuple[pathlib.Path, Mapping[str, Any]]:
-    file, table = find_project(pathlib.Path.cwd()) or (pathlib.Path("pyproject.toml"), {})
-    clusters = table.get("clusters", {})
-    if not isinstance(clusters, Mapping) or not all(type(it) is dict for it in clusters.values()):
-        raise FarmError(f"{file}: each cluster needs a table with its name: write [{TABLE}.NAME]")
-    return file, clusters
+    return dataclasses.replace(TARGET.subjects[NAME], describe=None, described=facts)
