@@ -33,14 +33,15 @@ def eventually(function):
 
 
 def ask(node, request="state"):
-    def once():
+    def once(text, seconds):
         with socket.socket(type=socket.SOCK_DGRAM) as client:
-            client.settimeout(30)
+            client.settimeout(seconds)
             client.connect((node.address, relay_node.PORT))
-            client.send(request.encode())
+            client.send(text.encode())
             return json.loads(client.recv(4096))
 
-    return eventually(once)
+    eventually(lambda: once("state", 0.1))  # only this request is safe to repeat
+    return once(request, 60)
 
 
 def starts(node):
