@@ -14,8 +14,8 @@ SCHEDULE: Final = "Fault schedule:"
 OPERATIONS: Final = "Operations that contradict each other:"
 TIMELINE: Final = "Timeline:"
 LOG: Final = "Log of "
-SHOWN_LOG_LINES: Final = 4
-SHOWN_LOGS: Final = 5
+SHOWN_LOG_LINES: Final = 3
+SHOWN_LOGS: Final = 6
 SHOWN_EVENTS: Final = 20
 SHOWN_COLUMNS: Final = 200
 MOST_EVENTS: Final = 60
@@ -73,7 +73,8 @@ def brief(text: str) -> list[str]:
     shown[TIMELINE] = [f"{it[1]:>6} s  {it[2]}" for it in events if it]
     involved = {*" ".join(parts.get(OPERATIONS, ())).split()}
     logs = sorted(
-        (it for it in parts if it.startswith(LOG)), key=lambda it: _node(it) not in involved
+        (it for it in parts if it.startswith(LOG)),
+        key=lambda it: involved.isdisjoint(_node(it).split()),
     )
     for heading in logs[:SHOWN_LOGS]:
         shown[f"End of the log of {_node(heading)}:"] = parts[heading][-SHOWN_LOG_LINES:]

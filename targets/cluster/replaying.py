@@ -44,9 +44,7 @@ def errors(schedule: Schedule, verdict: Verdict) -> dict[str, Violation]:
     for broken in verdict.broken:
         key = f"{broken.promise}: {broken.summary}"
         if key not in found:
-            found[key] = Violation(key)
-            # The detail has a line of its own, which keeps it out of the crash's title.
-            found[key].args = (f"{key}\n  {broken.detail}".rstrip(),)
+            found[key] = Violation(key, broken.detail)
             found[key].add_note(
                 evidence.written(schedule, verdict, broken.operations, LOG_CHARACTERS)
             )

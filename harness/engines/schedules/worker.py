@@ -57,6 +57,7 @@ class Engine:
     def fuzz(self) -> None:
         """Try schedules until SIGTERM arrives or `Spec.executions` are done, and then exit."""
         signal.signal(signal.SIGTERM, self._stop)
+        self._report()  # the first progress line must not be about coverage
         self._channel.say_ready()
         try:
             self._search()
@@ -113,7 +114,7 @@ class Engine:
     def _report(self) -> None:
         counts, failures = self._counts, dict(self._findings.counts)
         self._findings.counts.clear()
-        doing = f" (shrinking, {counts.repeats} trials so far)" if self._findings.are_open else ""
+        doing = " (confirming and shrinking)" if self._findings.are_open else ""
         self._channel.say(
             Progress(
                 executions=counts.schedules,
