@@ -94,6 +94,8 @@ def summary(heard: Heard, run: RunFinished, idle: str = "") -> Iterator[str]:
             yield from (f"  {line}" for line in end.note.splitlines())
             continue
         if end.executions and heard.tests and not end.edges and not heard.has_lost_guidance:
+            if end.note:
+                yield f"{job}: {end.note}"
             continue  # a suite of scenarios, whose results are already listed
         yield from _job(job, end, heard.deaths.get(job, 0), alone=len(heard.finished) == 1)
         if job not in heard.not_tested and (end.edges or not heard.has_lost_guidance):

@@ -19,6 +19,8 @@ from fuzzfarm.harness.workers.watchdog import Watch
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import remarks
 
+NO_VERDICT = "no verdict: "
+"""The start of the result of an execution that ended undecided."""
 REPORT_S = 0.5
 """The wall-clock seconds between two progress messages."""
 
@@ -112,7 +114,7 @@ class Executions:
         try:
             if self._keeper.is_blocked(error):
                 if servers.is_undecided(error):
-                    return f"no verdict: {error}", ""
+                    return f"{NO_VERDICT}{error}", ""
                 return "stopped because the sandbox blocked an operation", ""
             self._keeper.keep(error, data)
             return None, self._keeper.mark_of(error)

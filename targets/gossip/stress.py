@@ -6,30 +6,16 @@ from collections.abc import Callable, Mapping
 from types import MappingProxyType
 from typing import Any, Final
 
+from fuzzfarm.targets.cluster.suite.views import SAMPLE
+from fuzzfarm.targets.cluster.suite.waiting import MARKS
+from fuzzfarm.targets.gossip import real_stress
+from fuzzfarm.targets.gossip.messages import ENTRIES_STAY, too_slow, violation
 from fuzzfarm.targets.gossip.subjects import Implementation
-from fuzzfarm.targets.toolkit import machine_load, scenario
-from fuzzfarm.targets.toolkit.oracles import Violation
-from fuzzfarm.targets.toolkit.world.hosts import STEP_S, Host, World
-from fuzzfarm.targets.toolkit.world.namespaces import real_world
-from fuzzfarm.targets.toolkit.world.real_sockets import RealWorld
+from fuzzfarm.targets.toolkit import scenario
+from fuzzfarm.targets.toolkit.world.hosts import Host, World
 
-MARKS: Final = (0.5, 0.9)
-"""The fractions of progress whose times are reported in addition to the total time."""
-SAMPLE: Final = 100
-"""The number of entries that are polled until every node has them; then all entries are checked."""
 SETTLED_S: Final = 60.0
 """The virtual seconds of warm-up after which the failure detector has enough samples to be fast."""
-
-
-_GOALS: Final = {
-    "agreeing who is there": "agreeing on the membership",
-    "telling an entry": "replicating an entry",
-    "noticing a death": "detecting a crashed node",
-    "agreeing behind churn": "agreeing on the membership after churn",
-    "telling entries": "replicating entries",
-    "telling many entries": "replicating many entries",
-}
-"""The message text for each goal that a scenario waits for, by its text in crash keys."""
 
 
 class Cluster:
@@ -81,7 +67,6 @@ class Cluster:
 
         Raise a violation if that takes longer than `limit_s` seconds.
         """
-        goal = _GOALS.get(what, what)
         began_s, passed_s = self.world.loop.time(), dict.fromkeys(MARKS, 0.0)
 
         def holds() -> bool:
@@ -91,35 +76,11 @@ class Cluster:
                     passed_s[mark] = self.world.loop.time() - began_s
             return now >= 1
 
-        if isinstance(self.world, RealWorld):
-            took_s = self._waits_in_real_time(goal, holds, limit_s)
-        else:
-            took_s = self.world.waits(holds, limit_s)
+        took_s = self.world.waits(holds, limit_s)
         if took_s is None:
-            raise Violation(
-                f"gossip: {goal} takes too long",
-                f"more than {limit_s:g} s",
-                key=f"gossip: {what} takes too long",
-            )
+            raise too_slow(what, f"more than {limit_s:g} s")
         marks = ", ".join(f"{mark:.0%} {at_s:.1f} s" for mark, at_s in passed_s.items())
         return f"after {took_s:.1f} s ({marks})"
-
-    def _waits_in_real_time(
-        self, what: str, holds: Callable[[], bool], limit_s: float
-    ) -> float | None:
-        """Return the seconds until `holds` is true, or None after a timeout that load does not
-        explain.
-        """
-        began_s, deadline = (
-            self.world.loop.time(),
-            machine_load.Deadline(limit_s, f"{what} went on"),
-        )
-        while not holds():
-            if deadline.is_over(self.world.loop.time() - began_s):
-                return None
-            self.world.run(STEP_S)
-        deadline.require_measured()
-        return self.world.loop.time() - began_s
 
 
 def _chain(cluster: Cluster, scale: float) -> str:
@@ -137,11 +98,7 @@ def _death(cluster: Cluster, _scale: float) -> str:
     cluster.kill(host)
     told = cluster.within("noticing a death", cluster.agreeing, 30.0)
     if any(node.store.get("x") is not None for node in cluster.nodes.values()):
-        raise Violation(
-            "gossip: the entries of a dead member are still readable",
-            "x",
-            key="gossip: entries of a member that is gone stay",
-        )
+        raise violation(ENTRIES_STAY, "x")
     return f"the killed node and its entries are gone from all nodes {told}"
 
 
@@ -178,7 +135,7 @@ SCENARIOS: Final[Mapping[str, Callable[[Cluster, float], str]]] = MappingProxyTy
     {"chain": _chain, "death": _death, "churn": _churn, "many": _many}
 )
 REAL: Final = "real-"
-"""The name prefix of the scenarios that run on real sockets."""
+"""The name prefix of the scenarios in which the nodes are real programs."""
 
 
 def check(data: bytes, subject: Implementation) -> str:
@@ -187,8 +144,8 @@ def check(data: bytes, subject: Implementation) -> str:
     Return its measurements or raise a violation.
     """
     name, scale = scenario.read(data, (*SCENARIOS, *map(REAL.__add__, SCENARIOS)), largest=10)
-    play = SCENARIOS[name.removeprefix(REAL)]
-    with real_world(seed=1) if name.startswith(REAL) else World(seed=1) as world:
-        told = play(Cluster(world, subject), scale)
-        where = f", {world.where}" if isinstance(world, RealWorld) else ""
-        return f"{told}, {world.network.sent_bytes / 1e6:.1f} MB sent{where}"
+    if name.startswith(REAL):
+        return real_stress.play(name.removeprefix(REAL), scale)
+    with World(seed=1) as world:
+        told = SCENARIOS[name](Cluster(world, subject), scale)
+        return f"{told}, {world.network.sent_bytes / 1e6:.1f} MB sent"

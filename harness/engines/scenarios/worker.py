@@ -9,7 +9,7 @@ from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.messages import Test
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.workers import lifecycle
-from fuzzfarm.harness.workers.executions import Executions
+from fuzzfarm.harness.workers.executions import NO_VERDICT, Executions
 from fuzzfarm.harness.workers.loading import Loaded
 from fuzzfarm.targets.toolkit import machine_load, remarks
 from fuzzfarm.targets.toolkit.kinds import Suite
@@ -49,9 +49,9 @@ class Engine:
     def _run(self, name: str) -> None:
         """Run one scenario and report its result."""
         began_s = time.monotonic()
-        idle = False
         try:
             result, failure = self._executions.run(f"{name} {self._scale:g}".encode())
+            idle = str(result).startswith(NO_VERDICT)
         except machine_load.MachineBusyError as error:
             remarks.untested(machine_load.REASON)
             result, failure, idle = error, "", True

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+import contextlib
 import functools
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from typing import Final
 
 from fuzzfarm.targets.cluster.interfaces import Cluster
@@ -48,9 +49,17 @@ def run(settings: ClusterSettings, play: Callable[[Cluster, float], str], scale:
 
 
 def _play(play: Callable[[Cluster, float], str], scale: float, cluster: Cluster) -> str:
-    try:
+    with explained(cluster):
         measurements = play(cluster, scale)
         cluster.require_alive()
+    return measurements
+
+
+@contextlib.contextmanager
+def explained(cluster: Cluster) -> Iterator[None]:
+    """Add the timeline and the end of each node's log to a failure, as notes."""
+    try:
+        yield
     except FarmError:
         raise  # a mistake in the settings or a busy machine, which one line explains
     except Exception as error:
@@ -60,4 +69,3 @@ def _play(play: Callable[[Cluster, float], str], scale: float, cluster: Cluster)
             if lines := log.splitlines()[-LOG_LINES:]:
                 error.add_note("\n  | ".join([f"log of {name}:", *lines]))
         raise
-    return measurements

@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 import contextlib
+import dataclasses
 import functools
 from collections.abc import Mapping
 from typing import Final
 
 from fuzzfarm.targets.cluster.clients import access
+from fuzzfarm.targets.cluster.generating import allowed_faults
 from fuzzfarm.targets.cluster.interfaces import Cluster, Node
+from fuzzfarm.targets.cluster.promises import polling
 from fuzzfarm.targets.cluster.settings import ClusterSettings
 from fuzzfarm.targets.cluster.suite import views
 from fuzzfarm.targets.cluster.suite.needs import Scenario
@@ -40,7 +43,8 @@ def ten_nodes(cluster: Cluster, scale: float) -> str:
         cluster.found(count)
         how = "that started together"
     wait(cluster, ANSWERS, functools.partial(_silence, cluster))
-    return f"{count} nodes {how} agree {_agree(cluster, AGREED)}"
+    started = f"{count} nodes {how} are up in {cluster.now_s():.1f} s"
+    return f"{started}, and agree {_agree(cluster, AGREED)}"
 
 
 def detection(cluster: Cluster, scale: float) -> str:
@@ -87,7 +91,7 @@ def churn(cluster: Cluster, scale: float) -> str:
         for node in victims:
             cluster.start(node)
     wait(cluster, ANSWERS, functools.partial(_silence, cluster))
-    nodes = len(views.running(cluster))
+    nodes = len(polling.running(cluster))
     results = [f"{len(victims)} killed and {f'{early + late} added' if grows else 'restarted'}"]
     if "membership" in promises:
         results.append(f"{nodes} nodes agree {_agree(cluster, AGREED_AFTER_CHURN)}")
@@ -127,13 +131,16 @@ def _found(cluster: Cluster, count: int) -> None:
 
 
 def _agree(cluster: Cluster, goal: Goal) -> Reached:
-    return wait(cluster, goal, functools.partial(views.membership, cluster))
+    def poll() -> Pending | None:
+        pending = views.members(cluster)
+        # Which view is wrong at the limit is a matter of chance, so the goal names the crash.
+        return pending and dataclasses.replace(pending, failure="")
+
+    return wait(cluster, goal, poll)
 
 
 def _can_grow(settings: ClusterSettings) -> bool:
-    if settings.faults:
-        return "join" in settings.faults
-    return bool(settings.join or settings.admit or "join" in settings.arguments)
+    return "join" in allowed_faults(settings)
 
 
 def _grow(cluster: Cluster, count: int, *, chain: bool = False) -> None:
@@ -144,7 +151,7 @@ def _grow(cluster: Cluster, count: int, *, chain: bool = False) -> None:
             cluster.start(node)
             wait(cluster, ANSWERS, functools.partial(_silence, cluster))
         else:
-            cluster.start(node, cluster.nodes[-2:] if chain else [*views.running(cluster), node])
+            cluster.start(node, cluster.nodes[-2:] if chain else [*polling.running(cluster), node])
 
 
 def _silence(cluster: Cluster) -> Pending | None:
@@ -156,8 +163,8 @@ def _silence(cluster: Cluster) -> Pending | None:
         with contextlib.closing(access.connect(cluster, node)) as client:
             return client.read_local("churn-0")
 
-    _, silent = views.ask_each(views.running(cluster), ask)
-    return Pending("; ".join(silent)) if silent else None
+    _, errors = polling.ask_all(cluster, ask)
+    return Pending(polling.describe(errors)) if errors else None
 
 
 SCENARIOS: Final = {

@@ -1,87 +1,72 @@
-"""The suite `members`, which runs Hypothesis-generated failures against real clusters."""
+"""The suite `members`, which runs random failures against real clusters."""
 
 from __future__ import annotations
 
-import pathlib
-import shutil
-from typing import Final
+import functools
+import random
+from collections.abc import Callable
+from typing import Final, TypeVar
 
-from hypothesis import HealthCheck, Phase, seed, settings
-from hypothesis.errors import Flaky
-from hypothesis.stateful import run_state_machine_as_test
-
-from fuzzfarm.targets.gossip.members.cluster import Cluster
-from fuzzfarm.targets.gossip.members.steps import Members, Mishaps, Moves
+from fuzzfarm.targets.cluster.interfaces import Cluster
+from fuzzfarm.targets.cluster.running import with_cluster
+from fuzzfarm.targets.cluster.suite.registry import explained
+from fuzzfarm.targets.gossip.members.adapters import SystemOperator, with_system
+from fuzzfarm.targets.gossip.members.programs import Program
+from fuzzfarm.targets.gossip.members.steps import SIZES, STEPS, Members
 from fuzzfarm.targets.gossip.members.system import System
-from fuzzfarm.targets.support.temporary_folders import own_folder
 from fuzzfarm.targets.toolkit import scenario
+from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.remarks import remark
 
-SCENARIOS: Final[dict[str, tuple[type[Members], int]]] = {
-    "mishaps": (Mishaps, 6),
-    "moves": (Moves, 2),
+T = TypeVar("T")
+Step = Callable[[Members, random.Random], None]
+SCENARIOS: Final[dict[str, tuple[Step, int]]] = {
+    "mishaps": (Members.mishap, 6),
+    "moves": (Members.change, 2),
 }
-"""The state machine of each scenario, and the number of clusters that it runs at scale 1."""
-STEPS: Final = 6
-"""The most steps that are run on one cluster."""
+"""The step of each scenario, and the number of clusters that it runs at scale 1."""
 
 
-def check(data: bytes, system: System) -> str:
+def check(data: bytes, subject: Program | System) -> str:
     """Run the scenario and scale that `data` names, and return its measurements.
 
-    Raise a violation if a cluster does not agree on its membership.
+    If a cluster fails, the same steps are repeated on a new cluster. A violation is raised only if
+    that cluster fails too.
     """
     name, scale = scenario.read(data, SCENARIOS)
-    steps, count = SCENARIOS[name]
-    folder = own_folder("fuzzfarm-members-")
-    try:
-        clusters = play(steps, system, folder, max(1, round(count * scale)))
-    finally:
-        shutil.rmtree(folder, ignore_errors=True)
-    for cluster in clusters:
-        if cluster.unmeasured is not None:
-            raise cluster.unmeasured
-    agreed = [cluster for cluster in clusters if cluster.failure is None]
-    events = sum(len(cluster.told) for cluster in agreed)
-    longest_s = max(took_s for cluster in agreed for took_s in cluster.agreed_s)
-    told = f"{len(agreed)} clusters converged after {events} events, each within {longest_s:.1f} s"
-    once = [f"not reproduced: {it.failure}" for it in clusters if it.failure is not None]
+    step, usual = SCENARIOS[name]
+    count, events, longest_s, once = max(1, round(usual * scale)), 0, 0.0, []
+    for seed in range(count):
+        body = functools.partial(_play, step, seed, subject.notices_s)
+        try:
+            result = run(subject, body)
+        except Violation as error:
+            result = run(subject, body)
+            once.append(f"not reproduced: {error}")
+            remark("cluster failures that did not reproduce")
+        events, longest_s = events + result[0], max(longest_s, result[1])
+    told = f"{count} clusters converged after {events} events, each within {longest_s:.1f} s"
     return "; ".join([told, *once])
 
 
-def play(steps: type[Members], system: System, folder: pathlib.Path, count: int) -> list[Cluster]:
-    """Run the state machine on about `count` clusters, and return them.
+def run(subject: Program | System, body: Callable[[Members], T]) -> T:
+    """Call `body` with the steps on a fresh cluster, and return its result."""
 
-    If a cluster fails, the same steps are repeated on a new cluster. A violation is raised only if
-    that cluster fails too. Otherwise the failure counts as flaky, and the run continues.
-    """
-    clusters: list[Cluster] = []
-    terms = {"system": system, "folder": folder, "clusters": clusters}
-    machine = type("Steps", (steps,), terms)
-    while len(clusters) < count:
-        before = len(clusters)
-        try:
-            _run(seed(before)(machine), count - before)
-            break
-        except Flaky:
-            failures = [it.failure for it in clusters[before:] if it.failure is not None]
-            # Hypothesis found the rules themselves flaky, which is a bug in this check.
-            if not failures:
-                raise
-            if len(failures) > 1:
-                raise failures[0] from None
-            remark("cluster failures that did not reproduce")
-    return clusters
+    def play(cluster: Cluster) -> T:
+        make = subject.operator if isinstance(subject, Program) else SystemOperator
+        with explained(cluster):
+            return body(Members(make(cluster)))
+
+    if isinstance(subject, Program):
+        return with_cluster(subject.settings, play)
+    return with_system(subject, play)
 
 
-def _run(machine: type[Members], count: int) -> None:
-    rules = settings(
-        max_examples=count,
-        stateful_step_count=STEPS,
-        deadline=None,
-        database=None,
-        phases=[Phase.generate],  # each shrinking attempt would take a minute
-        report_multiple_bugs=False,
-        suppress_health_check=list(HealthCheck),
-    )
-    run_state_machine_as_test(machine, settings=rules)
+def _play(step: Step, seed: int, steady_s: float, members: Members) -> tuple[int, float]:
+    """Return the number of events, and the longest time that the members took to agree."""
+    chance = random.Random(seed)
+    members.begin(chance.randint(*SIZES))
+    for _ in range(STEPS):
+        step(members, chance)
+    members.settle(steady_s)
+    return len(members.cluster.timeline), max(members.agreed_s)

@@ -1,117 +1,145 @@
-"""The rules of the check `members`, which Hypothesis draws. Each step takes real seconds."""
+"""The steps of the check `members`, and the invariants that must hold between them."""
 
 from __future__ import annotations
 
-import pathlib
-from collections.abc import Callable
-from typing import ClassVar, Final
+import contextlib
+import random
+import shutil
+from collections.abc import Callable, Iterator
+from typing import Final
 
-from hypothesis import strategies as st
-from hypothesis.stateful import RuleBasedStateMachine, initialize, rule
+from fuzzfarm.targets.cluster.interfaces import Node
+from fuzzfarm.targets.cluster.promises import membership, polling
+from fuzzfarm.targets.cluster.promises.waiting import SILENT
+from fuzzfarm.targets.cluster.suite import views
+from fuzzfarm.targets.cluster.suite.waiting import Goal, Pending, wait
+from fuzzfarm.targets.gossip.members.programs import Operator
+from fuzzfarm.targets.gossip.messages import violation
+from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
 
-from fuzzfarm.targets.gossip.members.cluster import Cluster, Place
-from fuzzfarm.targets.gossip.members.system import System
+SIZES: Final = (3, 5)
+"""The smallest and the largest number of members in a cluster."""
+STEPS: Final = 6
+"""The number of steps that are run on one cluster."""
+PATIENCE_S: Final = 90.0
+"""The wall-clock seconds within which a cluster must converge.
 
-MOST: Final = 5
-"""The largest number of members in a cluster."""
-PLACES: Final = st.integers(0, MOST - 1)
-NOTICED: Final = st.booleans()
-"""The strategy for whether the cluster may converge before the next step."""
+A serf agent catches up on missed updates within 15 s, and lets a name move to another address after
+30 s.
+"""
+NOT_STARTED: Final = "gossip: a member does not start"
+ENDED: Final = "gossip: a member ends by itself"
+_NOT_ANSWERING: Final = "gossip: a member does not answer"
+_KEYS: Final = {
+    membership.MISSING: "gossip: a member that is there counts as gone",
+    membership.LINGERING: "gossip: a member that is gone counts as there",
+    SILENT: _NOT_ANSWERING,
+}
+"""The crash key of this check for each violation of the promise `membership`."""
 
 
-class Members(RuleBasedStateMachine):
-    """A state machine whose cluster must finally converge and stay converged."""
+class Members:
+    """The steps on one cluster. Each returns without waiting for the members to agree."""
 
-    system: ClassVar[System]
-    folder: ClassVar[pathlib.Path]
-    clusters: ClassVar[list[Cluster]]
-    """The clusters that have been created so far."""
-    cluster: Cluster
+    def __init__(self, operator: Operator) -> None:
+        self.cluster, self._operator = operator.cluster, operator
+        self.places: list[Node] = []
+        """The nodes whose name and address no other node has taken."""
+        self.agreed_s: list[float] = []
+        """The wall-clock seconds that each convergence took."""
 
-    @initialize(count=st.integers(3, MOST))
     def begin(self, count: int) -> None:
-        """Start a small cluster and wait until it converges."""
-        folder = self.folder / str(len(self.clusters))
-        folder.mkdir()
-        self.cluster = Cluster(self.system, folder)
-        self.clusters.append(self.cluster)
-        for _ in range(count):
-            self.cluster.add()
-        self.cluster.settle()
+        """Start the first members, and wait until they agree."""
+        self.cluster.found(count)
+        self.places += self.cluster.nodes
+        for node in self.places:
+            self._introduce(node)
+        self.settle()
 
-    def place(self, number: int) -> Place:
-        """Return the member with this number, modulo the size of the cluster."""
-        return self.cluster.places[number % len(self.cluster.places)]
+    def mishap(self, chance: random.Random) -> None:
+        """Kill, pause or remove a member, or bring it back if it is not running."""
+        node, is_noticed = chance.choice(self.places), chance.random() < 0.5
+        harm = chance.choice([self.cluster.kill, self.cluster.pause, self.leave])
+        if node.state != "running":
+            self.bring_back(node)
+        elif len(polling.running(self.cluster)) > 1:  # a member must remain to observe the failure
+            harm(node)
+        if is_noticed:
+            self.settle()
 
-    def wait(self, noticed: bool) -> None:
-        """Wait until the cluster converges, if `noticed` is set."""
-        if noticed:
-            self.cluster.settle()
+    def change(self, chance: random.Random) -> None:
+        """Kill a member, and give its name or its address to a new one.
 
-    def teardown(self) -> None:
-        """Check that the cluster finally converges and stays converged, then stop it."""
-        cluster = getattr(self, "cluster", None)
-        if cluster is not None:
-            try:
-                # Hypothesis abandons some runs before their first step.
-                if cluster.failure is None and len(cluster.told) > len(cluster.places):
-                    cluster.settle(steady_s=self.system.notices_s)
-            finally:
-                cluster.close()
-
-
-class Mishaps(Members):
-    """A state machine in which members fail and return under the same name and address.
-
-    A rule that selects a member that is already down brings that member back instead.
-    """
-
-    @rule(one=PLACES, noticed=NOTICED)
-    def kill(self, one: int, noticed: bool) -> None:
-        """Kill a member."""
-        self._strike(one, self.cluster.kill, noticed)
-
-    @rule(one=PLACES, noticed=NOTICED)
-    def pause(self, one: int, noticed: bool) -> None:
-        """Pause a member."""
-        self._strike(one, self.cluster.pause, noticed)
-
-    @rule(one=PLACES, noticed=NOTICED)
-    def leave(self, one: int, noticed: bool) -> None:
-        """Make a member leave gracefully."""
-        self._strike(one, self.cluster.leave, noticed)
-
-    def _strike(self, one: int, harm: Callable[[Place], None], noticed: bool) -> None:
-        awake, place = self.cluster.awake, self.place(one)
-        if place not in awake:
-            self.cluster.bring_back(place)
-        elif len(awake) > 1:  # another member must remain to observe the failure
-            harm(place)
-        self.wait(noticed)
-
-
-class Moves(Members):
-    """A state machine in which killed members return with a new address or a new name.
-
-    No member is paused here. If all others moved during the pause, that member could not find them.
-    """
-
-    @rule(one=PLACES)
-    def move(self, one: int) -> None:
-        """Kill a member and restart it under the same name at a new address.
-
-        The name stays taken until the other members have detected the crash.
+        No member is paused here. If all others moved during the pause, it could not find them.
         """
-        place = self.place(one)
-        self.cluster.kill(place)
-        self.cluster.settle()
-        self.cluster.move(place)
-        self.cluster.start(place)
+        node, moves = chance.choice(self.places), chance.random() < 0.5
+        self.cluster.kill(node)
+        # A name stays taken until the other members have detected the crash.
+        if moves or chance.random() < 0.5:
+            self.settle()
+        (self.move if moves else self.replace)(node)
 
-    @rule(one=PLACES, noticed=NOTICED)
-    def replace(self, one: int, noticed: bool) -> None:
-        """Kill a member and start one with a new name at its address."""
-        place = self.place(one)
-        self.cluster.kill(place)
-        self.wait(noticed)
-        self.cluster.replace(place)
+    def leave(self, node: Node) -> None:
+        """Make a member leave gracefully."""
+        self._insist(_NOT_ANSWERING, self._operator.remove, node)
+
+    def bring_back(self, node: Node) -> None:
+        """Resume a paused member, or start one that is not running."""
+        if node.state == "paused":
+            self.cluster.resume(node)
+        else:
+            self.cluster.start(node, polling.running(self.cluster))
+            self._introduce(node)
+
+    def move(self, node: Node) -> None:
+        """Restart a member that is down at a new address, with its name and its data."""
+        successor = self.cluster.add(name=node.name)
+        shutil.copytree(node.folder, successor.folder, dirs_exist_ok=True)
+        self._succeed(node, successor)
+
+    def replace(self, node: Node) -> None:
+        """Start a member with a new name at the address of one that is down."""
+        self._succeed(node, self.cluster.add(address=node.address))
+
+    def settle(self, steady_s: float = 0.0) -> None:
+        """Wait until the running members have seen exactly one another for `steady_s` seconds."""
+        goal = Goal(_NOT_ANSWERING, membership.PROMISE, PATIENCE_S, steady_s)
+        with _own_keys(ENDED):
+            self.agreed_s.append(wait(self.cluster, goal, self._what_is_wrong).took_s)
+
+    def _succeed(self, node: Node, successor: Node) -> None:
+        self.places[self.places.index(node)] = successor
+        self.bring_back(successor)
+
+    def _introduce(self, node: Node) -> None:
+        self._insist(NOT_STARTED, self._operator.introduce, node)
+
+    def _insist(self, key: str, action: Callable[[Node], None], node: Node) -> None:
+        """Repeat an action of the operator until the node responds to it."""
+        with _own_keys(NOT_STARTED if key == NOT_STARTED else ENDED):
+            wait(self.cluster, Goal(key, membership.PROMISE, PATIENCE_S), lambda: action(node))
+
+    def _what_is_wrong(self) -> Pending | None:
+        if pending := views.members(self.cluster):
+            return pending
+        departed = {node.name for node in self.places if node.state == "left"}
+        for node in polling.running(self.cluster) if departed else ():
+            if lost := self._operator.failed(node) & departed:
+                detail = f"{node.name} still lists {', '.join(sorted(lost))}"
+                return Pending(detail, failure="gossip: who said goodbye counts as lost")
+        return None
+
+
+@contextlib.contextmanager
+def _own_keys(of_exit: str) -> Iterator[None]:
+    """Give violations the crash keys of this check. `of_exit` is the key if a member exits."""
+    try:
+        yield
+    except ServerFailure as error:
+        ended = violation(of_exit, error.summary)
+        for note in getattr(error, "__notes__", ()):
+            ended.add_note(note)
+        raise ended from None
+    except Violation as error:
+        raise violation(_KEYS.get(error.oracle, error.oracle), error.detail) from None

@@ -1,4 +1,4 @@
-"""The interface that a clustering program's adapter must implement for the check `members`."""
+"""The interface of an adapter that starts and controls the members of a cluster itself."""
 
 from __future__ import annotations
 
@@ -6,17 +6,29 @@ import pathlib
 from collections.abc import Sequence
 from typing import Protocol
 
-from fuzzfarm.targets.toolkit.world.process import ServerProcess
-
 
 class SilentError(Exception):
     """A member did not reply, or rejected a command."""
 
 
+class Process(Protocol):
+    """The process of a member, such as a `ServerProcess`."""
+
+    @property
+    def pid(self) -> int:
+        """The process ID."""
+
+    def ended(self, patience_s: float = 0.0) -> int | None:
+        """Return the exit code, or None if the process still runs after `patience_s` seconds."""
+
+    def last_words(self, lines: int = 5) -> str:
+        """Return the last lines of the output."""
+
+
 class Member(Protocol):
     """One running process that takes part in a cluster."""
 
-    process: ServerProcess
+    process: Process
     identity: str
     """The ID by which other members know this process. It may differ from the member's name."""
 

@@ -8,6 +8,7 @@ import functools
 import os
 import secrets
 import socket
+import weakref
 from typing import Final, Protocol
 
 from fuzzfarm.targets.support import private_networks
@@ -93,6 +94,7 @@ class LoopbackLan(Lan):
 
     def __init__(self) -> None:
         self._claim = socket.socket(socket.AF_UNIX)
+        weakref.finalize(self, self._claim.close)
         while True:
             self.prefix = f"127.{1 + secrets.randbelow(254)}.{secrets.randbelow(256)}"
             try:
