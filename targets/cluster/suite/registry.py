@@ -10,12 +10,12 @@ from typing import Final
 from fuzzfarm.targets.cluster.interfaces import Cluster
 from fuzzfarm.targets.cluster.running import with_cluster
 from fuzzfarm.targets.cluster.settings import ClusterSettings
-from fuzzfarm.targets.cluster.suite import spreading
+from fuzzfarm.targets.cluster.suite import elections, spreading
 from fuzzfarm.targets.cluster.suite.needs import Scenario
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.toolkit import remarks, scenario
 
-SCENARIOS: Final[Mapping[str, Scenario]] = {**spreading.SCENARIOS}
+SCENARIOS: Final[Mapping[str, Scenario]] = {**spreading.SCENARIOS, **elections.SCENARIOS}
 """All scenarios, in the order in which they run. `THRESHOLDS` describes each of them."""
 LOG_LINES: Final = 12
 """The number of lines from the end of each node's log that a failure shows."""
