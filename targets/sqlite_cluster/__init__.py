@@ -34,7 +34,7 @@ TARGET = Target(
         "failover": Suite(
             check=f"{ME}.failover:check",
             scenarios=tuple(THRESHOLDS),
-            summary="real processes fail over when killed or frozen, and lose no committed row",
+            summary="real processes fail over when killed or cut off, and lose no committed row",
             thresholds=THRESHOLDS,
         ),
     },

@@ -14,11 +14,13 @@ from typing import Final
 from fuzzfarm.targets.sqlite_cluster.reference.node import Node
 
 LOG: Final = logging.getLogger("node")
+BEGINS: Final = "begins a run"
+"""The end of the first line that each process logs."""
 
 
 @dataclasses.dataclass(slots=True)
 class Machine:
-    """The real host of a node, with the node's own loopback address."""
+    """The real host of a node, with the node's own address."""
 
     name: str
     address: str

@@ -51,6 +51,8 @@ _FOR_NOTHING: Final = re.compile(
 
 They have no effect, because text is always UTF-8 and each write commits immediately.
 """
+_READ_ONLY: Final = re.compile(r"\s*SELECT\s+(@@(?:global\.)?read_only)\s*;?\s*", re.IGNORECASE)
+"""The statement with which MySQL clients distinguish a primary from a replica."""
 _POSSIBLE: Final = (
     "possible are SELECT of the tables rows and nodes, INSERT and REPLACE into rows, and UPDATE of"
     " its value, without transactions"
@@ -91,6 +93,8 @@ class Queries:
         """
         if _FOR_NOTHING.fullmatch(statement):
             return Answer()
+        if asked := _READ_ONLY.fullmatch(statement):
+            return Answer((asked[1],), [(int(self._node.role != "primary"),)])
         async with self._turn:
             answer, changes = self._rehearse(statement)
             writes = [asyncio.create_task(self._node.write(*row)) for row in changes]

@@ -3,7 +3,7 @@
     python -m fuzzfarm.targets.sqlite_cluster.server NAME NAME=ADDRESS… --folder FOLDER
 
 The first NAME is the node that this process runs. The remaining arguments list all nodes with their
-addresses, which must be in 127.0.0.0/8.
+addresses, which must be in 127.0.0.0/8 or in the documentation range 198.51.100.0/24.
 """
 
 from __future__ import annotations
@@ -22,17 +22,21 @@ from typing import Final
 
 from fuzzfarm.targets.gossip.reference.node import Settings
 from fuzzfarm.targets.sqlite_cluster.endpoint import Session
-from fuzzfarm.targets.sqlite_cluster.member import LOG, Machine, Member
+from fuzzfarm.targets.sqlite_cluster.member import BEGINS, LOG, Machine, Member
 from fuzzfarm.targets.sqlite_cluster.queries import Queries
 from fuzzfarm.targets.sqlite_cluster.reference import node
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.private_networks import NETWORK
 from fuzzfarm.targets.toolkit import faults
 
 MYSQL_PORT: Final = 3306
+ALLOWED: Final = (ipaddress.IPv4Network("127.0.0.0/8"), ipaddress.IPv4Network(f"{NETWORK}.0/24"))
+"""The addresses of loopback and of the farm's network namespaces. A node accepts any login."""
 
 
 async def serve(machine: Machine, peers: Mapping[str, str], port: int, *, founds: bool) -> None:
     """Run a node until SIGTERM or SIGINT. `port` is the port for MySQL clients."""
+    LOG.info("%s %s", machine.name, BEGINS)
     member = Member(machine, peers, founds=founds)
     queries = Queries(member, machine.folder / "data.db", port)
     program = asyncio.create_task(member.run())
@@ -59,13 +63,13 @@ def read_peers(name: str, words: Sequence[str]) -> dict[str, str]:
     for word in words:
         peer, _, address = word.partition("=")
         try:
-            is_own = ipaddress.IPv4Address(address).is_loopback
+            is_own = any(ipaddress.IPv4Address(address) in network for network in ALLOWED)
         except ValueError:
             is_own = False
         if not is_own or not peer.isidentifier():
             raise FarmError(
-                f"{word!r} is not a valid node: write NAME=ADDRESS, such as a=127.1.0.1, with a"
-                " loopback address, because nodes accept any login"
+                f"{word!r} is not a valid node: write NAME=ADDRESS, such as a=127.1.0.1, with an"
+                f" address in {ALLOWED[0]} or {ALLOWED[1]}, because nodes accept any login"
             )
         peers[peer] = address
     if name not in peers or len({*peers.values()}) < len(words):

@@ -1,23 +1,26 @@
-"""The suite `failover`: a cluster of real processes, whose nodes are killed and frozen."""
+"""The suite `failover`: the cluster suite's election scenarios on the reference node."""
 
 from __future__ import annotations
 
+import functools
 from collections.abc import Callable, Mapping
 from types import MappingProxyType
 from typing import Final
 
-from fuzzfarm.targets.sqlite_cluster.failover import scenarios
-from fuzzfarm.targets.sqlite_cluster.failover.cluster import Cluster
+from fuzzfarm.targets.cluster.interfaces import Cluster
+from fuzzfarm.targets.cluster.suite import elections, registry
+from fuzzfarm.targets.sqlite_cluster.failover import crash_keys, scenarios
+from fuzzfarm.targets.sqlite_cluster.failover.nodes import ReferenceNodes, cluster_settings
 from fuzzfarm.targets.sqlite_cluster.subjects import Implementation
 from fuzzfarm.targets.toolkit import scenario
-from fuzzfarm.targets.toolkit.oracles import Violation
 
-SCENARIOS: Final[Mapping[str, tuple[int, Callable[[Cluster, float], str]]]] = MappingProxyType(
+Play = Callable[[ReferenceNodes, float], str]
+SCENARIOS: Final[Mapping[str, tuple[int, Play]]] = MappingProxyType(
     {
         "election": (3, scenarios.election),
         "rows": (3, scenarios.rows),
         "failover": (3, scenarios.failover),
-        "minority": (5, scenarios.minority),
+        "minority": (5, elections.split_brain),
         "roles": (3, scenarios.roles),
     }
 )
@@ -31,11 +34,13 @@ def check(data: bytes, subject: Implementation) -> str:
     """
     name, scale = scenario.read(data, SCENARIOS, largest=10)
     count, play = SCENARIOS[name]
-    with Cluster(subject, count) as cluster:
-        try:
-            told = play(cluster, scale)
-            cluster.require_roles()
-        except Violation as violation:
-            violation.add_note(cluster.last_words())
-            raise
-        return told
+    return registry.run(cluster_settings(subject, count), functools.partial(_play, play), scale)
+
+
+def _play(play: Play, cluster: Cluster, scale: float) -> str:
+    nodes = ReferenceNodes(cluster)
+    with crash_keys.translated():
+        measurements = play(nodes, scale)
+        cluster.require_alive()
+    nodes.require_roles()
+    return measurements

@@ -7,6 +7,7 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Final
 
+from fuzzfarm.targets.sqlite_cluster.member import BEGINS
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 _CHANGE: Final = re.compile(r"\b(start|healthy|stop) (\w+)(?: in epoch (\d+))?$", re.MULTILINE)
@@ -14,6 +15,11 @@ _CHANGE: Final = re.compile(r"\b(start|healthy|stop) (\w+)(?: in epoch (\d+))?$"
 
 HEALTHY: Final = "healthy "
 """The start of the log message with which a node reports that it is operational in its role."""
+
+
+def runs(log: str) -> list[str]:
+    """Split a node's log into one part for each of its processes."""
+    return log.split(f" {BEGINS}\n")
 
 
 def are_healthy(logs: Sequence[str]) -> bool:

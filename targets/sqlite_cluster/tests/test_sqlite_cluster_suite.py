@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import socket
 import sys
 
@@ -9,65 +10,81 @@ import pymysql
 import pytest
 from pymysql.constants import COMMAND
 
+from fuzzfarm.targets.cluster.clients import access, locations
+from fuzzfarm.targets.cluster.nodes.cluster import RealCluster
+from fuzzfarm.targets.cluster.suite.replicas import ONE_LEADER
 from fuzzfarm.targets.mysql.reference.results import ServerError, check_error
 from fuzzfarm.targets.sqlite_cluster import server
 from fuzzfarm.targets.sqlite_cluster.endpoint import MOST_BYTES
-from fuzzfarm.targets.sqlite_cluster.failover import SCENARIOS, check, scenarios
-from fuzzfarm.targets.sqlite_cluster.failover.changes import are_healthy, count_changes
-from fuzzfarm.targets.sqlite_cluster.failover.cluster import Cluster
+from fuzzfarm.targets.sqlite_cluster.failover import SCENARIOS, check
+from fuzzfarm.targets.sqlite_cluster.failover.changes import are_healthy, count_changes, runs
+from fuzzfarm.targets.sqlite_cluster.failover.nodes import ReferenceNodes, cluster_settings
 from fuzzfarm.targets.sqlite_cluster.queries import MOST_ROW_BYTES
 from fuzzfarm.targets.sqlite_cluster.subjects import Implementation, reference
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.toolkit import faults
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.world.lans import LoopbackLan
 
 INSERT = "INSERT INTO rows (`key`, value) VALUES (%s, %s)"
 
 
 @pytest.fixture(scope="module")
-def cluster():
-    """Three nodes that have elected the first one."""
-    with Cluster(reference(), 3) as made:
-        told = scenarios.election(made, 1.0)
-        assert told.startswith("3 nodes agree after ")
-        assert ", a leads " in told
+def nodes(tmp_path_factory):
+    """Three nodes on loopback addresses that have elected the first one."""
+    folder = tmp_path_factory.mktemp("nodes")
+    lan = LoopbackLan()
+    cluster = RealCluster(cluster_settings(reference(), 3), lan, folder)
+    with lan._claim, contextlib.closing(cluster):
+        made = ReferenceNodes(cluster)
+        made.found()
+        assert made.elect(ONE_LEADER)[0].name == "n1"
+        assert made.membership() is None
         yield made
 
 
-def refusal(node, statement: str, *values: str) -> tuple[int, str]:
+def refusal(nodes, node, statement: str, *values: str) -> tuple[int, str]:
     with pytest.raises(pymysql.MySQLError) as refused:
-        node.ask(statement, *values)
+        nodes.ask(node, statement, *values)
     return refused.value.args
 
 
-def test_a_client_reads_on_each_node_what_it_wrote_to_the_primary(cluster: Cluster) -> None:
+def place(nodes, node) -> tuple[str, int]:
+    return node.address, locations.parse(nodes.cluster.settings).port
+
+
+def test_a_client_reads_on_each_node_what_it_wrote_to_the_primary(nodes) -> None:
     # As many as nodes send at once, and each as large as a row may be.
     large = {f"large {number:03}": "x" * (MOST_ROW_BYTES - 17) for number in range(200)}
-    with cluster.leader().connect() as client, client.cursor() as cursor:
+    with nodes.connect(nodes.running[0]) as client, client.cursor() as cursor:
         assert cursor.executemany(INSERT, list(large.items())) == 200
         client.commit()
         client.ping()
-    cluster.rows |= large
-    cluster.write({"a 'name'": 'it\'s \\1\n"ü" 🐙'})
-    cluster.spread()
-    nodes = cluster.nodes[2].ask("SELECT name, is_there, role FROM nodes")
-    assert nodes == (("a", 1, "primary"), ("b", 1, "replica"), ("c", 1, "replica"))
+    nodes.acknowledged |= large
+    nodes.write(1)
+    nodes.spread()
+    table = nodes.ask(nodes.running[2], "SELECT name, is_there, role FROM nodes")
+    assert table == (("n1", 1, "primary"), ("n2", 1, "replica"), ("n3", 1, "replica"))
 
 
-def test_a_replica_refuses_to_write_and_names_the_primary(cluster: Cluster) -> None:
-    host, port = cluster.nodes[0].place
-    for node in cluster.nodes[1:]:
-        code, text = refusal(node, INSERT, "k", "v")
-        assert (code, text.endswith(f"write to the primary, a at {host}:{port}")) == (1290, True)
+def test_only_the_primary_reports_that_it_is_not_read_only(nodes) -> None:
+    assert [access.is_leader(nodes.cluster, it) for it in nodes.running] == [True, False, False]
 
 
-def test_of_two_clients_that_insert_a_key_at_once_one_is_refused(cluster: Cluster) -> None:
-    node, told = cluster.nodes[0], []
-    with node.connect() as one, node.connect() as other:
-        node.freeze()  # when it goes on, both statements are there
+def test_a_replica_refuses_to_write_and_names_the_primary(nodes) -> None:
+    host, port = place(nodes, nodes.running[0])
+    for node in nodes.running[1:]:
+        code, text = refusal(nodes, node, INSERT, "k", "v")
+        assert (code, text.endswith(f"write to the primary, n1 at {host}:{port}")) == (1290, True)
+
+
+def test_of_two_clients_that_insert_a_key_at_once_one_is_refused(nodes) -> None:
+    node, told = nodes.running[0], []
+    with nodes.connect(node) as one, nodes.connect(node) as other:
+        nodes.cluster.pause(node)  # when it goes on, both statements are there
         for client in (one, other):
             client._execute_command(COMMAND.COM_QUERY, "INSERT INTO rows VALUES ('once', 'v')")
-        node.thaw()
+        nodes.cluster.resume(node)
         for client in (one, other):
             try:
                 told.append(client._read_query_result())
@@ -76,19 +93,19 @@ def test_of_two_clients_that_insert_a_key_at_once_one_is_refused(cluster: Cluste
     assert sorted(told) == [1, 1062]
 
 
-def test_a_row_that_does_not_count_yet_has_its_key_and_is_not_read(cluster: Cluster) -> None:
-    node, *replicas = cluster.nodes
-    with node.connect() as client:
+def test_a_row_that_does_not_count_yet_has_its_key_and_is_not_read(nodes) -> None:
+    node, *replicas = nodes.running
+    with nodes.connect(node) as client:
         for replica in replicas:
-            replica.freeze()
+            nodes.cluster.pause(replica)
         client._execute_command(COMMAND.COM_QUERY, "INSERT INTO rows VALUES ('soon', 'v')")
-        assert refusal(node, INSERT, "soon", "v")[0] == 1062
+        assert refusal(nodes, node, INSERT, "soon", "v")[0] == 1062
         seen = "WITH it AS (SELECT * FROM rows WHERE `key` = 'soon') SELECT value FROM it"
-        assert node.ask(seen) == ()
+        assert nodes.ask(node, seen) == ()
         for replica in replicas:
-            replica.thaw()
+            nodes.cluster.resume(replica)
         assert client._read_query_result() == 1
-        assert node.ask(seen) == (("v",),)
+        assert nodes.ask(node, seen) == (("v",),)
 
 
 @pytest.mark.parametrize(
@@ -107,11 +124,9 @@ def test_a_row_that_does_not_count_yet_has_its_key_and_is_not_read(cluster: Clus
         ("SELECT count(*) FROM rows a, rows b, rows c, rows d", 3024, "takes too long"),
     ],
 )
-def test_a_refusal_says_what_is_possible(
-    cluster: Cluster, statement: str, code: int, said: str
-) -> None:
-    cluster.write({f"row {number}": "v" for number in range(101)})
-    told = refusal(cluster.nodes[0], statement)
+def test_a_refusal_says_what_is_possible(nodes, statement: str, code: int, said: str) -> None:
+    nodes.write(101 - len(nodes.acknowledged))
+    told = refusal(nodes, nodes.running[0], statement)
     assert (told[0], said in told[1]) == (code, True), told
 
 
@@ -120,10 +135,13 @@ def test_a_refusal_says_what_is_possible(
     [(b"\1\0\0\1x", 1043), (b"\xff\xff\xff\1" + bytes(MOST_BYTES), 1153)],
 )
 def test_who_breaks_the_protocol_is_told_and_others_are_served(
-    cluster: Cluster, sent: bytes, code: int
+    nodes, sent: bytes, code: int
 ) -> None:
-    node = cluster.nodes[0]
-    with socket.create_connection(node.place, 20) as client, client.makefile("rb") as packets:
+    node = nodes.running[0]
+    with (
+        socket.create_connection(place(nodes, node), 20) as client,
+        client.makefile("rb") as packets,
+    ):
         greeting = packets.read(int.from_bytes(packets.read(4)[:3], "little"))
         assert greeting[0] == 10
         client.sendall(sent)
@@ -131,7 +149,7 @@ def test_who_breaks_the_protocol_is_told_and_others_are_served(
     with pytest.raises(ServerError) as refused:
         check_error(told)
     assert refused.value.code == code
-    assert node.ask("SELECT 1, 1.5, NULL, x'ff', 'ü'") == ((1, 1.5, None, b"\xff", "ü"),)
+    assert nodes.ask(node, "SELECT 1, 1.5, NULL, x'ff', 'ü'") == ((1, 1.5, None, b"\xff", "ü"),)
 
 
 def test_a_replica_that_takes_writes_is_noticed() -> None:
@@ -140,15 +158,34 @@ def test_a_replica_that_takes_writes_is_noticed() -> None:
         pytest.raises(Violation, match="failover: a replica accepts a write") as found,
     ):
         check(b"election 1", reference())
+    assert found.value.oracle == "failover: a replica takes a row"
     assert "start replica in epoch 0" in found.value.__notes__[-1]
 
 
-@pytest.mark.parametrize(("code", "error"), [(2, MissingError), (3, Violation)])
-def test_a_node_that_ends_is_noticed(code: int, error: type[Exception]) -> None:
-    ends = (sys.executable, "-c", f"print('because'); raise SystemExit({code})")
-    with Cluster(Implementation(None, ends), 1) as made, pytest.raises(error, match="node"):
-        made.start(*made.nodes)
-    assert not made.nodes[0].folder.parent.exists()
+def program(code: str) -> Implementation:
+    return Implementation(None, (sys.executable, "-c", code))
+
+
+def test_a_node_that_does_not_start_is_no_finding() -> None:
+    with pytest.raises(MissingError, match="because"):
+        check(b"election 1", program("print('because'); raise SystemExit(2)"))
+
+
+def test_a_node_that_ends_keeps_its_crash_key() -> None:
+    ends_when_asked = """
+import socket, sys
+address = dict(word.split("=") for word in sys.argv[2:5])[sys.argv[1]]
+socket.create_server((address, int(sys.argv[sys.argv.index("--port") + 1]))).accept()
+sys.exit(3)
+"""
+    with pytest.raises(Violation, match=r"exits unexpectedly: .* exit code 3") as found:
+        check(b"election 1", program(ends_when_asked))
+    assert found.value.oracle == "failover: a node dies"
+
+
+def test_a_killed_run_needs_no_stop_of_its_role() -> None:
+    log = f"n1 begins a run\n{RIGHT}n1 begins a run\nstart replica in epoch 1\n"
+    assert count_changes({"n1": runs(log)}) == 1
 
 
 RIGHT = (
@@ -186,6 +223,7 @@ def test_changes_of_roles_are_read_from_logs(logs: list[str], said: str) -> None
     ("words", "said"),
     [
         (["a", "a=10.0.0.1"], "'a=10.0.0.1' is not a valid node: write NAME=ADDRESS"),
+        (["a", "a=198.51.101.1"], "with an address in 127.0.0.0/8 or 198.51.100.0/24"),
         (["a", "a"], "'a' is not a valid node"),
         (["a", "b=127.1.0.1"], "include 'a'"),
         (["a", "a=127.1.0.1", "b=127.1.0.1"], "repeat no name or address"),
@@ -197,6 +235,10 @@ def test_a_node_says_in_a_line_what_is_wrong_with_its_words(
     assert server.main([*words, "--folder", str(tmp_path)]) == 2
     (line,) = capsys.readouterr().err.splitlines()
     assert said in line
+
+
+def test_a_node_may_have_an_address_of_the_namespaces() -> None:
+    assert server.read_peers("a", ["a=198.51.100.1"]) == {"a": "198.51.100.1"}
 
 
 def test_a_node_says_which_port_is_taken(capsys: pytest.CaptureFixture[str], tmp_path) -> None:
@@ -223,14 +265,15 @@ def test_the_reference_stands_it(name: str) -> None:
 
 @pytest.mark.nightly
 @pytest.mark.parametrize(
-    ("fault", "scenario", "said"),
+    ("fault", "scenario", "key"),
     [
-        ("leads-a-minority", "minority", "without a majority does not step down"),
+        ("leads-a-minority", "minority", "a primary goes on without most of the others"),
         ("needs-no-votes", "minority", "a minority elects a primary"),
-        ("acknowledges-early", "failover", "a committed row is missing"),
-        ("leaves-gaps", "failover", "a committed row is missing"),
+        ("acknowledges-early", "failover", "a row that counts is missing on a node"),
+        ("leaves-gaps", "failover", "a row that counts is missing on a node"),
     ],
 )
-def test_a_planted_fault_is_noticed(fault: str, scenario: str, said: str) -> None:
-    with faults.planted(fault), pytest.raises(Violation, match=said):
+def test_a_planted_fault_is_noticed(fault: str, scenario: str, key: str) -> None:
+    with faults.planted(fault), pytest.raises(Violation) as found:
         check(f"{scenario} 1".encode(), reference())
+    assert found.value.oracle == f"failover: {key}"
