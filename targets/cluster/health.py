@@ -27,9 +27,9 @@ _LINE_CHARACTERS: Final = 160
 class Health:
     """The facts that the start has shown about a cluster."""
 
-    has_copies: bool = True
+    has_copies: bool
     """Whether a write can be read on all nodes."""
-    write_s: float = 0.0
+    write_s: float
     """The seconds that one write took."""
 
 
@@ -50,14 +50,19 @@ def await_health(cluster: Cluster) -> Health:
         except ServerFailure as failure:
             raise _unhealthy(cluster, str(failure), "correct its command") from None
         problem = next(filter(None, _problems(cluster, marker)), None)
-        if problem is None:
-            return Health(write_s=marker.write_s)
         waited_s = cluster.now_s() - began_s
-        if problem.summary == replicas.DIVERGED and "convergence" not in cluster.settings.promises:
+        may_diverge = "convergence" not in cluster.settings.promises
+        if problem and problem.summary == replicas.DIVERGED and may_diverge:
             answering_s = waited_s if answering_s is None else answering_s
-            is_late = waited_s - answering_s > SPREAD_SHARE * limit_s
-            if is_late and marker.poll(must_spread=False) is None:
-                return Health(marker.is_everywhere, marker.write_s)
+            if waited_s - answering_s > SPREAD_SHARE * limit_s:
+                problem = marker.poll(must_spread=False)
+        if problem is None and has_data(cluster.settings):
+            problem = marker.misread()
+        if problem is None:
+            return Health(marker.is_everywhere or not has_data(cluster.settings), marker.write_s)
+        if problem.summary == replicas.MISREAD:
+            cause = f"{problem.summary} ({problem.detail})"
+            raise _unhealthy(cluster, cause, "make the client return the text that was written")
         if waited_s > MOST_EXTENSION * limit_s or deadline.is_over(waited_s):
             cause = f"{problem.summary.removesuffix(' after the heal')} ({problem.detail})"
             fix = "correct the settings or the client, or raise start_seconds"

@@ -202,7 +202,9 @@ class _Trial:
             return None
         writes, caught_up = self._workload.unique_writes(), self._settled_s < math.inf
         check = replicas.Durability(self._replicas, writes, caught_up=caught_up)
-        broken = waiting.wait(self._cluster, "durable", check.poll, self._healed_s)
+        broken = self._decide(
+            lambda: waiting.wait(self._cluster, "durable", check.poll, self._healed_s)
+        )
         if broken and broken.summary == waiting.SILENT:
             self._undecided.append(f"durable: {waiting.SILENT}: raise limits.durable")
             return None

@@ -17,6 +17,7 @@ from fuzzfarm.targets.cluster.promises.waiting import SILENT
 NO_WRITES: Final = "no node accepts a write after the heal"
 DIVERGED: Final = "the replicas do not converge"
 LOST: Final = "an acknowledged write is lost"
+MISREAD: Final = "a read returns a value that was never written"
 SHOWN: Final = 3
 """The number of keys that a finding shows."""
 CONFIRM_S: Final = 1.0
@@ -71,6 +72,7 @@ class Marker:
     def __init__(self, replicas: Replicas) -> None:
         self._replicas = replicas
         self._prefix = f"marker-{secrets.token_hex(2)}"
+        self._key = ""
         self._numbers = itertools.count()
         self.write_s = 0.0
         """The seconds that the latest acknowledged write took."""
@@ -85,7 +87,7 @@ class Marker:
         if not times:
             return Broken("convergence", NO_WRITES, polling.describe(errors))
         writer, self.write_s = next(iter(times.items()))
-        key = f"{self._prefix}-{writer}"
+        key = self._key = f"{self._prefix}-{writer}"
         reads, errors = self._replicas.read([key], is_local=is_strict)
         if errors := errors if is_strict or not reads else _silent(errors):
             return Broken("convergence", SILENT, polling.describe(errors))
@@ -94,6 +96,22 @@ class Marker:
         if behind and (must_spread or len(behind) == len(reads)):
             detail = f"a write to {writer} cannot be read on {', '.join(behind)}"
             return Broken("convergence", DIVERGED, detail)
+        return None
+
+    def misread(self) -> Broken | None:
+        """Return what is wrong with reads of the marker and of a key without a value.
+
+        Without any fault, a wrong value is almost always a mistake in the client.
+        """
+        absent = f"{self._prefix}-absent"
+        reads, errors = self._replicas.read([self._key, absent])
+        if not reads:
+            return Broken("convergence", "no node serves reads", polling.describe(errors))
+        for read in reads.values():
+            if (value := read[absent].value) is not None:
+                return Broken("convergence", MISREAD, f"{value!r:.60} in place of None")
+            if (value := read[self._key].value) is not None and not value.isdecimal():
+                return Broken("convergence", MISREAD, f"{value!r:.60} in place of a number")
         return None
 
     def _write(self, node: Node) -> float:
@@ -108,6 +126,7 @@ class Convergence:
     def __init__(self, replicas: Replicas, keys: Iterable[str]) -> None:
         self._replicas = replicas
         self._keys = list(keys)
+        self._total = len(self._keys)
 
     def poll(self) -> Broken | None:
         """Read the keys on all nodes, and return a difference."""
@@ -121,7 +140,7 @@ class Convergence:
             return None
         key = self._keys[0]
         one_of_each = {it[key].value: it[key] for it in reads.values()}
-        detail = f"the nodes have different values for {key} and {len(self._keys) - 1} other keys"
+        detail = f"the nodes differ in {len(self._keys)} of {self._total} keys, such as {key}"
         return Broken("convergence", DIVERGED, detail, tuple(one_of_each.values()))
 
 

@@ -46,6 +46,7 @@ def test_a_replica_may_lose_its_disk_but_a_majority_may_not():
     assert {"wipe n2", "skipped wipe n1", "start n2"} <= {*texts}
 
 
+@pytest.mark.nightly
 def test_a_cluster_that_is_never_healthy_is_one_line_with_its_output():
     with pytest.raises(MissingError, match=r"port 6380.*last output is n1") as caught:
         trial("0 end", nodes=1, client="resp://{address}:6380", start_seconds=2)
@@ -95,6 +96,10 @@ class Typo(Base):
     def trouble(self):
         typo
 
+class Quotes(Base):
+    def read(self, key):
+        return str(super().read(key))
+
 class Ends(Base):
     def trouble(self):
         self.talk.ask(b"SHUTDOWN")
@@ -110,6 +115,11 @@ def with_client(name, folder):
 def test_a_bug_in_the_client_stops_the_trial(tmp_path):
     with pytest.raises(FarmError, match="write raises NameError"):
         with_client("Typo", tmp_path)
+
+
+def test_a_client_that_garbles_values_is_no_finding(tmp_path):
+    with pytest.raises(MissingError, match="'None' in place of None"):
+        with_client("Quotes", tmp_path)
 
 
 def test_a_node_that_exits_is_a_death(tmp_path):
