@@ -7,6 +7,8 @@ from typing import Final
 
 from fuzzfarm.targets.cluster.clients import access
 from fuzzfarm.targets.cluster.interfaces import Client, Cluster, Node, Rejected, Unreachable
+from fuzzfarm.targets.cluster.promises import polling
+from fuzzfarm.targets.cluster.promises.replicas import DIVERGED, LOST
 from fuzzfarm.targets.cluster.suite import views
 from fuzzfarm.targets.cluster.suite.waiting import Goal, Pending, Reached, wait
 from fuzzfarm.targets.toolkit.oracles import Violation
@@ -16,9 +18,8 @@ DURABLE: Final = ("durable", "linearizable")
 """The promises that forbid losing an acknowledged write."""
 ONE_LEADER: Final = Goal("the nodes do not settle on one leader", "failover", 60.0)
 WRITTEN: Final = Goal("no node accepts a write", "failover", 60.0)
-KEPT: Final = Goal("an acknowledged write is lost", "replication", 30.0)
+KEPT: Final = Goal(LOST, "replication", 30.0)
 SPREAD: Final = Goal("an acknowledged write does not reach every node", "replication", 30.0)
-DIVERGED: Final = "the nodes keep different values for a key"
 UNREADABLE: Final = "a node does not answer reads"
 
 
@@ -41,7 +42,7 @@ class Replicas:
     @property
     def running(self) -> list[Node]:
         """The nodes that are neither down nor paused."""
-        return views.running(self.cluster)
+        return polling.running(self.cluster)
 
     def promises(self, *names: str) -> bool:
         """Return whether the user makes any of these promises."""
@@ -57,14 +58,16 @@ class Replicas:
 
     def membership(self) -> Pending | None:
         """Return None if each running node considers exactly the running nodes alive."""
-        return views.membership(self.cluster)
+        return views.members(self.cluster)
 
     def leaders(self, nodes: Sequence[Node]) -> list[Node]:
         """Return those of `nodes` that are leaders. Raise Unreachable if one does not answer."""
-        roles, silent = views.ask_each(nodes, lambda node: access.is_leader(self.cluster, node))
-        if silent:
-            raise Unreachable(silent[0])
-        return [node for node, leads in roles.items() if leads]
+        roles, errors = polling.ask_all(
+            self.cluster, lambda node: node in nodes and access.is_leader(self.cluster, node)
+        )
+        if errors:
+            raise Unreachable(f"no answer from {polling.describe(errors)}")
+        return [node for node in nodes if roles.get(node.name)]
 
     def elect(self, goal: Goal, nodes: Sequence[Node] = ()) -> tuple[Node, Reached]:
         """Wait until exactly one of `nodes` is the leader. The default is all running nodes.
@@ -145,12 +148,12 @@ class Replicas:
         def read(node: Node) -> list[str | None]:
             return [access.read_local(self._client(node), key) for key in self._uncertain]
 
-        values, silent = views.ask_each(self.running, read)
-        if silent:
-            return Pending(silent[0], failure=UNREADABLE)
+        values, errors = polling.ask_all(self.cluster, read)
+        if errors:
+            return Pending(polling.describe(errors), failure=UNREADABLE)
         for index, key in enumerate(self._uncertain):
             if len({own[index] for own in values.values()}) > 1:
-                found = ", ".join(f"{own[index]!r} on {it.name}" for it, own in values.items())
+                found = ", ".join(f"{own[index]!r} on {name}" for name, own in values.items())
                 return Pending(f"{key} is {found}", failure=DIVERGED)
         return None
 
@@ -183,4 +186,4 @@ class Replicas:
 
 def names(nodes: Sequence[Node]) -> str:
     """Return the names of nodes as a list in prose."""
-    return views.listed(node.name for node in nodes)
+    return ", ".join(node.name for node in nodes)

@@ -6,6 +6,7 @@ import contextlib
 from collections.abc import Iterator
 from typing import Final
 
+from fuzzfarm.targets.cluster.promises.replicas import DIVERGED
 from fuzzfarm.targets.cluster.suite import elections, replicas
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
@@ -21,7 +22,7 @@ KEYS: Final = {
     replicas.KEPT.failure: _MISSING_ROW,
     replicas.SPREAD.failure: _MISSING_ROW,
     replicas.UNREADABLE: _MISSING_ROW,
-    replicas.DIVERGED: replicas.DIVERGED,
+    DIVERGED: DIVERGED,
 }
 """The key for each shared failure, without `failover: `. Stored crash IDs depend on them."""
 
