@@ -86,8 +86,7 @@ def shortened(text: str) -> str:
     if not (lines := brief(text)):
         return text
     head = text.rpartition(f"\n{SCHEDULE}\n")[0]
-    if head.startswith("Traceback"):
-        head = head.partition("Violation: ")[2] or head
+    head = head.partition("toolkit.oracles.Violation: ")[2] or head
     return "\n".join((head, *lines))
 
 

@@ -12,6 +12,7 @@ from fuzzfarm.harness import completion
 from fuzzfarm.harness.crashes.crash import AS, Crash, to_json
 from fuzzfarm.harness.crashes.store import load
 from fuzzfarm.harness.home import default_root, find_home
+from fuzzfarm.targets.cluster import evidence
 from fuzzfarm.targets.discovery.own_code import named_in, short_form
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.triage import finding, plain_atheris, plain_native
@@ -84,10 +85,12 @@ def _lines(crash: Crash, folder: pathlib.Path, home: pathlib.Path | None) -> Ite
         if value:
             yield f"{name:<12} {safe(value)}"
     yield ""
-    yield "stack"
+    yield "evidence" if evidence.sections(example.failure.text) else "stack"
     yield from (
         f"  {safe(text, keep=chr(9))}" for text in finding.stack(example.failure).splitlines()
     )
+    if evidence.sections(example.failure.text):  # the input is the schedule above
+        return
     yield ""
     yield "input, with its secrets masked" if example.has_secret else "input"
     yield from (f"  {text}" for text in hex_dump(example.shown))

@@ -51,7 +51,7 @@ class Findings:
     def add(self, result: Result) -> None:
         """Apply a trial to all open findings, and report their state, so that none can be lost."""
         failures = {fingerprint(it, ()): (key, it) for key, it in result.failures.items()}
-        self.counts.update(failures.keys())
+        self.counts.update(failures.keys() & self._seen)  # storing a crash counts the first
         for mark, (expected, _) in failures.items():
             if mark not in self._seen:
                 self._seen.add(mark)

@@ -4,7 +4,10 @@ from __future__ import annotations
 
 import pytest
 
+from fuzzfarm.harness.crashes import store
+from fuzzfarm.harness.home import find_home
 from fuzzfarm.harness.tests.farm import Farm
+from fuzzfarm.reports.pages.bugs import Bug
 from fuzzfarm.targets.cluster import evidence
 from fuzzfarm.targets.cluster.schedules import parse
 from fuzzfarm.targets.mysql_proxy.tests.conftest import need
@@ -72,6 +75,9 @@ def test_a_crash_is_shrunk_once_and_later_fixed(farm):
     assert "to confirm and shrink" not in again.stdout
     assert farm.triage("minimize", crash).code == 0
     assert evidence.OPERATIONS in farm.triage("show", crash).stdout
+    assert "cannot be exported" in farm.triage("export", crash, "--format", "pytest").stderr
+    bug = Bug(store.load(find_home(farm.home), crash), None, "")
+    assert {"kill n1", "healthy"} < {moment.step for moment in bug.timeline}
 
     (farm.project / "pyproject.toml").write_text(TABLE % KEEPS)
     assert "fixed: 0 of 5 replays" in farm.triage("verify", crash, "--times", "1").stdout
