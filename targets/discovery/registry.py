@@ -71,8 +71,7 @@ class Found:
     @property
     def runs_named_code(self) -> bool:
         """Whether the target runs code that the user names, such as a harness or a function."""
-        is_cluster = self.module == f"{BUILT_IN}.cluster"  # its subjects are tables of settings
-        return not is_cluster and all(it.describe for it in self.target.subjects.values())
+        return all(subject.describe for subject in self.target.subjects.values())
 
     @property
     def brings(self) -> tuple[pathlib.Path, ...]:

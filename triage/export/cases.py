@@ -115,7 +115,8 @@ def case_of(crash: Crash, registry: Registry, home: Home | None) -> Case:
             f"regression input with 'triage keep {crash.id}', or run its input with: {command}"
         )
     is_server = pattern.subject == server_subjects.SUBJECT and bool(subject.describe)
-    if found.runs_named_code and not is_server:
+    is_cluster = engine_of(check).inputs.name == "schedules"
+    if found.runs_named_code and not is_server and not is_cluster:
         return _named_case(crash, pattern, registry, home)
     if what := engine_of(check).not_exportable:
         raise FarmError(
