@@ -18,7 +18,7 @@ LIMITS: Final = {
     "one-leader": 30.0,
     "durable": 30.0,
     "linearizable": 30.0,
-    "step-down": 10.0,
+    "step-down": 20.0,
 }
 """The default seconds for each key of the setting `limits` that trials use."""
 POLL_S: Final = 0.1

@@ -30,7 +30,7 @@ def test_members_must_be_exactly_the_running_nodes(views, summary):
 def watched(monkeypatch, rounds, slowdown=1.0):
     """Return the first violation in rounds of the form (began, ended, leaders, minority)."""
     monkeypatch.setattr(machine_load, "probe", lambda _seconds: machine_load.Load(slowdown))
-    suspicions = leaders.Suspicions(ClusterSettings("c"))
+    suspicions = leaders.Suspicions(ClusterSettings("c", limits={"step-down": 10}))
     seen = (leaders.Round(began, ended, set(a), set(b)) for began, ended, a, b in rounds)
     return next((it.summary for it in map(suspicions.observe, seen) if it), None)
 
