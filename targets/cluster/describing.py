@@ -11,7 +11,7 @@ from fuzzfarm.targets.discovery import cluster_tables
 from fuzzfarm.targets.discovery.cluster_tables import NAME
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.settings_tables import read
-from fuzzfarm.targets.toolkit.kinds import Described, Subject
+from fuzzfarm.targets.toolkit.kinds import Described, Inputs, Subject
 
 
 def entry_of(subject: Subject) -> ClusterSettings | None:
@@ -51,4 +51,5 @@ def described(name: str) -> Subject:
         settings={NAME: dataclasses.asdict(entry)},
         folders=(entry.project,),
     )
-    return dataclasses.replace(TARGET.subjects[NAME], describe=None, described=facts)
+    inputs = Inputs(name, dictionary=None)
+    return dataclasses.replace(TARGET.subjects[NAME], describe=None, described=facts, inputs=inputs)

@@ -387,6 +387,10 @@ class Schedules(Check):
     timeout_s: float = dataclasses.field(default=600.0, kw_only=True)
     memory_mib: int = dataclasses.field(default=4096, kw_only=True)
 
+    def inputs(self, subject: Subject) -> Inputs:
+        """Return the cluster's own inputs. A fault that one must tolerate may break another."""
+        return subject.inputs or Inputs("", dictionary=None)
+
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Wire(Check):

@@ -37,6 +37,7 @@ def test_the_example_of_the_manual_selects_one_job(tmp_path, text):
     (job,) = select([text], registry.discover(names={"cluster"}))
     assert shortened([job.name]) == {job.name: "cluster:faults@mine"}
     assert job.subject.described.project == "cluster mine"
+    assert job.corpus == "faults-mine"
 
 
 @pytest.mark.parametrize(
