@@ -34,6 +34,8 @@ KILL_S = 5.0
 _PR_SET_PDEATHSIG, _PR_SET_CHILD_SUBREAPER = 1, 36
 _PUNCH_HOLE = 3
 _LIBC = ctypes.CDLL(None)
+_LISTS_CHILDREN = os.access("/proc/thread-self/children", os.R_OK)
+"""Whether the kernel was built with CONFIG_PROC_CHILDREN, as those of distributions are."""
 
 
 def status(path: str) -> list[bytes]:
@@ -50,6 +52,26 @@ def status(path: str) -> list[bytes]:
 
 def descendants(root: int) -> list[int]:
     """Return the descendants of a process, each before its own children."""
+    if not _LISTS_CHILDREN:
+        return _scanned_descendants(root)
+    found = _children(root)
+    for pid in found:
+        found.extend(child for child in _children(pid) if child not in found)
+    return found
+
+
+def _children(pid: int) -> list[int]:
+    """Return a process's children. A cluster has too many guardians for each to scan /proc."""
+    found: list[int] = []
+    with contextlib.suppress(OSError):
+        for thread in os.listdir(f"/proc/{pid}/task"):  # noqa: PTH208 - pathlib is slow to import
+            path = f"/proc/{pid}/task/{thread}/children"
+            with contextlib.suppress(OSError), open(path, "rb") as file:  # noqa: PTH123 - likewise
+                found += map(int, file.read().split())
+    return found
+
+
+def _scanned_descendants(root: int) -> list[int]:
     children: dict[int, list[int]] = {}
     for name in os.listdir("/proc"):  # noqa: PTH208 - pathlib is slow to import
         if name.isdigit() and (fields := status(name)):
@@ -132,7 +154,7 @@ class _Guardian:
         _send(*((FAILED, int(number)) if number else (STARTED, pid)))
 
     def _enforce_limits(self) -> None:
-        if self._ticks % 4 == 0:  # listing all processes costs far more than reading a few
+        if self._ticks % 4 == 0:  # listing the processes costs far more than reading a few
             self._members = descendants(os.getpid())
         self._ticks += 1
         pages = [int(fields[21]) for pid in self._members if (fields := status(str(pid)))]
