@@ -48,7 +48,7 @@ _SET_FILTER: Final = 1
 _FLAGS: Final = 4 | 8 | 32
 """SPEC_ALLOW, without which some kernels slow the process down, NEW_LISTENER, and
 WAIT_KILLABLE_RECV, which shortens the time in which a signal can interrupt a suspended call."""
-_RECEIVE, _SEND = 0xC050_2100, 0xC018_2101
+_RECEIVE, _SEND, _IS_PENDING = 0xC050_2100, 0xC018_2101, 0x8008_2102
 _REQUEST: Final = struct.Struct("=QIIiIQ6Q")
 _RESPONSE: Final = struct.Struct("=QqiI")
 _CONTINUE: Final = 1
@@ -144,6 +144,8 @@ class Monitor:
         if remote is None or self._stays_private(pid, arguments[0], remote[0]):
             fcntl.ioctl(listener, _SEND, _RESPONSE.pack(number, 0, 0, _CONTINUE))
             return
+        # This raises OSError if the process was killed meanwhile, so that its socket is unknown.
+        fcntl.ioctl(listener, _IS_PENDING, struct.pack("=Q", number))
         try:
             self._blocked(pid, addresses.shown(*remote))
         finally:
