@@ -80,13 +80,17 @@ class Copies:
         missing = self._missing[node]
         with contextlib.closing(access.connect(self._cluster, node)) as client:
             for keys in (self._sample, self._entries):
-                values = {key: client.read_local(key) for key in keys if key in missing}
-                wrong = [key for key, value in values.items() if value != missing[key]]
-                for key in values.keys() - wrong:
-                    del missing[key]
+                wrong = {}
+                for key in [key for key in keys if key in missing]:
+                    # Record each key at once, so that one late reply does not undo the others.
+                    if (value := client.read_local(key)) == missing[key]:
+                        del missing[key]
+                    else:
+                        wrong[key] = value
                 if wrong:
+                    key, value = next(iter(wrong.items()))
                     return (
                         f"{node.name} lacks {len(wrong):,} of {len(keys):,} keys that were read: "
-                        f"{wrong[0]} is {values[wrong[0]]!r}, not {missing[wrong[0]]!r}"
+                        f"{key} is {value!r}, not {missing[key]!r}"
                     )
         return ""
