@@ -48,11 +48,13 @@ _SET_FILTER: Final = 1
 _FLAGS: Final = 4 | 8 | 32
 """SPEC_ALLOW, without which some kernels slow the process down, NEW_LISTENER, and
 WAIT_KILLABLE_RECV, which shortens the time in which a signal can interrupt a suspended call."""
-_RECEIVE, _SEND, _IS_PENDING = 0xC050_2100, 0xC018_2101, 0x8008_2102
+_RECEIVE, _SEND = 0xC050_2100, 0xC018_2101
 _REQUEST: Final = struct.Struct("=QIIiIQ6Q")
 _RESPONSE: Final = struct.Struct("=QqiI")
 _CONTINUE: Final = 1
 _PIDFD_OPEN, _PIDFD_GETFD = 434, 438
+_DYING: Final = (errno.ESRCH, errno.ENOENT, errno.EBADF)
+"""The errors from inspecting the socket of a process that is being killed."""
 
 Blocked = Callable[[int, str], None]
 """A function that is called with the ID of a suspended process and the address that it was
@@ -141,18 +143,21 @@ class Monitor:
         number, pid, _, call, _, _, *arguments = _REQUEST.unpack(request)
         is_connect = _MACHINE is not None and call == _MACHINE.connect
         remote = _remote_address(pid, arguments[1 if is_connect else 4])
-        if remote is None or self._stays_private(pid, arguments[0], remote[0]):
+        if remote is None or (is_private := self._stays_private(pid, arguments[0], remote[0])):
             fcntl.ioctl(listener, _SEND, _RESPONSE.pack(number, 0, 0, _CONTINUE))
             return
-        # This raises OSError if the process was killed meanwhile, so that its socket is unknown.
-        fcntl.ioctl(listener, _IS_PENDING, struct.pack("=Q", number))
         try:
-            self._blocked(pid, addresses.shown(*remote))
+            if is_private is not None:
+                self._blocked(pid, addresses.shown(*remote))
         finally:
             fcntl.ioctl(listener, _SEND, _RESPONSE.pack(number, 0, -errno.EACCES, 0))
 
-    def _stays_private(self, thread: int, descriptor: int, host: str) -> bool:
-        """Return whether a thread's socket leads to a node in a private network."""
+    def _stays_private(self, thread: int, descriptor: int, host: str) -> bool | None:
+        """Return whether a thread's socket leads to a node in a private network.
+
+        Return None for a node's address if the caller is being killed, as nodes often are. That
+        call is denied too, but is no attempt to report.
+        """
         try:
             status = pathlib.Path(f"/proc/{thread}/status").read_bytes()
             process = libc.call(
@@ -162,8 +167,9 @@ class Monitor:
                 copy = libc.call("syscall", _PIDFD_GETFD, process, descriptor, 0)
             finally:
                 os.close(process)
-        except OSError:
-            return False
+        except OSError as error:
+            is_node = host.removeprefix("::ffff:").startswith(f"{private_networks.NETWORK}.")
+            return None if is_node and error.errno in _DYING else False
         try:
             return addresses.is_private_peer(host, copy, self._network)
         finally:
