@@ -42,6 +42,8 @@ class Counts:
             f"trials: {_listed(self._trials)}{repeats}",
             f"faults: {_listed({fault: self._faults[fault] for fault in faults})}",
         ]
+        if self.schedules and (missed := [it for it in faults if not self._faults[it]]):
+            lines.append(f"not tried yet: {', '.join(missed)}; give the run more time")
         if self._operations:
             lines.append(f"operations: {_listed(self._operations)}")
         lines += [f"undecided in {n} of them: {why}" for why, n in self._reasons.most_common(3)]
