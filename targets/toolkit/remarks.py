@@ -24,6 +24,7 @@ class Rejection(NamedTuple):
 _rejected: Final[collections.Counter[Rejection]] = collections.Counter()
 _counts: Final[collections.Counter[str]] = collections.Counter()
 _untested: Final[collections.Counter[str]] = collections.Counter()
+_COUNTERS: Final[tuple[collections.Counter[Any], ...]] = (_counts, _untested, _rejected)
 _LEFT_OUT: Final = "left out as unsupported: "
 """The start of the keys in `_counts` that name a feature, and whose counts are not shown."""
 MOST_NAMED: Final = 40
@@ -70,16 +71,15 @@ def untested_counts() -> dict[str, int]:
 
 def drain() -> list[collections.Counter[Any]]:
     """Remove and return all counts, so that a fork can pass them to its parent's `merge`."""
-    counters: list[collections.Counter[Any]] = [_counts, _untested, _rejected]
-    copies = [counter.copy() for counter in counters]
-    for counter in counters:
+    copies = [counter.copy() for counter in _COUNTERS]
+    for counter in _COUNTERS:
         counter.clear()
     return copies
 
 
 def merge(drained: list[collections.Counter[Any]]) -> None:
     """Add the counts that `drain` has returned."""
-    for counter, counts in zip((_counts, _untested, _rejected), drained, strict=True):
+    for counter, counts in zip(_COUNTERS, drained, strict=True):
         counter.update(counts)
 
 
