@@ -103,9 +103,11 @@ def _begin(replicas: Replicas, count: int) -> Node:
     """Start the nodes, write keys before a fault, and return the leader."""
     replicas.found()
     replicas.elect(ONE_LEADER)
-    _write(replicas, count)
+    _write(replicas, count - 1)
+    leader, _ = replicas.elect(ONE_LEADER)  # it may have changed during the writes
+    _write(replicas, 1)  # the fault must follow at once, before a late replication catches up
     replicas.allow_loss()
-    return replicas.elect(ONE_LEADER)[0]  # the leader may have changed during the writes
+    return leader
 
 
 def _recovered(replicas: Replicas, event: str) -> list[str]:

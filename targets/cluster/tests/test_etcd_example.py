@@ -30,3 +30,14 @@ def test_only_serializable_reads_are_stale_in_a_partition(tmp_path, client, code
     done = Farm(tmp_path / "home", tmp_path).fuzz("replay", "schedule", "cluster@etcd")
     assert done.code == code, done.stdout + done.stderr
     assert (STALE_READ in done.stdout) == bool(code)
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("name", ["election", "replication", "failover", "split-brain"])
+def test_etcd_passes_the_election_scenarios(tmp_path, name):
+    need("etcd")
+    (tmp_path / "pyproject.toml").write_text(BLOCKS["toml"])
+    (tmp_path / "etcd_client.py").write_text(BLOCKS["python"])
+    (tmp_path / "input").write_text(name)
+    done = Farm(tmp_path / "home", tmp_path).fuzz("replay", "input", "cluster:scenarios@etcd")
+    assert done.code == 0, done.stdout + done.stderr
