@@ -29,7 +29,7 @@ TARGET = Target(
 )
 """
 KINDS = (kinds.Fuzz, kinds.Property, kinds.Machine, kinds.Wire, kinds.Suite, kinds.Tests)
-KINDS += (kinds.GoFuzz, Binary)
+KINDS += (kinds.GoFuzz, kinds.Generated, kinds.Schedules, Binary)
 
 
 def toy_farm(folder, bug="panic", program=(sys.executable, "-I", "-S", fuzzer.__file__)):
