@@ -59,7 +59,8 @@ def test_every_package_of_the_farm_is_a_target(tmp_path: pathlib.Path) -> None:
         "tests",
         *registry.MACHINERY,
     }
-    assert set(known.found) == packages
+    names = {registry.RENAMED.get(f"{registry.BUILT_IN}.{it}", it) for it in packages}
+    assert set(known.found) == names
     assert known.broken == ()
     canary = known.found["canary"]
     assert (canary.module, canary.folder) == ("fuzzfarm.targets.canary", folder / "canary")
