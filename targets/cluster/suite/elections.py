@@ -128,7 +128,7 @@ def _separate(cluster: Cluster, minority: Sequence[Node], majority: Sequence[Nod
     if cluster.can_partition and _allows(settings, "partition"):
         cluster.cut(minority, majority)
         return f"partition {names(minority)} | {names(majority)}"
-    parts = []
+    parts: list[str] = []
     for node in majority:
         kills = _allows(settings, "kill") and (not parts or not _allows(settings, "pause"))
         (cluster.kill if kills else cluster.pause)(node)
