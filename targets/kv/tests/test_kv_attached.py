@@ -30,7 +30,8 @@ def test_a_run_ends_soon_when_its_server_is_gone(tmp_path, number: signal.Signal
     process = begun(farm, f"kv:agree@tcp://127.0.0.1:{server.port}", "--seconds", "600")
     os.kill(server.pid, number)
     done = finish(process, 0.0)
-    os.kill(server.pid, signal.SIGCONT)
+    if number == signal.SIGSTOP:
+        os.kill(server.pid, signal.SIGCONT)
     server.stop()
     assert done.code in (1, 3), done.stdout  # a dialog may have been the last to see it
     assert "does not answer any more; start it again" in done.stdout
