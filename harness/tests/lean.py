@@ -32,6 +32,4 @@ def _keep_code() -> None:
 
 _keep_code()
 for name, value in FEW_PLUGINS.items():
-    # A developer's own options must not bring the plugins back, since some change test results.
-    if value not in (own := os.environ.get(name, "")):
-        os.environ[name] = f"{own} {value}".strip()
+    os.environ.setdefault(name, value)

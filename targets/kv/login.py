@@ -20,7 +20,7 @@ def logged_in(talk: Talk, entry: ServerSettings) -> Talk:
         if entry.database:
             reply = talk.ask(b"SELECT", b"%d" % entry.database)
             must_accept(entry, reply, f"database {entry.database}", "database and login")
-    except BaseException:
+    except BaseException:  # the caller gets no connection that it could close
         talk.close()
         raise
     return talk

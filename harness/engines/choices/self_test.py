@@ -10,6 +10,7 @@ import contextlib
 import mmap
 import random
 import warnings
+from collections.abc import Iterator
 from typing import Any, Final
 
 from hypothesis import HealthCheck, Phase, example, given, settings
@@ -50,7 +51,7 @@ def run(*, of_suite: bool) -> None:
         phases=(Phase.explicit, Phase.generate),
         suppress_health_check=list(HealthCheck),
     )
-    with warnings.catch_warnings(), internals.without_traces():
+    with warnings.catch_warnings(), internals.without_traces(), _machine_base_restored():
         warnings.simplefilter("ignore")
         _check_values(options)
         _check_machine(options)
@@ -69,6 +70,21 @@ def _explorer(case: cases.Case, memory: mmap.mmap) -> Explorer:
         raise error
 
     return Explorer(case, Feedback(), random.Random(0), keep, recorder=lambda: Recorder(memory, 1))
+
+
+@contextlib.contextmanager
+def _machine_base_restored() -> Iterator[None]:
+    """Remove what Hypothesis caches on the base class of all state machines during the block.
+
+    The first machine fixes the settings that all later ones inherit. The project's machines must
+    get those of the project's profile, which has not been loaded yet.
+    """
+    before = set(vars(RuleBasedStateMachine))
+    try:
+        yield
+    finally:
+        for name in vars(RuleBasedStateMachine).keys() - before:
+            delattr(RuleBasedStateMachine, name)
 
 
 def _check_values(options: settings) -> None:

@@ -62,7 +62,7 @@ def explained(cluster: Cluster) -> Iterator[None]:
         yield
     except FarmError:
         raise  # a mistake in the settings or a busy machine, which one line explains
-    except Exception as error:
+    except Exception as error:  # any failure gets the notes, and is raised again
         events = [f"  {event.time_s:6.1f} s  {event.text}" for event in cluster.timeline]
         error.add_note("\n".join(["timeline:", *events]))
         for name, log in cluster.logs().items():

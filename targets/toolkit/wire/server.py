@@ -66,10 +66,12 @@ def not_started(why: str, *, again: bool) -> MissingError | Undecided:
     machine may only have been busy for a moment.
     """
     if again:
-        reason = "the server did not restart after a failure: check that it starts by hand"
+        reason = "the server did not restart after a failure: check that it starts without fuzzfarm"
         return Undecided("server restarts that failed or timed out", reason)
     cause = " ".join(why.split())
-    return MissingError(f"the server did not start ({cause}): check that it starts by hand")
+    return MissingError(
+        f"the server did not start ({cause}): check that it starts without fuzzfarm"
+    )
 
 
 class Client:
