@@ -1,0 +1,1 @@
+"""Runs one run on many machines, with dask.distributed. See docs/distributed.md."""
