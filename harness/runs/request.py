@@ -72,6 +72,14 @@ class RunRequest:
     """Whether the sandbox applies. If it does, `$FUZZ_SANDBOX` chooses its mode."""
     python: str | os.PathLike[str] | None = None
     """The interpreter or environment for the project's code. The default is the caller's."""
+    cluster: str | None = None
+    """The address of the dask scheduler whose nodes do the work, or `local`."""
+    tls_ca_file: str | os.PathLike[str] | None = None
+    """The certificate of the cluster's authority. dask's configuration has the TLS defaults."""
+    tls_cert: str | os.PathLike[str] | None = None
+    tls_key: str | os.PathLike[str] | None = None
+    insecure_cluster: bool = False
+    """Whether a scheduler beyond loopback may be used without TLS."""
 
     def __post_init__(self) -> None:
         for field in dataclasses.fields(self):
@@ -79,6 +87,7 @@ class RunRequest:
             if value is not None or field.default is not None:
                 object.__setattr__(self, field.name, _normalized(field.name, value))
         self._check_ranges()
+        self._check_cluster()
 
     @classmethod
     def from_dict(cls, record: Mapping[str, Any]) -> RunRequest:
@@ -135,6 +144,25 @@ class RunRequest:
                     words += [option, str(item)]
         return shlex.join(words)
 
+    def without_cluster(self) -> RunRequest:
+        """Return the same request for a single machine."""
+        return dataclasses.replace(
+            self,
+            cluster=None,
+            tls_ca_file=None,
+            tls_cert=None,
+            tls_key=None,
+            insecure_cluster=False,
+        )
+
+    def _check_cluster(self) -> None:
+        for name in ("tls_ca_file", "tls_cert", "tls_key", "insecure_cluster"):
+            if getattr(self, name) and self.cluster in (None, "local"):
+                raise FarmError(
+                    f"{_FIELDS[name][0]} needs a scheduler's address: add --cluster ADDRESS, or "
+                    "remove the option"
+                )
+
     def _check_ranges(self) -> None:
         if not 0 < self.scale <= LARGEST_SCALE:
             raise FarmError(
@@ -189,6 +217,11 @@ _FIELDS: Final[dict[str, tuple[str, tuple[type, ...], str]]] = {
     "fail_on": ("--fail-on", (str,), "a list of strings"),
     "sandbox": ("--no-sandbox", (bool,), "true or false"),
     "python": ("--python", _PATH, "a path"),
+    "cluster": ("--cluster", (str,), "a string"),
+    "tls_ca_file": ("--tls-ca-file", _PATH, "a path"),
+    "tls_cert": ("--tls-cert", _PATH, "a path"),
+    "tls_key": ("--tls-key", _PATH, "a path"),
+    "insecure_cluster": ("--insecure-cluster", (bool,), "true or false"),
 }
 """For each field: its option, the types of its value or of its items, and their description."""
 _LISTS: Final = frozenset(name for name, it in _FIELDS.items() if it[2].startswith("a list"))
