@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import contextlib
 import json
+import mmap
 import os
 import signal
 import socket
@@ -38,7 +39,7 @@ _PROGRAM: Final = """\
 import sys
 if (root := sys.argv.pop(1)) not in sys.path:
     sys.path.insert(0, root)
-from fuzzfarm.harness.runs.request_process import main
+from {} import main
 sys.exit(main())
 """
 _ERRORS: Final[dict[int, type[Exception]]] = {
@@ -73,7 +74,7 @@ class Run(Iterator[dict[str, Any]]):
     """
 
     def __init__(self, request: RunRequest) -> None:
-        self._process = _Process(request)
+        self._process = SupervisorProcess(request)
         self._finalizer = weakref.finalize(self, self._process.close)
 
     def __next__(self) -> dict[str, Any]:
@@ -102,14 +103,17 @@ class Run(Iterator[dict[str, Any]]):
         self.close()
 
 
-class _Process:
+class SupervisorProcess:
     """The caller's side of a supervisor process. Any thread may call its methods."""
 
-    def __init__(self, request: RunRequest) -> None:
+    def __init__(
+        self, request: RunRequest, module: str = "fuzzfarm.harness.runs.request_process"
+    ) -> None:
+        """Start the process, which calls the function `main` of `module`."""
         self._owner = os.getpid()
         self._lock = threading.RLock()  # a signal handler may interrupt the thread that holds it
         self._closed = threading.Event()
-        self._offset = 0
+        self._offset = self._released = 0
         self._unread = bytearray()
         self._finished = False
         python, variables, root = _interpreter(request)
@@ -122,7 +126,7 @@ class _Process:
             with theirs:
                 passed = (theirs.fileno(), self._events)
                 self._child = subprocess.Popen(
-                    [python, "-P", "-c", _PROGRAM, root, *map(str, passed)],
+                    [python, "-P", "-c", _PROGRAM.format(module), root, *map(str, passed)],
                     env=variables,
                     stdin=subprocess.DEVNULL,
                     stdout=self._log,
@@ -136,19 +140,34 @@ class _Process:
 
     def next_event(self) -> dict[str, Any]:
         """Wait for the next event. After the last one, raise the run's error or StopIteration."""
-        while True:
-            with self._lock:
-                if self._closed.is_set():
-                    raise StopIteration
-                code = self._child.poll()  # before reading, so that no last line is missed
-                if (record := self._read()) is not None:
-                    if "event" not in record:
-                        raise _ERRORS.get(record["exit_code"], Broke)(record["error"])
-                    self._finished = record["event"] == "RunFinished"
-                    return record
-                if code is not None:
-                    raise StopIteration if self._finished else self._death(code)
+        while (record := self.poll()) is None:
             self._closed.wait(POLL_S)
+        return record
+
+    def poll(self) -> dict[str, Any] | None:
+        """Do the same as `next_event`, but return None instead of waiting."""
+        with self._lock:
+            if self._closed.is_set():
+                raise StopIteration
+            code = self._child.poll()  # before reading, so that no last line is missed
+            if (record := self._read()) is not None:
+                if "error" in record and "event" not in record:
+                    raise _ERRORS.get(record["exit_code"], Broke)(record["error"])
+                self._finished = record.get("event") == "RunFinished"
+            elif code is not None:
+                raise StopIteration if self._finished else self._death(code)
+            return record
+
+    def wait(self, timeout_s: float) -> bool:
+        """Wait for the process to exit, and return whether it did so in time."""
+        with contextlib.suppress(subprocess.TimeoutExpired):
+            self._child.wait(timeout_s)
+        return self._child.returncode is not None
+
+    def kill(self) -> None:
+        """Kill the process. The events that it has written can still be read."""
+        self._child.kill()
+        self._child.wait()
 
     def stop(self) -> None:
         """Ask the supervisor process to shut down gracefully."""
@@ -164,8 +183,7 @@ class _Process:
                 return
             self.stop()
             try:
-                with contextlib.suppress(subprocess.TimeoutExpired):
-                    self._child.wait(CLOSE_S)
+                self.wait(CLOSE_S)
             finally:
                 if self._child.poll() is None:
                     os.killpg(self._child.pid, signal.SIGKILL)  # workers die with their parent
@@ -181,10 +199,21 @@ class _Process:
             if not chunk:
                 return None
             self._offset += len(chunk)
+            self._release()
             self._unread += chunk
         record: dict[str, Any] = json.loads(self._unread[:end])
         del self._unread[: end + 1]
         return record
+
+    def _release(self) -> None:
+        """Free the memory of events that have been read, which would grow throughout a long run."""
+        if (size := self._offset // _CHUNK_BYTES * _CHUNK_BYTES - self._released) > 0:
+            with (
+                contextlib.suppress(OSError),  # some file systems cannot make holes
+                mmap.mmap(self._events, size, offset=self._released) as view,
+            ):
+                view.madvise(mmap.MADV_REMOVE)
+            self._released += size
 
     def _death(self, code: int) -> Broke:
         """Return the error for a process that ended without a result."""

@@ -85,6 +85,12 @@ class DiagnosingTrials(Trials):
         names = {suspect.job.selected.name for suspect in suspects if not suspect.regression}
         return job.selected.name in names | {name for name, _, _ in self._cases}
 
+    def is_busy_with(self, name: str) -> bool:
+        """Return whether a replay or a diagnosis is open for the job with this name."""
+        suspects = (*self._waiting, *self._later, *(trial.suspect for trial in self._running))
+        names = {suspect.job.selected.name for suspect in suspects}
+        return name in names or any(name == key[0] for key in self._cases)
+
     def add_refusal(self, job: Job, message: str) -> bool:
         """Diagnose a job that failed to load. Return False if a diagnosis would not help."""
         return self._open("", Symptom(job, Failure(LOAD, "", message), None)) is not None

@@ -23,9 +23,15 @@ from fuzzfarm.targets.support.errors import FarmError
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.runs.events import Event, Said
+    from fuzzfarm.harness.runs.steering import Steering
 
 
-def execute(plan: Plan, sinks: Sequence[Callable[[], Sink]], opening: Sequence[Event] = ()) -> int:
+def execute(
+    plan: Plan,
+    sinks: Sequence[Callable[[], Sink]],
+    opening: Sequence[Event] = (),
+    steering: Steering | None = None,
+) -> int:
     """Run the jobs, send their events to the event log and the sinks, and return the exit code.
 
     The events in `opening` directly follow `RunStarted`.
@@ -35,8 +41,8 @@ def execute(plan: Plan, sinks: Sequence[Callable[[], Sink]], opening: Sequence[E
     signals.notify(stop.request)
     try:
         with in_use(plan.home.run(plan.options.run)):
-            places = Places(plan.home, plan.jobs, plan.options)
-            code = _supervise(plan, places, stop, sinks, opening)
+            places = Places(plan.home, plan.jobs, plan.options, is_steered=steering is not None)
+            code = _supervise(plan, places, stop, sinks, opening, steering)
         if plan.corpus_folder is not None:
             write_back(plan.home, plan.jobs[0], plan.corpus_folder)
         from fuzzfarm.targets.support import temporary_folders
@@ -54,6 +60,7 @@ def _supervise(
     stop: Stop,
     sinks: Sequence[Callable[[], Sink]],
     opening: Sequence[Event],
+    steering: Steering | None,
 ) -> int:
     """Pass the events of a run to its event log and its sinks, and return the exit code."""
     # These imports are slow, so they happen while the workers import their subjects.
@@ -71,7 +78,8 @@ def _supervise(
     code = 0
     with Journal(home.run(options.run)) as journal:
         listeners = Listeners((make() for make in sinks), stop)
-        for number, said in enumerate(Supervisor(home, places, options, stop).events()):
+        supervisor = Supervisor(home, places, options, stop, steering)
+        for number, said in enumerate(supervisor.events()):
             first = [said._replace(event=event) for event in opening] if number == 0 else []
             for one in (said, *first):
                 journal.hear(one)

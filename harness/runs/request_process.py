@@ -16,6 +16,8 @@ from fuzzfarm.targets.support import farm_packages
 
 TYPE_CHECKING = False  # importing `typing` would delay the first worker
 if TYPE_CHECKING:
+    from collections.abc import Callable
+
     from fuzzfarm.harness.runs.events import Said
     from fuzzfarm.harness.runs.request import RunRequest
 
@@ -23,7 +25,7 @@ CALLER_CHECK_MS = 200
 """Interval between two checks that the caller is still alive."""
 
 
-class _Output:
+class Output:
     """The file that the caller reads. Unlike a pipe, it never blocks when the caller is slow."""
 
     def __init__(self, descriptor: int) -> None:
@@ -42,15 +44,15 @@ class _Output:
             data = data[os.write(self._descriptor, data) :]
 
 
-def main() -> int:
-    """Execute the request and return the exit code of its run."""
+def main(execute: Callable[[RunRequest, Output], int] | None = None) -> int:
+    """Execute the request, with `execute` if that is given, and return the run's exit code."""
     control, output = map(int, sys.argv[1:])
     for descriptor in (control, output):
         os.set_inheritable(descriptor, False)  # the code under test must not write events
-    return signals.run(lambda: _serve(control, _Output(output)), held=True)
+    return signals.run(lambda: _serve(control, Output(output), execute or _execute), held=True)
 
 
-def _serve(control: int, output: _Output) -> int:
+def _serve(control: int, output: Output, execute: Callable[[RunRequest, Output], int]) -> int:
     try:
         farm_packages.prefer_own_libraries()
         early_start.begin()
@@ -61,7 +63,7 @@ def _serve(control: int, output: _Output) -> int:
 
         with output_streams.guarded():
             masking.begin()
-            return _execute(_receive(control), output)
+            return execute(_receive(control), output)
     except Exception as error:  # the caller raises it again
         return _report(error, output)
     finally:
@@ -97,7 +99,7 @@ def _await_stop(control: int, caller: int) -> None:
     signal.pthread_kill(threading.main_thread().ident or 0, signal.SIGTERM)
 
 
-def _execute(request: RunRequest, output: _Output) -> int:
+def _execute(request: RunRequest, output: Output) -> int:
     from fuzzfarm.harness.runs.execution import execute, interrupted_events
     from fuzzfarm.harness.runs.planning import planned
 
@@ -116,7 +118,7 @@ def _execute(request: RunRequest, output: _Output) -> int:
         return signals.INTERRUPTED
 
 
-def _report(error: Exception, output: _Output) -> int:
+def _report(error: Exception, output: Output) -> int:
     """Write the masked message that `fuzz run` would print, and return its exit code."""
     import json
     import traceback

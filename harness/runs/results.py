@@ -2,18 +2,52 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Iterator, Sequence
 
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.runs import health, rejections
 from fuzzfarm.harness.runs.estimate import chance_next_hour
-from fuzzfarm.harness.runs.events import JobFinished, JobNotTested, RunFinished
+from fuzzfarm.harness.runs.events import Event, JobFinished, JobNotTested, RunFinished
 from fuzzfarm.harness.runs.findings import Findings
 from fuzzfarm.harness.runs.instrumentation_fallback import Remedies
 from fuzzfarm.harness.runs.options import Options
 from fuzzfarm.harness.runs.run_status import exit_code
+from fuzzfarm.harness.runs.running_job import Running
 from fuzzfarm.harness.runs.slots import Places
 from fuzzfarm.targets.support.errors import MissingError
+
+
+def newly_ended(jobs: Sequence[Running], is_replayed: Callable[[str], bool]) -> list[Running]:
+    """Return the unreported jobs whose lanes have all ended, and that wait for no replay."""
+    unreported = [running for running in jobs if not running.is_reported]
+    working = {
+        running.job.selected.name
+        for running in unreported
+        if running.worker is not None or (running.refused is None and not running.over)
+    }
+    return [
+        running
+        for running in unreported
+        if (name := running.job.selected.name) not in working and not is_replayed(name)
+    ]
+
+
+def final_events(
+    places: Places,
+    findings: Findings,
+    jobs: Sequence[Running],
+    unhealthy: Sequence[tuple[Job, JobNotTested]],
+) -> Iterator[tuple[Job, Event]]:
+    """Yield the last events of these jobs, unless they have been reported before."""
+    due = [running for running in jobs if not running.is_reported]
+    for running in due:
+        running.is_reported = True
+        if running.started:  # results from before a job's error are still valid
+            yield from ((running.job, test) for test in running.tally.finished())
+        if running.started and running.refused is None:
+            yield running.job, job_finished(places, places.jobs.index(running), findings)
+    names = {running.job.name for running in due}
+    yield from ((job, problem) for job, problem in unhealthy if job.name in names)
 
 
 def job_finished(places: Places, index: int, findings: Findings) -> JobFinished:

@@ -87,6 +87,10 @@ class Running:
         self.over = self.rests = job.name in options.resting
         self.is_optional = job.name in options.optional
         """Whether the job has nothing left to run."""
+        self.is_reported = False
+        """Whether the job's final events have been emitted."""
+        self.is_retiring = False
+        """Whether the worker was asked to stop, so that its end is not a crash."""
         self.worker: Worker | None = None
         self.ready = False
         self.tally = Tally()
@@ -281,7 +285,7 @@ class Running:
                 self.refused = (text, code)
                 return
             case Over():
-                self.over = True
+                self.over = self.over or not self.is_retiring
                 return
             case Blocked(executions=executions):
                 self.totals.blocked += executions
@@ -311,6 +315,9 @@ class Running:
         if worker is None:
             return None
         if not ended and self._died is None:
+            return None
+        if self.is_retiring:
+            self.finish()
             return None
         apart, self._apart = self._apart, False
         code, pid = self._died or (worker.ended() or 0, worker.pid)
@@ -358,7 +365,7 @@ class Running:
         """Close the worker, and kill any of its processes that remain."""
         if self.worker is not None:
             self.worker.close()
-            self.worker = None
+            self.worker, self.is_retiring = None, False
             self._before = self.totals.executions
 
     def avoid(self, data: bytes) -> str:

@@ -14,7 +14,7 @@ from collections.abc import Sequence
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.fork_servers import Stock
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.runs.corpora import Corpora
+from fuzzfarm.harness.runs.corpora import Corpora, reader_of
 from fuzzfarm.harness.runs.corpus import Corpus
 from fuzzfarm.harness.runs.corpus_secrets import screened
 from fuzzfarm.harness.runs.options import Options
@@ -36,31 +36,49 @@ class Places:
     import their subjects in the meantime.
     """
 
-    def __init__(self, home: Home, jobs: Sequence[Job], options: Options) -> None:
+    def __init__(
+        self, home: Home, jobs: Sequence[Job], options: Options, *, is_steered: bool = False
+    ) -> None:
+        """Start the first jobs. In a steered run, no job belongs to the run before `add`."""
         self._began_s = time.monotonic()
         self._options = options
         self._stock = Stock(apart=options.steady)
-        folder = home.run(options.run) / "jobs"
-        corpora = Corpora(home, options.run)
-        self.jobs = [
-            Running(
-                job,
-                folder / re.sub(r"[^A-Za-z0-9_.=-]+", "-", job.name),
-                corpora.of(job),
-                options.seed + index,
-                options,
-            )
-            for index, job in enumerate(jobs)
-        ]
+        self._folder = home.run(options.run) / "jobs"
+        self._corpora = Corpora(home, options.run)
+        self._readers: dict[Corpus, set[str]] = {}
+        self.jobs: list[Running] = []
+        self.suspended: set[int] = set()
+        """The indexes of the jobs that get no worker slot at present."""
+        self.budget_s = options.budget_s
         # Aim for two time slices per job, so that other jobs can use the inputs from its first one.
         mean_s = options.budget_s * options.parallel / max(len(jobs), 1)
         slice_s = min(max(mean_s / 2, USEFUL_S), SLICE_S)
-        self.turns = Turns([job.selected.check.weight for job in jobs], slice_s)
-        self.stop_s = max((job.engine.capabilities.stop_s for job in jobs), default=0.0)
+        self.turns = Turns([], slice_s)
+        self.stop_s = 0.0
         """The time that workers have to shut down gracefully, in wall-clock seconds."""
         self.problems: list[tuple[str, Job]] = []
         """Messages for the user about a job's seeds and corpus."""
+        for job in jobs:
+            if is_steered:  # the corpus has to keep the inputs that a later job may need
+                self._corpus_of(job)
+            else:
+                self.add(job)
         self.give(options.parallel, self.left_s())
+
+    def add(self, job: Job) -> int:
+        """Add a job to the run without starting it, and return its index."""
+        index, options = len(self.jobs), self._options
+        folder = self._folder / re.sub(r"[^A-Za-z0-9_.=-]+", "-", job.name)
+        self.jobs.append(Running(job, folder, self._corpus_of(job), options.seed + index, options))
+        self.turns.add(job.selected.check.weight)
+        self.stop_s = max(self.stop_s, job.engine.capabilities.stop_s)
+        return index
+
+    def _corpus_of(self, job: Job) -> Corpus:
+        """Return the job's corpus, and register the job as one of its readers."""
+        corpus = self._corpora.of(job)
+        self._readers.setdefault(corpus, set()).add(reader_of(job))
+        return corpus
 
     def passed_s(self) -> float:
         """Return the wall-clock seconds since the run began."""
@@ -68,7 +86,7 @@ class Places:
 
     def left_s(self, reserve_s: float = 0.0) -> float:
         """Return the seconds until the workers must stop to leave `reserve_s` of the budget."""
-        return self._options.budget_s - max(self.stop_s, reserve_s) - self.passed_s()
+        return self.budget_s - max(self.stop_s, reserve_s) - self.passed_s()
 
     def alive(self) -> list[int]:
         """Return the indexes of the jobs that can still run."""
@@ -88,7 +106,7 @@ class Places:
 
     def give(self, slots: int, left_s: float) -> None:
         """Pause jobs whose time slice is over if others wait, and start or resume the next jobs."""
-        alive = self.alive()
+        alive = [index for index in self.alive() if index not in self.suspended]
         waiting = [index for index in alive if self._is_worth_it(index, left_s)]
         # In a deterministic run each job ends after a fixed count, so time slices would only keep
         # servers waiting.
@@ -98,7 +116,7 @@ class Places:
             if not running.job.engine.capabilities.can_pause:
                 continue
             surplus = len(self.active()) > slots
-            over = crowded and self.turns.is_over(index)
+            over = index in self.suspended or (crowded and self.turns.is_over(index))
             if (surplus or over) and running.ready and running.has_worked and running.worker:
                 running.worker.pause()
                 self.turns.end(index, running.discovered)
@@ -155,7 +173,7 @@ class Places:
 
     def sharing(self, corpus: Corpus) -> set[str]:
         """Return the index names of the subjects whose jobs share this corpus."""
-        return {running.reader for running in self.jobs if running.corpus is corpus}
+        return self._readers[corpus]
 
     def work(self, index: int) -> None:
         """Begin the job's time slice, unless it already began before the worker's latest fork."""

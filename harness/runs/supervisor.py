@@ -52,10 +52,11 @@ from fuzzfarm.harness.runs.omissions import Omissions
 from fuzzfarm.harness.runs.options import Options, Stop
 from fuzzfarm.harness.runs.reproduction import Suspect, Verdict
 from fuzzfarm.harness.runs.resource_growth import Growth
-from fuzzfarm.harness.runs.results import job_finished, not_tested, run_finished
+from fuzzfarm.harness.runs.results import final_events, newly_ended, not_tested, run_finished
 from fuzzfarm.harness.runs.run_status import cause_of
 from fuzzfarm.harness.runs.running_job import Death, Running
 from fuzzfarm.harness.runs.slots import Places
+from fuzzfarm.harness.runs.steering import Steering
 from fuzzfarm.harness.workers.failure_recorder import RECENT
 
 Sighted = tuple[Job, str, Failure, bytes, pathlib.Path | None]
@@ -77,7 +78,15 @@ REPORT_S = 1.0
 class Supervisor:
     """The main loop of a run. Iterate over `events` to the end to run the jobs."""
 
-    def __init__(self, home: Home, places: Places, options: Options, stop: Stop) -> None:
+    def __init__(
+        self,
+        home: Home,
+        places: Places,
+        options: Options,
+        stop: Stop,
+        steering: Steering | None = None,
+    ) -> None:
+        self._steering = steering
         self._options = options
         self._stop = stop
         self._places = places
@@ -137,10 +146,9 @@ class Supervisor:
         yield from self._blocked()
         for job, text in self._growth.unexplained():
             yield self._envelope(Noticed(text), job)
-        yield from self._final_results()
         unhealthy = not_tested(self._places, self._findings, self._remedies, reason)
-        for job, problem in unhealthy:
-            yield self._envelope(problem, job)
+        for job, result in final_events(self._places, self._findings, self._jobs, unhealthy):
+            yield self._envelope(result, job)
         for job, description in self._findings.told():
             yield self._envelope(description, job)
         shutil.rmtree(self._scratch, ignore_errors=True)
@@ -162,9 +170,14 @@ class Supervisor:
             if self._stop.requested:
                 return "interrupted"
             left_s = self._left_s()
-            if left_s <= 0 and not self._is_about_to_begin(-left_s):
+            if self._steering is not None:
+                yield from self._steer(self._steering)
+                if self._steering.ending:
+                    return self._steering.ending
+                left_s = math.inf
+            elif left_s <= 0 and not self._is_about_to_begin(-left_s):
                 return "late" if self._options.steady else "budget"
-            if not self._places.alive() and not self._trials.pending:
+            elif not self._places.alive() and not self._trials.pending:
                 self._places.stop()
                 yield from self._try_held()  # a diagnosis may restart a job
                 if not self._places.alive():
@@ -177,6 +190,19 @@ class Supervisor:
             yield from self._judge()
             yield from self._adopt()
             yield from self._report()
+
+    def _steer(self, steering: Steering) -> Iterator[Said]:
+        """Take over the jobs that the steering adds, and report those that have ended."""
+        known = len(self._jobs)
+        for name, event in steering.steer(self._places):
+            yield Said(self._options.run, time.time(), name, event)
+        if added := [running.job for running in self._jobs[known:] if running.job.lane == 1]:
+            yield from map(self._envelope, self._findings.look_again(added))
+        if ended := newly_ended(self._jobs, self._trials.is_busy_with):
+            unhealthy = not_tested(self._places, self._findings, self._remedies, "executions")
+            for job, result in final_events(self._places, self._findings, ended, unhealthy):
+                yield self._envelope(result, job)
+            steering.report_ended([it.job.name for it in ended if it.job.lane == 1])
 
     def _expect_crashes(self) -> None:
         """Start a replay process early if a core is idle while the first subject is imported.
@@ -409,18 +435,11 @@ class Supervisor:
             running.finish()
         yield from self._adopt(last=True)
         yield from self._try_held()
-        end_s = time.monotonic() + self._options.budget_s + LATE_S - self._places.passed_s()
+        end_s = time.monotonic() + self._places.budget_s + LATE_S - self._places.passed_s()
         if self._stop.requested:
             end_s = min(end_s, time.monotonic() + RESERVE_S)
         for job, found in self._findings.judge(self._trials.finish(end_s)):
             yield self._envelope(found, job)
-
-    def _final_results(self) -> Iterator[Said]:
-        for index, running in enumerate(self._jobs):
-            if running.started:  # results from before a job's error are still valid
-                yield from (self._envelope(test, running.job) for test in running.tally.finished())
-            if running.started and running.refused is None:
-                yield self._envelope(job_finished(self._places, index, self._findings), running.job)
 
     def _envelope(self, event: Event, job: Job | None = None, ago_s: float = 0.0) -> Said:
         """Wrap an event that happened `ago_s` seconds ago in its envelope."""

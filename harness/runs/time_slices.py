@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 import time
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 
 from fuzzfarm.harness.workers import scheduler
 
@@ -28,10 +28,34 @@ class Turns:
         self._slice_s = slice_s
         self._accounts = [scheduler.Account(weight) for weight in weights]
         self._slices: dict[int, _Slice] = {}
+        self._floor = scheduler.FLOOR
+        self._weighed: set[int] = set()
+
+    def add(self, weight: float) -> None:
+        """Create the account of one more job."""
+        self._accounts.append(scheduler.Account(weight))
+
+    def weigh(self, weights: Mapping[int, float]) -> None:
+        """Replace the weights of the jobs that compete from now on.
+
+        A job that joins them starts level with the others, so that it does not catch up on the
+        time in which it was suspended. For the same reason, no job has a minimum share any more.
+        """
+        self._floor = 0.0
+        staying = [self._accounts[index].virtual_s for index in self._weighed & weights.keys()]
+        least_s, has_newcomer = min(staying, default=0.0), len(staying) < len(weights)
+        for index, weight in weights.items():
+            virtual_s = self._accounts[index].virtual_s if index in self._weighed else least_s
+            if has_newcomer:  # jobs drift apart while each of them has a slot of its own
+                virtual_s = min(virtual_s, least_s + self._slice_s / weight)
+            self._accounts[index] = dataclasses.replace(
+                self._accounts[index], weight=weight, virtual_s=virtual_s
+            )
+        self._weighed = set(weights)
 
     def next(self, waiting: Sequence[int]) -> int | None:
         """Return the index of the waiting job that runs next."""
-        return scheduler.pick(self._accounts, waiting)
+        return scheduler.pick(self._accounts, waiting, self._floor)
 
     def begin(self, index: int, discovered: int) -> None:
         """Begin a time slice for the job, which has found `discovered` features so far."""

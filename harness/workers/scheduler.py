@@ -57,7 +57,7 @@ def pulls(accounts: Sequence[Account]) -> list[float]:
     ]
 
 
-def pick(accounts: Sequence[Account], waiting: Sequence[int]) -> int | None:
+def pick(accounts: Sequence[Account], waiting: Sequence[int], floor: float = FLOOR) -> int | None:
     """Return the index of the waiting job that runs next, or None if no job is waiting.
 
     The lowest index wins a tie.
@@ -69,7 +69,7 @@ def pick(accounts: Sequence[Account], waiting: Sequence[int]) -> int | None:
 
     def order(index: int) -> tuple[bool, float, int]:
         account = accounts[index]
-        floor_s = FLOOR * total_s * account.weight / weights
+        floor_s = floor * total_s * account.weight / weights
         return (account.ran_s >= floor_s, account.virtual_s, index)
 
     return min(waiting, key=order)

@@ -1,0 +1,1 @@
+"""The part of a distributed run that works on a node."""

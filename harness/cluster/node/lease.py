@@ -1,0 +1,16 @@
+"""The times after a report at which a node gives up its work, unless a new order has come."""
+
+from __future__ import annotations
+
+from typing import Final
+
+PAUSE_S: Final = 1.0
+"""The workers are paused. They keep their heaps, so a late order only loses the time in between."""
+STOP_S: Final = 5.0
+"""The supervisor stops with all of its processes. A late order starts another one."""
+EXPIRE_S: Final = 15.0
+"""The session removes the workspace and exits. A later order gets an error."""
+SHUTDOWN_S: Final = 20.0
+"""The time that a supervisor has to stop gracefully after the last order, before it is killed."""
+ABANDON_S: Final = 3.0
+"""The same limit for a supervisor whose lease has ended."""

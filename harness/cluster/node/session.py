@@ -1,0 +1,146 @@
+"""The part of one run on one node: it starts the supervisor, and answers orders with reports."""
+
+from __future__ import annotations
+
+import collections
+import dataclasses
+import json
+import os
+import time
+from collections.abc import Callable
+from typing import Final
+
+from fuzzfarm.harness.cluster.messages import NodeError, Order, Report
+from fuzzfarm.harness.cluster.node import course, lease
+from fuzzfarm.harness.cluster.node.course import Course
+from fuzzfarm.harness.cluster.project.workspace import Workspace
+from fuzzfarm.harness.cluster.results.exchange import NodeExchange
+from fuzzfarm.harness.exit_status import Broke
+from fuzzfarm.harness.home import open_home
+from fuzzfarm.harness.runs.api import SupervisorProcess
+from fuzzfarm.harness.runs.request import RunRequest
+from fuzzfarm.targets.support.errors import FarmError
+
+MAX_EVENT_BYTES: Final = 4 << 20
+"""The size of the events in one report. Further ones wait for the next report."""
+CHECK_S: Final = 0.2
+"""The interval between two checks of the supervisor during a slice."""
+_SUPERVISOR: Final = "fuzzfarm.harness.cluster.node.supervisor_process"
+
+
+class Session:
+    """A run in a workspace. It changes the working directory and environment of this process."""
+
+    def __init__(self, workspace: Workspace, cores: int) -> None:
+        os.chdir(workspace.cwd)
+        os.environ.update(workspace.environment)
+        self._python, self._cores = workspace.python, cores
+        self._home = open_home(workspace.home)
+        self._exchange = NodeExchange(self._home)
+        self._supervisor: SupervisorProcess | None = None
+        self._starts = 0
+        self._unsent: collections.deque[str] = collections.deque()
+        """The lines of events, and the names of ended jobs as JSON strings, in their order."""
+        self._ended: list[str] = []
+        """The ended jobs whose events have all been sent."""
+        self._error = ""
+
+    def answer(self, order: Order, is_abandoned: Callable[[], bool]) -> Report:
+        """Work for one slice, and return its report.
+
+        Raise NodeError if the supervisor has failed, once everything before that is reported.
+        """
+        now_s = time.monotonic()
+        report_s = now_s + (0.0 if order.is_last else order.slice_s)
+        self._collect()
+        if order.findings:
+            self._exchange.take(order.findings)
+        weights = {job: it for job, it in order.weights.items() if job not in self._ended}
+        course.write(
+            self._home.root, Course(weights, now_s + order.left_s, report_s, order.is_last)
+        )
+        if order.is_last:
+            self._await_end(lease.SHUTDOWN_S)
+        else:
+            self._work(order, report_s, is_abandoned)
+        findings = self._exchange.give()  # after the events, so that it has their crashes
+        events = self._take_events()
+        if self._error and not events and not findings:
+            raise NodeError(self._error)
+        has_ended = order.is_last and not self._unsent and not self._error
+        return Report(order.number, events, tuple(self._ended), has_ended, findings)
+
+    def stop(self) -> None:
+        """Stop the supervisor because nobody renews its lease. Its events are kept."""
+        if self._supervisor is not None:
+            self._supervisor.stop()
+            self._await_end(lease.ABANDON_S)
+
+    def _work(self, order: Order, report_s: float, is_abandoned: Callable[[], bool]) -> None:
+        """Keep a supervisor running until the report is due, or until a job ends."""
+        while not self._error and not is_abandoned():
+            if self._supervisor is None:
+                self._start(order)
+            time.sleep(max(min(report_s - time.monotonic(), CHECK_S), 0.0))
+            if self._collect() or time.monotonic() >= report_s:
+                return
+
+    def _start(self, order: Order) -> None:
+        request = RunRequest.from_dict(order.request)
+        # With its first seed, a second supervisor would repeat the same mutations.
+        is_repeated = self._starts > 0 and request.seed is not None and request.executions is None
+        request = dataclasses.replace(
+            request,
+            jobs=self._cores,
+            home=self._home.root,
+            python=self._python,
+            seed=f"{request.seed}/{self._starts}" if is_repeated else request.seed,
+        )
+        self._supervisor = SupervisorProcess(request, _SUPERVISOR)
+        self._starts += 1
+
+    def _await_end(self, limit_s: float) -> None:
+        if self._supervisor is not None and not self._supervisor.wait(limit_s):
+            self._supervisor.kill()
+        self._collect()
+
+    def _collect(self) -> bool:
+        """Read the supervisor's new output, and return whether a job has ended."""
+        if self._supervisor is None:
+            return False
+        has_ended = False
+        try:
+            while (record := self._supervisor.poll()) is not None:
+                self._unsent.append(json.dumps(record.get("ended_job", record)))
+                has_ended = has_ended or "ended_job" in record
+        except StopIteration:
+            pass
+        except (FarmError, Broke) as error:
+            self._error = _summary(error)
+        else:
+            return has_ended
+        self._supervisor.close()
+        self._supervisor = None
+        return has_ended
+
+    def _take_events(self) -> list[str]:
+        events, size = [], 0
+        while self._unsent and size < MAX_EVENT_BYTES:
+            line = self._unsent.popleft()
+            if line.startswith('"'):
+                self._ended.append(json.loads(line))
+            else:
+                events.append(line)
+                size += len(line)
+        return events
+
+
+def _summary(error: Exception) -> str:
+    """Return the supervisor's error as one line. A traceback is reduced to its last frame."""
+    lines = [line.strip() for line in str(error).splitlines()]
+    if not isinstance(error, Broke):
+        return " ".join(lines)
+    frames = [line for line in lines if line.startswith('File "')]
+    if lines[0].startswith("Traceback"):
+        return f"a bug in fuzzfarm ended its supervisor: {lines[-1]} ({''.join(frames[-1:])})"
+    return ": ".join(dict.fromkeys([lines[0], lines[-1]]))

@@ -1,0 +1,121 @@
+"""The process of a session. It enforces the lease, and cleans up whatever happens to dask.
+
+Its arguments are a socket to the dask worker, that worker's process ID and folder, the name of the
+workspace and the number of cores.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import queue
+import signal
+import socket
+import sys
+import threading
+import time
+from typing import Final
+
+from fuzzfarm.harness import signals
+from fuzzfarm.harness.cluster.messages import decode_order, encode, encode_report
+from fuzzfarm.harness.cluster.node import frames, lease
+from fuzzfarm.harness.cluster.node.entry import explain
+from fuzzfarm.harness.cluster.node.session import CHECK_S, Session
+from fuzzfarm.harness.cluster.project.workspace import open_workspace
+from fuzzfarm.harness.sandbox import libc
+from fuzzfarm.targets.support import temporary_folders
+from fuzzfarm.targets.toolkit.processes import guardian
+
+ORPHANS_S: Final = 1.0
+"""The time that the processes of a killed supervisor have to clean up before they are killed."""
+_PR_SET_CHILD_SUBREAPER: Final = 36
+
+
+class _Worker:
+    """The dask worker. A thread does the blocking I/O, so that a frozen worker delays nothing."""
+
+    def __init__(self, descriptor: int, pid: int) -> None:
+        os.set_inheritable(descriptor, False)
+        self._socket, self._pid = socket.socket(fileno=descriptor), pid
+        self.orders: queue.SimpleQueue[bytes] = queue.SimpleQueue()
+        self.replies: queue.SimpleQueue[tuple[bytes, bool]] = queue.SimpleQueue()
+        """The replies to send, each with whether it is the last one."""
+        self._thread = threading.Thread(target=self._relay, daemon=True)
+        self._thread.start()
+
+    def is_gone(self) -> bool:
+        """Return whether the worker has exited, or a signal has asked this process to end."""
+        return os.getppid() != self._pid or not self._thread.is_alive() or signals.received()
+
+    def say_last(self, reply: bytes) -> None:
+        """Send the last reply, and wait for that only as long as the lease allows."""
+        self.replies.put((reply, True))
+        self._thread.join(lease.EXPIRE_S)
+
+    def _relay(self) -> None:
+        is_last = False
+        with contextlib.suppress(OSError):  # the worker is gone
+            while not is_last:
+                self.orders.put(frames.receive(self._socket))
+                reply, is_last = self.replies.get()
+                frames.send(self._socket, reply)
+
+
+def main() -> None:
+    """Serve the orders of one run."""
+    signals.run(_run, held=True)
+
+
+def _run() -> int:
+    descriptor, pid, folder, name, cores = sys.argv[1:]
+    worker = _Worker(int(descriptor), int(pid))
+    libc.call("prctl", _PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
+    try:
+        with contextlib.ExitStack() as cleanup:
+            workspace = open_workspace(folder, name)
+            cleanup.callback(workspace.remove)
+            cleanup.callback(temporary_folders.sweep)
+            cleanup.callback(_end_descendants)
+            session = Session(workspace, int(cores))
+            cleanup.callback(session.stop)
+            reply = _serve(session, worker)
+    except Exception as error:  # the coordinator reports it
+        reply = encode({"error": explain(error)})
+    if reply is not None:
+        worker.say_last(reply)
+    return 0
+
+
+def _serve(session: Session, worker: _Worker) -> bytes | None:
+    """Answer orders. Return the last reply without sending it, or None if nobody waits for one."""
+    reported_s = time.monotonic()
+    while not worker.is_gone():
+        try:
+            message = worker.orders.get(timeout=CHECK_S)
+        except queue.Empty:
+            if time.monotonic() - reported_s > lease.EXPIRE_S:
+                break
+            if time.monotonic() - reported_s > lease.STOP_S:
+                session.stop()
+                _end_descendants()
+            continue
+        report = session.answer(decode_order(message), worker.is_gone)
+        reply = encode({}, [encode_report(report)])
+        if report.has_ended:
+            return reply
+        worker.replies.put((reply, False))
+        reported_s = time.monotonic()
+    return None
+
+
+def _end_descendants() -> None:
+    """End the processes that the supervisor left, including those that left their parents."""
+    began_s = time.monotonic()
+    with contextlib.suppress(ChildProcessError):  # none is left
+        while (waited_s := time.monotonic() - began_s) < ORPHANS_S + guardian.KILL_S:
+            if os.waitpid(-1, os.WNOHANG)[0]:
+                continue
+            for pid in guardian.descendants(os.getpid()) if waited_s > ORPHANS_S else ():
+                with contextlib.suppress(OSError):
+                    os.kill(pid, signal.SIGKILL)
+            time.sleep(0.02)

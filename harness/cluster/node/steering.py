@@ -1,0 +1,147 @@
+"""Steers the supervisor of a node along the course that its session writes."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import json
+import time
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from typing import Final
+
+from fuzzfarm.harness.cluster.node import course, lease
+from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.runs.events import Event, JobRefused
+from fuzzfarm.harness.runs.planning import Plan, planned
+from fuzzfarm.harness.runs.request import RunRequest
+from fuzzfarm.harness.runs.slots import Places
+from fuzzfarm.targets.support.errors import MissingError
+
+READ_S: Final = 0.05
+"""The shortest interval between two readings of the course."""
+LAST_REPLAYS_S: Final = 1.0
+"""The time after the last order in which crashes may still be reproduced."""
+MAX_PAUSED: Final = 4
+"""The number of suspended workers for each core that keep their heaps. Older ones are ended."""
+
+
+@contextlib.contextmanager
+def steered_plan(request: RunRequest) -> Iterator[Plan]:
+    """Yield the plan of a request, with one lane for each job and the budget that is left."""
+    with planned(request, request.command_line(), lambda _: None) as plan:
+        budget_s = max(course.read(plan.home.root).end_s - time.monotonic(), 1.0)
+        options = dataclasses.replace(plan.options, budget_s=budget_s)
+        yield Plan(plan.home, [job for job in plan.jobs if job.lane == 1], options)
+
+
+def lanes_of(weights: Mapping[str, float], parallel: Sequence[str], cores: int) -> dict[str, int]:
+    """Return the number of workers for each job. Spare cores go to the jobs in `parallel`.
+
+    >>> lanes_of({"a": 3, "b": 1, "suite": 9}, ["a", "b"], 5)
+    {'a': 3, 'b': 1, 'suite': 1}
+    """
+    lanes = dict.fromkeys(weights, 1)
+    for _ in range(cores - len(lanes) if parallel else 0):
+        lanes[max(parallel, key=lambda name: weights[name] / lanes[name])] += 1
+    return lanes
+
+
+class NodeSteering:
+    """The `Steering` of a node. `write` sends a line of JSON to the session."""
+
+    def __init__(self, plan: Plan, write: Callable[[str], None]) -> None:
+        self.ending: str | None = None
+        self._plan, self._write = plan, write
+        self._jobs = {job.name: job for job in plan.jobs}
+        self._lanes: dict[str, list[int]] = {}
+        """The indexes of each job's lanes, for the jobs that this node has been given."""
+        self._ended: set[str] = set()
+        self._weights: Mapping[str, float] = {}
+        self._suspended_s: dict[int, float] = {}
+        """The time since which each lane has been unwanted, oldest first."""
+        self._read_s = 0.0
+
+    def steer(self, places: Places) -> Iterator[tuple[str | None, Event]]:
+        """Apply the current course and its lease."""
+        now_s = time.monotonic()
+        if now_s - self._read_s < READ_S:
+            return
+        self._read_s, current = now_s, course.read(self._plan.home.root)
+        # The session enforces the lease too, but it may be frozen itself.
+        if current.is_last or now_s > current.report_s + lease.EXPIRE_S:
+            self.ending = "budget" if current.is_last else "interrupted"
+            places.budget_s = places.passed_s() + LAST_REPLAYS_S
+            return
+        places.budget_s = places.passed_s() + current.end_s - now_s
+        for name in current.weights.keys() - self._jobs.keys() - self._ended:
+            yield name, JobRefused(f"{name} is not a job on this node", MissingError.exit_code)
+            self.report_ended([name])
+        weights = {
+            name: weight
+            for name, weight in current.weights.items()
+            if weight > 0 and name not in self._ended
+        }
+        if weights != self._weights:
+            self._weights = weights
+            self._divide(places, now_s)
+        is_late = now_s > current.report_s + lease.PAUSE_S
+        places.suspended = set(range(len(places.jobs)) if is_late else self._suspended_s)
+        self._retire(places, now_s)
+
+    def report_ended(self, names: Sequence[str]) -> None:
+        """Report the jobs to the session, and leave their cores to other jobs."""
+        self._ended.update(names)
+        for name in names:
+            self._write(json.dumps({"ended_job": name}))
+
+    def _divide(self, places: Places, now_s: float) -> None:
+        """Divide the cores among the jobs, and suspend all other lanes."""
+        options, wanted = self._plan.options, dict[int, float]()
+        # Several workers on one check would split a fixed number of executions unpredictably.
+        parallel = [
+            name
+            for name in self._weights
+            if options.executions is None and self._jobs[name].runs_in_parallel
+        ]
+        for name, count in lanes_of(self._weights, parallel, options.parallel).items():
+            lanes = self._lanes.setdefault(name, [])
+            while len(lanes) < count:
+                # The first lane knows which code turned out to be broken by instrumentation.
+                job: Job = places.jobs[lanes[0]].job if lanes else self._jobs[name]
+                lanes.append(places.add(dataclasses.replace(job, lane=len(lanes) + 1)))
+            wanted |= dict.fromkeys(lanes[:count], self._weights[name] / count)
+        if wanted.keys() != set(range(len(places.jobs))) - self._suspended_s.keys():
+            for index in places.active():  # the time until now must not be charged later
+                if places.turns.has(index):
+                    places.turns.end(index, places.jobs[index].discovered)
+                    places.work(index)
+        places.turns.weigh(wanted)
+        unwanted = dict.fromkeys(range(len(places.jobs)), now_s) | self._suspended_s
+        self._suspended_s = {
+            index: unwanted[index]
+            for index in sorted(unwanted.keys() - wanted.keys(), key=unwanted.__getitem__)
+        }
+
+    def _retire(self, places: Places, now_s: float) -> None:
+        """End the unwanted workers that cannot be paused, and the oldest of too many paused."""
+        paused = []
+        for index, since_s in self._suspended_s.items():
+            running = places.jobs[index]
+            if (worker := running.worker) is None:
+                continue
+            capabilities = running.job.engine.capabilities
+            if running.is_retiring:
+                if now_s - since_s > capabilities.stop_s:
+                    worker.kill()
+            elif worker.paused:
+                paused.append(index)
+            elif not capabilities.can_pause and running.ready:
+                self._ask_to_stop(places, index, now_s)
+        for index in paused[: -MAX_PAUSED * self._plan.options.parallel]:
+            self._ask_to_stop(places, index, now_s)
+
+    def _ask_to_stop(self, places: Places, index: int, now_s: float) -> None:
+        running = places.jobs[index]
+        assert running.worker is not None, "only a job with a worker can be stopped"
+        running.is_retiring, self._suspended_s[index] = True, now_s
+        running.worker.ask_to_stop()

@@ -1,0 +1,22 @@
+"""The supervisor process of a node: an ordinary run that a session steers."""
+
+from __future__ import annotations
+
+from fuzzfarm.harness.runs import request_process
+
+TYPE_CHECKING = False  # importing `typing` would delay the first worker
+if TYPE_CHECKING:
+    from fuzzfarm.harness.runs.request import RunRequest
+
+
+def main() -> int:
+    """Execute the session's request, and return the exit code of its run."""
+    return request_process.main(_execute)
+
+
+def _execute(request: RunRequest, output: request_process.Output) -> int:
+    from fuzzfarm.harness.cluster.node.steering import NodeSteering, steered_plan
+    from fuzzfarm.harness.runs.execution import execute
+
+    with steered_plan(request) as plan:
+        return execute(plan, [lambda: output], steering=NodeSteering(plan, output.write))
