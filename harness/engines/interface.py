@@ -106,6 +106,8 @@ class Capabilities(NamedTuple):
     """Whether a worker may be stopped with SIGSTOP while another job has its time slice."""
     runs_in_parallel: bool = True
     """Whether several workers on one check find more than one worker does."""
+    rereads_corpus: bool = True
+    """Whether a running worker takes up new corpus inputs, if it uses a corpus at all."""
     is_finite: bool = False
     """Whether the engine runs a fixed list of long scenarios and then exits, instead of
     searching."""

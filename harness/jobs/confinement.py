@@ -42,7 +42,7 @@ class _Command:
         if not self._monitors:
             self._monitors = True
             with contextlib.suppress(OSError):  # children then rely on their Python-level guard
-                Monitor(str(self.root), self._record_connection)
+                Monitor(str(self.root), self._record_connection, permissions.closed_addresses())
 
     def _record_connection(self, pid: int, address: str) -> None:
         """Record a connection attempt by native code or a subprocess, which is suspended
@@ -85,7 +85,7 @@ def sandbox_of(selected: Selected, home: pathlib.Path | None) -> str:
     if permissions.mode() == permissions.OFF:
         return ""
     policy = permissions.policy_of(selected, home, _command().root)
-    if policy.kernel and not policy.network:
+    if policy.is_monitored:
         _command().monitor_connections()
     return policy.to_json()
 

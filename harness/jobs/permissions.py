@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import json
 import os
 import pathlib
 import re
@@ -23,6 +24,8 @@ from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
 
 VARIABLE: Final = "FUZZ_SANDBOX"
 """Environment variable that holds the mode, so that commands started by this one share it."""
+CLOSED: Final = "FUZZ_CLOSED_ADDRESSES"
+"""Internal variable with the addresses that no job may reach, as JSON pairs of host and port."""
 ON, PYTHON_ONLY, OFF = "on", "python", "off"
 UNDECLARED: Final = Permissions(network=True, system_folders=True)
 """Permissions of a user's target that declares none."""
@@ -64,6 +67,11 @@ def mode() -> str:
     if given not in (ON, PYTHON_ONLY, OFF):
         raise FarmError(f"{VARIABLE}={given} is not a mode: use {ON}, {PYTHON_ONLY} or {OFF}")
     return given
+
+
+def closed_addresses() -> frozenset[tuple[str, int]]:
+    """Return the numeric addresses that no job may reach, such as a cluster's scheduler."""
+    return frozenset((host, port) for host, port in json.loads(os.environ.get(CLOSED) or "[]"))
 
 
 def project() -> Project:
@@ -133,6 +141,7 @@ def policy_of(selected: Selected, home: pathlib.Path | None, root: pathlib.Path)
         protect=tuple(path for path in owned if not any(is_within(path, it) for it in named)),
         network=permissions.network,
         kernel=mode() == ON,
+        has_closed_addresses=bool(closed_addresses()),
         loads_in_start=is_suite,  # pytest finds its root folder and settings from there
     )
 

@@ -70,6 +70,8 @@ class Corpus:
         self.inbox = inbox
         self.measured = self.removed = 0
         """The numbers of inputs that this run measured, and that it removed as redundant."""
+        self.arrived = 0
+        """The number of inputs that other processes have put into the folder during the run."""
         self._set_aside = set_aside
         self._max_size_bytes = max_size_bytes
         self._names: set[str] = set()
@@ -108,6 +110,7 @@ class Corpus:
         """
         if settled or time.monotonic() >= self._next_listing_s:
             appeared = dict.fromkeys(self._list_new(), CLAIMED)
+            self.arrived += len(appeared)
             for subject in subjects:
                 self._note(subject, appeared)
         found = itertools.chain(self.inbox.found(), self._waiting())

@@ -76,6 +76,9 @@ class Findings:
         """The IDs of stored crashes that do not reproduce on the current code."""
         self.error: OSError | None = None
         """The error that prevented a crash from being stored."""
+        self.trusts_store = False
+        """Whether a crash needs no replay if another process has confirmed it on the same code."""
+        self._trusted: list[tuple[Job, CrashFound]] = []
         self._notices: dict[str, bool] = {}
         """Messages about the crash store, each with whether it has been reported."""
 
@@ -94,6 +97,8 @@ class Findings:
         `recent` is a file that may contain the inputs that the worker ran just before.
         """
         key = (job.selected.name, fingerprint)
+        if self.trusts_store and key not in self._known:
+            self._trust(job, fingerprint, failure)
         known = self._known.get(key)
         if known is None:
             self._known[key] = _Known(len(data))
@@ -109,6 +114,18 @@ class Findings:
         self._trials.add(
             Suspect(job, fingerprint, failure, data, earlier=before), can_wait=known is not None
         )
+
+    def _trust(self, job: Job, fingerprint: str, failure: Failure) -> None:
+        """Store an occurrence without a replay, if the store has its crash as a confirmed one."""
+        crash = replay_cases.sighting(job, failure, b"", self._run, 0.0).crash
+        if stored := rechecks.confirmed(self._home, job, crash):
+            known = self._known[job.selected.name, fingerprint] = _Known(len(stored.data))
+            suspect = Suspect(job, fingerprint, stored.example.failure, stored.data)
+            if event := self._store(
+                Verdict(suspect, suspect.failure, fingerprint, 0, 0), known, is_trusted=True
+            ):
+                self._trusted.append((job, event))
+            known.settled = True
 
     def take(self, verdict: Verdict, *, is_final: bool) -> Iterator[CrashFound]:
         """Store a failure that its worker reproduces itself: when it is new, and when it is final.
@@ -221,6 +238,8 @@ class Findings:
         Each crash is yielded the first time that it occurs in this run. A notice is yielded for
         each accepted or stored crash that has stopped reproducing.
         """
+        while self._trusted:
+            yield self._trusted.pop(0)
         for verdict in verdicts:
             suspect = verdict.suspect
             if suspect.regression and not verdict.failed:
@@ -272,7 +291,7 @@ class Findings:
         self._notices.setdefault(text, False)
 
     def _store(
-        self, verdict: Verdict, known: _Known, *, replaces: bool = False
+        self, verdict: Verdict, known: _Known, *, replaces: bool = False, is_trusted: bool = False
     ) -> CrashFound | None:
         suspect = verdict.suspect
         if not verdict.failed and suspect.failure.type in EXTERNAL:
@@ -299,7 +318,7 @@ class Findings:
         before = self.found.get(crash.id)
         if before is not None and not replaces and not (verdict.failed and not before.failed_again):
             return None
-        if not verdict.tries and job.engine.capabilities.repeats_trials:
+        if not verdict.tries and (is_trusted or job.engine.capabilities.repeats_trials):
             # A known crash is not repeated, so its stored rate applies.
             verdict = (
                 dataclasses.replace(verdict, failed=crash.example.failed, tries=crash.example.tries)

@@ -6,6 +6,7 @@ import time
 from collections.abc import Sequence
 from typing import Final
 
+from fuzzfarm.harness.crashes import pending
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.crash import Crash, Trial, tried
 from fuzzfarm.harness.home import Home
@@ -48,6 +49,15 @@ def reproduced(job: Job) -> tuple[str, ...]:
     stored = crashes.crashes(Home(job.home), names_of(job)) if job.home else ()
     mine = [it for it in stored if isinstance(it, Crash) and it.package == job.package]
     return tuple(it.fingerprint for it in mine if it.example.failed and it.state != "fixed")
+
+
+def confirmed(home: Home, job: Job, crash: str) -> Crash | None:
+    """Return a stored crash if each of its replays on the job's code has failed, or else None."""
+    known = pending.known(home, (crash,))
+    if not isinstance(known, Crash) or not 0 < known.example.failed == known.example.tries:
+        return None
+    trials = [trial for trial in known.trials.values() if _is_of(trial, job)]
+    return known if trials and all(trial.failed for trial in trials) else None
 
 
 def passed(home: Home, job: Job, crash: str, tries: int) -> Crash:

@@ -98,6 +98,7 @@ class Supervisor:
         suffix = home_option(home.root) if options.elsewhere else ""
         self._suffix = suffix
         self._findings = Findings(home, options.run, self._trials, suffix)
+        self._findings.trusts_store = steering is not None
         self._growth = Growth(self._findings)
         self._held: list[Sighted] = []
         """The failures of a deterministic run, which are reproduced after all jobs have ended."""

@@ -8,6 +8,7 @@ from __future__ import annotations
 import os
 import pathlib
 import struct
+from collections.abc import Callable, Sequence
 from typing import Final
 
 from fuzzfarm.harness.sandbox import libc
@@ -29,10 +30,28 @@ def protect_holes(rules: Rules) -> bool:
         return True
     inside = [path for path in rules.writable() if any(is_within(path, hole) for hole in holes)]
     keep = [path for path in inside if _exists(path)]
-    if os.geteuid() != 0 and not _works_in_a_fork(holes, keep):
+    return _in_namespace(lambda: _protect(holes, keep))
+
+
+def hide(files: Sequence[str]) -> bool:
+    """Make files look empty to this process and its descendants; return whether that worked.
+
+    The process must have one thread.
+    """
+
+    def cover() -> None:
+        for path in files:
+            libc.call("mount", os.fsencode(os.devnull), os.fsencode(path), None, _BIND, None)
+
+    return not files or _in_namespace(cover)
+
+
+def _in_namespace(change: Callable[[], None]) -> bool:
+    """Move to a private mount namespace and change it there. Return whether that worked."""
+    if os.geteuid() != 0 and not _works_in_a_fork(change):
         return False
     try:
-        _mount(holes, keep)
+        _mount(change)
     except OSError:
         return False
     return True
@@ -47,7 +66,7 @@ def _exists(path: str) -> bool:
     return os.access(path, os.F_OK)
 
 
-def _works_in_a_fork(holes: list[str], keep: list[str]) -> bool:
+def _works_in_a_fork(change: Callable[[], None]) -> bool:
     """Try the mounts in a fork first.
 
     AppArmor may let a process enter a user namespace and then deny everything in it. The process
@@ -57,15 +76,14 @@ def _works_in_a_fork(holes: list[str], keep: list[str]) -> bool:
     if pid == 0:
         code = 1
         try:
-            _mount(holes, keep)
+            _mount(change)
             code = 0
         finally:
             os._exit(code)
     return os.waitpid(pid, 0)[1] == 0
 
 
-def _mount(holes: list[str], keep: list[str]) -> None:
-    """Mount `holes` read-only, while the paths in `keep` below them stay writable."""
+def _mount(change: Callable[[], None]) -> None:
     user, group = os.geteuid(), os.getegid()
     libc.call("unshare", _NEW_MOUNT_NAMESPACE | (_NEW_USER_NAMESPACE if user else 0))
     if user:
@@ -73,11 +91,16 @@ def _mount(holes: list[str], keep: list[str]) -> None:
         for name, text in maps.items():
             pathlib.Path("/proc/self", name).write_text(text, encoding="ascii")
     libc.call("mount", None, b"/", None, _RECURSIVE | _SLAVE, None)
+    change()
+    if user:  # in its new namespace the process could ignore the permissions of its own files
+        libc.call("capset", struct.pack("=Ii", _CAPABILITIES_VERSION_3, 0), bytes(24))
+
+
+def _protect(holes: list[str], keep: list[str]) -> None:
+    """Mount `holes` read-only, while the paths in `keep` below them stay writable."""
     for path in sorted({*holes, *keep}):
         libc.call("mount", os.fsencode(path), os.fsencode(path), None, _BIND | _RECURSIVE, None)
     for path in holes:
         arguments = (os.fsencode(path), 0, _READ_ONLY, len(_READ_ONLY))
         libc.call("syscall", _MOUNT_SETATTR, _AT_CURRENT_FOLDER, *arguments)
     os.chdir(pathlib.Path.cwd())  # the working directory still refers to the writable mount
-    if user:  # in its new namespace the process could ignore the permissions of its own files
-        libc.call("capset", struct.pack("=Ii", _CAPABILITIES_VERSION_3, 0), bytes(24))

@@ -30,8 +30,15 @@ class Policy:
     """Whether connections beyond loopback are allowed."""
     kernel: bool = True
     """Whether the kernel enforces the rules, where it can. The Python-level guard always does."""
+    has_closed_addresses: bool = False
+    """Whether the supervisor rejects connections to some addresses, whatever `network` is."""
     loads_in_start: bool = False
     """Whether the code is loaded in `start`, and moves to its scratch folder only afterwards."""
+
+    @property
+    def is_monitored(self) -> bool:
+        """Whether the supervisor has to approve connections."""
+        return self.kernel and (not self.network or self.has_closed_addresses)
 
     def to_json(self) -> str:
         """Return the policy as JSON."""

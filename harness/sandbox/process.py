@@ -37,8 +37,8 @@ class Sandbox:
         self._guard: Guard | None = None
         everywhere = "/" in policy.write
         rules = Rules(["/"]) if everywhere else self._restrict_files(own)
-        if policy.kernel and not policy.network and landlock.abi() >= landlock.MINIMUM_ABI:
-            seccomp.install(policy.root)
+        if policy.is_monitored and landlock.abi() >= landlock.MINIMUM_ABI:
+            seccomp.install(policy.root, network=policy.network)
             connects.defer_signals()
         self._folders.enter()
         if not (everywhere and policy.network):

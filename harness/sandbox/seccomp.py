@@ -19,7 +19,7 @@ import signal
 import socket
 import struct
 import threading
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Collection, Iterator
 from typing import Final, NamedTuple
 
 from fuzzfarm.harness.sandbox import addresses, libc
@@ -41,6 +41,7 @@ _MACHINE: Final = {
     "x86_64": _Machine(0xC000_003E, 317, 42, 44),
     "aarch64": _Machine(0xC000_00B7, 277, 203, 206),
 }.get(os.uname().machine)
+LOOPBACK: Final = "loopback"
 _SOCKET: Final = "monitor"
 _LOAD, _JUMP_IF_EQUAL, _RETURN = 0x20, 0x15, 0x06
 _ALLOW, _NOTIFY = 0x7FFF_0000, 0x7FC0_0000
@@ -61,10 +62,10 @@ Blocked = Callable[[int, str], None]
 denied."""
 
 
-def install(root: str) -> bool:
+def install(root: str, *, network: bool = False) -> bool:
     """Make this process's connections need approval by the monitor in `root`.
 
-    Return whether that worked.
+    With `network`, only closed addresses are denied. Return whether that worked.
     """
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as monitor:
         try:
@@ -73,7 +74,7 @@ def install(root: str) -> bool:
             listener = new_listener()
         except OSError:  # a container may forbid seccomp, or have a listener of its own
             return False
-        socket.send_fds(monitor, [b"\0"], [listener])
+        socket.send_fds(monitor, [bytes([network])], [listener])
         os.close(listener)
     return True
 
@@ -105,7 +106,12 @@ def new_listener() -> int:
 class Monitor:
     """The supervisor's side: a thread that answers all filters for as long as the command runs."""
 
-    def __init__(self, root: str, blocked: Blocked) -> None:
+    def __init__(
+        self, root: str, blocked: Blocked, closed: Collection[tuple[str, int]] = ()
+    ) -> None:
+        """Start the thread. In `closed`, the host `LOOPBACK` stands for all of loopback."""
+        self._closed = closed
+        self._has_network: dict[int, bool] = {}
         self._blocked = blocked
         self._network = private_networks.identity()
         with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as inbox:
@@ -125,7 +131,9 @@ class Monitor:
         while True:
             for ready, events in poller.poll():
                 if ready == descriptor:
-                    for listener in socket.recv_fds(inbox, 1, 1)[1]:
+                    mark, listeners, *_ = socket.recv_fds(inbox, 1, 1)
+                    for listener in listeners:
+                        self._has_network[listener] = mark == b"\1"
                         os.set_inheritable(listener, False)
                         poller.register(listener, select.POLLIN)
                         with contextlib.suppress(OSError):  # it needs Linux 6.6
@@ -142,8 +150,16 @@ class Monitor:
         fcntl.ioctl(listener, _RECEIVE, request)
         number, pid, _, call, _, _, *arguments = _REQUEST.unpack(request)
         is_connect = _MACHINE is not None and call == _MACHINE.connect
-        remote = _remote_address(pid, arguments[1 if is_connect else 4])
-        if remote is None or (is_private := self._stays_private(pid, arguments[0], remote[0])):
+        remote = _address(pid, arguments[1 if is_connect else 4])
+        if remote in self._closed and _shares_network(pid):  # as if nothing listened there
+            fcntl.ioctl(listener, _SEND, _RESPONSE.pack(number, 0, -errno.ECONNREFUSED, 0))
+            return
+        if (
+            remote is None
+            or remote[0] == LOOPBACK
+            or self._has_network[listener]
+            or (is_private := self._stays_private(pid, arguments[0], remote[0]))
+        ):
             fcntl.ioctl(listener, _SEND, _RESPONSE.pack(number, 0, 0, _CONTINUE))
             return
         try:
@@ -176,8 +192,23 @@ class Monitor:
             os.close(copy)
 
 
-def _remote_address(pid: int, pointer: int) -> tuple[str, int] | None:
-    """Return the address at `pointer` in a process if it is beyond loopback, and otherwise None.
+def host_of(packed: bytes) -> str:
+    """Return the one spelling of a packed IPv4 or IPv6 address that the monitor compares."""
+    if addresses.is_loopback(packed):
+        return LOOPBACK
+    return socket.inet_ntop(socket.AF_INET if len(packed) == 4 else socket.AF_INET6, packed)
+
+
+def _shares_network(pid: int) -> bool:
+    """Return whether a process is in this network namespace, or may be."""
+    try:
+        return pathlib.Path(f"/proc/{pid}/ns/net").samefile("/proc/self/ns/net")
+    except OSError:
+        return True
+
+
+def _address(pid: int, pointer: int) -> tuple[str, int] | None:
+    """Return the internet address at `pointer` in a process, or None if there is none.
 
     An address that cannot be read is allowed, because denying it would also deny loopback.
     """
@@ -188,9 +219,9 @@ def _remote_address(pid: int, pointer: int) -> tuple[str, int] | None:
         return None
     (family,) = struct.unpack_from("=H", raw)
     packed = {socket.AF_INET: raw[4:8], socket.AF_INET6: raw[8:24]}.get(family)
-    if packed is None or addresses.is_loopback(packed):
+    if packed is None:
         return None
-    return socket.inet_ntop(family, packed), int.from_bytes(raw[2:4])
+    return host_of(packed), int.from_bytes(raw[2:4])
 
 
 @contextlib.contextmanager

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import json
 import os
 import socket
 import subprocess
@@ -13,7 +14,7 @@ from typing import Final
 
 from fuzzfarm.harness import early_start
 from fuzzfarm.harness.cluster.messages import NodeError, Order, decode, decode_order
-from fuzzfarm.harness.cluster.node import frames, lease
+from fuzzfarm.harness.cluster.node import frames, isolation, lease
 from fuzzfarm.targets.support import descriptors
 
 REPLY_S: Final = 60.0
@@ -62,12 +63,13 @@ class _Link:
     def __init__(self, folder: str, workspace: str, cores: int) -> None:
         self._lock = threading.Lock()
         self._number, self._reply = -1, b""
+        guarded = json.dumps(isolation.of_dask_worker())
         self._log = descriptors.of_memory("log")
         self._socket, theirs = socket.socketpair()
         with theirs:
             arguments = (early_start.ROOT, theirs.fileno(), os.getpid(), folder, workspace, cores)
             self.process = subprocess.Popen(
-                [sys.executable, "-P", "-c", _PROGRAM, *map(str, arguments)],
+                [sys.executable, "-P", "-c", _PROGRAM, *map(str, arguments), guarded],
                 env={name: it for name, it in os.environ.items() if not name.startswith("DASK_")},
                 stdin=subprocess.DEVNULL,
                 stdout=self._log,

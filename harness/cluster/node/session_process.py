@@ -1,12 +1,13 @@
 """The process of a session. It enforces the lease, and cleans up whatever happens to dask.
 
 Its arguments are a socket to the dask worker, that worker's process ID and folder, the name of the
-workspace and the number of cores.
+workspace, the number of cores, and `isolation.Guarded` as JSON.
 """
 
 from __future__ import annotations
 
 import contextlib
+import json
 import os
 import queue
 import signal
@@ -18,7 +19,7 @@ from typing import Final
 
 from fuzzfarm.harness import signals
 from fuzzfarm.harness.cluster.messages import decode_order, encode, encode_report
-from fuzzfarm.harness.cluster.node import frames, lease
+from fuzzfarm.harness.cluster.node import frames, isolation, lease
 from fuzzfarm.harness.cluster.node.entry import explain
 from fuzzfarm.harness.cluster.node.session import CHECK_S, Session
 from fuzzfarm.harness.cluster.project.workspace import open_workspace
@@ -67,7 +68,8 @@ def main() -> None:
 
 
 def _run() -> int:
-    descriptor, pid, folder, name, cores = sys.argv[1:]
+    descriptor, pid, folder, name, cores, guarded = sys.argv[1:]
+    isolation.apply(isolation.Guarded(*json.loads(guarded)))  # before the first thread
     worker = _Worker(int(descriptor), int(pid))
     libc.call("prctl", _PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
     try:

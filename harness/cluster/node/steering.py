@@ -11,6 +11,7 @@ from typing import Final
 
 from fuzzfarm.harness.cluster.node import course, lease
 from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.jobs.worker import Worker
 from fuzzfarm.harness.runs.events import Event, JobRefused
 from fuzzfarm.harness.runs.planning import Plan, planned
 from fuzzfarm.harness.runs.request import RunRequest
@@ -23,6 +24,10 @@ LAST_REPLAYS_S: Final = 1.0
 """The time after the last order in which crashes may still be reproduced."""
 MAX_PAUSED: Final = 4
 """The number of suspended workers for each core that keep their heaps. Older ones are ended."""
+RESTART_S: Final = 5.0
+"""The least time between two restarts of a worker that reads the corpus only when it starts."""
+RESTART_FACTOR: Final = 20
+"""Such a worker also runs for this many times as long as its start took."""
 
 
 @contextlib.contextmanager
@@ -59,6 +64,10 @@ class NodeSteering:
         self._weights: Mapping[str, float] = {}
         self._suspended_s: dict[int, float] = {}
         """The time since which each lane has been unwanted, oldest first."""
+        self._stopped_s: dict[int, float] = {}
+        """The time at which each lane's worker was last asked to stop."""
+        self._loaded: dict[int, tuple[Worker, int, float]] = {}
+        """For lanes that must restart to learn: the worker, `Corpus.arrived` and the time then."""
         self._read_s = 0.0
 
     def steer(self, places: Places) -> Iterator[tuple[str | None, Event]]:
@@ -87,6 +96,7 @@ class NodeSteering:
         is_late = now_s > current.report_s + lease.PAUSE_S
         places.suspended = set(range(len(places.jobs)) if is_late else self._suspended_s)
         self._retire(places, now_s)
+        self._refresh(places, now_s)
 
     def report_ended(self, names: Sequence[str]) -> None:
         """Report the jobs to the session, and leave their cores to other jobs."""
@@ -124,24 +134,38 @@ class NodeSteering:
 
     def _retire(self, places: Places, now_s: float) -> None:
         """End the unwanted workers that cannot be paused, and the oldest of too many paused."""
-        paused = []
-        for index, since_s in self._suspended_s.items():
+        for index, since_s in self._stopped_s.items():
             running = places.jobs[index]
-            if (worker := running.worker) is None:
+            is_late = now_s - since_s > running.job.engine.capabilities.stop_s
+            if running.is_retiring and running.worker is not None and is_late:
+                running.worker.kill()
+        paused = []
+        for index in self._suspended_s:
+            running = places.jobs[index]
+            if running.worker is None or running.is_retiring:
                 continue
-            capabilities = running.job.engine.capabilities
-            if running.is_retiring:
-                if now_s - since_s > capabilities.stop_s:
-                    worker.kill()
-            elif worker.paused:
+            if running.worker.paused:
                 paused.append(index)
-            elif not capabilities.can_pause and running.ready:
+            elif running.ready and not running.job.engine.capabilities.can_pause:
                 self._ask_to_stop(places, index, now_s)
         for index in paused[: -MAX_PAUSED * self._plan.options.parallel]:
             self._ask_to_stop(places, index, now_s)
 
+    def _refresh(self, places: Places, now_s: float) -> None:
+        """Restart the workers that would otherwise never see the inputs of other nodes."""
+        for index in places.active() if self._plan.options.executions is None else ():
+            running = places.jobs[index]
+            if running.job.engine.capabilities.rereads_corpus or running.worker is None:
+                continue
+            if index not in self._loaded or self._loaded[index][0] is not running.worker:
+                self._loaded[index] = (running.worker, running.corpus.arrived, now_s)
+            _, arrived, began_s = self._loaded[index]
+            is_due = now_s - began_s > max(RESTART_S, RESTART_FACTOR * (running.start_s or 0.0))
+            if is_due and running.corpus.arrived > arrived and not running.is_retiring:
+                self._ask_to_stop(places, index, now_s)
+
     def _ask_to_stop(self, places: Places, index: int, now_s: float) -> None:
         running = places.jobs[index]
         assert running.worker is not None, "only a job with a worker can be stopped"
-        running.is_retiring, self._suspended_s[index] = True, now_s
+        running.is_retiring, self._stopped_s[index] = True, now_s
         running.worker.ask_to_stop()

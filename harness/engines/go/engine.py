@@ -23,6 +23,6 @@ ENGINE = Engine(
     prepare=building.prepare,
     digest=digest,
     inputs=InputFormat("go"),
-    capabilities=Capabilities(memory_limit="resident"),
+    capabilities=Capabilities(rereads_corpus=False, memory_limit="resident"),
     not_exportable="an input for a Go function, which `triage keep` turns into a test",
 )

@@ -11,7 +11,7 @@ import time
 from collections.abc import Iterable
 from typing import Final
 
-from fuzzfarm.harness.protocol.corpus_index import IDLE, NEEDED, SPENT, Ledger
+from fuzzfarm.harness.protocol.corpus_index import CLAIMED, IDLE, NEEDED, SPENT, Ledger
 from fuzzfarm.harness.protocol.spec import Spec
 
 ADOPTION_S: Final = 3.0
@@ -34,6 +34,7 @@ class Inputs:
         self._published: dict[str, tuple[str, float]] = {}
         """The SHA-256 and the time of each input that was published, by libFuzzer's name."""
         self._verdicts: dict[str, str] = {}
+        self._has_copied = False
         self._index = Ledger(pathlib.Path(spec.ledger)) if spec.store else None
         files = [path for folder in spec.seeds for path in pathlib.Path(folder).glob("*")]
         files += map(pathlib.Path, spec.inputs)
@@ -71,9 +72,13 @@ class Inputs:
             if path.name not in self._published:
                 self.publish(path)
         if self._index is not None:
-            new = (name for name, verdict in self._index.news().items() if verdict == NEEDED)
-            store = pathlib.Path(self._spec.store)
-            self._copy((store / name for name in new if name not in self._seen), self.found)
+            if self._has_copied:
+                # libFuzzer rescans only a folder that changed in a later second than its last scan.
+                self.found.touch()
+            news = self._index.news().items()
+            new = [name for name, it in news if it in (NEEDED, CLAIMED) and name not in self._seen]
+            self._copy((pathlib.Path(self._spec.store, name) for name in new), self.found)
+            self._has_copied = bool(new)
 
     def publish(self, path: pathlib.Path) -> None:
         """Hand a file that libFuzzer has written to the supervisor, if it is complete."""
