@@ -1,0 +1,60 @@
+"""Plays the coordinator and the dask worker of one node, by calling `entry.call` directly."""
+
+import dataclasses
+import itertools
+import json
+import time
+
+from fuzzfarm.harness.cluster import messages
+from fuzzfarm.harness.cluster.messages import NodeError, Order
+from fuzzfarm.harness.cluster.node import entry
+from fuzzfarm.harness.cluster.project import workspace
+from fuzzfarm.harness.tests.farm import LIMIT_S, Farm
+
+
+class Node:
+    """A node whose workspace runs a project in place. `farm` finds the processes of its run."""
+
+    def __init__(self, folder, project, cores=1, **request):
+        self.folder, self.cores, self.request = folder, cores, request
+        self.workspace = workspace.folder_of(folder, "copy")
+        self.workspace.mkdir(parents=True)
+        self.farm = Farm(self.workspace / "home", project)
+        variables = {"FUZZ_HOME": str(self.farm.home)}
+        record = {"cwd": str(project), "python": None, "environment": variables}
+        (self.workspace / workspace.READY).write_text(json.dumps(record))
+        self.events, self.report = [], None
+        self._numbers = itertools.count()
+
+    def order(self, weights, **fields):
+        order = Order("run", next(self._numbers), "copy", self.request, weights, 0.2, 3600.0)
+        return messages.encode_order(dataclasses.replace(order, **fields))
+
+    def send(self, message):
+        reply = entry.call("slice", message, folder=str(self.folder), cores=self.cores)
+        header, parts = messages.decode(reply)
+        if "error" in header:
+            raise NodeError(header["error"])
+        return messages.decode_report(parts[0])
+
+    def work(self, weights, **fields):
+        self.report = self.send(self.order(weights, **fields))
+        self.events += map(json.loads, self.report.events)
+        return self.report
+
+    def work_until(self, weights, condition):
+        end_s = time.monotonic() + LIMIT_S
+        self.work(weights)
+        while not condition():
+            assert time.monotonic() < end_s, self.events
+            self.work(weights)
+
+    def finish(self):
+        while not self.work({}, is_last=True).has_ended:
+            pass
+
+    def said(self, kind, job=None):
+        return [it for it in self.events if it["event"] == kind and job in (None, it["job"])]
+
+    def has_fuzzed(self, job):
+        return any(it["executions"] for it in self.said("Progress", job))
