@@ -36,6 +36,8 @@ from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit.servers.settings import TABLE
 
 DEFAULT_S: Final = 60.0
+MakeJobs = Callable[..., tuple[list[Job], list[str]]]
+"""A function with the parameters and the result of `make_jobs`."""
 
 
 class Plan(NamedTuple):
@@ -49,17 +51,19 @@ class Plan(NamedTuple):
 
 
 @contextlib.contextmanager
-def planned(request: RunRequest, command: str, warn: Callable[[str], None]) -> Iterator[Plan]:
+def planned(
+    request: RunRequest, command: str, warn: Callable[[str], None], make: MakeJobs = make_jobs
+) -> Iterator[Plan]:
     """Yield the plan for a request. The request's sandbox setting applies until the block ends.
 
     `command` is recorded as the way to repeat the run. `warn` receives a line for each job that is
     skipped and for each server that will be written to. Raise FarmError if nothing can run.
     """
     with contextlib.nullcontext() if request.sandbox else confinement.disabled():
-        yield _plan(request, command, warn)
+        yield _plan(request, command, warn, make)
 
 
-def _plan(request: RunRequest, command: str, warn: Callable[[str], None]) -> Plan:
+def _plan(request: RunRequest, command: str, warn: Callable[[str], None], make: MakeJobs) -> Plan:
     named, folders = libfuzzer_arguments.divided(request.selections)
     flags = libfuzzer_arguments.options_of(request.libfuzzer)
     given = {**flags, **code_options.options_of(request)}
@@ -78,7 +82,7 @@ def _plan(request: RunRequest, command: str, warn: Callable[[str], None]) -> Pla
     registry = discover(names=names_in(selections))
     # Several workers on one check would split a fixed number of executions unpredictably.
     lanes = parallel if request.executions is None else 1
-    jobs, missing = make_jobs(selections, registry, home, request.pins, lanes, request.engine)
+    jobs, missing = make(selections, registry, home, request.pins, lanes, request.engine)
     for line in (*missing, *(f"{broken.name}: {broken.error}" for broken in registry.broken)):
         warn(f"left out: {line}")
     if any(map(is_traced, jobs)):

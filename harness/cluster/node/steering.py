@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import contextlib
 import dataclasses
 import json
 import time
@@ -13,8 +12,7 @@ from fuzzfarm.harness.cluster.node import course, lease
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.worker import Worker
 from fuzzfarm.harness.runs.events import Event, JobRefused
-from fuzzfarm.harness.runs.planning import Plan, planned
-from fuzzfarm.harness.runs.request import RunRequest
+from fuzzfarm.harness.runs.planning import Plan
 from fuzzfarm.harness.runs.slots import Places
 from fuzzfarm.targets.support.errors import MissingError
 
@@ -28,15 +26,6 @@ RESTART_S: Final = 5.0
 """The least time between two restarts of a worker that reads the corpus only when it starts."""
 RESTART_FACTOR: Final = 20
 """Such a worker also runs for this many times as long as its start took."""
-
-
-@contextlib.contextmanager
-def steered_plan(request: RunRequest) -> Iterator[Plan]:
-    """Yield the plan of a request, with one lane for each job and the budget that is left."""
-    with planned(request, request.command_line(), lambda _: None) as plan:
-        budget_s = max(course.read(plan.home.root).end_s - time.monotonic(), 1.0)
-        options = dataclasses.replace(plan.options, budget_s=budget_s)
-        yield Plan(plan.home, [job for job in plan.jobs if job.lane == 1], options)
 
 
 def lanes_of(weights: Mapping[str, float], parallel: Sequence[str], cores: int) -> dict[str, int]:
@@ -54,9 +43,11 @@ def lanes_of(weights: Mapping[str, float], parallel: Sequence[str], cores: int) 
 class NodeSteering:
     """The `Steering` of a node. `write` sends a line of JSON to the session."""
 
-    def __init__(self, plan: Plan, write: Callable[[str], None]) -> None:
+    def __init__(
+        self, plan: Plan, refused: Mapping[str, JobRefused], write: Callable[[str], None]
+    ) -> None:
         self.ending: str | None = None
-        self._plan, self._write = plan, write
+        self._plan, self._refused, self._write = plan, refused, write
         self._jobs = {job.name: job for job in plan.jobs}
         self._lanes: dict[str, list[int]] = {}
         """The indexes of each job's lanes, for the jobs that this node has been given."""
@@ -83,7 +74,8 @@ class NodeSteering:
             return
         places.budget_s = places.passed_s() + current.end_s - now_s
         for name in current.weights.keys() - self._jobs.keys() - self._ended:
-            yield name, JobRefused(f"{name} is not a job on this node", MissingError.exit_code)
+            unknown = JobRefused(f"{name} is not a job on this node", MissingError.exit_code)
+            yield name, self._refused.get(name, unknown)
             self.report_ended([name])
         weights = {
             name: weight

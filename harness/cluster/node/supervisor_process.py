@@ -15,8 +15,12 @@ def main() -> int:
 
 
 def _execute(request: RunRequest, output: request_process.Output) -> int:
-    from fuzzfarm.harness.cluster.node.steering import NodeSteering, steered_plan
+    from fuzzfarm.harness.cluster.node import isolation
+    from fuzzfarm.harness.cluster.node.planning import steered_plan
+    from fuzzfarm.harness.cluster.node.steering import NodeSteering
+    from fuzzfarm.harness.runs.events import Noticed
     from fuzzfarm.harness.runs.execution import execute
 
-    with steered_plan(request) as plan:
-        return execute(plan, [lambda: output], steering=NodeSteering(plan, output.write))
+    with steered_plan(request) as (plan, refused):
+        notices = [Noticed(line) for line in isolation.warnings()] if request.sandbox else []
+        return execute(plan, [lambda: output], notices, NodeSteering(plan, refused, output.write))
