@@ -24,7 +24,9 @@ from fuzzfarm.harness.archive.pack import (
 from fuzzfarm.harness.home import Home, write_atomic
 from fuzzfarm.harness.protocol.corpus_index import CLAIMED, IDLE, Ledger
 from fuzzfarm.harness.runs.corpus_claims import OLD_COUNT, Claims
+from fuzzfarm.harness.runs.seeds import too_big
 from fuzzfarm.harness.workers.corpus_backlog import read_plain
+from fuzzfarm.targets.support import masking
 
 _SHA256 = re.compile(r"[0-9a-f]{64}")
 
@@ -107,6 +109,14 @@ def content(home: Home, key: Key, name: str) -> bytes | None:
     except OSError:
         return None
     return data if data is not None and hashlib.sha256(data).hexdigest() == name else None
+
+
+def objection(data: bytes, max_size_bytes: int | None = None) -> str:
+    """Return why an input from or for another machine must not be shared, or "" if it may be."""
+    if max_size_bytes is not None and len(data) > max_size_bytes:
+        return too_big(len(data), max_size_bytes)
+    found = masking.current().in_input(data)
+    return f"it contains the value of {found[0].variable}" if found else ""
 
 
 def keep(path: pathlib.Path, data: bytes, time_s: float | None = None) -> bool:

@@ -130,6 +130,11 @@ def packed(items: Iterable[Item]) -> Iterator[tuple[bytes, Index]]:
         yield _pack(waiting)
 
 
+def single(items: list[Item]) -> bytes:
+    """Return one pack of these inputs, or no bytes if there are none. The caller bounds them."""
+    return _pack(items)[0] if items else b""
+
+
 def _pack(items: list[Item]) -> tuple[bytes, Index]:
     items.sort(key=lambda item: (item.key, item.name))
     corpora: dict[Key, list[Item]] = {}

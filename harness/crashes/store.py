@@ -53,6 +53,7 @@ __all__ = [
     "bring_up_to_date",
     "change",
     "crashes",
+    "include",
     "join",
     "load",
     "merge",
@@ -76,17 +77,30 @@ def record(
     This is safe while other processes use the store, even suspended ones. An unreadable folder is
     left untouched, and `warn` receives a warning line about it.
     """
-    latest = decided.ruled(of(sighting))
+    return _stored(home, decided.ruled(of(sighting)), _counted, warn)
+
+
+def include(home: Home, crash: Crash, warn: Callable[[str], object] = str) -> Crash:
+    """Store a crash like `record`, but with counts that are totals. Return the updated crash."""
+    return _stored(home, crash, lambda latest, _known: latest, warn)[0]
+
+
+def _stored(
+    home: Home,
+    latest: Crash,
+    counted: Callable[[Crash, Crash | Problem | None], Crash],
+    warn: Callable[[str], object],
+) -> tuple[Crash, bool]:
     with store_lock.if_free(home) as blocker:
         if blocker:
             warn(f"{blocker} holds the lock on {home.crashes}; storing crashes without the lock")
             before = pending.known(home, (latest.id, *latest.aliases))
-            return pending.add(home, _counted(latest, before), before), before is None
+            return pending.add(home, counted(latest, before), before), before is None
         _catch_up(home)
         known = read(home.crash(latest.id)) or _adopted(home, latest)
         if isinstance(known, Problem):
             warn(f"{known}; {advice(home)}")
-        crash = _joined(home, _counted(latest, known), known)
+        crash = _joined(home, counted(latest, known), known)
         _merge_pending(home)  # in case this process was suspended while it had the lock
         return crash, known is None
 

@@ -27,9 +27,7 @@ def event_of(
         path = folder / hashlib.sha256(data).hexdigest()[:12]
         folder.mkdir(parents=True, exist_ok=True)
         path.write_bytes(data)
-        here = pathlib.Path.cwd()
-        shown = path.relative_to(here) if path.is_relative_to(here) else path
-        replay = shlex.join(["fuzz", "replay", str(shown), attempt.job]) + options
+        replay = replay_command(path, attempt.job) + options
     return AttemptBlocked(
         action=attempt.action,
         resource=attempt.resource,
@@ -38,6 +36,13 @@ def event_of(
         size_bytes=len(data or b""),
         replay=replay,
     )
+
+
+def replay_command(path: pathlib.Path, job: str) -> str:
+    """Return the command that runs a job on the input in a file."""
+    here = pathlib.Path.cwd()
+    shown = path.relative_to(here) if path.is_relative_to(here) else path
+    return shlex.join(["fuzz", "replay", str(shown), job])
 
 
 def doubt(found: CrashFound) -> str:

@@ -21,21 +21,22 @@ _RULES: Final = {
 
 def records(counts: Mapping[str, int]) -> tuple[dict[str, Any], ...]:
     """Return the value of `JobFinished.rejections`, with the most frequent rejection first."""
-    return _merged({**Rejection.from_key(key)._asdict(), "count": it} for key, it in counts.items())
+    return merged({**Rejection.from_key(key)._asdict(), "count": it} for key, it in counts.items())
 
 
-def _merged(rejections: Iterable[Mapping[str, Any]]) -> tuple[dict[str, Any], ...]:
-    merged: dict[tuple[str, ...], dict[str, Any]] = {}
+def merged(rejections: Iterable[Mapping[str, Any]]) -> tuple[dict[str, Any], ...]:
+    """Add up the counts of equal rejections, and put the most frequent one first."""
+    totals: dict[tuple[str, ...], dict[str, Any]] = {}
     for record in rejections:
         # Each worker has its own example of the message.
         key = (record["exception"], record["location"], record["rule"])
-        merged.setdefault(key, {**record, "count": 0})["count"] += record["count"]
-    return tuple(sorted(merged.values(), key=lambda record: -record["count"]))
+        totals.setdefault(key, {**record, "count": 0})["count"] += record["count"]
+    return tuple(sorted(totals.values(), key=lambda record: -record["count"]))
 
 
 def lines(rejections: Sequence[Mapping[str, Any]], executions: int) -> Iterator[str]:
     """Yield the lines of the summary for a job's rejections."""
-    rejections = _merged(rejections)
+    rejections = merged(rejections)
     if not rejections:
         return
     total = sum(record["count"] for record in rejections)

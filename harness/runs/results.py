@@ -11,7 +11,7 @@ from fuzzfarm.harness.runs.events import Event, JobFinished, JobNotTested, RunFi
 from fuzzfarm.harness.runs.findings import Findings
 from fuzzfarm.harness.runs.instrumentation_fallback import Remedies
 from fuzzfarm.harness.runs.options import Options
-from fuzzfarm.harness.runs.run_status import exit_code
+from fuzzfarm.harness.runs.run_status import exit_code, sorted_crashes
 from fuzzfarm.harness.runs.running_job import Running
 from fuzzfarm.harness.runs.slots import Places
 from fuzzfarm.targets.support.errors import MissingError
@@ -119,32 +119,9 @@ def run_finished(
     unhealthy: Sequence[tuple[Job, JobNotTested]],
 ) -> RunFinished:
     """Return the last event of a run that ended for this reason."""
-    found = findings.found
-    steady = options.steady
-    certain = {
-        crash: event
-        for crash, event in found.items()
-        if (event.state == "confirmed" if steady else event.failed_again)
-    }
-    new = tuple(crash for crash, event in certain.items() if event.new)
-    regressed = tuple(crash for crash, event in certain.items() if event.regressed)
-    known = tuple(crash for crash, event in certain.items() if not event.accepted)
-    failing = {"new": new, "regressed": regressed, "known": known}
+    crashes = sorted_crashes(findings.found, options)
     # A check that fails before it calls the subject has not found a bug in the subject.
     broken = {job.selected.name for job, problem in unhealthy if problem.reason == health.UNREACHED}
-    excused = findings.only_of(broken)
-    return RunFinished(
-        reason=reason,
-        exit_code=exit_code(
-            reason,
-            [crash for kind in options.fail_on for crash in failing[kind] if crash not in excused],
-            places.jobs,
-            is_healthy=not unhealthy,
-        ),
-        new_crashes=new,
-        known_crashes=tuple(crash for crash, event in certain.items() if not event.new),
-        flaky_crashes=tuple(crash for crash in found if crash not in certain),
-        wall_s=round(places.passed_s(), 3),
-        regressed_crashes=regressed,
-        fixed_crashes=tuple(findings.fixed),
-    )
+    failing = crashes.failing(options, findings.only_of(broken))
+    code = exit_code(reason, failing, places.jobs, is_healthy=not unhealthy)
+    return crashes.finished(reason, code, places.passed_s(), findings.fixed)

@@ -3,12 +3,82 @@
 from __future__ import annotations
 
 import pathlib
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Mapping
+from typing import NamedTuple, Protocol
 
 from fuzzfarm.harness.exit_status import BROKEN, INTERRUPTED, is_full, mishap
 from fuzzfarm.harness.runs.event_log import NAME
-from fuzzfarm.harness.runs.running_job import Running
+from fuzzfarm.harness.runs.events import CrashFound, RunFinished
+from fuzzfarm.harness.runs.options import Options
 from fuzzfarm.targets.support.errors import FarmError, MissingError
+
+
+class JobState(Protocol):
+    """The facts about a job that the exit code depends on."""
+
+    @property
+    def is_optional(self) -> bool:
+        """Whether nobody asked for the job."""
+
+    @property
+    def rests(self) -> bool:
+        """Whether the job only replays regression inputs."""
+
+    @property
+    def started(self) -> bool:
+        """Whether a worker was started."""
+
+    @property
+    def start_s(self) -> float | None:
+        """The seconds until the first execution, or None if there was none."""
+
+    @property
+    def refused(self) -> tuple[str, int] | None:
+        """The reason why the job cannot run and its exit code, or None."""
+
+
+class SortedCrashes(NamedTuple):
+    """The IDs of a run's crashes. All but the `flaky` ones have failed again."""
+
+    new: tuple[str, ...]
+    regressed: tuple[str, ...]
+    unaccepted: tuple[str, ...]
+    known: tuple[str, ...]
+    flaky: tuple[str, ...]
+
+    def failing(self, options: Options, excused: Collection[str]) -> list[str]:
+        """Return the crashes that make the run fail."""
+        kinds = {"new": self.new, "regressed": self.regressed, "known": self.unaccepted}
+        return [crash for kind in options.fail_on for crash in kinds[kind] if crash not in excused]
+
+    def finished(self, reason: str, code: int, wall_s: float, fixed: Iterable[str]) -> RunFinished:
+        """Return the last event of a run with these crashes."""
+        return RunFinished(
+            reason=reason,
+            exit_code=code,
+            new_crashes=self.new,
+            known_crashes=self.known,
+            flaky_crashes=self.flaky,
+            wall_s=round(wall_s, 3),
+            regressed_crashes=self.regressed,
+            fixed_crashes=tuple(fixed),
+        )
+
+
+def sorted_crashes(found: Mapping[str, CrashFound], options: Options) -> SortedCrashes:
+    """Sort the crashes of a run, given the latest event for each ID."""
+    certain = {
+        crash: event
+        for crash, event in found.items()
+        if (event.state == "confirmed" if options.steady else event.failed_again)
+    }
+    return SortedCrashes(
+        new=tuple(crash for crash, event in certain.items() if event.new),
+        regressed=tuple(crash for crash, event in certain.items() if event.regressed),
+        unaccepted=tuple(crash for crash, event in certain.items() if not event.accepted),
+        known=tuple(crash for crash, event in certain.items() if not event.new),
+        flaky=tuple(crash for crash in found if crash not in certain),
+    )
 
 
 def cause_of(error: Exception, folder: pathlib.Path) -> tuple[str, Exception]:
@@ -23,7 +93,7 @@ def cause_of(error: Exception, folder: pathlib.Path) -> tuple[str, Exception]:
 
 
 def exit_code(
-    reason: str, crashes: Collection[str], jobs: Iterable[Running], *, is_healthy: bool
+    reason: str, crashes: Collection[str], jobs: Iterable[JobState], *, is_healthy: bool
 ) -> int:
     """Return the exit code of a run.
 

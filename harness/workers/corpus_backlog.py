@@ -17,7 +17,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from fuzzfarm.harness.protocol.channel import Channel
-from fuzzfarm.harness.protocol.corpus_index import CLAIMED, IDLE, NEEDED, SPENT, Ledger
+from fuzzfarm.harness.protocol.corpus_index import CLAIMED, IDLE, NEEDED, SHARED, SPENT, Ledger
 from fuzzfarm.harness.protocol.messages import Measured
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.workers.clock import now_s
@@ -86,6 +86,7 @@ class Backlog:
         every = os.listdir(self._folder)  # noqa: PTH208 - three times as fast as pathlib
         names = [name for name in every if len(name) == NAME_LENGTH]
         self._are_few = len(names) <= FEW
+        self._shared = index_path.with_name(SHARED)
         # Each run starts at a different offset, so that no input of a large corpus is always last.
         start = spec.seed % max(len(names), 1)
         names = [name for name in names[start:] + names[:start] if name not in self._seen]
@@ -193,6 +194,8 @@ class Backlog:
             self._channel.say(Measured(verdicts, tuple(damaged)))
 
     def _look(self) -> None:
+        # The inputs of many nodes are not few, and their coordinator needs the real verdicts.
+        self._are_few = self._are_few and not self._shared.exists()
         for name, verdict in self._index.news().items():
             if verdict == NEEDED:
                 self._new_finds.append(name)

@@ -9,7 +9,7 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from fuzzfarm.harness.archive.local_corpus import keep
+from fuzzfarm.harness.archive.local_corpus import keep, objection
 from fuzzfarm.harness.crashes import folder as crash_folder
 from fuzzfarm.harness.crashes.crash import Crash, merge
 from fuzzfarm.harness.crashes.files import MAX_JSON_BYTES, TRACE_BYTES
@@ -160,6 +160,6 @@ def keep_input(home: Home, kept: tuple[str, str, str, Entry]) -> bool | Refused:
         return Refused(entry.label, str(error))
     if hashlib.sha256(data).hexdigest() != sha256:
         return Refused(entry.label, "its content does not match the sha256 in its name")
-    if found := masking.current().in_input(data):
-        return Refused(entry.label, f"it contains the value of {found[0].variable}")
+    if reason := objection(data):
+        return Refused(entry.label, reason)
     return keep(path, data)

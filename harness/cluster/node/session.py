@@ -36,7 +36,7 @@ class Session:
         os.environ.update(workspace.environment)
         self._python, self._cores = workspace.python, cores
         self._home = open_home(workspace.home)
-        self._exchange = NodeExchange(self._home)
+        self._exchange = NodeExchange(self._home, workspace.cwd)
         self._supervisor: SupervisorProcess | None = None
         self._starts = 0
         self._unsent: collections.deque[str] = collections.deque()
@@ -63,7 +63,8 @@ class Session:
             self._await_end(lease.SHUTDOWN_S)
         else:
             self._work(order, report_s, is_abandoned)
-        findings = self._exchange.give()  # after the events, so that it has their crashes
+        # This comes after the events, so that it has their crashes.
+        findings = self._exchange.give(is_last=order.is_last)
         events = self._take_events()
         if self._error and not events and not findings:
             raise NodeError(self._error)
