@@ -17,6 +17,7 @@ from fuzzfarm.harness.sandbox import landlock
 from fuzzfarm.targets.discovery import attached_servers, requirements
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.support.farm_packages import command_for
 from fuzzfarm.targets.toolkit.servers.coverage import build_flags, programs
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings, filled
 
@@ -51,6 +52,7 @@ def examine(home: pathlib.Path, registry: Registry) -> list[Finding]:
         *of_home(home),
         *of_sandbox(),
         of_partitions(),
+        of_cluster_extra(),
         *of_toolchains(),
         *of_subjects(registry),
         *of_servers(),
@@ -161,6 +163,13 @@ def of_partitions() -> Finding:
         detail = f"not available, because {obstacle}; clusters get process faults only"
         return Finding("partitions", "ok", detail, "see docs/clusters/network.md")
     return Finding("partitions", "ok", "available; each node of a cluster gets a network namespace")
+
+
+def of_cluster_extra() -> Finding:
+    """Report whether the extra `cluster` is installed, without the slow import of dask."""
+    version = requirements.installed("distributed")
+    detail = version and f"dask.distributed {version}"
+    return _tool("--cluster", detail, "runs on many machines need dask", command_for("cluster"))
 
 
 def of_toolchains() -> list[Finding]:

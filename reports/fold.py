@@ -13,6 +13,7 @@ import types
 import typing
 from collections.abc import Callable, Iterable
 
+from fuzzfarm.harness.runs import node_counts
 from fuzzfarm.harness.runs.events import (
     AttemptBlocked,
     Compared,
@@ -24,6 +25,9 @@ from fuzzfarm.harness.runs.events import (
     JobRefused,
     JobStarted,
     LeftOut,
+    NodeJoined,
+    NodeLeftOut,
+    NodeLost,
     Noticed,
     Progress,
     RunFinished,
@@ -160,8 +164,9 @@ def _apply(run: Run, entry: Said, number: int) -> None:
             if run.finished is not None:
                 run.problems.append(f"line {number} is a second RunFinished event")
             run.finished = event
-        case Noticed(message=message):
-            _notice(run, entry.job, message)
+        case Noticed() | NodeLeftOut() | NodeLost():
+            text = event.message if isinstance(event, Noticed) else node_counts.line_of(event)
+            _notice(run, entry.job, text)
         case AttemptBlocked(action=action, resource=resource, setting=setting):
             _notice(run, entry.job, f"{BLOCKED} {action} {resource}; {remedy(setting)}")
         case LeftOut(kind=kind, names=names, reason=reason):
@@ -171,8 +176,8 @@ def _apply(run: Run, entry: Said, number: int) -> None:
             jobs = run.crash_jobs.setdefault(event.crash, [])
             if entry.job and entry.job not in jobs:
                 jobs.append(entry.job)
-        case Compared() | TargetChosen():
-            pass  # `fuzz gate` itself prints why it selected each target
+        case Compared() | TargetChosen() | NodeJoined():
+            pass  # the command itself prints why it selected each target, and which nodes it used
         case _:
             name = entry.job or "(no job)"
             _apply_to_job(run.jobs.setdefault(name, Job(name)), event)

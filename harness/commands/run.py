@@ -12,6 +12,7 @@ import click
 
 from fuzzfarm.harness import completion
 from fuzzfarm.harness.commands import help_texts, libfuzzer_flags
+from fuzzfarm.harness.commands.cluster_options import cluster_options
 from fuzzfarm.harness.commands.interrupted import summarized
 from fuzzfarm.harness.commands.output import sinks
 from fuzzfarm.harness.commands.sandbox_option import sandbox_argument
@@ -87,6 +88,7 @@ METRICS = "Serve Prometheus metrics on 127.0.0.1:PORT during the run."
 @click.option("--junit", type=pathlib.Path, metavar="FILE", help=help_texts.JUNIT)
 @click.option("--fail-on", default="new,regressed", show_default=True, metavar="KINDS", help=FAIL)
 @click.option("--metrics-port", type=click.IntRange(1, 65535), metavar="PORT", help=METRICS)
+@cluster_options
 @sandbox_argument
 @python_option
 @summarized(sinks)
@@ -105,8 +107,17 @@ def command(
     or regressed crash (see --fail-on).
     """
     request = RunRequest(fail_on=_kinds(fail_on), **fields)
-    with planned(request, shlex.join(["fuzz", *sys.argv[1:]]), _warn) as plan:
-        return execute(plan, sinks(as_json, junit) + _metrics(metrics_port))
+    line = shlex.join(["fuzz", *sys.argv[1:]])
+
+    def outputs() -> list[Callable[[], Sink]]:
+        return sinks(as_json, junit) + _metrics(metrics_port)
+
+    if request.cluster is not None:
+        from fuzzfarm.harness.cluster.coordinator.running import execute_on_cluster
+
+        return execute_on_cluster(request, line, _warn, outputs)
+    with planned(request, line, _warn) as plan:
+        return execute(plan, outputs())
 
 
 def _warn(line: str) -> None:

@@ -14,6 +14,9 @@ from fuzzfarm.harness.runs.events import (
     CrashFound,
     JobRefused,
     JobStarted,
+    NodeJoined,
+    NodeLeftOut,
+    NodeLost,
     Noticed,
     Progress,
     RunFinished,
@@ -22,6 +25,7 @@ from fuzzfarm.harness.runs.events import (
     WorkerDied,
 )
 from fuzzfarm.harness.runs.job_names import shortened
+from fuzzfarm.harness.runs.node_counts import NodeCounts
 from fuzzfarm.harness.runs.options import ENDLESS_S
 from fuzzfarm.harness.runs.suite_counts import together
 from fuzzfarm.harness.runs.summary import Heard, counted, crash_line, slowest, summary
@@ -53,6 +57,8 @@ class Console:
         """The time at which the budget ends, or None if the run is not limited by time."""
         self._jobs: tuple[str, ...] = ()
         self._names: dict[str, str] = {}
+        self._nodes: NodeCounts | None = None
+        """The nodes of a distributed run."""
 
     def hear(self, said: Said) -> None:
         """Show one event."""
@@ -61,6 +67,8 @@ class Console:
         match said.event:
             case RunStarted() as started:
                 self._begin(started)
+            case NodeJoined() | NodeLeftOut() | NodeLost():
+                self._report_node(said.event)
             case JobStarted(restarts=restarts):
                 self._began.add(job)
                 self._state[job] = f"{restarts} restarts" if restarts else "starting"
@@ -89,6 +97,7 @@ class Console:
         self._began_s = time.monotonic()
         if started.executions is None and started.budget_s < ENDLESS_S:
             self._end_s = time.monotonic() + started.budget_s
+        self._nodes = NodeCounts() if started.distributed else None
         self._names = shortened(started.jobs)
         self._jobs = tuple(self._names.values())
         how_long = "until they end" if len(started.jobs) > 1 else "until it ends"
@@ -120,6 +129,16 @@ class Console:
             except OSError:  # a failed progress line must not abort the run
                 descriptors.discard(sys.stderr.fileno())
 
+    def _report_node(self, event: NodeJoined | NodeLeftOut | NodeLost) -> None:
+        if self._nodes is None:
+            return
+        if not self._nodes.has_begun:  # the budget counts from the first node that is ready
+            waited_s = time.monotonic() - self._began_s
+            self._began_s += waited_s
+            self._end_s = None if self._end_s is None else self._end_s + waited_s
+        if line := self._nodes.note(event):
+            self._line(line)
+
     def _report_worker_crash(self, job: str, died: WorkerDied) -> None:
         deaths = self._heard.deaths
         count = deaths[job] = deaths.get(job, 0) + 1
@@ -138,14 +157,18 @@ class Console:
 
     def _passed(self) -> str:
         """Return the remaining time as text, or the elapsed time if the run has no time budget."""
+        if self._nodes is not None and not self._nodes.has_begun:
+            return "preparing the nodes"
+        nodes = "" if self._nodes is None else f", {self._nodes.working()}"
         if self._end_s is None:
-            return f"{time.monotonic() - self._began_s:.0f} s"
-        return f"{max(self._end_s - time.monotonic(), 0.0):.0f} s left"
+            return f"{time.monotonic() - self._began_s:.0f} s{nodes}"
+        return f"{max(self._end_s - time.monotonic(), 0.0):.0f} s left{nodes}"
 
     def _summary(self, run: RunFinished) -> None:
         heard = self._heard
         heard.tests = together(heard.tests)
-        for line in summary(heard, run, self._idle(run)):
+        *lines, last = summary(heard, run, self._idle(run))
+        for line in (*lines, *([self._nodes.summary()] if self._nodes else []), last):
             sys.stdout.write(line + "\n")
         sys.stdout.flush()
 

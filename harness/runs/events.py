@@ -30,6 +30,30 @@ class RunStarted(NamedTuple):
     """The number of executions after which each job stops, or None if only time limits it."""
     python: str = ""
     """The version and the environment of the interpreter that runs the project's code."""
+    distributed: bool = False
+    """Whether nodes do the work. The budget then counts from the first `NodeJoined`."""
+
+
+class NodeJoined(NamedTuple):
+    """A node that is ready to work with `cores` workers, and can run `jobs` of the run's jobs."""
+
+    node: str
+    cores: int
+    jobs: int
+
+
+class NodeLeftOut(NamedTuple):
+    """A node that could not be prepared, for example because it has another version of fuzzfarm."""
+
+    node: str
+    reason: str
+
+
+class NodeLost(NamedTuple):
+    """A node that stopped working. Its jobs go to other nodes, and it may join again."""
+
+    node: str
+    reason: str
 
 
 class Compared(NamedTuple):
@@ -260,6 +284,7 @@ class RunFinished(NamedTuple):
     - `interrupted`: a signal or the caller stopped the run.
     - `late`: a gate reached its time limit before it had a result.
     - `nothing-left`: no job could run any further.
+    - `cluster-lost`: the scheduler was lost, or no node was usable.
     - `full`: the disk is full.
     - `surroundings`: a system error, such as missing permissions or a removed state directory.
     - `broke: …`: a bug in fuzzfarm.
@@ -279,6 +304,9 @@ class RunFinished(NamedTuple):
 
 Event = (
     RunStarted
+    | NodeJoined
+    | NodeLeftOut
+    | NodeLost
     | Compared
     | TargetChosen
     | JobStarted

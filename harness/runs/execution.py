@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import shutil
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from typing import TYPE_CHECKING
 
 from fuzzfarm.harness import signals
@@ -36,13 +36,42 @@ def execute(
 
     The events in `opening` directly follow `RunStarted`.
     """
+
+    def supervise(stop: Stop) -> int:
+        places = Places(plan.home, plan.jobs, plan.options, is_steered=steering is not None)
+        # This import is slow, so it happens while the workers import their subjects.
+        from fuzzfarm.harness.runs.supervisor import Supervisor
+
+        _require_known(plan, places.close)
+        supervisor = Supervisor(plan.home, places, plan.options, stop, steering)
+        return _publish(plan, supervisor.events(), stop, sinks, opening)
+
+    return _as_run(plan, supervise)
+
+
+def execute_elsewhere(
+    plan: Plan,
+    events: Callable[[Stop], Iterable[Said]],
+    sinks: Sequence[Callable[[], Sink]],
+    opening: Sequence[Event] = (),
+) -> int:
+    """Do the same as `execute` for a run whose events come from other machines."""
+
+    def relay(stop: Stop) -> int:
+        _require_known(plan, lambda: None)
+        return _publish(plan, events(stop), stop, sinks, opening)
+
+    return _as_run(plan, relay)
+
+
+def _as_run(plan: Plan, work: Callable[[Stop], int]) -> int:
+    """Call `work` with the run's lock and a flag that signals set, and then clean up."""
     stop = Stop()
     signals.hold()
     signals.notify(stop.request)
     try:
         with in_use(plan.home.run(plan.options.run)):
-            places = Places(plan.home, plan.jobs, plan.options, is_steered=steering is not None)
-            code = _supervise(plan, places, stop, sinks, opening, steering)
+            code = work(stop)
         if plan.corpus_folder is not None:
             write_back(plan.home, plan.jobs[0], plan.corpus_folder)
         from fuzzfarm.targets.support import temporary_folders
@@ -54,32 +83,32 @@ def execute(
     return code
 
 
-def _supervise(
+def _require_known(plan: Plan, abandon: Callable[[], None]) -> None:
+    """Abandon the run and raise FarmError if the stored crashes cannot be used."""
+    from fuzzfarm.harness.crashes.store import require_known
+
+    try:
+        require_known(plan.home)
+    except FarmError:
+        abandon()
+        shutil.rmtree(plan.home.run(plan.options.run), ignore_errors=True)
+        raise
+
+
+def _publish(
     plan: Plan,
-    places: Places,
+    events: Iterable[Said],
     stop: Stop,
     sinks: Sequence[Callable[[], Sink]],
     opening: Sequence[Event],
-    steering: Steering | None,
 ) -> int:
     """Pass the events of a run to its event log and its sinks, and return the exit code."""
-    # These imports are slow, so they happen while the workers import their subjects.
-    from fuzzfarm.harness.crashes.store import require_known
     from fuzzfarm.harness.runs.event_log import Journal
-    from fuzzfarm.harness.runs.supervisor import Supervisor
 
-    home, options = plan.home, plan.options
-    try:
-        require_known(home)
-    except FarmError:
-        places.close()
-        shutil.rmtree(home.run(options.run), ignore_errors=True)
-        raise
     code = 0
-    with Journal(home.run(options.run)) as journal:
+    with Journal(plan.home.run(plan.options.run)) as journal:
         listeners = Listeners((make() for make in sinks), stop)
-        supervisor = Supervisor(home, places, options, stop, steering)
-        for number, said in enumerate(supervisor.events()):
+        for number, said in enumerate(events):
             first = [said._replace(event=event) for event in opening] if number == 0 else []
             for one in (said, *first):
                 journal.hear(one)

@@ -130,7 +130,11 @@ class RunRequest:
 
     def command_line(self) -> str:
         """Return the shell command that starts the same run."""
-        words = ["fuzz", "run", *self.selections]
+        return shlex.join(["fuzz", "run", *self.selections, *self.options()])
+
+    def options(self) -> list[str]:
+        """Return the options of `fuzz run` for the fields that differ from their defaults."""
+        words = []
         for field in dataclasses.fields(self):
             value, option = getattr(self, field.name), _FIELDS[field.name][0]
             if not option or value == field.default:
@@ -142,18 +146,7 @@ class RunRequest:
             else:
                 for item in value if isinstance(value, tuple) else (value,):
                     words += [option, str(item)]
-        return shlex.join(words)
-
-    def without_cluster(self) -> RunRequest:
-        """Return the same request for a single machine."""
-        return dataclasses.replace(
-            self,
-            cluster=None,
-            tls_ca_file=None,
-            tls_cert=None,
-            tls_key=None,
-            insecure_cluster=False,
-        )
+        return words
 
     def _check_cluster(self) -> None:
         for name in ("tls_ca_file", "tls_cert", "tls_key", "insecure_cluster"):

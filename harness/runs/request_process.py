@@ -100,6 +100,8 @@ def _await_stop(control: int, caller: int) -> None:
 
 
 def _execute(request: RunRequest, output: Output) -> int:
+    import importlib
+
     from fuzzfarm.harness.runs.execution import execute, interrupted_events
     from fuzzfarm.harness.runs.planning import planned
 
@@ -107,6 +109,11 @@ def _execute(request: RunRequest, output: Output) -> int:
     warnings: list[str] = []
     try:
         signals.release()
+        if request.cluster is not None:
+            # The coordinator is a higher layer, which builds on runs as a command does.
+            running = importlib.import_module("fuzzfarm.harness.cluster.coordinator.running")
+            arguments = (request, command, warnings.append, lambda: [lambda: output], warnings)
+            return int(running.execute_on_cluster(*arguments))
         with planned(request, command, warnings.append) as plan:
             from fuzzfarm.harness.runs.events import Noticed
 

@@ -272,6 +272,8 @@ def _reason(reason: str) -> str:
             return "the gate reached its time limit"
         case "nothing-left":
             return "nothing was left to run"
+        case "cluster-lost":
+            return "the cluster could not be used any further"
         case "full":
             return "the disk is full"
         case "surroundings":

@@ -9,6 +9,7 @@ from __future__ import annotations
 import contextlib
 import dataclasses
 import pathlib
+import re
 from collections.abc import Callable, Collection, Iterator, Sequence
 from typing import Final
 
@@ -22,6 +23,7 @@ LIVE: Final = (
     *(events.JobStarted, events.JobReady, events.Progress),
 )
 """The events that do not depend on any single input, and so may be shown during the run."""
+_CLUSTER_OPTION: Final = re.compile(r"(--cluster[ =])('[^']*'|[^\s']+)")
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -78,7 +80,7 @@ def screen(entries: Sequence[Said], public: Collection[str]) -> PublicLog:
 def _screened(
     entries: Sequence[Said], public: Collection[str], is_affected: Callable[[str | None], bool]
 ) -> Iterator[Said]:
-    for entry in entries:
+    for entry in _without_hosts(entries):
         event: Event | None = entry.event
         if isinstance(event, events.CrashFound) and event.crash not in public:
             event = event._replace(kind=events.PRIVATE, title=TITLE, size_bytes=0)
@@ -88,6 +90,23 @@ def _screened(
             event = _without_text(entry.event)
         if event is not None:
             yield entry._replace(event=event)
+
+
+def _without_hosts(entries: Sequence[Said]) -> Iterator[Said]:
+    """Yield the entries without the names and addresses of a distributed run's machines."""
+    is_distributed = False
+    for entry in entries:
+        match entry.event:
+            case events.RunStarted(distributed=True, command=command) as started:
+                is_distributed = True
+                shown = _CLUSTER_OPTION.sub(r"\1ADDRESS", command)
+                yield entry._replace(event=started._replace(command=shown))
+            case events.NodeJoined() | events.NodeLeftOut() | events.NodeLost():
+                pass
+            case events.Noticed() if is_distributed and entry.job is None:
+                pass
+            case _:
+                yield entry
 
 
 def _without_text(event: Event) -> Event | None:

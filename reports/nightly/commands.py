@@ -14,9 +14,10 @@ import click
 
 from fuzzfarm.harness import signals
 from fuzzfarm.harness.commands import help_texts
+from fuzzfarm.harness.commands.cluster_options import cluster_options
 from fuzzfarm.harness.commands.sandbox_option import no_sandbox
 from fuzzfarm.harness.home import default_root, open_home, write_atomic
-from fuzzfarm.harness.runs.request import LARGEST_SCALE
+from fuzzfarm.harness.runs.request import LARGEST_SCALE, RunRequest
 from fuzzfarm.reports.nightly import table
 from fuzzfarm.reports.nightly.jobs import Job, plan, settings
 from fuzzfarm.reports.nightly.limits import longest_minutes
@@ -44,6 +45,7 @@ from fuzzfarm.targets.support.errors import FarmError
     metavar="FILE",
     help="Also write the results to FILE as Markdown.",
 )
+@cluster_options
 @no_sandbox
 def nightly(
     names: tuple[str, ...],
@@ -51,19 +53,23 @@ def nightly(
     listed: bool,
     home: pathlib.Path | None,
     summary: pathlib.Path | None,
+    **cluster: Any,
 ) -> int:
-    """Run the jobs that [tool.fuzzfarm.nightly] selects, one after another on this machine.
+    """Run the jobs that [tool.fuzzfarm.nightly] selects, one after another.
 
+    The jobs run on this machine, or each on all nodes of --cluster.
     At the end, print a table of thresholds and measured values. Exit with code 1 if a job failed, 3
     if a job did not run or could not be measured, and 130 if interrupted.
     """
     if not 0 < scale <= LARGEST_SCALE:
         raise FarmError(f"--scale {scale:g}: give a number above 0, at most {LARGEST_SCALE}")
-    asked = settings()
+    asked, where = settings(), RunRequest(**cluster)
     total = asked.total_minutes * scale
     try:
         signals.release()
         jobs = _named(plan(discover(), asked, scale), names)
+        if not listed:
+            _require_cluster(where)
         signals.hold()
     except KeyboardInterrupt:
         signals.hold()
@@ -74,12 +80,21 @@ def nightly(
         if total < math.inf:
             click.echo(f"{total:g} min in total: fuzzing jobs share the time left after the suites")
         return 0
-    results = play(jobs, open_home(home or default_root()), scale, total)
+    results = play(jobs, open_home(home or default_root()), scale, total, where.options())
     if summary is not None:
         write_atomic(summary, table.markdown(results).encode())
     click.echo(table.text(results))
     code = table.exit_code(results)
     return signals.INTERRUPTED if signals.received() and code not in (0, 1) else code
+
+
+def _require_cluster(request: RunRequest) -> None:
+    """Report a cluster that cannot be used once, instead of once for each job."""
+    if request.cluster not in (None, "local"):
+        from fuzzfarm.harness.cluster.coordinator.connection import connect
+
+        with connect(request):
+            pass
 
 
 @click.command("matrix")

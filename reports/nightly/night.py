@@ -1,4 +1,4 @@
-"""Runs the nightly jobs one after another on this machine, each as a separate `fuzz run`."""
+"""Runs the nightly jobs one after another, each as a separate `fuzz run`."""
 
 from __future__ import annotations
 
@@ -23,11 +23,14 @@ LEAST: Final = 0.2
 """Fraction of its budget that a fuzzing job gets even when time is short, so every target runs."""
 
 
-def play(jobs: Sequence[Job], home: Home, scale: float, total_minutes: float) -> list[Result]:
+def play(
+    jobs: Sequence[Job], home: Home, scale: float, total_minutes: float, options: Sequence[str] = ()
+) -> list[Result]:
     """Run the jobs and return their results. The output of each run goes to stderr.
 
     Suites run first, because their duration is unknown. The fuzzing jobs share the remaining time.
     After a signal, the current job shuts down cleanly and no further job starts.
+    `options` are passed to each `fuzz run`.
     """
     end_s = time.monotonic() + total_minutes * 60
     ordered = sorted(jobs, key=lambda job: job.minutes is not None)
@@ -36,7 +39,7 @@ def play(jobs: Sequence[Job], home: Home, scale: float, total_minutes: float) ->
         left = (end_s - time.monotonic()) / 60 / (len(ordered) - done)
         timed = shared(job, left)
         finished.append(
-            (timed, INTERRUPTED if signals.received() else _run_job(timed, home, scale))
+            (timed, INTERRUPTED if signals.received() else _run_job(timed, home, scale, options))
         )
     # Crashes from the first jobs may have been merged while the later jobs ran.
     found = any(isinstance(run, Run) and run.crashes for _, run in finished)
@@ -56,13 +59,13 @@ def shared(job: Job, left_minutes: float) -> Job:
     return dataclasses.replace(job, minutes=minutes)
 
 
-def _run_job(job: Job, home: Home, scale: float) -> Run | str:
+def _run_job(job: Job, home: Home, scale: float, options: Sequence[str]) -> Run | str:
     """Run a job, and return its `Run`, or an error message if it wrote no event log."""
     sys.stderr.write(f"== {job.name}: {job.text}\n")
     sys.stderr.flush()
     before = journals(home).keys()
     budget = () if job.minutes is None else ("--minutes", f"{job.minutes:g}")
     sizes = ("--scale", f"{scale:g}", "--home", str(home.root))
-    _, last = follow("fuzz", "run", *job.select, *budget, *sizes)
+    _, last = follow("fuzz", "run", *job.select, *budget, *sizes, *options)
     new = journals(home).keys() - before
     return read(home, max(new)) if new else INTERRUPTED if signals.received() else last

@@ -22,6 +22,9 @@ from fuzzfarm.harness.runs.events import (
     JobRefused,
     JobStarted,
     LeftOut,
+    NodeJoined,
+    NodeLeftOut,
+    NodeLost,
     Noticed,
     Progress,
     RunFinished,
@@ -196,6 +199,8 @@ SHORTCOMINGS = {
     "the sandbox blocked an attempt to create /a": AttemptBlocked("create", "/a", "s", None, 0, ""),
     "1 package was not instrumented": LeftOut("package", ("fast",), "it is compiled"),
     "did not test its subject: the cause; the fix": JobNotTested("blind", "the cause", "the fix"),
+    "node a was lost: it left": NodeLost("a", "it left"),
+    "node b is left out: it is too old": NodeLeftOut("b", "it is too old"),
 }
 
 
@@ -207,6 +212,7 @@ def test_the_page_shows_what_a_job_could_not_do(words: str) -> None:
 def test_every_kind_of_event_is_known_here() -> None:
     """A new kind must be folded, or be left out on purpose."""
     gate = (Compared("main (0123)", ("a.py",)), TargetChosen("resp", True, "a.py changed"))
+    gate += (NodeJoined("a", 1, 1),)
     others = [event for _, event in EVENTS] + list(SHORTCOMINGS.values())
     assert set(KINDS) == {type(event).__name__ for event in (*gate, *others)}
     assert not fold("r", journal([(None, event) for event in gate])).jobs
