@@ -41,6 +41,8 @@ class Job:
     """The state directory, which the sandbox protects even inside a temporary folder."""
     uninstrumented: tuple[str, ...] = ()
     """Modules and functions that instrumentation was found to break during this run."""
+    users_package: str = ""
+    """On a node, the job's `package` on the user's machine, where other packages are installed."""
 
     @property
     def engine(self) -> Engine:
@@ -72,6 +74,8 @@ class Job:
     @property
     def package(self) -> str:
         """The name that goes into crash IDs: the subject's distribution, or else its own name."""
+        if self.users_package:
+            return self.users_package
         if self.engine.capabilities.tests_project:  # the path of the tests must not affect IDs
             return spelled(self.selected.subject_name).name
         if self.server_names:
@@ -247,11 +251,7 @@ def make_jobs(
     single = [with_instrumented_builds(job, release=job.selected.version) for job in single]
     for job in single:
         with_other_release(job.selected.subject, job.home)  # report a wrong version only once
-    for job in single[:1]:
-        job.sandbox()  # a mistake in the settings is reported before anything starts
-    for path in dict.fromkeys(job.dictionary for job in single if job.selected.is_users):
-        if path is not None:
-            dictionaries.read(path)  # report a syntax error once, not in each worker
+    _check_settings(single)
     lanes = max(1, parallel // max(len(single), 1))
     jobs = [
         dataclasses.replace(job, lane=lane + 1)
@@ -259,6 +259,40 @@ def make_jobs(
         for lane in range(lanes if job.runs_in_parallel else 1)
     ]
     return jobs, missing
+
+
+def make_remote_jobs(
+    texts: Sequence[str],
+    registry: Registry,
+    home: Home,
+    with_: Sequence[str],
+    _parallel: int,
+    engine: str | None,
+) -> tuple[list[Job], list[str]]:
+    """Return one job for each check, like `make_jobs`, even if it cannot run on this machine.
+
+    Only the programs that nodes receive are built: libFuzzer binaries and instrumented packages.
+    """
+    home.expose_instrumented()
+    jobs = []
+    for item in select(texts, registry):
+        if engine is not None:
+            require_usable(engine, item)
+        is_binary = item.found.built_in and item.name.startswith("libfuzzer:fuzz@file:")
+        ready = _prepared(item, home) if is_binary else item
+        environment = Environment(pathlib.Path(sys.executable), item.version)
+        job = Job(ready, environment, tuple(with_), asked_engine=engine, home=home.root)
+        jobs.append(with_instrumented_builds(job, release=item.version))
+    _check_settings(jobs)
+    return jobs, []
+
+
+def _check_settings(jobs: Sequence[Job]) -> None:
+    for job in jobs[:1]:
+        job.sandbox()  # a mistake in the settings is reported before anything starts
+    for path in dict.fromkeys(job.dictionary for job in jobs if job.selected.is_users):
+        if path is not None:
+            dictionaries.read(path)  # report a syntax error once, not in each worker
 
 
 def with_instrumented_builds(

@@ -14,8 +14,8 @@ from typing import Final, NamedTuple
 from fuzzfarm.harness.home import Home, default_root, open_home
 from fuzzfarm.harness.instrumentation.sys_monitoring import MECHANISM
 from fuzzfarm.harness.jobs import confinement
-from fuzzfarm.harness.jobs.plan import Job, make_jobs
-from fuzzfarm.harness.runs import code_options, libfuzzer_arguments
+from fuzzfarm.harness.jobs.plan import Job, make_jobs, make_remote_jobs
+from fuzzfarm.harness.runs import assignment, code_options, libfuzzer_arguments
 from fuzzfarm.harness.runs.corpora import is_traced
 from fuzzfarm.harness.runs.options import ENDLESS_S, Options, new_name
 from fuzzfarm.harness.runs.request import RunRequest
@@ -58,16 +58,18 @@ def planned(
 
     `command` is recorded as the way to repeat the run. `warn` receives a line for each job that is
     skipped and for each server that will be written to. Raise FarmError if nothing can run.
+    If `make` is `make_remote_jobs`, the jobs need not be able to run on this machine.
     """
     with contextlib.nullcontext() if request.sandbox else confinement.disabled():
         yield _plan(request, command, warn, make)
 
 
 def _plan(request: RunRequest, command: str, warn: Callable[[str], None], make: MakeJobs) -> Plan:
-    named, folders = libfuzzer_arguments.divided(request.selections)
+    assigned, for_nodes = assignment.current(), make is make_remote_jobs
+    named, folders = libfuzzer_arguments.divided(assigned.runnable(request.selections))
     flags = libfuzzer_arguments.options_of(request.libfuzzer)
     given = {**flags, **code_options.options_of(request)}
-    selections = selected(named, tuple(map(str, request.pytest)), given, warn)
+    selections = selected(named, tuple(map(str, request.pytest)), given, warn, for_nodes)
     code_options.require_use(request, selections)
     parallel = request.jobs or max(1, len(os.sched_getaffinity(0)))
     seeds = (*folders, *map(pathlib.Path, request.seeds))
@@ -83,12 +85,15 @@ def _plan(request: RunRequest, command: str, warn: Callable[[str], None], make: 
     # Several workers on one check would split a fixed number of executions unpredictably.
     lanes = parallel if request.executions is None else 1
     jobs, missing = make(selections, registry, home, request.pins, lanes, request.engine)
+    jobs = assigned.applied(jobs)
     for line in (*missing, *(f"{broken.name}: {broken.error}" for broken in registry.broken)):
         warn(f"left out: {line}")
-    if any(map(is_traced, jobs)):
-        warn(f"running without atheris: coverage comes from {MECHANISM}, which is slower")
     libfuzzer_arguments.require_use(request.libfuzzer, jobs)
-    _require_consent(jobs, request.consent, warn)
+    if not for_nodes:
+        if any(map(is_traced, jobs)):
+            warn(f"running without atheris: coverage comes from {MECHANISM}, which is slower")
+        _require_consent(jobs, request.consent, warn)
+    is_default = not (request.selections or request.pytest)
     suites_only = all(job.engine.capabilities.is_finite for job in jobs)
     ends_by_itself = request.executions is not None or suites_only
     options = Options(
@@ -102,7 +107,7 @@ def _plan(request: RunRequest, command: str, warn: Callable[[str], None], make: 
         elsewhere=request.home is not None,
         scale=float(request.scale),
         executions=request.executions,
-        optional=frozenset() if request.selections or request.pytest else optional(jobs),
+        optional=optional(jobs) if is_default else assigned.optional_among(jobs),
         fail_on=tuple(request.fail_on),
     )
     return Plan(home, jobs, options, next(iter(folders), None))
@@ -113,6 +118,7 @@ def selected(
     suites: tuple[str, ...],
     options: CodeOptions | None = None,
     warn: Callable[[str], object] = lambda line: print(line, file=sys.stderr),
+    for_nodes: bool = False,
 ) -> tuple[str, ...]:
     """Return the given selections, or else all targets, harnesses, functions and tests of the
     project.
@@ -123,7 +129,7 @@ def selected(
         code = [text for own in own_code(warn, options) for text in own.selections]
         selections, suites = own_targets(discover()), own_tests()
         skipped: list[str] = []
-        usable = buildable(code, skipped.append)
+        usable = code if for_nodes else buildable(code, skipped.append)
         if selections or suites or usable:  # otherwise the build reports the missing compiler
             code = usable
             for line in skipped:

@@ -8,12 +8,12 @@ import shutil
 import sys
 from typing import Final, NoReturn
 
-from fuzzfarm.harness.project_python import entry, switch
+from fuzzfarm.harness.project_python import checkout, entry, switch
 from fuzzfarm.harness.project_python.interpreter import probe
 from fuzzfarm.reports.action import artifacts, github, lookup, say, step, subjects
 from fuzzfarm.reports.action.asked import Asked, read, within_job_limit
 from fuzzfarm.reports.action.merge import merge
-from fuzzfarm.reports.action.project import checkout, environment
+from fuzzfarm.reports.action.project import environment
 from fuzzfarm.reports.action.publish import publish, publish_own
 from fuzzfarm.targets.support import masking
 from fuzzfarm.targets.support.errors import FarmError

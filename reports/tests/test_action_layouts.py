@@ -9,7 +9,8 @@ import venv
 
 import pytest
 
-from fuzzfarm.reports.action.project import earlier, layout, versions
+from fuzzfarm.harness.project_python import layout
+from fuzzfarm.reports.action.project import earlier, versions
 from fuzzfarm.reports.tests.layouts import LAYOUTS, OLD_POETRY, TOO_OLD, Layout, pep_621
 from fuzzfarm.reports.tests.player import Github, Machine
 from fuzzfarm.targets.support.errors import FarmError, MissingError

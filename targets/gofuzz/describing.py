@@ -24,7 +24,7 @@ def describe(argument: str) -> Subject:
 @functools.cache
 def _described(argument: str, root: pathlib.Path) -> Subject:
     name, options = user_code.split_options(argument)
-    folder, function = root / name, options.get("func", [""])[-1]
+    folder, function = user_code.located(name), options.get("func", [""])[-1]
     if not folder.is_dir():
         raise FarmError(f"the Go package {name} does not exist in {root}: run this in its project")
     if function not in (functions := source.functions_in(folder, all_builds=True)):
@@ -35,7 +35,7 @@ def _described(argument: str, root: pathlib.Path) -> Subject:
     module, path = source.module_of(folder)
     given = companions.given_flags(options)
     if "dict" in given:
-        given["dict"] = str(root / given["dict"])
+        given["dict"] = str(user_code.located(given["dict"]))
     found = companions.of(folder / function, given)
     memory_mib = found.flags.get("rss_limit_mb", MEMORY_MIB) or companions.NO_LIMIT
     kept = folder / "testdata" / "fuzz" / function

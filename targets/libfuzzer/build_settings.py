@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, Final
 from fuzzfarm.targets.support import settings_tables
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.project import find_project
-from fuzzfarm.targets.support.user_code import portable
+from fuzzfarm.targets.support.user_code import MIRROR, portable
 from fuzzfarm.targets.toolkit import builds
 
 if TYPE_CHECKING:
@@ -67,6 +67,8 @@ def binaries_in(folder: pathlib.Path) -> list[pathlib.Path]:
 
 def settings_of(binary: pathlib.Path) -> dict[str, Any]:
     """Return the subject's settings that build a binary, or none if it has no build command."""
+    if MIRROR in os.environ:  # a node receives the binary that the user's machine has built
+        return {}
     for entry in entries():
         if binary.resolve() in (path.resolve() for path in entry.paths(entry.binaries)):
             return {

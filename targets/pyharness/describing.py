@@ -37,7 +37,7 @@ def describe(argument: str) -> Subject:
 @functools.cache
 def _described(argument: str, root: pathlib.Path) -> Subject:
     name, options = user_code.split_options(argument)
-    path = root / name
+    path = user_code.located(name)
     if not path.is_file():
         raise FarmError(f"the harness {name} does not exist in {root}: run this in its project")
     try:
@@ -53,7 +53,7 @@ def _described(argument: str, root: pathlib.Path) -> Subject:
     module = _module_name(path, imports)
     given = companions.given_flags(options)
     if "dict" in given:
-        given["dict"] = str(root / given["dict"])
+        given["dict"] = str(user_code.located(given["dict"]))
     found = companions.of(path, dict(flag for it in sources for flag in it.flags), given)
     main = next(iter(tested), module).partition(".")[0]
     folders = (str(path.parent), *_checkout(root, tested))

@@ -22,6 +22,7 @@ from fuzzfarm.targets.pytest.distribution import own_modules
 from fuzzfarm.targets.pytest.watcher import Ended, Watcher, first_line, keep_quiet
 from fuzzfarm.targets.support import unpatched
 from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.support.user_code import relocated
 
 _ALWAYS: Final = (
     *("--capture=no", "--maxfail=0", "-p", "no:randomly"),
@@ -255,7 +256,7 @@ def suite(argument: str) -> TestSuite:
         import pytest  # noqa: F401 - only tests whether pytest is installed
     except ModuleNotFoundError as error:
         raise MissingError("fuzzing a test suite needs pytest: pip install pytest") from error
-    return TestSuite(shlex.split(argument))
+    return TestSuite([*map(relocated, shlex.split(argument))])
 
 
 def _is_expected_to_fail(item: Any) -> bool:

@@ -11,7 +11,7 @@ from fuzzfarm.targets.support.text_encoding import text_of
 
 SETTINGS = (
     *("targets", "tests", "servers", "nightly", "release", "audit", "apps"),
-    *("sandbox", "secrets", "functions", "harnesses", "builds", "clusters"),
+    *("sandbox", "secrets", "functions", "harnesses", "builds", "clusters", "distributed"),
 )
 """The valid keys of the `[tool.fuzzfarm]` table."""
 

@@ -14,6 +14,8 @@ from urllib.parse import parse_qs, quote, urlencode
 from fuzzfarm.targets.support import project_folders
 
 ROOT_MARKERS: Final = project_folders.ROOT_MARKERS
+MIRROR: Final = "FUZZ_MIRROR"
+"""On a node of a distributed run, the variable with the folder that stands for the user's `/`."""
 
 
 def project_root() -> pathlib.Path:
@@ -30,12 +32,27 @@ def portable(path: pathlib.Path) -> str:
     """
     absolute = pathlib.Path(os.path.abspath(path))  # noqa: PTH100 - it keeps symbolic links
     root = project_root()
-    return str(absolute.relative_to(root) if absolute.is_relative_to(root) else absolute)
+    if absolute.is_relative_to(root):
+        return str(absolute.relative_to(root))
+    mirror = os.environ.get(MIRROR)
+    return str(absolute).removeprefix(mirror) if mirror else str(absolute)
 
 
 def located(text: str) -> pathlib.Path:
     """Return the absolute path for a result of `portable`."""
-    return project_root() / text
+    return project_root() / relocated(text)
+
+
+def relocated(word: str) -> str:
+    """Return the word, or on a node the path of the copy of the user's file that it names.
+
+    The word is an absolute path, optionally after `--OPTION=` or before `::TEST`.
+    """
+    mirror = os.environ.get(MIRROR)
+    found = re.fullmatch(r"(--?[\w-]+=)?(/.+?)(::.*)?", word) if mirror else None
+    if found is None or not os.path.lexists(f"{mirror}{found[2]}"):
+        return word
+    return f"{found[1] or ''}{mirror}{found[2]}{found[3] or ''}"
 
 
 def with_options(name: str, options: Mapping[str, Sequence[str]]) -> str:

@@ -15,8 +15,8 @@ from typing import Final
 from packaging.utils import canonicalize_name
 
 from fuzzfarm.harness.project_python.interpreter import PROBE_LIMIT_S
+from fuzzfarm.harness.project_python.layout import Layout
 from fuzzfarm.reports.action.project import versions
-from fuzzfarm.reports.action.project.layout import Layout
 
 _SEEDS: Final = frozenset(("pip", "setuptools", "wheel"))
 """The packages of an environment into which nothing has been installed."""

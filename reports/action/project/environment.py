@@ -10,14 +10,18 @@ import sys
 from collections.abc import Mapping
 from typing import Final
 
+from fuzzfarm.harness.project_python.installer import Installer
+from fuzzfarm.harness.project_python.layout import Layout, read
 from fuzzfarm.reports.action.asked import Asked
 from fuzzfarm.reports.action.github import warn
 from fuzzfarm.reports.action.project import earlier, versions
-from fuzzfarm.reports.action.project.installer import Installer
-from fuzzfarm.reports.action.project.layout import Layout, read
 from fuzzfarm.targets.support.errors import FarmError
 
 RECORD: Final = "project.json"
+_FIX: Final = "see the log above, or give the action's input `install` a command that works"
+_NO_PYTHON: Final = (
+    "install it with actions/setup-python, or change the action's input python-version"
+)
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -39,9 +43,12 @@ def prepare(asked: Asked, environment: Mapping[str, str]) -> Project:
     found = earlier.find(layout, asked.python, environment)
     prefix = asked.folder / "project" if found is None else pathlib.Path(found.prefix)
     python = str(prefix / "bin" / "python") if found is None else found.python
-    installer = Installer(layout, prefix, python, asked.folder / "installers", environment)
+    tools = asked.folder / "installers"
+    installer = Installer(layout, prefix, python, tools, environment, _FIX, warn)
     if found is None:
-        installer.create(versions.choose(layout, asked.python, _usual(layout, environment)))
+        installer.create(
+            versions.choose(layout, asked.python, _usual(layout, environment)), _NO_PYTHON
+        )
     else:
         versions.require_supported(found.version, found.prefix)
         sys.stderr.write(f"using the environment of an earlier step: {found.prefix}\n")
@@ -90,5 +97,4 @@ def _sources(installer: Installer, is_automatic: bool) -> tuple[str, ...]:
                 f"{release} in {found.prefix} was not installed from the checkout, so the checkout "
                 "is put before it on PYTHONPATH: install the project with `pip install -e .`"
             )
-    has_src = (layout.root / "src").is_dir() and not layout.has("src/__init__.py")
-    return (str(layout.root / "src"), str(layout.root)) if has_src else (str(layout.root),)
+    return layout.source_folders

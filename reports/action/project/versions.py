@@ -8,7 +8,7 @@ from typing import Final
 from packaging.specifiers import InvalidSpecifier, SpecifierSet
 
 from fuzzfarm.harness.project_python.interpreter import OLDEST
-from fuzzfarm.reports.action.project.layout import Layout
+from fuzzfarm.harness.project_python.layout import Layout
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 
 SUPPORTED: Final = ("3.11", "3.12", "3.13", "3.14")

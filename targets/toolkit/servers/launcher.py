@@ -15,6 +15,7 @@ from typing import Final
 from fuzzfarm.targets.support import temporary_folders
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.removal import remove_tree
+from fuzzfarm.targets.support.user_code import relocated
 from fuzzfarm.targets.toolkit import liveness
 from fuzzfarm.targets.toolkit.processes.log import Log
 from fuzzfarm.targets.toolkit.processes.tree import ProcessTree
@@ -209,7 +210,7 @@ class Launched(Server):
 
     def command_line(self, words: Sequence[str], values: Mapping[str, object]) -> list[str]:
         """Return a command with its placeholders filled, and the program's path made absolute."""
-        program, *arguments = (filled(word, values) for word in words)
+        program, *arguments = (filled(relocated(word), values) for word in words)
         path = pathlib.Path(self.settings.project, program)
         return [str(path) if os.sep in program else program, *arguments]
 

@@ -9,12 +9,11 @@ import shlex
 import shutil
 import subprocess
 import sys
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 
-from fuzzfarm.reports.action.github import warn
-from fuzzfarm.reports.action.project.checkout import INSTALLATION, LOCK_FILES, removing_new
-from fuzzfarm.reports.action.project.layout import Layout
+from fuzzfarm.harness.project_python.checkout import INSTALLATION, LOCK_FILES, removing_new
+from fuzzfarm.harness.project_python.layout import Layout
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.uv_program import find_uv
 
@@ -23,7 +22,6 @@ TEST_SETS: Final = ("test", "tests", "testing")
 """The usual names of the extras and dependency groups that a project's tests need."""
 LIMIT_S: Final = 3600.0
 """The time limit of one installation command, which may have to compile the project."""
-_FIX: Final = "see the log above, or give the action's input `install` a command that works"
 _UNSET: Final = ("GITHUB_TOKEN", "UV_SYSTEM_PYTHON", "UV_FROZEN", "UV_LOCKED", "UV_NO_SYNC")
 
 
@@ -36,17 +34,17 @@ class Installer:
     """The root folder of the environment."""
     python: str
     tools: pathlib.Path
-    """A folder for the programs that the job lacks."""
+    """A folder for the programs that the machine lacks."""
     environment: Mapping[str, str]
+    fix: str
+    """The advice that ends the message of a failed installation."""
+    warn: Callable[[str], None]
 
-    def create(self, request: str) -> None:
+    def create(self, request: str, fix: str) -> None:
         """Create an empty virtual environment. uv downloads the Python if the machine lacks it."""
         command = [find_uv(), "venv", "--quiet", "--clear", "--no-project", "--python", request]
         if not self._succeeds([*command, str(self.prefix)]):
-            raise FarmError(
-                f"cannot get Python {request}: install it with actions/setup-python, "
-                "or change the action's input python-version"
-            )
+            raise FarmError(f"cannot get Python {request}: {fix}")
 
     def install_project(self) -> None:
         """Install the project and the dependencies of its tests, from its lock file if any."""
@@ -71,7 +69,7 @@ class Installer:
             if not self._succeeds(["bash", "-eo", "pipefail", "-c", command]):
                 raise FarmError("the command in the input `install` failed: see the log above")
 
-    def add(self, words: Sequence[str], fix: str = _FIX) -> None:
+    def add(self, words: Sequence[str], fix: str = "") -> None:
         """Run `uv pip install` with these arguments."""
         command = [*self._uv(), "pip", "install", "--quiet", "--python", self.python, *words]
         with removing_new(self.layout.root, INSTALLATION):
@@ -96,7 +94,9 @@ class Installer:
         self._run([*command, "--no-root"])
         # Applications often declare no package that Poetry could install.
         if not self._succeeds([*command, "--only-root"]):
-            warn("Poetry cannot install the project itself, so it is imported from the checkout")
+            self.warn(
+                "Poetry cannot install the project itself, so it is imported from the checkout"
+            )
 
     def _requirements(self) -> None:
         layout = self.layout
@@ -132,10 +132,12 @@ class Installer:
             other._run([*command, "--python", sys.executable, requirement])
         return str(program)
 
-    def _run(self, command: list[str], fix: str = _FIX) -> None:
+    def _run(self, command: list[str], fix: str = "") -> None:
         if not self._succeeds(command):
             shown = shlex.join([pathlib.Path(command[0]).name, *command[1:2]])
-            raise FarmError(f"cannot install the project, because `{shown}` failed: {fix}")
+            raise FarmError(
+                f"cannot install the project, because `{shown}` failed: {fix or self.fix}"
+            )
 
     def _succeeds(self, command: list[str]) -> bool:
         variables = {key: value for key, value in self.environment.items() if key not in _UNSET}
@@ -156,5 +158,5 @@ class Installer:
                 check=False,
             )
         except subprocess.TimeoutExpired:
-            raise FarmError(f"the installation took over {LIMIT_S:.0f} s: {_FIX}") from None
+            raise FarmError(f"the installation took over {LIMIT_S:.0f} s: {self.fix}") from None
         return done.returncode == 0

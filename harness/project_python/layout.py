@@ -83,6 +83,12 @@ class Layout:
         """The names of the requirement files in the root."""
         return [name for name in REQUIREMENT_FILES if self.has(name)]
 
+    @property
+    def source_folders(self) -> tuple[str, ...]:
+        """The folders to import the project from, if it is not installed."""
+        has_src = (self.root / "src").is_dir() and not self.has("src/__init__.py")
+        return (str(self.root / "src"), str(self.root)) if has_src else (str(self.root),)
+
     def dependencies(self) -> list[Requirement]:
         """Return the unconditional dependencies that can be read without a build."""
         lines = self.text("requirements.txt").splitlines()
