@@ -8,7 +8,7 @@ from fuzzfarm.harness.subcommands import Verbs, python_option
 
 VERBS = (
     *("list", "suggest", "record", "run", "gate", "replay", "new", "instrument"),
-    *("coverage", "corpus", "clean", "doctor"),
+    *("coverage", "corpus", "clean", "cluster", "doctor"),
 )
 OFFERS = "fuzzfarm.verbs"
 """The entry-point group through which other packages add subcommands to `fuzz`."""

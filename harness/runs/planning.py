@@ -147,6 +147,12 @@ def selected(
     return (*named, *map(suite_of, suites))
 
 
+def has_own_jobs() -> bool:
+    """Return whether the project has anything that a run without a selection would take."""
+    found = own_code(lambda _: None) or own_targets(discover()) or own_tests()
+    return bool(found or clusters.own_selections())
+
+
 def optional(jobs: Sequence[Job]) -> frozenset[str]:
     """Return the names of the default jobs that run harnesses which the settings do not name."""
     return frozenset(job.name for job in jobs if is_discovered(job.selected))
