@@ -58,21 +58,23 @@ class Places:
         """The time that workers have to shut down gracefully, in wall-clock seconds."""
         self.problems: list[tuple[str, Job]] = []
         """Messages for the user about a job's seeds and corpus."""
-        for job in jobs:
+        for index, job in enumerate(jobs):
             if is_steered:  # the corpus has to keep the inputs that a later job may need
                 self._corpus_of(job)
             else:
-                self.add(job)
+                self.add(job, index)
         self.give(options.parallel, self.left_s())
 
-    def add(self, job: Job) -> int:
+    def add(self, job: Job, seed_offset: int) -> int:
         """Add a job to the run without starting it, and return its index."""
-        index, options = len(self.jobs), self._options
+        options = self._options
         folder = self._folder / re.sub(r"[^A-Za-z0-9_.=-]+", "-", job.name)
-        self.jobs.append(Running(job, folder, self._corpus_of(job), options.seed + index, options))
+        self.jobs.append(
+            Running(job, folder, self._corpus_of(job), options.seed + seed_offset, options)
+        )
         self.turns.add(job.selected.check.weight)
         self.stop_s = max(self.stop_s, job.engine.capabilities.stop_s)
-        return index
+        return len(self.jobs) - 1
 
     def _corpus_of(self, job: Job) -> Corpus:
         """Return the job's corpus, and register the job as one of its readers."""

@@ -10,7 +10,7 @@ STOP_S: Final = 5.0
 """The supervisor stops with all of its processes. A late order starts another one."""
 EXPIRE_S: Final = 15.0
 """The session removes the workspace and exits. A later order gets an error."""
-SHUTDOWN_S: Final = 20.0
+SHUTDOWN_S: Final = 10.0
 """The time that a supervisor has to stop gracefully after the last order, before it is killed."""
 ABANDON_S: Final = 3.0
 """The same limit for a supervisor whose lease has ended."""

@@ -39,6 +39,8 @@ class Session:
         self._exchange = NodeExchange(self._home, workspace.cwd)
         self._supervisor: SupervisorProcess | None = None
         self._starts = 0
+        self._is_planning = False
+        """Whether the supervisor has yet to emit its first event."""
         self._unsent: collections.deque[str] = collections.deque()
         """The lines of events, and the names of ended jobs as JSON strings, in their order."""
         self._ended: list[str] = []
@@ -63,11 +65,10 @@ class Session:
             self._await_end(lease.SHUTDOWN_S)
         else:
             self._work(order, report_s, is_abandoned)
-        # This comes after the events, so that it has their crashes.
-        findings = self._exchange.give(is_last=order.is_last)
-        events = self._take_events()
-        if self._error and not events and not findings:
+        if self._error and not self._unsent:
             raise NodeError(self._error)
+        # The events are read first, so that the findings include their crashes.
+        events, findings = self._take_events(), self._exchange.give(is_last=order.is_last)
         has_ended = order.is_last and not self._unsent and not self._error
         return Report(order.number, events, tuple(self._ended), has_ended, findings)
 
@@ -92,20 +93,25 @@ class Session:
         is_repeated = self._starts > 0 and request.seed is not None and request.executions is None
         request = dataclasses.replace(
             request,
-            jobs=self._cores,
+            jobs=min(request.jobs or self._cores, self._cores),
             home=self._home.root,
             python=self._python,
             seed=f"{request.seed}/{self._starts}" if is_repeated else request.seed,
         )
         self._supervisor = SupervisorProcess(request, _SUPERVISOR)
         self._starts += 1
+        self._is_planning = True
 
     def _await_end(self, limit_s: float) -> None:
-        if self._supervisor is not None and not self._supervisor.wait(limit_s):
+        if self._supervisor is None:
+            return
+        if self._is_planning:  # it may be in a long build, and does not read its course yet
+            self._supervisor.stop()
+        if not self._supervisor.wait(limit_s):
             self._supervisor.kill()
-        self._collect()
+        self._collect(is_stopped=True)
 
-    def _collect(self) -> bool:
+    def _collect(self, *, is_stopped: bool = False) -> bool:
         """Read the supervisor's new output, and return whether a job has ended."""
         if self._supervisor is None:
             return False
@@ -113,11 +119,12 @@ class Session:
         try:
             while (record := self._supervisor.poll()) is not None:
                 self._unsent.append(json.dumps(record.get("ended_job", record)))
+                self._is_planning = False
                 has_ended = has_ended or "ended_job" in record
         except StopIteration:
             pass
         except (FarmError, Broke) as error:
-            self._error = _summary(error)
+            self._error = "" if is_stopped and self._is_planning else _summary(error)
         else:
             return has_ended
         self._supervisor.close()

@@ -9,7 +9,6 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Final
 
 from fuzzfarm.harness.cluster.node import course, lease
-from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.worker import Worker
 from fuzzfarm.harness.runs.events import Event, JobRefused
 from fuzzfarm.harness.runs.planning import Plan
@@ -109,8 +108,10 @@ class NodeSteering:
             lanes = self._lanes.setdefault(name, [])
             while len(lanes) < count:
                 # The first lane knows which code turned out to be broken by instrumentation.
-                job: Job = places.jobs[lanes[0]].job if lanes else self._jobs[name]
-                lanes.append(places.add(dataclasses.replace(job, lane=len(lanes) + 1)))
+                job = places.jobs[lanes[0]].job if lanes else self._jobs[name]
+                # The seed must not depend on the order in which the jobs were given.
+                offset = list(self._jobs).index(name) + len(lanes) * len(self._jobs)
+                lanes.append(places.add(dataclasses.replace(job, lane=len(lanes) + 1), offset))
             wanted |= dict.fromkeys(lanes[:count], self._weights[name] / count)
         if wanted.keys() != set(range(len(places.jobs))) - self._suspended_s.keys():
             for index in places.active():  # the time until now must not be charged later

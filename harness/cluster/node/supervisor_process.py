@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from fuzzfarm.harness import signals
 from fuzzfarm.harness.runs import request_process
 
 TYPE_CHECKING = False  # importing `typing` would delay the first worker
@@ -21,6 +22,7 @@ def _execute(request: RunRequest, output: request_process.Output) -> int:
     from fuzzfarm.harness.runs.events import Noticed
     from fuzzfarm.harness.runs.execution import execute
 
+    signals.release()
     with steered_plan(request) as (plan, refused):
         notices = [Noticed(line) for line in isolation.warnings()] if request.sandbox else []
         return execute(plan, [lambda: output], notices, NodeSteering(plan, refused, output.write))
