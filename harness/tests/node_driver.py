@@ -15,9 +15,9 @@ from fuzzfarm.harness.tests.farm import LIMIT_S, Farm
 class Node:
     """A node whose workspace runs a project in place. `farm` finds the processes of its run."""
 
-    def __init__(self, folder, project, cores=1, **request):
+    def __init__(self, folder, project, cores=1, name="copy", **request):
         self.folder, self.cores, self.request = folder, cores, request
-        self.workspace = workspace.folder_of(folder, "copy")
+        self.workspace = workspace.folder_of(folder, name)
         self.workspace.mkdir(parents=True)
         self.farm = Farm(self.workspace / "home", project)
         variables = {"FUZZ_HOME": str(self.farm.home)}
@@ -27,7 +27,8 @@ class Node:
         self._numbers = itertools.count()
 
     def order(self, weights, **fields):
-        order = Order("run", next(self._numbers), "copy", self.request, weights, 0.2, 3600.0)
+        name = self.workspace.name
+        order = Order("run", next(self._numbers), name, self.request, weights, 0.2, 3600.0)
         return messages.encode_order(dataclasses.replace(order, **fields))
 
     def send(self, message):

@@ -59,7 +59,9 @@ def new_node(tmp_path, project):
     nodes = []
 
     def new(*selections, project=project, **more):
-        nodes.append(Node(tmp_path / str(len(nodes)), project, selections=selections, **more))
+        nodes.append(
+            Node(tmp_path, project, name=f"copy{len(nodes)}", selections=selections, **more)
+        )
         return nodes[-1]
 
     yield new
@@ -239,6 +241,9 @@ def test_a_killed_process_is_reported(new_node, victim):
     os.kill(pid if victim == "supervisor" else int(status(str(pid))[1]), signal.SIGKILL)
     with pytest.raises(NodeError, match=f"{victim}.* was killed by signal 9"):
         node.work_until({A: 1}, lambda: False)
+    assert node.farm.wait_until_alone(LIMIT_S) == []
+    new_node("many0").finish()
+    assert not node.workspace.exists()
 
 
 WORKER = f"""

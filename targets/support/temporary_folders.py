@@ -104,10 +104,18 @@ def _make(prefix: str, parent: pathlib.Path | None) -> tuple[pathlib.Path, int]:
     """Return a new folder and the descriptor that holds its lock."""
     sweep(prefix, parent)
     folder = pathlib.Path(tempfile.mkdtemp(prefix=prefix, dir=parent)).resolve()
+    try:
+        return folder, claim(folder)
+    except BaseException:
+        remove_tree(folder)
+        raise
+
+
+def claim(folder: pathlib.Path) -> int:
+    """Let sweeps remove a folder once this process has ended. Return the lock's descriptor."""
     # The file gets its name only once it is locked, so that no sweep finds it free.
     draft = folder / f"{LOCK}.new"
     with contextlib.ExitStack() as undo:
-        undo.callback(remove_tree, folder)
         lock = os.open(draft, os.O_CREAT | os.O_RDWR, 0o600)
         undo.callback(os.close, lock)
         with contextlib.suppress(OSError):  # without locks, no sweep can take the folder either
@@ -115,7 +123,7 @@ def _make(prefix: str, parent: pathlib.Path | None) -> tuple[pathlib.Path, int]:
         os.write(lock, os.fsencode(folder.name))
         draft.rename(folder / LOCK)
         undo.pop_all()
-    return folder, lock
+    return lock
 
 
 def _is_abandoned(folder: pathlib.Path, lock: int) -> bool:

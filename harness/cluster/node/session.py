@@ -45,6 +45,8 @@ class Session:
         """The lines of events, and the names of ended jobs as JSON strings, in their order."""
         self._ended: list[str] = []
         """The ended jobs whose events have all been sent."""
+        self._more_findings = b""
+        """The findings that did not fit into the report for the last order."""
         self._error = ""
 
     def answer(self, order: Order, is_abandoned: Callable[[], bool]) -> Report:
@@ -68,8 +70,10 @@ class Session:
         if self._error and not self._unsent:
             raise NodeError(self._error)
         # The events are read first, so that the findings include their crashes.
-        events, findings = self._take_events(), self._exchange.give(is_last=order.is_last)
-        has_ended = order.is_last and not self._unsent and not self._error
+        events = self._take_events()
+        findings = self._more_findings or self._exchange.give(is_last=order.is_last)
+        self._more_findings = self._exchange.give(is_last=True) if order.is_last else b""
+        has_ended = order.is_last and not (self._unsent or self._more_findings or self._error)
         return Report(order.number, events, tuple(self._ended), has_ended, findings)
 
     def stop(self) -> None:

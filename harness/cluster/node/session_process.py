@@ -76,6 +76,8 @@ def _run() -> int:
         with contextlib.ExitStack() as cleanup:
             workspace = open_workspace(folder, name)
             cleanup.callback(workspace.remove)
+            temporary_folders.claim(workspace.folder)
+            temporary_folders.sweep("", workspace.folder.parent)  # those of killed sessions
             cleanup.callback(temporary_folders.sweep)
             cleanup.callback(_end_descendants)
             session = Session(workspace, int(cores))
