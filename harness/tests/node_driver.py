@@ -3,6 +3,8 @@
 import dataclasses
 import itertools
 import json
+import subprocess
+import sys
 import time
 
 from fuzzfarm.harness.cluster import messages
@@ -25,6 +27,17 @@ class Node:
         (self.workspace / workspace.READY).write_text(json.dumps(record))
         self.events, self.report = [], None
         self._numbers = itertools.count()
+
+    def planned_job(self):
+        """Return the name of the request's only job, as the coordinator would plan it."""
+        program = (
+            "import sys; from fuzzfarm.harness.runs.planning import RunRequest, planned\n"
+            "with planned(RunRequest.from_json(sys.argv[1]), '', str) as plan:\n"
+            "    print(plan.jobs[0].name)"
+        )
+        request = json.dumps(self.request | {"home": str(self.farm.home)})
+        command = [sys.executable, "-c", program, request]
+        return subprocess.check_output(command, cwd=self.farm.project, text=True).strip()
 
     def order(self, weights, **fields):
         name = self.workspace.name

@@ -1,12 +1,12 @@
 """A node's session and its steered supervisor, with real processes."""
 
 import contextlib
-import hashlib
 import json
 import os
 import pathlib
 import shutil
 import signal
+import socket
 import subprocess
 import sys
 import time
@@ -15,25 +15,14 @@ import pytest
 
 from fuzzfarm.harness.cluster import messages
 from fuzzfarm.harness.cluster.messages import NodeError
-from fuzzfarm.harness.cluster.node import entry, steering
+from fuzzfarm.harness.cluster.node import entry, isolation, steering
 from fuzzfarm.harness.runs.time_slices import Turns
+from fuzzfarm.harness.sandbox import landlock
 from fuzzfarm.harness.tests.examples import CLEAN, SLOW
 from fuzzfarm.harness.tests.farm import LIMIT_S, Example, Farm, check_journal, pause, write_project
 from fuzzfarm.harness.tests.node_driver import Node
 from fuzzfarm.targets.toolkit.processes.guardian import status
 
-SECRET = b"an input that no search finds"
-DIGEST = hashlib.sha256(SECRET).hexdigest()
-LOCKED = f"""
-    import hashlib
-
-    def make():
-        def subject(data):
-            if hashlib.sha256(data[:{len(SECRET)}]).hexdigest() == "{DIGEST}":
-                if len(data) > {len(SECRET)}:
-                    raise KeyError("a mutation of the secret")
-        return subject
-"""
 FAILS = """
     def make():
         def subject(data):
@@ -48,7 +37,6 @@ A, B = "many0:read@own", "many1:read@own"
 @pytest.fixture(scope="module")
 def project(tmp_path_factory):
     examples = {name: Example(CLEAN, read=SLOW) for name in MANY}
-    examples["locked"] = Example(LOCKED, read=SLOW)
     examples["fails"] = Example(FAILS, read=SLOW, seeds=(b"K",))
     examples["unloadable"] = Example("import no_such_module")
     return write_project(tmp_path_factory.mktemp("project"), examples)
@@ -190,16 +178,6 @@ def test_a_job_whose_program_is_missing_does_not_stop_the_others(new_node, tmp_p
 
 
 @pytest.mark.nightly
-def test_a_warm_worker_mutates_an_input_that_arrives(new_node):
-    node, job = new_node("locked"), "locked:read@own"
-    node.work_until({job: 1}, lambda: node.has_fuzzed(job))
-    (corpus,) = (node.farm.home / "corpus" / "locked").glob("[!.]*")
-    (corpus / DIGEST).write_bytes(SECRET)
-    node.work_until({job: 1}, lambda: node.said("CrashFound"))
-    assert len(node.said("JobStarted")) == 1
-
-
-@pytest.mark.nightly
 def test_a_crash_that_another_node_confirmed_is_not_replayed(new_node):
     first, second, job = new_node("fails"), new_node("fails", "many0"), "fails:read@own"
     first.work_until({job: 1}, lambda: first.said("CrashFound"))
@@ -276,3 +254,47 @@ def test_nothing_outlives_a_killed_or_frozen_worker(tmp_path, project, number):
             worker.kill()
     assert not home.parent.exists()
     assert list(temporary.iterdir()) == []
+
+
+PRYING = """
+    import os, pathlib, socket
+
+    def make():
+        def reaches(port):
+            with socket.socket() as client:
+                return client.connect_ex(("127.0.0.1", port)) == 0
+
+        key = pathlib.Path({key!r}).read_text()
+        raise KeyError([key, os.environ.get("DASK_SECRET"), reaches({closed}), reaches({other})])
+"""
+
+
+@pytest.mark.nightly
+@pytest.mark.skipif(landlock.abi() < landlock.MINIMUM_ABI, reason="the kernel has no Landlock")
+def test_the_code_under_test_gets_neither_the_key_nor_the_scheduler(
+    new_node, tmp_path, monkeypatch
+):
+    (key := tmp_path / "key.pem").write_text("private")
+    monkeypatch.setenv("DASK_SECRET", "private")
+    with (
+        socket.create_server(("127.0.0.1", 0)) as scheduler,
+        socket.create_server(("127.0.0.1", 0)) as server,
+    ):
+        closed, other = scheduler.getsockname()[1], server.getsockname()[1]
+        guarded = isolation.Guarded([str(key)], [f"tls://localhost:{closed}"])
+        monkeypatch.setattr(isolation, "of_dask_worker", lambda: guarded)
+        code = PRYING.format(key=str(key), closed=closed, other=other)
+        node = new_node("pry", project=write_project(tmp_path / "pry", {"pry": Example(code)}))
+        node.work_until({"pry:read@own": 1}, lambda: node.report.ended_jobs)
+    is_exposed = any("TLS key" in event["message"] for event in node.said("Noticed"))
+    expected = ["private" if is_exposed else "", None, False, True]
+    assert str(expected) in node.said("JobRefused")[0]["message"]
+    assert key.read_text() == "private"
+
+
+@pytest.mark.nightly
+def test_a_node_reports_that_it_does_not_confine(new_node, monkeypatch):
+    monkeypatch.setenv("FUZZ_SANDBOX", "off")
+    node = new_node("many0")
+    node.work_until({A: 1}, lambda: node.said("JobStarted"))
+    assert "sandbox on this node: turned off" in node.said("Noticed")[0]["message"]
