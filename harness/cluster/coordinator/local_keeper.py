@@ -51,7 +51,8 @@ def main() -> None:
     try:
         folder = temporary_folders.own_folder("fuzzfarm-nodes-")
         # Killed processes cannot remove their own temporary folders.
-        os.environ["TMPDIR"] = tempfile.tempdir = str(folder)
+        (folder / "t").mkdir()  # the name is short, because the paths of sockets are limited
+        os.environ["TMPDIR"] = tempfile.tempdir = str(folder / "t")
         _start(int(sys.argv[1]), folder)
         sys.stdin.buffer.read()
     except Exception as error:  # the coordinator shows the cause, as this process has no stderr

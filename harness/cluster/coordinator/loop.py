@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import os
 import queue
 import time
 from collections import Counter, defaultdict
@@ -44,6 +45,7 @@ from fuzzfarm.harness.runs.events import (
 from fuzzfarm.harness.runs.options import Stop
 from fuzzfarm.harness.runs.run_status import cause_of
 from fuzzfarm.harness.runs.summary import counted
+from fuzzfarm.targets.discovery.requirements import EVERYTHING
 from fuzzfarm.targets.support.errors import MissingError
 
 if TYPE_CHECKING:
@@ -102,6 +104,9 @@ class Coordinator:
             for job in plan.jobs
         ]
         self._board = JobBoard(jobs, plan.options.budget_s)
+        is_strict = os.environ.get(EVERYTHING) == "all"
+        self._skippable = {job.name for job in plan.jobs if not (job.selected.named or is_strict)}
+        """The jobs that a glob selected. As in a local run, their programs may be missing."""
         self._roster = Roster(parts.nodes, parts.shipment, clock)
         self._began_s: float | None = None
         """The time at which the first node was ready, from which the budget counts."""
@@ -218,13 +223,15 @@ class Coordinator:
     def _refuse_homeless(self) -> Iterator[Said]:
         """Give up the jobs that no node can run, unless a lost node may still come back."""
         for job in self._board.homeless():
-            if job not in self._ended:
-                if job in self._lost_s and self._clock() - self._lost_s[job] < ABSENCE_S:
-                    continue
-                reasons = [reason for reason, _ in self._reasons[job].most_common(3)]
-                lead = "the nodes that can run it were lost" if job in self._lost_s else ""
-                message = f"{lead or 'no node can run it'}: {'; '.join(reasons)}".removesuffix(": ")
-                yield from self._merger.refuse(job, message, MissingError.exit_code)
+            is_lost, has_ended = job in self._lost_s, job in self._ended
+            if is_lost and not has_ended and self._clock() - self._lost_s[job] < ABSENCE_S:
+                continue
+            if not has_ended:
+                cause = "the nodes that can run it were lost" if is_lost else "no node can run it"
+                reasons = "; ".join(reason for reason, _ in self._reasons[job].most_common(3))
+                message = f"{cause}: {reasons}" if reasons else cause
+                code, is_optional = MissingError.exit_code, job in self._skippable and not is_lost
+                yield from self._merger.refuse(job, message, code, is_optional=is_optional)
             self._is_complete = False
             self._board.close(job)
 

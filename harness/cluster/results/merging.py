@@ -102,9 +102,15 @@ class Merger:
         self._pause(node)
         self._has_lost |= node in self._nodes and not self._nodes[node].has_ended
 
-    def refuse(self, job: str, message: str, exit_code: int) -> list[Said]:
-        """Report that no node can run a job, unless that is known or the job has run already."""
+    def refuse(
+        self, job: str, message: str, exit_code: int, *, is_optional: bool = False
+    ) -> list[Said]:
+        """Report that no node can run a job, unless that is known or the job has run already.
+
+        An optional job does not affect the exit code, as long as another job runs.
+        """
         totals = self._jobs[job]
+        totals.is_optional |= is_optional
         if totals.refused is not None:
             return []
         if any(lane.figures.executions for lane in totals.lanes):

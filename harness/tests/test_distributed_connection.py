@@ -1,0 +1,155 @@
+"""The options and the connection of `--cluster`, against real schedulers on loopback."""
+
+import pathlib
+import signal
+import socket
+import time
+
+import psutil
+import pytest
+from distributed import Security
+
+from fuzzfarm.harness.cluster.coordinator import connection, dask_nodes, local_cluster
+from fuzzfarm.harness.cluster.coordinator.address import Address, parse, require_safe
+from fuzzfarm.harness.cluster.coordinator.connection import connect
+from fuzzfarm.harness.cluster.coordinator.nodes import NoReplyError, SchedulerLostError, call_of
+from fuzzfarm.harness.cluster.messages import NodeError
+from fuzzfarm.harness.runs.request import RunRequest
+from fuzzfarm.harness.tests.farm import LIMIT_S, finish, pause
+from fuzzfarm.targets.support.errors import FarmError, MissingError
+
+# dask leaves the sockets of failed connections to the garbage collector.
+pytestmark = pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning")
+
+
+def until(condition):
+    end_s = time.monotonic() + LIMIT_S
+    while not condition():
+        assert time.monotonic() < end_s
+        pause(0.05)
+
+
+@pytest.mark.parametrize(
+    "text",
+    ["", "http://a", "a:b", "a:0", "a:70000", "tls://", "a b", "a..b", "u@a", "a/path", "[x]:1"],
+)
+def test_a_malformed_address_is_a_usage_error(text):
+    with pytest.raises(FarmError, match="give the address of a dask scheduler"):
+        parse(text)
+
+
+@pytest.mark.parametrize(
+    ("text", "is_allowed"),
+    [
+        *(
+            (it, True)
+            for it in ("tcp://127.0.0.1", "tcp://[::1]:1", "localhost", "tls://a.invalid")
+        ),
+        *((it, False) for it in ("a.invalid", "tcp://127.0.0.1.invalid", "tcp://0.0.0.0:8786")),
+    ],
+)
+def test_only_loopback_may_be_reached_without_tls(text, is_allowed):
+    require_safe(parse(text), is_insecure_allowed=True)
+    if is_allowed:
+        require_safe(parse(text), is_insecure_allowed=False)
+    else:
+        with pytest.raises(FarmError, match="--insecure-cluster"):
+            require_safe(parse(text), is_insecure_allowed=False)
+
+
+@pytest.mark.parametrize(
+    ("fields", "words"),
+    [
+        ({"cluster": "a.invalid"}, "without TLS"),
+        ({"cluster": "tls://127.0.0.1"}, "needs a certificate"),
+        ({"cluster": "tls://127.0.0.1", "tls_cert": "absent.pem"}, "cannot read this file"),
+        ({"cluster": "127.0.0.1", "tls_cert": __file__, "tls_ca_file": __file__}, "PEM format"),
+        ({"cluster": "tcp://127.0.0.1", "tls_cert": __file__}, "write tls://"),
+        ({"tls_key": __file__}, "add --cluster ADDRESS"),
+    ],
+)
+def test_wrong_options_are_rejected_before_any_connection(fields, words, monkeypatch):
+    monkeypatch.setattr(dask_nodes, "DaskNodes", None)
+    with pytest.raises(FarmError, match=words) as raised, connect(RunRequest(**fields)):
+        pass
+    assert raised.value.exit_code == 2
+
+
+def request_for(address, folder, authority, own):
+    files = {
+        "tls_ca_file": authority.tls_ca_file,
+        "tls_cert": own.tls_client_cert,
+        "tls_key": own.tls_client_key,
+    }
+    for name, text in files.items():
+        (folder / name).write_text(text)
+    return RunRequest(cluster=str(address), **{name: folder / name for name in files})
+
+
+def processes():
+    """Return the keeper of the local cluster, its scheduler and its nodes."""
+    (keeper,) = (it for it in psutil.Process().children() if "local_keeper" in str(it.cmdline()))
+    return keeper, *sorted(keeper.children(), key=lambda it: (it.create_time(), it.pid))
+
+
+def test_a_local_cluster_listens_only_for_dask_and_its_failures_are_noticed(tmp_path, monkeypatch):
+    monkeypatch.setattr(dask_nodes, "LIST_S", 0.1)
+    with (
+        local_cluster.started(2) as (address, security),
+        connect(request_for(address, tmp_path, security, security)) as nodes,
+    ):
+        _, scheduler, frozen, _ = everything = processes()
+        links = [link for it in everything for link in it.net_connections()]
+        assert [link.laddr.ip for link in links if link.status == "LISTEN"] == ["127.0.0.1"] * 3
+        first, second = sorted(nodes.members(), key=lambda member: member.name)
+        frozen.suspend()
+        pending = nodes.submit(first.address, "absent", b"", LIMIT_S)
+        with pytest.raises(NodeError, match="no handler 'absent'"):
+            call_of(nodes, second.address)("absent", b"", LIMIT_S)
+        with pytest.raises(NoReplyError, match="did not answer"):
+            call_of(nodes, first.address)("absent", b"", 0.1)
+        frozen.kill()
+        assert str(pending.exception()) == "it left the cluster"
+        assert nodes.members() == (second,)
+        until(lambda: not nodes._client.futures)
+        scheduler.kill()
+        with pytest.raises(SchedulerLostError, match="closed the connection"):
+            until(lambda: not nodes.members())
+    assert not any(process.is_running() for process in everything)
+
+
+@pytest.mark.nightly
+def test_each_unusable_scheduler_gets_its_own_advice(tmp_path, monkeypatch):
+    monkeypatch.setattr(dask_nodes, "CONNECT_S", 2.0)
+    monkeypatch.setattr(connection, "NODES_S", 0.0)
+    stranger = Security.temporary()
+    with local_cluster.started(0) as (address, security), socket.socket() as unused:
+        unused.bind(("127.0.0.1", 0))
+        for where, authority, own, words in (
+            (address, security, security, "has no nodes"),
+            (address, stranger, security, "its certificate is not trusted"),
+            (address, security, stranger, "it rejected your certificate"),
+            (Address("tls", *unused.getsockname()), security, security, "Connection refused"),
+        ):
+            request = request_for(where, tmp_path, authority, own)
+            with pytest.raises(MissingError, match=words), connect(request):
+                pass
+        request = RunRequest(cluster=str(address._replace(scheme="tcp")))
+        with pytest.raises(MissingError, match="write tls://"), connect(request):
+            pass
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGKILL])
+def test_a_run_on_a_local_cluster_leaves_nothing_after_a_signal(farm, number):
+    command = farm.start("run", "resp:parse", "--minutes", "5", "--cluster", "local", "--jobs", "1")
+    until(lambda: any('"Progress"' in log.read_text() for log in farm.journals()))
+    descendants = psutil.Process(command.pid).children(recursive=True)
+    folder = pathlib.Path(descendants[-1].environ()["TMPDIR"])
+    command.send_signal(number)
+    done = finish(command, time.monotonic())
+    until(lambda: all(not it.is_running() or it.status() == "zombie" for it in descendants))
+    assert not folder.exists()
+    if number == signal.SIGINT:
+        assert done.code == 130
+        assert "1 node with 1 core took part" in done.stdout

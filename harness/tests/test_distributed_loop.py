@@ -1,0 +1,183 @@
+"""The coordinator's loop, with the real hub and merger, scripted nodes and a simulated clock."""
+
+import contextlib
+import types
+from concurrent.futures import Future
+
+import pytest
+
+from fuzzfarm.harness.cluster.coordinator import loop
+from fuzzfarm.harness.cluster.coordinator.nodes import Member, NoReplyError, SchedulerLostError
+from fuzzfarm.harness.cluster.messages import NodeError, Report, decode_order, encode_report
+from fuzzfarm.harness.cluster.results.exchange import Hub
+from fuzzfarm.harness.cluster.results.merging import Merger
+from fuzzfarm.harness.runs import events
+from fuzzfarm.harness.runs.console import Console
+from fuzzfarm.harness.runs.options import Stop
+from fuzzfarm.harness.runs.planning import planned
+from fuzzfarm.harness.runs.request import RunRequest
+from fuzzfarm.reports.action.public_events import screen
+
+JOB, OTHER = "resp:parse@reference", "resp:parse@hiredis"
+
+
+class Cluster:
+    """Nodes that answer at once. `script(name, order)` may raise, or return the ended jobs."""
+
+    def __init__(self, *names, script=lambda name, order: ()):
+        self.names, self.script, self.orders = list(names), script, []
+        self.missing, self.unusable = {}, {}
+        self.now_s, self.is_lost, self.stop = 0.0, False, Stop()
+
+    def clock(self):
+        self.now_s += 0.1 if self.names else 1.0
+        return self.now_s
+
+    def members(self):
+        if self.is_lost:
+            raise SchedulerLostError("the scheduler at tls://secret-host:8786 is gone")
+        return [Member(f"tls://{name}:1", name, 4) for name in self.names]
+
+    def submit(self, address, handler, message, _timeout_s):
+        name, future = address.removeprefix("tls://").removesuffix(":1"), Future()
+        try:
+            future.set_result(self._slice(name, message) if handler == "slice" else name.encode())
+        except NodeError as error:
+            future.set_exception(error)
+        return future
+
+    def _slice(self, name, message):
+        order = decode_order(message)
+        self.orders.append((name, order))
+        ended = tuple(self.script(name, order) or ())
+        figures = (1000 * (order.number + 1), 300.0, 50, 60, 5, 0, 0.0, 3.0)
+        kinds = (events.JobStarted(1, 0, None), events.JobReady(0.1), events.Progress(*figures))
+        final = events.JobFinished(figures[0], 50, 60, 5, 0, 3.0, 1.0, 0.0, None, 0, 0)
+        said = [(job, event) for job in order.weights for event in kinds]
+        said += [(job, final) for job in ended]
+        if order.is_last:
+            said.append((None, events.RunFinished("budget", 0, (), (), (), 1.0)))
+        lines = [events.to_json(events.Said("node", 1.0, *one)) for one in said]
+        return encode_report(Report(order.number, lines, ended, order.is_last))
+
+    def survey(self, call):
+        name = call("name", b"", 1.0).decode()
+        if name in self.unusable:
+            raise NodeError(self.unusable[name])
+        return types.SimpleNamespace(missing=self.missing.get(name, {}), workspace="w")
+
+    deliver = survey
+
+    def of(self, kind):
+        return [said.event for said in self.said if isinstance(said.event, kind)]
+
+
+@pytest.fixture
+def run(tmp_path, monkeypatch):
+    monkeypatch.setattr(loop, "LOOK_S", 0.004)
+    monkeypatch.delenv("FUZZ_REQUIRE", raising=False)
+
+    def run(cluster, selections=(JOB,), jobs=None, **fields):
+        fields = fields or {"seconds": 60}
+        request = RunRequest(selections=selections, home=tmp_path, jobs=1, seed=7, **fields)
+        with planned(request, "fuzz run --cluster tls://secret-host:8786", print) as plan:
+            cluster.plan, cluster.request = plan, request
+            with contextlib.closing(Hub(plan)) as hub:
+                parts = loop.Parts(cluster, cluster, hub, Merger(plan, hub))
+                coordinator = loop.Coordinator(parts, cluster.stop, jobs, cluster.clock)
+                cluster.said = list(coordinator.events())
+        assert isinstance(cluster.said[0].event, events.RunStarted)
+        return cluster.said[-1].event[:2]
+
+    return run
+
+
+def test_each_node_gets_its_own_seed_the_job_limit_and_a_last_order(run):
+    cluster = Cluster("a", "b")
+    assert run(cluster, jobs=2) == ("budget", 0)
+    last = {name: order for name, order in cluster.orders}
+    assert [order.is_last for order in last.values()] == [True, True]
+    assert len({order.request["seed"] for order in last.values()}) == 2
+    assert {order.request["jobs"] for _, order in cluster.orders} == {2}
+    assert cluster.orders[0][1].left_s == pytest.approx(60, abs=1)
+
+
+def test_a_lost_node_is_named_and_is_used_again_when_it_answers(run, capsys):
+    def script(name, order):
+        if name == "secret-host" and order.number == 2 and not failed:
+            failed.append(order)
+            raise NoReplyError("it did not answer")
+
+    failed, cluster = [], Cluster("a", "secret-host", script=script)
+    assert run(cluster, seconds=300) == ("budget", 0)
+    assert cluster.of(events.NodeLost) == [("secret-host", "it did not answer")]
+    assert sorted(it.node for it in cluster.of(events.NodeJoined)) == ["a", *["secret-host"] * 2]
+    console = Console()
+    for said in cluster.said:
+        console.hear(said)
+    printed = capsys.readouterr()
+    assert "node secret-host was lost: it did not answer" in printed.err
+    assert "2 nodes with 8 cores took part; lost and back: secret-host" in printed.out
+    assert b"secret-host" not in screen(cluster.said, ()).text()
+
+
+def test_a_finite_job_moves_to_a_node_that_joins_after_its_node_is_lost(run):
+    def script(name, order):
+        if name == "a":
+            cluster.names[:] = ["b"]
+            raise NoReplyError("it left the cluster")
+        return order.weights
+
+    cluster = Cluster("a", script=script)
+    assert run(cluster, executions=1000) == ("executions", 0)
+    assert [name for name, order in cluster.orders if JOB in order.weights] == ["a", "b"]
+
+
+def test_a_node_whose_slices_always_fail_gets_a_bounded_number_of_attempts(run):
+    def script(name, order):
+        if name == "b":
+            raise NodeError("its disk is full")
+
+    cluster = Cluster("a", "b", script=script)
+    assert run(cluster, seconds=300) == ("budget", 0)
+    assert len(cluster.of(events.NodeLost)) == 3
+
+
+@pytest.mark.parametrize(("selection", "code"), [(OTHER, 3), ("resp:parse@hired*", 0)])
+def test_a_job_that_no_node_can_run_is_rejected_at_once(run, selection, code):
+    cluster = Cluster("a", "b")
+    cluster.missing = {name: {OTHER: "it lacks hiredis"} for name in "ab"}
+    assert run(cluster, (JOB, selection), seconds=200) == ("budget", code)
+    assert cluster.of(events.JobRefused) == [("no node can run it: it lacks hiredis", 3)]
+    kinds = [type(said.event) for said in cluster.said]
+    assert events.Progress in kinds[kinds.index(events.JobRefused) :]
+    assert not any(OTHER in order.weights for _, order in cluster.orders)
+
+
+def test_a_run_without_a_usable_node_ends_at_once(run):
+    cluster = Cluster("a")
+    cluster.unusable = {"a": "it has another version"}
+    assert run(cluster, seconds=1e6) == ("cluster-lost", 3)
+    assert cluster.of(events.NodeLeftOut) == [("a", "it has another version")]
+
+
+@pytest.mark.parametrize("lost", ["nodes", "scheduler"])
+def test_a_run_that_loses_its_cluster_keeps_its_results_and_fails(run, lost):
+    def script(name, order):
+        if order.number == 3:
+            cluster.names.clear()
+            cluster.is_lost = lost == "scheduler"
+            raise NoReplyError("it left the cluster")
+
+    cluster = Cluster("a", script=script)
+    assert run(cluster, seconds=1e4) == ("cluster-lost", 3)
+    assert [end.executions for end in cluster.of(events.JobFinished)] == [3000]
+    assert len(cluster.of(events.NodeLost)) == (lost == "nodes")
+    assert cluster.now_s < 2 * loop.ABSENCE_S
+    assert b"secret-host" not in screen(cluster.said, ()).text()
+
+
+def test_an_interrupted_run_collects_the_last_reports(run):
+    cluster = Cluster("a", script=lambda _, order: order.number == 1 and cluster.stop.request())
+    assert run(cluster, seconds=1e4) == ("interrupted", 130)
+    assert [order.is_last for _, order in cluster.orders] == [False, False, True]
