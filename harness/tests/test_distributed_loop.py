@@ -6,7 +6,7 @@ from concurrent.futures import Future
 
 import pytest
 
-from fuzzfarm.harness.cluster.coordinator import loop
+from fuzzfarm.harness.cluster.coordinator import loop, roster
 from fuzzfarm.harness.cluster.coordinator.nodes import Member, NoReplyError, SchedulerLostError
 from fuzzfarm.harness.cluster.messages import NodeError, Report, decode_order, encode_report
 from fuzzfarm.harness.cluster.results.exchange import Hub
@@ -24,9 +24,9 @@ JOB, OTHER = "resp:parse@reference", "resp:parse@hiredis"
 class Cluster:
     """Nodes that answer at once. `script(name, order)` may raise, or return the ended jobs."""
 
-    def __init__(self, *names, script=lambda name, order: ()):
+    def __init__(self, *names, script=lambda *_: ()):
         self.names, self.script, self.orders = list(names), script, []
-        self.missing, self.unusable = {}, {}
+        self.missing, self.unusable, self.held = {}, {}, {}
         self.now_s, self.is_lost, self.stop = 0.0, False, Stop()
 
     def clock(self):
@@ -54,7 +54,8 @@ class Cluster:
         kinds = (events.JobStarted(1, 0, None), events.JobReady(0.1), events.Progress(*figures))
         final = events.JobFinished(figures[0], 50, 60, 5, 0, 3.0, 1.0, 0.0, None, 0, 0)
         said = [(job, event) for job in order.weights for event in kinds]
-        said += [(job, final) for job in ended]
+        self.held[name] = order.weights or self.held.get(name, ())
+        said += [(job, final) for job in (self.held[name] if order.is_last else ended)]
         if order.is_last:
             said.append((None, events.RunFinished("budget", 0, (), (), (), 1.0)))
         lines = [events.to_json(events.Said("node", 1.0, *one)) for one in said]
@@ -72,9 +73,15 @@ class Cluster:
         return [said.event for said in self.said if isinstance(said.event, kind)]
 
 
+def inline_thread(target, args, daemon):
+    return types.SimpleNamespace(start=lambda: target(*args))
+
+
 @pytest.fixture
 def run(tmp_path, monkeypatch):
     monkeypatch.setattr(loop, "LOOK_S", 0.004)
+    # A real thread could take any length of simulated time.
+    monkeypatch.setattr(roster, "threading", types.SimpleNamespace(Thread=inline_thread))
     monkeypatch.delenv("FUZZ_REQUIRE", raising=False)
 
     def run(cluster, selections=(JOB,), jobs=None, **fields):
@@ -95,7 +102,7 @@ def run(tmp_path, monkeypatch):
 def test_each_node_gets_its_own_seed_the_job_limit_and_a_last_order(run):
     cluster = Cluster("a", "b")
     assert run(cluster, jobs=2) == ("budget", 0)
-    last = {name: order for name, order in cluster.orders}
+    last = dict(cluster.orders)
     assert [order.is_last for order in last.values()] == [True, True]
     assert len({order.request["seed"] for order in last.values()}) == 2
     assert {order.request["jobs"] for _, order in cluster.orders} == {2}
@@ -150,7 +157,7 @@ def test_a_job_that_no_node_can_run_is_rejected_at_once(run, selection, code):
     assert run(cluster, (JOB, selection), seconds=200) == ("budget", code)
     assert cluster.of(events.JobRefused) == [("no node can run it: it lacks hiredis", 3)]
     kinds = [type(said.event) for said in cluster.said]
-    assert events.Progress in kinds[kinds.index(events.JobRefused) :]
+    assert kinds.index(events.JobRefused) < kinds.index(events.JobFinished)
     assert not any(OTHER in order.weights for _, order in cluster.orders)
 
 
