@@ -7,7 +7,7 @@ import json
 import select
 import subprocess
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Final
 
 from fuzzfarm.harness import extras
@@ -19,16 +19,18 @@ if TYPE_CHECKING:
 
 START_S: Final = 60.0
 STOP_S: Final = 10.0
+_KEEPER: Final = (f"{__package__}.local_keeper",)
 
 
 @contextlib.contextmanager
-def started(count: int) -> Iterator[tuple[Address, Security]]:
+def started(count: int, program: Sequence[str] = _KEEPER) -> Iterator[tuple[Address, Security]]:
     """Yield the address and the credentials of a new cluster with `count` one-core nodes.
 
     The keeper ends the cluster when its stdin closes, which also happens if this process is killed.
+    `program` is the keeper's module and its first arguments.
     """
     keeper = subprocess.Popen(
-        [sys.executable, "-P", "-m", f"{__package__}.local_keeper", str(count)],
+        [sys.executable, "-P", "-m", *program, str(count)],
         stdin=subprocess.PIPE,
         stdout=subprocess.PIPE,
         stderr=subprocess.DEVNULL,

@@ -43,7 +43,7 @@ _CONFIGURATION: Final = {
 _LISTENING: Final = {"host": "127.0.0.1", "protocol": "tls", "dashboard_address": "127.0.0.1:0"}
 
 
-def main() -> None:
+def main(nodes_per_process: int = 1) -> None:
     """Run the cluster until stdin closes."""
     farm_packages.prefer_own_libraries()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit())
@@ -53,7 +53,7 @@ def main() -> None:
         # Killed processes cannot remove their own temporary folders.
         (folder / "t").mkdir()  # the name is short, because the paths of sockets are limited
         os.environ["TMPDIR"] = tempfile.tempdir = str(folder / "t")
-        _start(int(sys.argv[1]), folder)
+        _start(int(sys.argv[-1]), nodes_per_process, folder)
         sys.stdin.buffer.read()
     except Exception as error:  # the coordinator shows the cause, as this process has no stderr
         _print({"error": f"{type(error).__name__}: {one_line(error)}"})
@@ -62,7 +62,7 @@ def main() -> None:
         _kill_descendants()
 
 
-def _start(count: int, folder: pathlib.Path) -> None:
+def _start(count: int, nodes_per_process: int, folder: pathlib.Path) -> None:
     import dask.config
     from distributed import Scheduler, Security, Worker
 
@@ -94,8 +94,12 @@ def _start(count: int, folder: pathlib.Path) -> None:
         worker.http_server.stop()
         await worker.finished()
 
-    for number in range(count if address else 0):
-        _fork(work, f"local-{number + 1}")
+    async def work_as(*names: str) -> None:
+        await asyncio.gather(*map(work, names))
+
+    names = [f"local-{number + 1}" for number in range(count if address else 0)]
+    for start in range(0, len(names), nodes_per_process):
+        _fork(work_as, *names[start : start + nodes_per_process])
 
 
 def _fork(serve: Callable[..., Coroutine[Any, Any, None]], *arguments: str) -> None:

@@ -11,7 +11,7 @@ from typing import Any, Final
 from fuzzfarm.harness.archive import local_corpus, pack
 from fuzzfarm.harness.archive.pack import CLAIMED_LETTER, UNKNOWN, Item, Key
 from fuzzfarm.harness.cluster.results import parcel, paths
-from fuzzfarm.harness.cluster.results.parcel import ELSEWHERE, CrashNews, Parcel
+from fuzzfarm.harness.cluster.results.parcel import CrashNews, Parcel
 from fuzzfarm.harness.crashes import folder as crash_folder
 from fuzzfarm.harness.crashes import store
 from fuzzfarm.harness.crashes.crash import Crash, Example, Trial
@@ -101,24 +101,17 @@ class NodeExchange:
 
     def _news(self, crash: Crash) -> CrashNews | None:
         """Return what this node has added to a crash since it was last sent or received."""
-        runs = [
-            [f"{run} {seen.first_s}", seen.count]
-            for run, seen in crash.runs.items()
-            if not run.startswith(ELSEWHERE)
-        ]
         known = self._trials.setdefault(crash.id, set())
         trials = [trial for trial in crash.trials.values() if trial not in known]
-        examples = self._examples.setdefault(crash.id, set())
+        facts = parcel.facts_of(crash, trials)
+        runs, examples = facts["runs"], self._examples.setdefault(crash.id, set())
         is_own = bool(runs) and _identity(crash.example) not in examples
         if not (trials or is_own) and runs == self._runs.get(crash.id, []):
             return None
         known.update(trials)
         examples.add(_identity(crash.example))
         self._runs[crash.id] = runs
-        attempts = [[it.version, it.failed, it.tries, it.source] for it in trials]
-        facts = {"runs": runs, "trials": attempts, "checks": crash.checks}
-        files = parcel.files_of(crash) if is_own else {}
-        return CrashNews(crash.id, facts | {"subjects": crash.subjects}, files)
+        return CrashNews(crash.id, facts, parcel.files_of(crash) if is_own else {})
 
     def _blocked_inputs(self) -> Iterator[bytes]:
         size_bytes = 0

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import dataclasses
 import json
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final
 
 from fuzzfarm.harness.archive.pack import MOST_BYTES
 from fuzzfarm.harness.cluster.messages import NodeError, decode, encode
-from fuzzfarm.harness.crashes.crash import Crash, to_json
+from fuzzfarm.harness.crashes.crash import Crash, Trial, to_json
 from fuzzfarm.harness.jobs.replay_cases import LARGEST_BYTES
 
 MAX_BYTES: Final = MOST_BYTES + 2 * LARGEST_BYTES
@@ -56,6 +56,20 @@ def files_of(crash: Crash) -> dict[str, bytes]:
     """Return the content of a crash's folder, by file name."""
     trace = crash.example.failure.text.encode("utf-8", "backslashreplace")
     return dict(zip(_FILES, (json.dumps(to_json(crash)).encode(), crash.data, trace), strict=True))
+
+
+def facts_of(crash: Crash, trials: Iterable[Trial]) -> dict[str, Any]:
+    """Return the facts of a node's crash: its own occurrences, and these reproduction attempts."""
+    return {
+        "runs": [
+            [f"{run} {seen.first_s}", seen.count]
+            for run, seen in crash.runs.items()
+            if not run.startswith(ELSEWHERE)
+        ],
+        "trials": [[it.version, it.failed, it.tries, it.source] for it in trials],
+        "checks": crash.checks,
+        "subjects": crash.subjects,
+    }
 
 
 def wrap(parcel: Parcel) -> bytes:

@@ -1,0 +1,1 @@
+"""The load on the coordinator of a distributed run, with nodes that replay a real run."""

@@ -1,0 +1,109 @@
+"""A node that answers orders from a recording, and runs no fuzzer.
+
+Each recorded input stands for one piece of coverage. Every node finds its own variant of it, unless
+it has received another node's variant before, in which case it also judges later ones redundant.
+After the end of the recording, its last third repeats with new coverage each time. So the nodes
+never stop finding inputs, and they all find equivalent ones at the same moment, which is the worst
+case for the coordinator.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import hashlib
+import struct
+from collections.abc import Iterator
+from typing import Final
+
+from fuzzfarm.harness.archive import pack
+from fuzzfarm.harness.archive.pack import CLAIMED_LETTER, Item
+from fuzzfarm.harness.cluster.messages import Order, Report
+from fuzzfarm.harness.cluster.results import parcel
+from fuzzfarm.harness.cluster.results.parcel import CrashNews, Parcel
+from fuzzfarm.harness.protocol.corpus_index import IDLE, NEEDED
+from fuzzfarm.harness.runs import events
+from fuzzfarm.harness.runs.events import Said, to_json
+from fuzzfarm.reports.bench.cluster.recording import Recording
+
+REPEATED: Final = 1 / 3
+"""The share of the recording that is repeated."""
+_MARK: Final = struct.Struct(">II")
+"""The end of a variant: the number of the repetition, and that of the node."""
+_FINAL: Final = (events.JobFinished, events.CrashTold, events.RunFinished)
+
+
+class SimulatedNode:
+    """The node with this number."""
+
+    def __init__(self, recording: Recording, number: int) -> None:
+        self._recording, self._number = recording, number
+        self._timeline = self._replayed()
+        self._next = next(self._timeline)
+        self._age_s = 0.0
+        self._covered: set[int] = set()
+        self._unsent: list[Item] = []
+        self._quota = parcel.MAX_INPUTS
+
+    def answer(self, order: Order) -> Report:
+        """Return the report for an order, without waiting for its slice to pass."""
+        received = parcel.unwrap(order.findings)
+        self._quota = received.quota or self._quota
+        items = list(self._verdicts(received.pack)) if received.pack else []
+        self._age_s += 0.0 if order.is_last else order.slice_s
+        lines, crashes = [], []
+        while self._next[1].time_s <= self._age_s:
+            (repetition, said), self._next = self._next, next(self._timeline)
+            if isinstance(said.event, events.InputKept):
+                self._find(said.event.sha256, repetition)
+            elif isinstance(said.event, events.CrashFound):
+                crashes.append(self._crash(said.event.crash))
+            lines.append(to_json(said))
+        if order.is_last:
+            lines += [to_json(it) for it in self._recording.events if isinstance(it.event, _FINAL)]
+        count = len(self._unsent) if order.is_last else self._quota
+        items += [self._unsent.pop() for _ in range(min(count, len(self._unsent)))]
+        findings = parcel.wrap(Parcel(pack.single(items), crashes))
+        return Report(order.number, lines, (), order.is_last, findings)
+
+    def _replayed(self) -> Iterator[tuple[int, Said]]:
+        """Yield the events for ever, each with the number of its repetition."""
+        running = [it for it in self._recording.events if not isinstance(it.event, _FINAL)]
+        yield from ((0, said) for said in running)
+        period_s = REPEATED * self._recording.length_s
+        tail = [
+            said
+            for said in running
+            if said.time_s > self._recording.length_s - period_s
+            and isinstance(said.event, events.Progress | events.InputKept)
+        ]
+        for repetition in range(1, 1 << 16):
+            for said in tail:
+                yield repetition, said._replace(time_s=said.time_s + repetition * period_s)
+        yield 0, running[0]._replace(time_s=float("inf"))
+
+    def _is_new(self, data: bytes) -> bool:
+        """Run an input, and return whether it adds coverage on this node."""
+        known = len(self._covered)
+        self._covered.add(hash(data[: -_MARK.size // 2]))
+        return len(self._covered) > known
+
+    def _find(self, name: str, repetition: int) -> None:
+        if (item := self._recording.inputs.get(name)) is not None:
+            data = (item.data or b"") + _MARK.pack(repetition, self._number)
+            if self._is_new(data):
+                name = hashlib.sha256(data).hexdigest()
+                self._unsent.append(dataclasses.replace(item, name=name, data=data))
+
+    def _verdicts(self, packed: bytes) -> Iterator[Item]:
+        for item in pack.items_of(packed, pack.read_index(packed)):
+            verdict = NEEDED if item.data is None or self._is_new(item.data) else IDLE
+            asked = [ledger for ledger, it in item.verdicts.items() if it == CLAIMED_LETTER]
+            if asked:
+                yield Item(item.key, item.name, None, 0, dict.fromkeys(asked, verdict))
+
+    def _crash(self, name: str) -> CrashNews:
+        crash = self._recording.crashes[name]
+        data = crash.data + _MARK.pack(0, self._number)
+        crash = dataclasses.replace(crash, example=dataclasses.replace(crash.example, data=data))
+        facts = parcel.facts_of(crash, crash.trials.values())
+        return CrashNews(name, facts, parcel.files_of(crash))
