@@ -5,6 +5,7 @@ variation of the input that arrives.
 """
 
 import hashlib
+import subprocess
 import sys
 import time
 import zlib
@@ -104,7 +105,7 @@ CASES = {
         "test_door.py",
         stored("test_door.py::test_door", choices_to_bytes([SECRET, 0])),
     ),
-    "libfuzzer": ({"door.c": C}, "door.c", SECRET),
+    "libfuzzer": ({"door.c": C}, "./door", SECRET),
     "go": (
         {"go.mod": "module door\ngo 1.18\n", "door_test.go": GO},
         ".:FuzzDoor",
@@ -126,6 +127,9 @@ def test_a_running_job_mutates_an_input_that_arrives(tmp_path, engine, record_pr
     (project := tmp_path / "project").mkdir()
     for name, text in ({"pyproject.toml": ""} | files).items():
         (project / name).write_text(text)
+    if engine == "libfuzzer":
+        command = ["clang", "-g", "-fsanitize=fuzzer", "door.c", "-o", "door"]
+        subprocess.run(command, cwd=project, check=True)
     node = Node(tmp_path, project, selections=[selection])
     job = node.planned_job()
     try:
