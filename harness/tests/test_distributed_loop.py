@@ -161,6 +161,14 @@ def test_a_job_that_no_node_can_run_is_rejected_at_once(run, selection, code):
     assert not any(OTHER in order.weights for _, order in cluster.orders)
 
 
+def test_a_node_that_can_run_nothing_is_left_out_and_gets_no_order(run):
+    cluster = Cluster("a", "b")
+    cluster.missing = {"b": {JOB: "it lacks redis"}}
+    assert run(cluster) == ("budget", 0)
+    assert cluster.of(events.NodeLeftOut) == [("b", "it can run none of the jobs: it lacks redis")]
+    assert {name for name, _ in cluster.orders} == {"a"}
+
+
 def test_a_run_without_a_usable_node_ends_at_once(run):
     cluster = Cluster("a")
     cluster.unusable = {"a": "it has another version"}

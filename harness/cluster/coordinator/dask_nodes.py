@@ -175,19 +175,28 @@ class DaskNodes:
         self._calls[task] = address
         try:
             await asyncio.wait([task], timeout=timeout_s)
-            if not task.done():
-                raise NoReplyError(f"it did not answer within {timeout_s:.0f} s")
+            is_late = not task.done()
         finally:
             del self._calls[task]
             task.cancel()
-        if task.cancelled():
+        if not is_late and task.cancelled():
             raise NoReplyError(self._loss or "it left the cluster")
-        if task.exception() is not None:
-            raise NoReplyError("its connection to the scheduler failed")
+        if is_late or task.exception() is not None:
+            await self._await_scheduler()
+            late = f"it did not answer within {timeout_s:.0f} s"
+            raise NoReplyError(self._loss or (late if is_late else "dask could not run its task"))
         header, parts = decode(task.result())
         if "error" in header or len(parts) != 1:
             raise NodeError(_shown(header.get("error", "it sent a malformed message")))
         return parts[0]
+
+    async def _await_scheduler(self) -> None:
+        """Wait until the scheduler answers or counts as lost, so that no node gets its blame."""
+        while not self._loss:
+            with contextlib.suppress(Exception):  # `_watch` decides whether it is lost
+                await asyncio.wait_for(self._client.scheduler.ncores(workers=[]), SILENCE_S / 3)
+                return
+            await asyncio.sleep(LIST_S)
 
     async def _run(self, address: str, handler: str, message: bytes) -> object:
         """Run one task on a node, and return its result."""

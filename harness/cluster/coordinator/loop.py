@@ -196,7 +196,10 @@ class Coordinator:
         """Admit new nodes, move the budget, occupy idle nodes, and report the progress."""
         now_s = self._looked_s = self._clock()
         is_first = not self._roster.stays and self._began_s is None
-        for stay in self._roster.arrivals(self._nodes.members()):
+        members = self._nodes.members()
+        for stay in self._roster.departures(members):
+            yield from self._drop(stay, NoReplyError("it left the cluster"))
+        for stay in self._roster.arrivals(members):
             if not stay.is_retry:  # a node that may still be frozen must not reserve any job
                 self._board.add(stay.key, stay.host, self._cores(stay.member.cores))
         stays = list(self._roster.stays.values())
@@ -264,6 +267,12 @@ class Coordinator:
         self._board.exclude(stay.key, news.missing)
         if news.workspace is None:
             return
+        stay.is_busy = False
+        if all(job.name in news.missing for job in self._plan.jobs):
+            stay.is_reported = True
+            reason = f"it can run none of the jobs: {next(iter(news.missing.values()))}"
+            yield self._said(NodeLeftOut(stay.member.name, reason))
+            return
         stay.workspace = news.workspace
         if self._began_s is None:
             self._began_s = self._accounted_s = self._clock()
@@ -327,7 +336,7 @@ class Coordinator:
             self._merger.lose(stay.key)
             self._hub.forget(stay.key)
             yield self._said(NodeLost(stay.member.name, str(error)))
-        elif not (stay.is_retry and isinstance(error, NoReplyError)):
+        elif not (stay.is_reported or (stay.is_retry and isinstance(error, NoReplyError))):
             yield self._said(NodeLeftOut(stay.member.name, str(error)))
         self._board.remove(stay.key)
 

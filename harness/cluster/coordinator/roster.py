@@ -53,8 +53,10 @@ class Stay:
     """The name of the node's copy of the project, once it is ready."""
     number: int = 0
     """The number of the node's next order."""
-    is_busy: bool = False
-    """Whether an order is in flight."""
+    is_busy: bool = True
+    """Whether the node is being prepared, or an order is in flight."""
+    is_reported: bool = False
+    """Whether the node was reported as left out because it can run no job."""
     is_ending: bool = False
     """Whether the latest order was a last one."""
 
@@ -116,6 +118,11 @@ class Roster:
                 self.stays[address] = stay
                 threading.Thread(target=self._prepare, args=(stay,), daemon=True).start()
                 yield stay
+
+    def departures(self, members: Sequence[Member]) -> list[Stay]:
+        """Return the idle stays whose nodes are gone. The call of a busy one fails by itself."""
+        gone = self.stays.keys() - {member.address for member in members}
+        return [self.stays[address] for address in gone if not self.stays[address].is_busy]
 
     def is_current(self, stay: Stay) -> bool:
         """Return whether a stay has not ended."""
