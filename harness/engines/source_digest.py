@@ -31,7 +31,7 @@ def digest(package: str | None, modules: tuple[str, ...], folders: tuple[str, ..
     index, its version identifies the code, and the digest is empty. If no module is found, the
     digest covers all code in the folder from which the package was installed.
     """
-    folder = None if package is None else _installed_from(package)
+    folder = None if package is None else installed_from(package)
     if package is not None and folder is None:
         return ""
     own = [] if folder is None else [folder, folder / "src"]
@@ -64,10 +64,10 @@ def of_files(paths: Sequence[pathlib.Path]) -> str:
 
 def is_released(package: str) -> bool:
     """Return whether an installed distribution came from a package index."""
-    return _installed_from(package) is None
+    return installed_from(package) is None
 
 
-def _installed_from(package: str) -> pathlib.Path | None:
+def installed_from(package: str) -> pathlib.Path | None:
     """Return the folder from which a distribution was installed.
 
     Return a nonexistent path if it came from a remote URL, and None if it came from a package index

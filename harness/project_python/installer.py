@@ -39,6 +39,10 @@ class Installer:
     fix: str
     """The advice that ends the message of a failed installation."""
     warn: Callable[[str], None]
+    sets: Sequence[str] = TEST_SETS
+    """The extras and dependency groups to install, if the project has them."""
+    omitted: Sequence[str] = ()
+    """The packages that `uv sync` leaves out."""
 
     def create(self, request: str, fix: str) -> None:
         """Create an empty virtual environment. uv downloads the Python if the machine lacks it."""
@@ -79,10 +83,11 @@ class Installer:
         command = [*self._uv(), "sync", "--quiet", "--all-packages", "--python", self.python]
         if self.layout.has("uv.lock"):
             command.append("--frozen")
+        command += [f"--no-install-package={name}" for name in self.omitted]
         extras = self.layout.table("project", "optional-dependencies")
         groups = self.layout.table("dependency-groups")
-        more = [f"--extra={name}" for name in TEST_SETS if name in extras]
-        more += [f"--group={name}" for name in TEST_SETS if name in groups]
+        more = [f"--extra={name}" for name in self.sets if name in extras]
+        more += [f"--group={name}" for name in self.sets if name in groups]
         if not more or not self._succeeds([*command, *more]):  # they may conflict with each other
             self._run(command)
         # uv installs only a project with a build system, while pip also accepts a `setup.py`.
@@ -103,9 +108,9 @@ class Installer:
         words = [word for name in layout.requirement_files for word in ("-r", name)]
         if not layout.uses_uv:
             groups = layout.table("dependency-groups")
-            words += [f"--group={name}" for name in ("dev", *TEST_SETS) if name in groups]
+            words += [f"--group={name}" for name in ("dev", *self.sets) if name in groups]
             if layout.is_package or layout.name:
-                words += ["--editable", f".[{','.join(TEST_SETS)}]"]
+                words += ["--editable", f".[{','.join(self.sets)}]"]
         if words:
             self.add(words)
 

@@ -69,7 +69,11 @@ def provide(manifest: Manifest, workspace: pathlib.Path) -> str | None:
     prefix = workspace / "env"
     python = str(prefix / "bin" / "python")
     tools = shared_folder("installers")
-    commands = installer.Installer(found, prefix, python, tools, variables, FIX, print)
+    sets = (*installer.TEST_SETS, *manifest.sets)
+    # The node has its own fuzzfarm, and the user's may have come from a folder that is not sent.
+    commands = installer.Installer(
+        found, prefix, python, tools, variables, FIX, print, sets, omitted=["fuzzfarm"]
+    )
     if manifest.python:
         _extend(commands, own, named_python(manifest.python))
         return python
@@ -81,7 +85,7 @@ def provide(manifest: Manifest, workspace: pathlib.Path) -> str | None:
         if not _restore(entry, commands, workspace):
             commands.create(base, FIX)
             commands.install_project()
-            if manifest.pins and not found.is_locked:
+            if manifest.pins:
                 commands.add(manifest.pins)
             _keep(entry, prefix, workspace)
     if own.is_package and own.root not in _local_packages(prefix, workspace):
@@ -138,7 +142,7 @@ def _key(manifest: Manifest, workspace: pathlib.Path, python: str) -> str:
         paths = (os.path.normpath(f"{name}/../{it}") for it in _INCLUDED.findall(text))
         names += [path for path in paths if path in manifest.files and path not in names]
     files = {name: manifest.files[name][1] for name in names}
-    facts = json.dumps([files, manifest.pins, python], sort_keys=True)
+    facts = json.dumps([files, manifest.sets, manifest.pins, python], sort_keys=True)
     return hashlib.sha256(facts.encode()).hexdigest()[:24]
 
 
@@ -181,8 +185,12 @@ def _restore(entry: pathlib.Path, commands: installer.Installer, workspace: path
     for script in (prefix / "bin").iterdir():
         if not script.is_symlink() and script.is_file():
             _rewrite(script, script, pathlib.Path(record["prefix"]), prefix)
-    if packages:
-        commands.add(["--no-deps", "--reinstall", *(f"--editable={it}" for it in packages)])
+    try:
+        if packages:
+            commands.add(["--no-deps", "--reinstall", *(f"--editable={it}" for it in packages)])
+    except FarmError:  # the project's own installer may succeed, or else it reports the cause
+        remove_tree(prefix)
+        return False
     return True
 
 

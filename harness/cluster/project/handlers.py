@@ -88,9 +88,6 @@ def _assign(message: bytes, folder: _Folder) -> bytes:
     """Complete a workspace with the facts about its jobs."""
     header, _ = decode(message)
     workspace = folder_of(folder, header["workspace"])
-    if not header["is_used"]:
-        remove_tree(workspace)
-        return encode({})
     write_atomic(workspace / preparation.ASSIGNMENT, json.dumps(header["jobs"]).encode(), False)
     write_atomic(workspace / READY, json.dumps(_result(workspace)["workspace"]).encode(), False)
     return encode({})

@@ -114,4 +114,5 @@ def _walk(root: pathlib.Path, rules: _Rules | None) -> Iterator[pathlib.Path]:
             if not is_folder:
                 yield path
             elif os.access(path, os.R_OK | os.X_OK) and not is_environment(path):
-                pending.append((path, rules))
+                is_cache = rules is not None and (path / "CACHEDIR.TAG").exists()
+                pending += [] if is_cache else [(path, rules)]

@@ -5,6 +5,7 @@ from __future__ import annotations
 import dataclasses
 import json
 from collections.abc import Mapping, Sequence
+from typing import Any
 
 
 @dataclasses.dataclass(frozen=True, slots=True, kw_only=True)
@@ -21,8 +22,13 @@ class Manifest:
     """The folders that must exist even if they have no files."""
     libraries: Sequence[str] = ()
     """The folders of the shared libraries that were sent with binaries."""
-    instrumented: str = ""
-    """The folder of the packages from `fuzz instrument`, if the run uses any."""
+    import_folders: Sequence[str] = ()
+    """The project's folders that are on the user's `PYTHONPATH`."""
+    environments: Sequence[str] = ()
+    """The virtual environments that commands name. Each becomes a link to the node's."""
+    builds: Sequence[str] = ()
+    """The folders of the packages from `fuzz instrument` that the run uses."""
+    build_records: Sequence[Mapping[str, Any]] = ()
     project: str = ""
     """The folder whose dependencies the node installs, or empty if it builds no environment."""
     python: str = ""
@@ -31,8 +37,10 @@ class Manifest:
     """The minor version of the user's Python, such as `3.12`."""
     project_version: str = ""
     """The project's version, which a build cannot derive from git on a node."""
+    sets: Sequence[str] = ()
+    """The project's extras and dependency groups that the user has installed."""
     pins: Sequence[str] = ()
-    """The user's versions of the packages under test, for a project without a lock file."""
+    """The user's versions of the packages under test."""
 
     def to_bytes(self) -> bytes:
         """Return the manifest as JSON. Equal manifests give equal bytes."""

@@ -10,6 +10,7 @@ import shlex
 from collections.abc import Iterator, Sequence
 from typing import Final
 
+from fuzzfarm.harness.cluster.project.listing import is_environment
 from fuzzfarm.harness.cluster.project.package import absolute
 from fuzzfarm.harness.crashes import rulings
 from fuzzfarm.harness.jobs.plan import Job
@@ -23,6 +24,8 @@ from fuzzfarm.targets.toolkit.kinds import spelled
 
 _SYSTEM: Final = ("/usr/", "/bin/", "/sbin/", "/lib/", "/lib64/", "/nix/", "/snap/")
 """The folders of installed programs and libraries, which a node must have itself."""
+_WORD: Final = re.compile(r"[\w./+-]+")
+_SCRIPT_BYTES: Final = 1 << 16
 _SETTINGS: Final = ("seeds", "graph", "root", "schema", "response_schema")
 """The settings of a server that may name a file or a folder."""
 
@@ -36,6 +39,10 @@ class Needs:
     binaries: list[pathlib.Path] = dataclasses.field(default_factory=list)
     """The compiled programs among the files."""
     libraries: list[pathlib.Path] = dataclasses.field(default_factory=list)
+    projects: list[pathlib.Path] = dataclasses.field(default_factory=list)
+    """The folders whose files are sent unless they are ignored, such as a Go module."""
+    environments: list[pathlib.Path] = dataclasses.field(default_factory=list)
+    """The virtual environments whose programs a command names by their paths."""
     programs: list[str] = dataclasses.field(default_factory=list)
     """The names or paths of the programs that the node must have."""
     has_sources: bool = False
@@ -82,8 +89,14 @@ def needs_of(job: Job) -> Needs:
         needs.files += filter(None, [job.dictionary])
         options = user_code.split_options(parse(item.name).argument)[1]
         needs.files += map(user_code.located, options.get("dict", ()))
-    if item.found.name == "gofuzz" or "cargo_folder" in settings:
-        needs.programs.append("go" if item.found.name == "gofuzz" else "cargo")
+    if item.found.built_in and item.found.name == "gofuzz":
+        needs.programs.append("go")
+        needs.projects.append(pathlib.Path(settings["module"]))
+    elif "cargo_folder" in settings:
+        folder = pathlib.Path(settings["cargo_folder"])
+        needs.programs.append("cargo")
+        needs.projects += (it for it in (folder.parent, folder) if (it / "Cargo.toml").is_file())
+        needs.files += (it / "Cargo.lock" for it in needs.projects)  # libraries often ignore it
     elif "binary" in settings:
         named = user_code.located(user_code.split_options(parse(item.name).argument)[0])
         needs.files += (named, named.with_name(f"{named.name}.options"))
@@ -120,17 +133,48 @@ def _add_commands(needs: Needs, item: Selected) -> None:
 
 def _add_command(needs: Needs, words: Sequence[str], project: pathlib.Path) -> None:
     program = absolute(project / words[0])
-    if "{" in words[0]:
-        return
-    if os.sep not in words[0] or str(program).startswith(_SYSTEM) or not program.is_file():
+    if os.sep in words[0] and program.is_file() and not _is_systems(program):
+        _add_file(needs, program, project)
+    elif "{" not in words[0]:
         needs.programs.append(words[0])
-    else:
-        needs.files.append(program)
-        _add_binary(needs, program)
-    for word in words[1:]:
-        path = absolute(project / re.sub(r"^--?[\w-]+=", "", word))
-        if path.is_relative_to(project) and os.path.isfile(path):  # noqa: PTH113 - never raises
-            needs.files.append(path)
+    # An argument may be a path, an option with a path, or a command for a shell.
+    for path in _files_named([*words[1:], *_WORD.findall(" ".join(words[1:]))], project):
+        _add_file(needs, path, project)
+
+
+def _add_file(needs: Needs, path: pathlib.Path, project: pathlib.Path) -> None:
+    """Add a file that a command names and, if it is a script, the programs that it names."""
+    if path.parent.name == "bin" and is_environment(path.parent.parent):
+        needs.environments.append(path.parent.parent)
+    elif path not in needs.files:
+        needs.files.append(path)
+        _add_binary(needs, path)
+        head = _head(path)
+        if head.startswith(b"#!") or path.suffix == ".sh":
+            words = [word.lstrip("/") for word in _WORD.findall(head.decode(errors="replace"))]
+            # A script may also name logs and data, which stay ignored.
+            for named in (*_files_named(words, project), *_files_named(words, path.parent)):
+                if os.access(named, os.X_OK):
+                    _add_file(needs, named, project)
+
+
+def _files_named(words: Sequence[str], folder: pathlib.Path) -> list[pathlib.Path]:
+    paths = (absolute(folder / word) for word in words)
+    return [it for it in paths if it.is_relative_to(folder) and os.path.isfile(it)]  # noqa: PTH113 - never raises
+
+
+def _head(path: pathlib.Path) -> bytes:
+    try:
+        with path.open("rb") as file:
+            return file.read(_SCRIPT_BYTES)
+    except OSError:  # the package names the file as unreadable
+        return b""
+
+
+def _is_systems(path: pathlib.Path) -> bool:
+    root = user_code.project_root()
+    is_projects = len(root.parts) > 2 and path.is_relative_to(root)  # such as /usr/src/app
+    return str(path).startswith(_SYSTEM) and not is_projects
 
 
 def _add_binary(needs: Needs, program: pathlib.Path) -> None:
@@ -144,6 +188,6 @@ def _add_binary(needs: Needs, program: pathlib.Path) -> None:
         binary = elf.read(path)
         found = binary.own_libraries(path.resolve().parent, search_path) if binary else []
         for library in map(absolute, found):
-            if library not in needs.libraries and not str(library).startswith(_SYSTEM):
+            if library not in needs.libraries and not _is_systems(library):
                 needs.libraries.append(library)
                 pending.append(library)

@@ -107,7 +107,11 @@ class Package:
                 continue
             secret = self._detector.known_secret(data)
             if not secret and path not in self._allowed:
-                secret = self._detector.likely_secret(path, data)
+                # The names of the folders around the project reveal nothing about its files.
+                names = {
+                    os.path.relpath(it, self._settings.folder) for it in (path, path.resolve())
+                }
+                secret = self._detector.likely_secret(names, data)
             if secret:
                 self.withheld[path] = secret
             else:
@@ -137,11 +141,14 @@ class Package:
             destination = pathlib.Path(os.path.realpath(path))
             if destination.is_relative_to(root.resolve()):
                 self.links[str(path)] = str(root / destination.relative_to(root.resolve()))
+            elif is_needed and destination.is_relative_to(self._settings.folder):
+                if destination.is_file():
+                    self._chosen[path] = destination.stat().st_size
             elif str(path) not in self.links and not listing.is_environment(destination):
                 self.withheld[path] = "a link that leads out of the project"
 
     def _is_excluded(self, path: pathlib.Path) -> bool:
-        if not self._settings.exclude:
+        if not self._settings.exclude or not path.is_relative_to(self._settings.folder):
             return False
         return self._excluded.match_file(os.path.relpath(path, self._settings.folder))
 

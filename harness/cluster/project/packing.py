@@ -2,19 +2,28 @@
 
 from __future__ import annotations
 
+import dataclasses
 import importlib.metadata
+import os
 import pathlib
 import sys
 import tempfile
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
+
+from packaging.requirements import Requirement
+from packaging.utils import canonicalize_name
 
 from fuzzfarm.harness.cluster.project.manifest import Manifest
 from fuzzfarm.harness.cluster.project.needs import Needs
 from fuzzfarm.harness.cluster.project.package import Package, absolute
 from fuzzfarm.harness.cluster.settings import TABLE, Settings
-from fuzzfarm.harness.engines.source_digest import is_released
+from fuzzfarm.harness.engines.source_digest import installed_from, is_released
+from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.jobs.instrumented_packages import Record, records
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.project_python import layout
+from fuzzfarm.harness.project_python.checkout import LOCK_FILES
+from fuzzfarm.harness.project_python.installer import TEST_SETS
 from fuzzfarm.harness.runs.planning import Plan
 from fuzzfarm.targets.discovery.requirements import installed
 from fuzzfarm.targets.support import farm_packages, user_code
@@ -33,32 +42,28 @@ def pack(
     Raise FarmError if the files are too large, or if a program that a job runs is withheld.
     """
     root = user_code.project_root()
-    project = _workspace_root(root)
-    top = min(project, settings.folder, key=lambda it: len(it.parts))
     jobs = [job for job in plan.jobs if job.selected.name in needs]
-    has_python = any(it.has_python for it in needs.values()) or any(map(_is_projects, jobs))
-    has_python = has_python and not _is_personal(project)
-    if (has_python or any(it.has_sources for it in needs.values())) and not _is_personal(top):
-        package.add_project(top)
-    if has_python:
-        # Many libraries ignore their lock file, but it still describes the user's environment.
-        for name in ("uv.lock", "poetry.lock"):
-            package.add_needed(project / name)
+    project = _python_project(root, jobs, needs)
+    top = min(_workspace_root(root), settings.folder, key=lambda it: len(it.parts))
+    has_sources = project is not None or any(it.has_sources for it in needs.values())
+    records = _build_records(plan.home, jobs)
+    folders = [top] * has_sources + [path for it in needs.values() for path in it.projects]
+    folders += (user_code.located(it.path) for it in records if it.path)
+    for folder in dict.fromkeys(folders):
+        if folder.is_dir() and not _is_personal(folder):
+            package.add_project(folder)
     libraries = [path for it in needs.values() for path in it.libraries]
-    needed = [path for it in needs.values() for path in it.files]
-    for path in dict.fromkeys((*needed, *libraries, *plan.options.seeds, *_settings(settings))):
+    builds = sorted({build.folder for job in jobs for build in job.environment.builds})
+    needed = [*(path for it in needs.values() for path in it.files), *libraries, *builds]
+    needed += (it for it in folders if it.is_file())  # the source archive of a build
+    for path in dict.fromkeys((*needed, *plan.options.seeds, *_settings(settings, project))):
         package.add_needed(path)
-    builds = {build for job in jobs for build in job.environment.builds}
-    for build in builds:
-        package.add_needed(build.folder)
-        package.add_needed(plan.home.instrumented / f"{build.package}.json")
     package.add_included()
     package.read()
     _require_sent([*libraries, *(path for it in needs.values() for path in it.binaries)], package)
     if line := package.notice():
         warn(line)
-    declared = layout.read(project) if has_python else None
-    is_built = declared is not None and _declares_environment(declared)
+    searched = map(absolute, filter(None, os.getenv("PYTHONPATH", "").split(os.pathsep)))
     return Manifest(
         root=str(root),
         cwd=str(pathlib.Path.cwd()),
@@ -66,12 +71,33 @@ def pack(
         links=package.links,
         folders=sorted({str(absolute(it)) for it in plan.options.seeds}),
         libraries=[*dict.fromkeys(str(path.parent) for path in libraries)],
-        instrumented=str(plan.home.instrumented) if builds else "",
-        project=str(project) if is_built else "",
+        import_folders=[str(it) for it in searched if has_sources and it.is_relative_to(top)],
+        environments=sorted({str(path) for it in needs.values() for path in it.environments}),
+        builds=[*map(str, builds)],
+        build_records=[*map(dataclasses.asdict, records)],
+        project=str(project.root) if project else "",
         python=settings.python,
         python_version=".".join(map(str, sys.version_info[:2])),
-        project_version=((declared.name and installed(declared.name)) or "0") if declared else "",
+        project_version=_project_version(root) if project else "",
+        sets=_installed_sets(project) if project else (),
         pins=sorted({pin for job in jobs if (pin := _pin(job))}),
+    )
+
+
+def unsent_source(job: Job, manifest: Manifest) -> str:
+    """Return why nodes would test other code than the user has installed, or an empty string."""
+    package = job.selected.subject.package
+    source = installed_from(package) if package and not job.selected.version else None
+    if source is None or job.environment.builds:
+        return ""
+    if not source.is_dir() and manifest.project:  # the project names the archive or the URL
+        return ""
+    if manifest.project and any(name.startswith(f"{source.resolve()}/") for name in manifest.files):
+        return ""
+    origin = source if source.exists() else "a URL"
+    return (
+        f"your {package} was installed from {origin}, which is not sent: start the run in its "
+        f"project, add it to `include` in [{TABLE}], or pin a release with ==VERSION"
     )
 
 
@@ -116,13 +142,67 @@ def _is_personal(folder: pathlib.Path) -> bool:
     return any(it.resolve().is_relative_to(folder) for it in general)
 
 
-def _settings(settings: Settings) -> list[pathlib.Path]:
-    return [] if _is_personal(settings.folder) else [settings.folder / "pyproject.toml"]
+def _settings(settings: Settings, project: layout.Layout | None) -> list[pathlib.Path]:
+    """Return the files with settings, and the lock files, which many libraries ignore."""
+    own = [settings.folder / name for name in ("pyproject.toml", "uv.toml")]
+    locks = [project.root / name for name in LOCK_FILES] if project else []
+    return locks if _is_personal(settings.folder) else [*own, *locks]
 
 
-def _declares_environment(project: layout.Layout) -> bool:
+def _python_project(
+    root: pathlib.Path, jobs: Sequence[Job], needs: Mapping[str, Needs]
+) -> layout.Layout | None:
+    """Return the project whose environment the jobs need, or None if the node's own will do."""
+    is_needed = any(it.has_python for it in needs.values()) or any(map(_is_projects, jobs))
+    if not is_needed or _is_personal(root):
+        return None
+    project = layout.read(_workspace_root(root))
     is_managed = project.uses_uv or project.uses_poetry or project.table("dependency-groups")
-    return bool(is_managed or project.is_package or project.requirement_files)
+    return project if is_managed or project.is_package or project.requirement_files else None
+
+
+def _project_version(root: pathlib.Path) -> str:
+    """Return the installed version of the project. Any version will do if it is not installed."""
+    name = layout.read(root).name
+    return (installed(name) if name else None) or "0"
+
+
+def _installed_sets(project: layout.Layout) -> list[str]:
+    """Return the project's extras and groups whose packages the user's environment all has."""
+    own = [it for it in sys.path if it.startswith(sys.prefix)]
+    present = {
+        canonicalize_name(it.name or "") for it in importlib.metadata.distributions(path=own)
+    }
+
+    def is_installed(texts: object) -> bool:
+        try:
+            listed = texts if isinstance(texts, list) else ()
+            wanted = [Requirement(it) for it in listed if isinstance(it, str)]
+            names = {canonicalize_name(it.name) for it in wanted if _applies(it)}
+        except ValueError:  # the installer reports a malformed requirement
+            return False
+        return bool(names) and names <= present
+
+    tables = (project.table("project", "optional-dependencies"), project.table("dependency-groups"))
+    found = {name for table in tables for name, texts in table.items() if is_installed(texts)}
+    return sorted(found - set(TEST_SETS))
+
+
+def _applies(requirement: Requirement) -> bool:
+    return requirement.marker is None or requirement.marker.evaluate()
+
+
+def _build_records(home: Home, jobs: Sequence[Job]) -> list[Record]:
+    """Return the records of the instrumented packages in use, each fixed to the user's build."""
+    pinned_first = sorted(jobs, key=lambda job: job.selected.version is None)
+    builds = {build.package: build for job in pinned_first for build in job.environment.builds}
+    return [
+        dataclasses.replace(
+            it, version=used.version, build=used.folder.name, follows_installed=False
+        )
+        for it in (records(home) if builds else ())
+        if (used := builds.get(it.package))
+    ]
 
 
 def _require_sent(programs: Iterable[pathlib.Path], package: Package) -> None:

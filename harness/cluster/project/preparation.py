@@ -54,8 +54,6 @@ def main() -> None:
 
 def unpack(manifest: Manifest, workspace: pathlib.Path, cache: Cache) -> None:
     """Write the files and links of a manifest."""
-    for name in (manifest.root, manifest.cwd, *manifest.folders):
-        mirrored(workspace, name).mkdir(parents=True, exist_ok=True)
     for name, (mode, digests) in manifest.files.items():
         path = mirrored(workspace, name)
         path.parent.mkdir(parents=True, exist_ok=True)
@@ -67,6 +65,8 @@ def unpack(manifest: Manifest, workspace: pathlib.Path, cache: Cache) -> None:
         path.parent.mkdir(parents=True, exist_ok=True)
         if not os.path.lexists(path):
             path.symlink_to(os.path.relpath(mirrored(workspace, destination), path.parent))
+    for name in (manifest.root, manifest.cwd, *manifest.folders):
+        mirrored(workspace, name).resolve().mkdir(parents=True, exist_ok=True)
     # This marks the project's root, from which the paths in job names start.
     (mirrored(workspace, manifest.root) / ".git").mkdir(exist_ok=True)
 
@@ -77,13 +77,19 @@ def _prepare(workspace: pathlib.Path) -> dict[str, Any]:
     unpack(manifest, workspace, cache)
     cache.trim()
     home = open_home(workspace / "home")
-    if manifest.instrumented:
-        shutil.copytree(mirrored(workspace, manifest.instrumented), home.instrumented)
+    for build in (mirrored(workspace, name) for name in manifest.builds):
+        shutil.copytree(build, home.instrumented / build.name)
+    for record in manifest.build_records:
+        (home.instrumented / f"{record['package']}.json").write_text(json.dumps(record), "utf-8")
     python = environments.provide(manifest, workspace)
+    for link in (mirrored(workspace, name) for name in manifest.environments):
+        link.parent.mkdir(parents=True, exist_ok=True)
+        link.symlink_to(pathlib.Path(python or sys.executable).parent.parent)
     variables = {MIRROR: str(workspace / "files"), assignment.VARIABLE: str(workspace / ASSIGNMENT)}
-    if libraries := [str(mirrored(workspace, name)) for name in manifest.libraries]:
-        libraries += filter(None, [os.environ.get("LD_LIBRARY_PATH")])
-        variables["LD_LIBRARY_PATH"] = os.pathsep.join(libraries)
+    searched = {"LD_LIBRARY_PATH": manifest.libraries, "PYTHONPATH": manifest.import_folders}
+    for variable, names in searched.items():
+        if folders := [str(mirrored(workspace, name)) for name in names]:
+            variables[variable] = os.pathsep.join(filter(None, (*folders, os.getenv(variable))))
     cwd = mirrored(workspace, manifest.cwd)
     return {
         "workspace": {"cwd": str(cwd), "python": python, "environment": variables},

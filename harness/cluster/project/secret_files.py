@@ -55,9 +55,9 @@ class Detector:
                 return f"the value of {name}"
         return ""
 
-    def likely_secret(self, path: pathlib.Path, data: bytes) -> str:
+    def likely_secret(self, names: Iterable[str], data: bytes) -> str:
         """Name the kind of secret that a file appears to hold, or return an empty string."""
-        if any(self._names.match_file(str(it).lower()) for it in {path, path.resolve()}):
+        if any(self._names.match_file(name.lower()) for name in names):
             return "credentials"
         is_program = data.startswith(b"\x7fELF")  # TLS libraries contain keys for their self-tests
         if not is_program and any(text in data and re.search(it, data) for text, it in _CONTENTS):

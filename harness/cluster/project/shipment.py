@@ -13,6 +13,7 @@ from typing import Any, Final
 
 from fuzzfarm.harness.cluster.messages import Call, NodeError, decode, encode
 from fuzzfarm.harness.cluster.project import machine, needs, packing
+from fuzzfarm.harness.cluster.project.abilities import Question
 from fuzzfarm.harness.cluster.project.manifest import Manifest
 from fuzzfarm.harness.cluster.project.matching import Matcher
 from fuzzfarm.harness.cluster.project.package import Package, Pieces
@@ -37,7 +38,6 @@ class Offer:
 
     missing: Mapping[str, str]
     """The reason for each job that the node cannot run."""
-    machine: machine.Machine | None = None
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -61,35 +61,38 @@ class Shipment:
         jobs = {job.selected.name: job for job in plan.jobs}
         reasons = {name: needs.obstacle(job.selected) for name, job in jobs.items()}
         self._obstacles = {name: reason for name, reason in reasons.items() if reason}
-        if len(self._obstacles) == len(jobs):
-            name, reason = next(iter(self._obstacles.items()))
-            raise FarmError(f"{short_form(name)} cannot run on a cluster: {reason}")
+        self._require_any_job()
         needed = {name: needs.needs_of(job) for name, job in jobs.items() if not reasons[name]}
         chosen = settings()
         package = Package(pieces, chosen, plan.home.root, _tls_keys(request))
         self.manifest: Manifest = packing.pack(plan, needed, chosen, package, warn)
+        for name in needed:
+            if reason := packing.unsent_source(jobs[name], self.manifest):
+                self._obstacles[name] = reason
+        self._require_any_job()
         self._pieces = pieces
         self._manifest_pieces = pieces.add(self.manifest.to_bytes())
+        self._empty_pieces = pieces.add(Manifest(root="/", cwd="/", files={}, links={}).to_bytes())
         self._matcher = Matcher(plan.jobs, needed)
         self._packages = {name: job.package for name, job in jobs.items()}
         self._closed = False
 
     def survey(self, call: Call) -> Offer:
         """Ask a node what it can run, and send it nothing. Raise NodeError if it is unusable."""
-        node = describe(call)
-        machine.require_compatible(node, machine.this_machine())
-        # A named environment exists already, so only one that will be built is still unknown.
-        is_known = bool(self.manifest.python) or not self.manifest.project
-        question = self._matcher.question(has_environment=is_known)
-        answer = _ask(call, "examine", {"python": self.manifest.python, "question": question})
-        return Offer(self._missing(node, answer), node)
+        return Offer(self._survey(call)[1])
 
     def deliver(self, call: Call) -> Delivery:
         """Send a node what it lacks, and let it make a workspace. Raise NodeError if that fails."""
-        node, sent_bytes = describe(call), self._send(call)
+        node, surveyed = self._survey(call)
+        if len(surveyed) == len(self._packages):  # a node that can run nothing gets no files
+            manifest, digests = self._empty_pieces, self._empty_pieces
+            question: Question = {"requirements": [], "packages": []}
+        else:
+            manifest, digests = self._manifest_pieces, self._pieces.digests()
+            question = self._matcher.question(has_environment=True)
+        sent_bytes = self._send(call, digests)
         name = f"{self.plan.options.run}-{os.urandom(3).hex()}"
-        question = self._matcher.question(has_environment=True)
-        task = {"workspace": name, "manifest": self._manifest_pieces, "question": question}
+        task = {"workspace": name, "manifest": manifest, "question": question}
         deadline_s = time.monotonic() + LIMIT_S
         while not (answer := _ask(call, "prepare", task)):
             self._require_open()
@@ -98,27 +101,39 @@ class Shipment:
                     f"it did not build the project's environment in {LIMIT_S:.0f} s: name an "
                     f"existing one with `python` in [{TABLE}]"
                 )
-        missing = self._missing(node, answer)
+        missing = {**self._missing(node, answer), **surveyed}
         jobs = Assignment([*missing], sorted(self.plan.options.optional), self._packages)
-        is_used = len(missing) < len(self._packages)
-        header = {"workspace": name, "jobs": dataclasses.asdict(jobs), "is_used": is_used}
-        _ask(call, "assign", header)
+        _ask(call, "assign", {"workspace": name, "jobs": dataclasses.asdict(jobs)})
         return Delivery(name, missing, sent_bytes)
 
     def close(self) -> None:
         """End the deliveries that are in progress, each after its current call."""
         self._closed = True
 
+    def _survey(self, call: Call) -> tuple[machine.Machine, dict[str, str]]:
+        node = describe(call)
+        machine.require_compatible(node, machine.this_machine())
+        # A named environment exists already, so only one that will be built is still unknown.
+        is_known = bool(self.manifest.python) or not self.manifest.project
+        question = self._matcher.question(has_environment=is_known)
+        answer = _ask(call, "examine", {"python": self.manifest.python, "question": question})
+        return node, self._missing(node, answer)
+
+    def _require_any_job(self) -> None:
+        if len(self._obstacles) == len(self.plan.jobs):
+            name, reason = next(iter(self._obstacles.items()))
+            raise FarmError(f"{short_form(name)} cannot run on a cluster: {reason}")
+
     def _require_open(self) -> None:
         if self._closed:
             raise NodeError("the run ended before the node was ready")
 
     def _missing(self, node: machine.Machine, answer: Mapping[str, Any]) -> dict[str, str]:
-        return {**self._obstacles, **self._matcher.missing(node, answer)}
+        return {**self._matcher.missing(node, answer), **self._obstacles}
 
-    def _send(self, call: Call) -> int:
+    def _send(self, call: Call, digests: Sequence[str]) -> int:
         """Send the pieces that a node lacks, and return their size."""
-        digests, total = self._pieces.digests(), 0
+        total = 0
         for start in range(0, len(digests), BATCH_PIECES):
             asked = digests[start : start + BATCH_PIECES]
             lacking = _ask(call, "lacking", {"digests": asked}).get("digests")

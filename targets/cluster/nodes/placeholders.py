@@ -9,6 +9,7 @@ from typing import Final
 
 from fuzzfarm.targets.cluster.interfaces import Node
 from fuzzfarm.targets.cluster.settings import ClusterSettings
+from fuzzfarm.targets.support.user_code import relocated
 from fuzzfarm.targets.toolkit.servers.settings import filled
 
 NAMES: Final = (
@@ -43,7 +44,7 @@ class Placeholders:
 
     def launch(self, words: Sequence[str]) -> tuple[list[str], dict[str, str]]:
         """Return a command line, with an absolute path for a script, and its variables."""
-        program, *arguments = self._filled(words)
+        program, *arguments = self._filled([*map(relocated, words)])
         if os.sep in program:
             program = str(pathlib.Path(self._settings.project, program))
         variables = {name: self.text(str(it)) for name, it in self._settings.environment.items()}
