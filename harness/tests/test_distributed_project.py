@@ -313,7 +313,7 @@ def test_a_moved_project_gives_the_same_names_and_crashes(project, node):
     def found(done):
         events = [json.loads(line) for line in done.stdout.splitlines()]
         crashes = {it["crash"] for it in events if it["event"] == "CrashTold"}
-        return crashes, {it["job"] for it in events if it["event"] == "JobEnded"}
+        return crashes, {it["job"] for it in events if it["event"] == "JobFinished"}
 
     local = found(fuzz("run", *selections, "--seeds", seeds, *usual, cwd="."))
     with shipment(*selections, seeds=[seeds]) as it:
