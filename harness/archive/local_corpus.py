@@ -21,7 +21,7 @@ from fuzzfarm.harness.archive.pack import (
     is_folder,
     is_ledger,
 )
-from fuzzfarm.harness.home import Home, write_atomic
+from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.protocol.corpus_index import CLAIMED, IDLE, Ledger
 from fuzzfarm.harness.runs.corpus_claims import OLD_COUNT, Claims
 from fuzzfarm.harness.runs.seeds import too_big
@@ -126,8 +126,22 @@ def keep(path: pathlib.Path, data: bytes, time_s: float | None = None) -> bool:
     """
     if path.exists():
         return False
-    path.parent.mkdir(parents=True, exist_ok=True)
-    write_atomic(path, data, durable=False)
+    # This is `write_atomic` at half the cost, which matters for thousands of small files.
+    parent, name = os.path.split(path)
+    temporary = f"{parent}/.{name[:40]}.{os.urandom(6).hex()}.tmp"
+    flags = os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC
+    try:
+        descriptor = os.open(temporary, flags, 0o666)
+    except FileNotFoundError:
+        path.parent.mkdir(parents=True, exist_ok=True)
+        descriptor = os.open(temporary, flags, 0o666)
+    try:
+        with os.fdopen(descriptor, "wb") as file:
+            file.write(data)
+        os.rename(temporary, path)  # noqa: PTH104 - pathlib is slower
+    except BaseException:
+        pathlib.Path(temporary).unlink(missing_ok=True)
+        raise
     if time_s is not None:
         os.utime(path, (time_s, time_s))
     return True

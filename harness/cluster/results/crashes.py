@@ -33,6 +33,8 @@ ORDER_BYTES: Final = 2 << 20
 MAX_COUNT: Final = 1 << 40
 MAX_RUNS: Final = 1000
 """The most supervisors of one node whose occurrences of a crash are counted."""
+MAX_IDS: Final = 1_000_000
+"""The most pairs of a node and a crash in one run."""
 _VERSION: Final = re.compile(r"[0-9A-Za-z][0-9A-Za-z.+!_-]{0,99}")
 _SOURCE: Final = re.compile(r"[0-9A-Za-z.+_-]{0,500}")
 
@@ -70,6 +72,7 @@ class Crashes:
         """The user's triage decisions, by target."""
         self._ids: dict[tuple[str, str], str] = {}
         """The user's ID for each ID that a node has used."""
+        self._recounted: dict[str, Entry] = {}
         store.require_known(plan.home)
         names = {name for job in plan.jobs for name in rechecks.names_of(job)}
         stored = list(store.crashes(plan.home, names))
@@ -86,8 +89,10 @@ class Crashes:
     def take(self, node: str, news: CrashNews, paths: Translator) -> None:
         """Store a node's news about a crash. Raise RejectedError if they are not valid."""
         counts, trials = _counts(news.facts), _trials(news.facts)
+        if len(self._ids) >= MAX_IDS:
+            raise RejectedError(f"the run has received {MAX_IDS:,} crashes")
         entry = self.entry(node, news.id)
-        if news.files:
+        if news.files and not _is_as_good(entry, news.files["input"]):
             job, latest = self._rebuilt(news, paths)
             entry = self._entry_for(latest)
             self._ids[node, news.id] = latest.id
@@ -98,19 +103,29 @@ class Crashes:
         else:
             crash = entry.crash
         for run, count in counts.items():
-            key = (node, f"{news.id} {run}")
+            key = (node, f"{news.id[:40]} {run}")
             entry.counts[key] = max(count, entry.counts.get(key, 0))
         crash = self._with_facts(entry, crash, trials)
         if counts:
             crash = self._with_jobs(entry, crash, news.facts)
         before = entry.crash
-        if crash != before or crash.id not in self.entries:
+        is_known = crash.id in self.entries and self._run in before.runs
+        entry.crash = crash
+        if is_known and dataclasses.replace(crash, runs=before.runs) == before:
+            self._recounted[crash.id] = entry  # every node sends a count for a common crash
+        else:
             entry.crash = store.include(self._home, crash, self.notices.append)
             self.entries[crash.id] = entry
         if entry.crash.example.data != before.example.data:
             entry.holders, entry.files = set(), None
         if news.files and news.files["input"] == entry.crash.data:
             entry.holders.add(node)
+
+    def flush(self) -> None:
+        """Store the counts of occurrences that have changed since the last call."""
+        while self._recounted:
+            entry = self._recounted.popitem()[1]
+            entry.crash = store.include(self._home, entry.crash, self.notices.append)
 
     def _rebuilt(self, news: CrashNews, paths: Translator) -> tuple[Job, Crash]:
         """Return the job of a node's crash, and the crash as that job would record it here."""
@@ -189,7 +204,7 @@ class Crashes:
             if best is None or _weight(trial) > _weight(best):
                 entry.trials[trial.version] = facts[trial.key] = trial
         runs = dict(crash.runs)
-        total = sum(entry.counts.values())
+        total = min(sum(entry.counts.values()), MAX_COUNT)
         before = runs.get(self._run)
         if total and (before is None or total > before.count):
             versions = {it.version for it in entry.trials.values() if it.version and it.failed}
@@ -238,6 +253,14 @@ class Crashes:
             return entry.crash
 
 
+def _is_as_good(entry: Entry | None, data: bytes) -> bool:
+    """Return whether a crash has a confirmed input that is no larger than `data`."""
+    if entry is None:
+        return False
+    example = entry.crash.example
+    return example.failed == example.tries > 0 and example.size_bytes <= len(data)
+
+
 def _for_nodes(crash: Crash) -> Crash:
     """Return a crash without its history, so that a node can tell its own occurrences apart."""
     seen = Seen(crash.count, crash.first_s, crash.last_s, crash.versions)
@@ -253,7 +276,7 @@ def _counts(facts: Mapping[str, Any]) -> dict[str, int]:
     counts = {}
     for record in _records(facts, "runs"):
         match record:
-            case [str(run), int(count)] if 0 <= count < MAX_COUNT:
+            case [str(run), int(count)] if 0 < count < MAX_COUNT:
                 counts[run[:200]] = count
             case _:
                 raise RejectedError("its occurrences are malformed")

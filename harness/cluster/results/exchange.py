@@ -22,10 +22,11 @@ from fuzzfarm.harness.runs.planning import Plan
 
 __all__ = ["Hub", "NodeExchange"]
 
-SLICE_INPUTS: Final = 4096
-"""The number of new inputs that all nodes together may send in one slice."""
-MIN_QUOTA: Final = 16
-"""The number of new inputs that each node may send in one slice, however many nodes there are."""
+QUOTAS: Final = (1024,) * 4 + (64,) * 12 + (8,)
+"""The new inputs that a node may send in one slice, by its position among the current nodes.
+
+The last value holds for all further nodes. Their early finds mostly repeat those of the first ones.
+"""
 MAX_PROBLEMS: Final = 5
 """The most problems that are returned for one report."""
 
@@ -90,8 +91,8 @@ class Hub:
         """
         number = self.number(node)
         self.inputs.assign(number, jobs)
-        # A power of two changes rarely while nodes join, so most orders need not repeat it.
-        quota = max(MIN_QUOTA, SLICE_INPUTS >> (len(self._numbers) - 1).bit_length())
+        ranked = zip(self._numbers, QUOTAS, strict=False)
+        quota = next((it for name, it in ranked if name == node), QUOTAS[-1])
         changed = quota if self._quotas.get(node) != quota else 0
         self._quotas[node] = quota
         crashes = list(self.crashes.give(node, jobs))
@@ -106,5 +107,6 @@ class Hub:
             entry.holders.discard(node)
 
     def close(self) -> None:
-        """Record the inputs that are still under review as not yet measured."""
+        """Store the last counts, and mark the inputs that are under review as not yet measured."""
+        self.crashes.flush()
         self.inputs.close()

@@ -10,6 +10,7 @@ import contextlib
 import dataclasses
 import itertools
 import math
+import pathlib
 from collections.abc import Callable, Collection, Iterator, Mapping
 from typing import Final
 
@@ -73,6 +74,7 @@ class _Corpus:
     """A corpus of the run."""
 
     key: Key
+    folder: pathlib.Path
     max_size_bytes: int
     ledgers: dict[str, str] = dataclasses.field(default_factory=dict)
     """The job that each possible corpus index belongs to."""
@@ -102,7 +104,8 @@ class Inputs:
     def _add(self, job: Job) -> None:
         key, name = Key(job.selected.found.name, job.corpus), job.selected.name
         if key not in self._corpora:
-            corpus = self._corpora[key] = _Corpus(key, job.selected.check.max_size_bytes)
+            folder = local_corpus.folder(self._home, key)
+            corpus = self._corpora[key] = _Corpus(key, folder, job.selected.check.max_size_bytes)
             indexes = local_corpus.ledgers(self._home, key)
             for file in local_corpus.files(self._home, key):
                 letters = local_corpus.letters(indexes, file)
@@ -167,7 +170,7 @@ class Inputs:
             return ""
         if reason := local_corpus.objection(item.data, corpus.max_size_bytes):
             return reason
-        local_corpus.keep(local_corpus.folder(self._home, item.key) / item.name, item.data)
+        local_corpus.keep(corpus.folder / item.name, item.data)
         self._remember(item.name, item.data)
         jobs = {corpus.ledgers[ledger] for ledger, it in verdicts.items() if it == NEEDED}
         corpus.inputs[item.name] = _Input(verdicts, (node,), tuple(jobs))
@@ -192,9 +195,10 @@ class Inputs:
             self._list(corpus, name, corpus.unreviewed)
         elif letter == IDLE and not (known.reviews or known.is_listed):
             # The verdict is only a node's claim, so the input stays available to the user.
-            self._redundant.mkdir(parents=True, exist_ok=True)
+            if not self._redundant.exists():
+                self._redundant.mkdir(parents=True)
             with contextlib.suppress(FileNotFoundError):  # a local run has removed it
-                (local_corpus.folder(self._home, corpus.key) / name).rename(self._redundant / name)
+                (corpus.folder / name).rename(self._redundant / name)
             del corpus.inputs[name]
 
     def _publish(self, job: str, name: str) -> None:
@@ -243,7 +247,7 @@ class Inputs:
                 turns.append(queue)
                 size_bytes += len(item.data or b"")
                 if twin := items.get((item.key, item.name)):  # two jobs share the input
-                    item = dataclasses.replace(item, verdicts={**twin.verdicts, **item.verdicts})
+                    item = dataclasses.replace(twin, verdicts={**twin.verdicts, **item.verdicts})
                 items[item.key, item.name] = item
         return pack.single(list(items.values()))
 

@@ -6,6 +6,7 @@ nodes: an event is passed on only if it adds something to the events that were p
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import re
 import time
@@ -94,6 +95,7 @@ class Merger:
         if self._clock() - self._ticked_s < REPORT_S:
             return []
         self._ticked_s = self._clock()
+        self._hub.crashes.flush()
         changed, self._changed = self._changed, set()
         return self._said((job, self._progress(job)) for job in self._jobs if job in changed)
 
@@ -124,6 +126,8 @@ class Merger:
     def finish(self, reason: str) -> list[Said]:
         """Return the last events of a run that ended for this reason, up to `RunFinished`."""
         crashes = self._crashes
+        with contextlib.suppress(OSError):  # a full disk must not cost the summary
+            self._hub.crashes.flush()
         merged = [*self._stored(), *crashes.rest()]
         fixed = crashes.fixed()
         merged += [(None, Noticed(f"{name} is fixed: {title}")) for name, title in fixed.items()]

@@ -20,6 +20,8 @@ from fuzzfarm.harness.protocol.corpus_index import CLAIMED, IDLE, SHARED, Ledger
 
 REPORT_BYTES: Final = 8 << 20
 """The size of inputs, and separately of crashes, at which a report is full."""
+LAST_QUOTAS: Final = 4
+"""The number of slices' quotas of inputs that the last report may have."""
 
 
 class NodeExchange:
@@ -59,13 +61,13 @@ class NodeExchange:
     def give(self, *, is_last: bool = False) -> bytes:
         """Return what is new since the last call, newest inputs first. The rest follows later.
 
-        The last report of a node is not subject to the coordinator's quota.
+        The last report may be larger than the others.
         """
         corpora = [self._corpus(key) for key in local_corpus.keys(self._home)]
         for corpus in corpora:
             corpus.look()
         items: list[Item] = []
-        left = parcel.MAX_INPUTS // 2 if is_last else min(self._quota, parcel.MAX_INPUTS // 2)
+        left = min(self._quota * (LAST_QUOTAS if is_last else 1), parcel.MAX_INPUTS // 2)
         left_bytes = REPORT_BYTES
         # The corpora with few new inputs come first, and leave their share to the others.
         for number, corpus in enumerate(sorted(corpora, key=lambda it: len(it.unsent))):

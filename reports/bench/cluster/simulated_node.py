@@ -19,6 +19,7 @@ from fuzzfarm.harness.archive import pack
 from fuzzfarm.harness.archive.pack import CLAIMED_LETTER, Item
 from fuzzfarm.harness.cluster.messages import Order, Report
 from fuzzfarm.harness.cluster.results import parcel
+from fuzzfarm.harness.cluster.results.node_exchange import LAST_QUOTAS
 from fuzzfarm.harness.cluster.results.parcel import CrashNews, Parcel
 from fuzzfarm.harness.protocol.corpus_index import IDLE, NEEDED
 from fuzzfarm.harness.runs import events
@@ -41,6 +42,7 @@ class SimulatedNode:
         self._next = next(self._timeline)
         self._age_s = 0.0
         self._covered: set[int] = set()
+        self._redundant: set[str] = set()
         self._unsent: list[Item] = []
         self._quota = parcel.MAX_INPUTS
 
@@ -60,7 +62,7 @@ class SimulatedNode:
             lines.append(to_json(said))
         if order.is_last:
             lines += [to_json(it) for it in self._recording.events if isinstance(it.event, _FINAL)]
-        count = len(self._unsent) if order.is_last else self._quota
+        count = self._quota * (LAST_QUOTAS if order.is_last else 1)
         items += [self._unsent.pop() for _ in range(min(count, len(self._unsent)))]
         findings = parcel.wrap(Parcel(pack.single(items), crashes))
         return Report(order.number, lines, (), order.is_last, findings)
@@ -96,7 +98,9 @@ class SimulatedNode:
 
     def _verdicts(self, packed: bytes) -> Iterator[Item]:
         for item in pack.items_of(packed, pack.read_index(packed)):
-            verdict = NEEDED if item.data is None or self._is_new(item.data) else IDLE
+            if item.data is not None and not self._is_new(item.data):
+                self._redundant.add(item.name)
+            verdict = IDLE if item.name in self._redundant else NEEDED
             asked = [ledger for ledger, it in item.verdicts.items() if it == CLAIMED_LETTER]
             if asked:
                 yield Item(item.key, item.name, None, 0, dict.fromkeys(asked, verdict))
