@@ -8,6 +8,7 @@ import pathlib
 import shutil
 import subprocess
 import sys
+import venv
 
 import pytest
 
@@ -16,6 +17,8 @@ from fuzzfarm.harness.cluster.project import cache, machine
 from fuzzfarm.harness.cluster.project.handlers import HANDLERS
 from fuzzfarm.harness.cluster.project.shipment import BATCH_BYTES, shipped
 from fuzzfarm.harness.cluster.project.workspace import open_workspace
+from fuzzfarm.harness.project_python.interpreter import probe
+from fuzzfarm.harness.project_python.switch import variables_for
 from fuzzfarm.harness.runs.request import RunRequest
 from fuzzfarm.targets.support import masking, user_cache
 from fuzzfarm.targets.support.errors import FarmError
@@ -235,6 +238,19 @@ def test_another_version_of_a_subject_is_not_run(project, node):
         missing = it.survey(node).missing
     assert list(missing) == ["sql:total@sqlparse"]
     assert "the node has sqlparse 0.5.0.1, and this machine has" in missing["sql:total@sqlparse"]
+
+
+def test_importing_dask_does_not_hide_the_versions_of_the_project(tmp_path):
+    venv.create(tmp_path, symlinks=True)
+    record = {"sqlparse-0.0.1.dist-info/METADATA": "Name: sqlparse\nVersion: 0.0.1\n"}
+    write(next(tmp_path.glob("lib/*/site-packages")), record)
+    program = """if True:
+        from fuzzfarm.targets.discovery.requirements import installed
+        exec("import dask", {"__name__": "fuzzfarm.example"})
+        print(installed("sqlparse"), installed("click") is not None, installed("sqlparse"))"""
+    python = probe(str(tmp_path))
+    printed = subprocess.check_output([python.executable, "-c", program], env=variables_for(python))
+    assert printed.split() == [b"0.0.1", b"True", b"0.0.1"]
 
 
 def test_a_node_without_the_program_gets_no_files(project, node):

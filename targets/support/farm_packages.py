@@ -95,7 +95,7 @@ class _Fallback(_Finder):
 
     def find_distributions(self, context: DistributionFinder.Context) -> Iterator[Distribution]:
         """Yield the farm's distributions. pytest sees only the plug-ins of the test tools."""
-        if context.path is not sys.path:
+        if context.path is not sys.path or self._gives_way():
             return iter(())
         from importlib.metadata import distributions
 
@@ -105,6 +105,18 @@ class _Fallback(_Finder):
         if not sees_all:
             names = [name for name in sorted(TEST_TOOLS) if context.name in (None, name)]
         return (found for name in names for found in distributions(name=name, path=self._folders))
+
+    def _gives_way(self) -> bool:
+        """Return whether another finder of distributions follows, and put a successor after it.
+
+        The backport `importlib_metadata`, which dask imports, moves the search for the project's
+        distributions to the end of `sys.meta_path`. The search in progress reaches the successor.
+        """
+        finders = [it for it in sys.meta_path if hasattr(it, "find_distributions")]
+        if not any(isinstance(it, _Fallback) for it in finders[-1:]):
+            sys.meta_path.append(_Fallback(self._folders))
+            return True
+        return finders[-1] is not self
 
 
 class _OwnLibraries(_Finder):
