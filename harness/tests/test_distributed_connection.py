@@ -9,6 +9,7 @@ import psutil
 import pytest
 from distributed import Security
 
+import fuzzfarm
 from fuzzfarm.harness.cluster.coordinator import connection, dask_nodes, local_cluster
 from fuzzfarm.harness.cluster.coordinator.address import Address, parse, require_safe
 from fuzzfarm.harness.cluster.coordinator.connection import connect
@@ -137,6 +138,14 @@ def test_each_unusable_scheduler_gets_its_own_advice(tmp_path, monkeypatch):
         request = RunRequest(cluster=str(address._replace(scheme="tcp")))
         with pytest.raises(MissingError, match="write tls://"), connect(request):
             pass
+
+
+@pytest.mark.nightly
+def test_a_run_from_python_ends_on_a_local_cluster_when_its_finite_job_is_done(tmp_path):
+    request = {"selections": ["resp:parse"], "executions": 300, "cluster": "local", "jobs": 1}
+    events = list(fuzzfarm.run({**request, "home": tmp_path}))
+    assert [event["node"] for event in events if event["event"] == "NodeJoined"] == ["local-1"]
+    assert (events[-1]["reason"], events[-1]["exit_code"]) == ("executions", 0)
 
 
 @pytest.mark.nightly

@@ -103,8 +103,9 @@ def _without_hosts(entries: Sequence[Said]) -> Iterator[Said]:
                 yield entry._replace(event=started._replace(command=shown))
             case events.NodeJoined() | events.NodeLeftOut() | events.NodeLost():
                 pass
-            case events.Noticed() if is_distributed and entry.job is None:
-                pass
+            case events.Noticed(message=message) if is_distributed:
+                if entry.job is not None and not message.startswith("node "):
+                    yield entry
             case _:
                 yield entry
 

@@ -5,12 +5,13 @@ from __future__ import annotations
 import contextlib
 import logging
 import os
+import pathlib
 import socket
 import ssl
 import time
 import warnings
 from collections.abc import Iterator
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from fuzzfarm.harness import extras
 from fuzzfarm.harness.cluster.coordinator import local_cluster
@@ -84,7 +85,7 @@ def _secured(address: Address, request: RunRequest) -> tuple[Address, Security]:
     }
     given = {name: os.fspath(path) for name, (_, path) in files.items() if path is not None}
     for option, path in files.values():
-        if path is not None and not (os.access(path, os.R_OK) and os.path.isfile(path)):  # noqa: PTH113 (a string or a path)
+        if path is not None and not (os.access(path, os.R_OK) and pathlib.Path(path).is_file()):
             raise FarmError(f"{option} {path}: cannot read this file; name a file in PEM format")
     if address.scheme == "tcp" and given:
         raise FarmError(f"--cluster {address}: tcp:// does not use {_TLS_OPTIONS}; write tls://")
@@ -92,7 +93,7 @@ def _secured(address: Address, request: RunRequest) -> tuple[Address, Security]:
         with extras.needed("cluster", "--cluster"):
             from distributed import Security
 
-        security = Security(**given)  # type: ignore[no-untyped-call]
+        security: Any = Security(**given)  # type: ignore[no-untyped-call]
     except (ValueError, TypeError) as error:
         raise FarmError(f"dask's configuration is invalid: {one_line(error)}") from error
     has_tls = bool(security.tls_ca_file and security.tls_client_cert)
@@ -104,7 +105,7 @@ def _secured(address: Address, request: RunRequest) -> tuple[Address, Security]:
             "distributed.comm.tls in dask's configuration"
         )
     try:
-        security.get_connection_args("client")  # type: ignore[no-untyped-call]
+        security.get_connection_args("client")
     except OSError as error:
         raise FarmError(
             f"cannot load the TLS files ({one_line(error)}): {_TLS_OPTIONS} must name the "

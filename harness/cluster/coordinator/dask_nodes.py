@@ -49,7 +49,7 @@ def run(handler, message):
 class _Client(Client):
     """A client that ignores the pickles which dask passes on from nodes."""
 
-    def _handle_task_erred(self, key: Any = None, **_pickles: Any) -> None:  # type: ignore[override]
+    def _handle_task_erred(self, key: Any = None, *_pickles: Any, **_named: Any) -> None:
         super()._handle_task_erred(key, "the task failed", None)  # type: ignore[no-untyped-call]
 
     def subscribe_topic(self, topic: str, handler: Any) -> None:

@@ -48,7 +48,8 @@ def started(count: int, program: Sequence[str] = _KEEPER) -> Iterator[tuple[Addr
         if "address" not in record:
             cause = record.get("error", "it ended" if is_ready else f"it took over {START_S:g} s")
             raise MissingError(f"cannot start the local cluster: {cause}")
-        yield parse(record["address"]), Security(**record["security"])  # type: ignore[no-untyped-call]
+        security = Security(**record["security"])  # type: ignore[no-untyped-call]
+        yield parse(record["address"]), security
     finally:
         keeper.stdin.close()
         keeper.stdout.close()

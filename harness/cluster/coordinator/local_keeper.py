@@ -40,7 +40,11 @@ _CONFIGURATION: Final = {
     "distributed.scheduler.contact-address": None,
     "distributed.scheduler.idle-timeout": None,
 }
-_LISTENING: Final = {"host": "127.0.0.1", "protocol": "tls", "dashboard_address": "127.0.0.1:0"}
+_LISTENING: Final[dict[str, Any]] = {
+    "host": "127.0.0.1",
+    "protocol": "tls",
+    "dashboard_address": "127.0.0.1:0",
+}
 
 
 def main(nodes_per_process: int = 1) -> None:
@@ -73,7 +77,7 @@ def _start(count: int, nodes_per_process: int, folder: pathlib.Path) -> None:
     reader, writer = os.pipe()
 
     async def schedule() -> None:
-        scheduler = Scheduler(port=0, dashboard=False, security=security, **_LISTENING)  # type: ignore[arg-type]
+        scheduler = Scheduler(port=0, dashboard=False, security=security, **_LISTENING)
         scheduler.http_server.stop()  # dask has no option that turns it off
         await scheduler
         os.write(writer, scheduler.address.encode())
