@@ -17,8 +17,10 @@ from fuzzfarm.targets.support.errors import MissingError
 
 READ_S: Final = 0.05
 """The shortest interval between two readings of the course."""
-LAST_REPLAYS_S: Final = 1.0
-"""The time after the last order in which crashes may still be reproduced."""
+LAST_REPLAYS_S: Final = 3.0
+"""The time after the end of the budget in which crashes may still be reproduced."""
+INTERRUPTED_REPLAYS_S: Final = 1.0
+"""The same time for a run that ends early."""
 MAX_PAUSED: Final = 4
 """The number of suspended workers for each core that keep their heaps. Older ones are ended."""
 RESTART_S: Final = 5.0
@@ -69,7 +71,8 @@ class NodeSteering:
         # The session enforces the lease too, but it may be frozen itself.
         if current.is_last or now_s > current.report_s + lease.EXPIRE_S:
             self.ending = "budget" if current.is_last else "interrupted"
-            places.budget_s = places.passed_s() + LAST_REPLAYS_S
+            replays_s = LAST_REPLAYS_S if now_s >= current.end_s else INTERRUPTED_REPLAYS_S
+            places.budget_s = places.passed_s() + replays_s
             return
         places.budget_s = places.passed_s() + current.end_s - now_s
         for name in current.weights.keys() - self._jobs.keys() - self._ended:
