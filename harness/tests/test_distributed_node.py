@@ -298,3 +298,14 @@ def test_a_node_reports_that_it_does_not_confine(new_node, monkeypatch):
     node = new_node("many0")
     node.work_until({A: 1}, lambda: node.said("JobStarted"))
     assert "sandbox on this node: turned off" in node.said("Noticed")[0]["message"]
+
+
+@pytest.mark.nightly
+def test_a_suite_cannot_be_paused_so_it_is_ended_and_starts_again(new_node):
+    node, suite = new_node("gossip:stress@reference", "many0"), "gossip:stress@reference"
+    node.work_until({suite: 1}, lambda: node.said("JobReady"))
+    node.work_until({A: 1}, lambda: node.has_fuzzed(A))
+    assert not state_of(node, suite)
+    node.work_until({suite: 1}, lambda: len(node.said("JobStarted", suite)) == 2)
+    assert node.report.ended_jobs == ()
+    assert node.said("WorkerDied") == []
