@@ -5,6 +5,7 @@ import dataclasses
 import json
 import os
 import pathlib
+import select
 import shutil
 import subprocess
 import sys
@@ -314,6 +315,28 @@ def test_a_failed_build_names_its_cause(project, node):
     write(project, {"requirements.txt": "./vendor/absent\n"})
     with pytest.raises(NodeError, match=r"`uv pip` failed: .*vendor/absent.*`python` in"):
         delivered(node)
+    assert not list(pathlib.Path(node.folder).glob("workspaces/*"))
+
+
+@pytest.mark.nightly
+def test_an_installation_ends_when_the_coordinator_is_gone(project, node, tmp_path):
+    os.mkfifo(pipe := tmp_path / "pipe")
+    backend = f"import time\npipe = open({str(pipe)!r}, 'w')\nprint(file=pipe, flush=True)\n"
+    table = '[build-system]\nrequires = []\nbuild-backend = "slow"\nbackend-path = ["."]\n'
+    write(project, {"pyproject.toml": table, "slow.py": f"{backend}time.sleep(120)\n"})
+    reader = os.open(pipe, os.O_RDONLY | os.O_NONBLOCK)
+
+    def until_it_builds(handler, message, timeout_s):
+        if select.select([reader], [], [], 0)[0]:
+            raise NodeError("the scheduler is gone")
+        return node(handler, message, timeout_s)
+
+    with shipment() as it, pytest.raises(NodeError, match="scheduler is gone"):
+        it.deliver(until_it_builds)
+    assert os.read(reader, 1) == b"\n"
+    assert select.select([reader], [], [], 60)[0], "the build still holds the pipe open"
+    assert os.read(reader, 1) == b""
+    os.close(reader)
     assert not list(pathlib.Path(node.folder).glob("workspaces/*"))
 
 

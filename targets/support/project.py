@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import functools
+import os
 import pathlib
 from typing import Any
 
 from fuzzfarm.targets.support.errors import FarmError, one_line
+from fuzzfarm.targets.support.project_folders import MIRROR
 from fuzzfarm.targets.support.text_encoding import text_of
 
 SETTINGS = (
@@ -24,6 +26,8 @@ def find_project(start: pathlib.Path) -> tuple[pathlib.Path, dict[str, Any]] | N
     """
     start = start.resolve()
     for folder in (start, *start.parents):
+        if str(folder) == os.environ.get(MIRROR):  # the folders above it are the node's own
+            break
         file = folder / "pyproject.toml"
         if not file.is_file():
             continue

@@ -6,6 +6,8 @@ import os
 
 ROOT_MARKERS = ("pyproject.toml", "setup.py", "setup.cfg", ".git")
 """The files and folders that mark the root of a project."""
+MIRROR = "FUZZ_MIRROR"
+"""On a node of a distributed run, the variable with the folder that stands for the user's `/`."""
 
 
 def up_to_root(start: str) -> list[str]:

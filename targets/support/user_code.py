@@ -14,8 +14,7 @@ from urllib.parse import parse_qs, quote, urlencode
 from fuzzfarm.targets.support import project_folders
 
 ROOT_MARKERS: Final = project_folders.ROOT_MARKERS
-MIRROR: Final = "FUZZ_MIRROR"
-"""On a node of a distributed run, the variable with the folder that stands for the user's `/`."""
+MIRROR: Final = project_folders.MIRROR
 
 
 def project_root() -> pathlib.Path:

@@ -50,7 +50,9 @@ def pack(
     folders = [top] * has_sources + [path for it in needs.values() for path in it.projects]
     folders += (user_code.located(it.path) for it in records if it.path)
     for folder in dict.fromkeys(folders):
-        if folder.is_dir() and not _is_personal(folder):
+        if _is_personal(folder):
+            warn(f"only the files that jobs name are sent from {folder}: give your code a folder")
+        elif folder.is_dir():
             package.add_project(folder)
     libraries = [path for it in needs.values() for path in it.libraries]
     builds = sorted({build.folder for job in jobs for build in job.environment.builds})
