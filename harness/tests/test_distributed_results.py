@@ -16,6 +16,7 @@ from fuzzfarm.harness.cluster.results.parcel import Parcel
 from fuzzfarm.harness.crashes import rulings, store
 from fuzzfarm.harness.crashes.crash import Issue, Sighting, Trial, tried
 from fuzzfarm.harness.failures.failure import Failure, Frame
+from fuzzfarm.harness.failures.masking_note import Masking
 from fuzzfarm.harness.home import open_home
 from fuzzfarm.harness.protocol.corpus_index import Ledger
 from fuzzfarm.harness.runs import events
@@ -251,6 +252,17 @@ def test_a_node_chooses_no_selection_requirement_or_triage_fact(cluster):
     (stored,) = store.crashes(cluster.home)
     assert (stored.example.requirements, stored.issues) == ((), {})
     assert stored.aliases == crash.aliases
+
+
+def test_a_node_cannot_rename_a_crash_of_the_user(unstarted):
+    mine, _ = unstarted.crash(unstarted.home, run="earlier")
+    cluster = unstarted.start()
+    note = Masking(ids=("crash-000000000000", mine.id), fingerprint="another")
+    failure = dataclasses.replace(mine.example.failure, type="OSError", masking=note)
+    cluster.crash(cluster.node("a"), b"x", failure=failure)
+    assert cluster.slice("a") == []
+    assert store.load(cluster.home, mine.id) == mine
+    assert len(list(store.crashes(cluster.home))) == 2
 
 
 def test_the_state_and_the_decisions_of_the_user_apply(unstarted):

@@ -19,6 +19,8 @@ from fuzzfarm.harness.cluster.results.paths import Translator
 from fuzzfarm.harness.crashes import folder as crash_folder
 from fuzzfarm.harness.crashes import pending, rulings, store, withheld
 from fuzzfarm.harness.crashes.crash import Crash, Seen, Sighting, Trial, merge, of
+from fuzzfarm.harness.failures.failure import Failure
+from fuzzfarm.harness.failures.masking_note import Masking
 from fuzzfarm.harness.home import write_atomic
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay_cases import LARGEST_BYTES
@@ -33,6 +35,10 @@ ORDER_BYTES: Final = 2 << 20
 MAX_COUNT: Final = 1 << 40
 MAX_RUNS: Final = 1000
 """The most supervisors of one node whose occurrences of a crash are counted."""
+MAX_VERSIONS: Final = 20
+"""The most versions of a subject for which a run records attempts to reproduce one crash."""
+MAX_RECORD_BYTES: Final = 4 << 20
+"""The size limit of a node's `crash.json`, which grows when it is stored with indentation."""
 MAX_IDS: Final = 1_000_000
 """The most pairs of a node and a crash in one run."""
 _VERSION: Final = re.compile(r"[0-9A-Za-z][0-9A-Za-z.+!_-]{0,99}")
@@ -129,6 +135,8 @@ class Crashes:
 
     def _rebuilt(self, news: CrashNews, paths: Translator) -> tuple[Job, Crash]:
         """Return the job of a node's crash, and the crash as that job would record it here."""
+        if len(news.files["crash.json"]) > MAX_RECORD_BYTES:
+            raise RejectedError(f"its record is larger than {MAX_RECORD_BYTES >> 20} MiB")
         theirs = crash_folder.parse(news.id, news.files)
         if not isinstance(theirs, Crash):
             raise RejectedError(theirs.reason)
@@ -145,7 +153,7 @@ class Crashes:
             selected.subject_name,
             job.package,
             version,
-            paths.failure(example.failure),
+            _without_ids(paths.failure(example.failure)),
             selected.subject.instrument,
             example.data,
             self._run,
@@ -156,8 +164,9 @@ class Crashes:
             source=example.source,
             former_packages=job.server_names[1:],
         )
-        crash = self.rulings[sighting.target].ruled(of(sighting))
-        return job, dataclasses.replace(crash, runs=of(sighting).runs, trials={})
+        latest = of(sighting)
+        ruled = self.rulings[sighting.target].ruled(latest)
+        return job, dataclasses.replace(ruled, runs=latest.runs, trials={})
 
     def _job_of(self, selection: str) -> tuple[Job, str | None]:
         """Return the job of this run that a selection names, and the version that was tested."""
@@ -201,7 +210,8 @@ class Crashes:
         facts = {}
         for trial in trials:
             best = entry.trials.get(trial.version)
-            if best is None or _weight(trial) > _weight(best):
+            has_room = len(entry.trials) < MAX_VERSIONS
+            if has_room if best is None else _weight(trial) > _weight(best):
                 entry.trials[trial.version] = facts[trial.key] = trial
         runs = dict(crash.runs)
         total = min(sum(entry.counts.values()), MAX_COUNT)
@@ -251,6 +261,15 @@ class Crashes:
             return store.load(self._home, entry.crash.id)
         except FarmError:
             return entry.crash
+
+
+def _without_ids(failure: Failure) -> Failure:
+    """Return a failure without the crash IDs that a node stored when it masked its own secrets.
+
+    They cannot be verified, and would let a node rename one of the user's crashes.
+    """
+    spans = failure.masking.input_spans if failure.masking else ()
+    return dataclasses.replace(failure, masking=Masking(input_spans=spans) if spans else None)
 
 
 def _is_as_good(entry: Entry | None, data: bytes) -> bool:

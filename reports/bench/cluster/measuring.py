@@ -44,7 +44,8 @@ class _Delivered(NamedTuple):
     def survey(self, _call: Call) -> Delivery:
         return Delivery("simulated", {})
 
-    deliver = survey
+    def deliver(self, call: Call) -> Delivery:
+        return self.survey(call)
 
 
 class _Metered:
@@ -79,7 +80,7 @@ def measure(folder: pathlib.Path, home: pathlib.Path, count: int, seconds: float
     with (
         local_cluster.started(count, keeper) as (address, security),
         contextlib.closing(DaskNodes()) as nodes,
-        planned(request, "fuzz bench cluster", str) as plan,
+        planned(request, "fuzz bench cluster", lambda _: None) as plan,
     ):
         nodes.open(str(address), security)
         return _run(cast("Shipment", _Delivered(plan, request)), _Metered(nodes), count)
