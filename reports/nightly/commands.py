@@ -15,7 +15,7 @@ import click
 from fuzzfarm.harness import signals
 from fuzzfarm.harness.commands import help_texts
 from fuzzfarm.harness.commands.cluster_options import cluster_options
-from fuzzfarm.harness.commands.sandbox_option import no_sandbox
+from fuzzfarm.harness.commands.sandbox_option import sandbox_argument
 from fuzzfarm.harness.home import default_root, open_home, write_atomic
 from fuzzfarm.harness.runs.request import LARGEST_SCALE, RunRequest
 from fuzzfarm.reports.nightly import table
@@ -46,14 +46,14 @@ from fuzzfarm.targets.support.errors import FarmError
     help="Also write the results to FILE as Markdown.",
 )
 @cluster_options
-@no_sandbox
+@sandbox_argument
 def nightly(
     names: tuple[str, ...],
     scale: float,
     listed: bool,
     home: pathlib.Path | None,
     summary: pathlib.Path | None,
-    **cluster: Any,
+    **fields: Any,
 ) -> int:
     """Run the jobs that [tool.fuzzfarm.nightly] selects, one after another.
 
@@ -63,7 +63,7 @@ def nightly(
     """
     if not 0 < scale <= LARGEST_SCALE:
         raise FarmError(f"--scale {scale:g}: give a number above 0, at most {LARGEST_SCALE}")
-    asked, where = settings(), RunRequest(**cluster)
+    asked, where = settings(), RunRequest(**fields)
     total = asked.total_minutes * scale
     try:
         signals.release()

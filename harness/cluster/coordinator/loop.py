@@ -118,8 +118,8 @@ class Coordinator:
         """The reasons why nodes cannot run each job."""
         self._ended: set[str] = set()
         """The jobs that have ended on some node, which has reported why."""
-        self._is_complete = True
-        """Whether every job that has left the board was a finite one that a node ran."""
+        self._is_complete = plan.options.executions is not None
+        """Whether every job that has left the board has done its number of executions."""
         self._is_ending = False
 
     def events(self) -> Iterator[Said]:
