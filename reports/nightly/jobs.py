@@ -18,6 +18,7 @@ from collections.abc import Iterable, Sequence
 from typing import Final
 
 from fuzzfarm.reports.nightly.limits import MARGIN_MINUTES
+from fuzzfarm.targets.cluster import describing as clusters
 from fuzzfarm.targets.discovery.own_code import selections_of, suite_of
 from fuzzfarm.targets.discovery.patterns import parse
 from fuzzfarm.targets.discovery.project_code import named, own_code
@@ -92,10 +93,10 @@ def plan(registry: Registry, config: Settings, scale: float = 1.0) -> list[Job]:
     """Return the nightly jobs, with their time budgets multiplied by `scale`.
 
     Each target gets one job for all its fuzzing checks and one job for each suite. If the settings
-    have no `select`, each harness and function of the project gets a job, and one more job runs its
-    Hypothesis tests.
+    have no `select`, each harness, function and cluster of the project gets a job, and one more job
+    runs its Hypothesis tests.
     """
-    texts = config.select or own_targets(registry)
+    texts = config.select or (*own_targets(registry), *clusters.own_selections())
     tests = () if config.select else own_tests()
     code = [] if config.select else own_code(lambda line: print(line, file=sys.stderr))
     if not texts and not tests and not code:

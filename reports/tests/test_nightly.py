@@ -156,3 +156,13 @@ def test_a_wrong_table_is_told(project: pathlib.Path, text: str, said: str) -> N
     file.write_text(f"{file.read_text()}\n[tool.fuzzfarm.nightly]\n{text}\n", encoding="utf-8")
     with pytest.raises(FarmError, match=said):
         settings()
+
+
+def test_each_cluster_of_the_project_has_its_own_jobs(project: pathlib.Path) -> None:
+    with (project / "pyproject.toml").open("a", encoding="utf-8") as file:
+        file.write("\n[tool.fuzzfarm.clusters.store]\n")
+        file.write('command = ["redis-server"]\nclient = "resp://{address}:6379"\n')
+        file.write('promises = ["durable"]\n')
+    jobs = {job.select: job.minutes for job in plan(discover(), Settings())}
+    assert jobs["cluster@store",] == 5.0
+    assert jobs["cluster:scenarios@cluster://store",] is None
