@@ -160,7 +160,8 @@ def _add_file(needs: Needs, path: pathlib.Path, project: pathlib.Path) -> None:
 
 def _files_named(words: Sequence[str], folder: pathlib.Path) -> list[pathlib.Path]:
     paths = (absolute(folder / word) for word in words)
-    return [it for it in paths if it.is_relative_to(folder) and os.path.isfile(it)]  # noqa: PTH113 - never raises
+    # Unlike pathlib, os.path accepts a word that is too long for a file's name.
+    return [*filter(os.path.isfile, (it for it in paths if it.is_relative_to(folder)))]
 
 
 def _head(path: pathlib.Path) -> bytes:
