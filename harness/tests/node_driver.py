@@ -44,8 +44,8 @@ class Node:
         order = Order("run", next(self._numbers), name, self.request, weights, 0.2, 3600.0)
         return messages.encode_order(dataclasses.replace(order, **fields))
 
-    def send(self, message):
-        reply = entry.call("slice", message, folder=str(self.folder), cores=self.cores)
+    def send(self, message, **more):
+        reply = entry.call("slice", message, folder=str(self.folder), cores=self.cores, **more)
         header, parts = messages.decode(reply)
         if "error" in header:
             raise NodeError(header["error"])

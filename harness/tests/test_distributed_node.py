@@ -117,6 +117,15 @@ def test_a_finite_job_is_reported_complete_and_the_node_takes_another(new_node):
     assert [event["job"] for event in node.said("JobFinished")] == [A, B]
 
 
+def test_a_cancelled_slice_ends_the_session_without_waiting_for_the_lease(new_node):
+    node = new_node("many0")
+    node.work_until({A: 1}, lambda: node.has_fuzzed(A))
+    with pytest.raises(NodeError, match="cancelled"):
+        node.send(node.order({A: 1}, slice_s=10 * LIMIT_S), is_cancelled=lambda: True)
+    wait_for(lambda: not node.workspace.exists())
+    assert node.farm.children() == []
+
+
 def test_errors_come_back_as_one_line(new_node, tmp_path):
     node = new_node("no-such-target")
     with pytest.raises(NodeError, match="no-such-target"):

@@ -37,7 +37,9 @@ def run(handler, message):
         from fuzzfarm.harness.cluster.node.entry import call
         folder = os.path.join(worker.local_directory, "fuzzfarm")
         os.makedirs(folder, 0o700, exist_ok=True)
-        return call(handler, message, folder=folder, cores=worker.state.nthreads)
+        task = worker.state.tasks[worker.get_current_task()]
+        cores, is_cancelled = worker.state.nthreads, lambda: task.state == "cancelled"
+        return call(handler, message, folder=folder, cores=cores, is_cancelled=is_cancelled)
     except BaseException as error:
         text = f"{type(error).__name__}: {error}"
         if isinstance(error, ImportError):

@@ -6,6 +6,7 @@ It runs in a thread of the dask worker, so it imports little and leaves the work
 from __future__ import annotations
 
 import traceback
+from collections.abc import Callable
 
 from fuzzfarm.harness.cluster.messages import NodeError, encode
 from fuzzfarm.targets.support.errors import FarmError
@@ -14,13 +15,21 @@ SLICE = "slice"
 """The handler that answers an `Order` with a `Report`."""
 
 
-def call(handler: str, message: bytes, *, folder: str, cores: int) -> bytes:
+def call(
+    handler: str,
+    message: bytes,
+    *,
+    folder: str,
+    cores: int,
+    is_cancelled: Callable[[], bool] = lambda: False,
+) -> bytes:
     """Pass a message to a handler, and return a message with its reply or with an error.
 
     `folder` is private to this dask worker, and `cores` is its number of threads.
+    `is_cancelled` returns whether dask has cancelled the task, as it does when its client is gone.
     """
     try:
-        return encode({}, [_handle(handler, message, folder, cores)])
+        return encode({}, [_handle(handler, message, folder, cores, is_cancelled)])
     except Exception as error:  # dask would pickle it, and the coordinator unpickles nothing
         return encode({"error": explain(error)})
 
@@ -34,11 +43,13 @@ def explain(error: Exception) -> str:
     return " ".join(text.split())
 
 
-def _handle(handler: str, message: bytes, folder: str, cores: int) -> bytes:
+def _handle(
+    handler: str, message: bytes, folder: str, cores: int, is_cancelled: Callable[[], bool]
+) -> bytes:
     if handler == SLICE:
         from fuzzfarm.harness.cluster.node import links
 
-        return links.answer(message, folder, cores)
+        return links.answer(message, folder, cores, is_cancelled)
     from fuzzfarm.harness.cluster.project.handlers import HANDLERS
 
     if handler not in HANDLERS:

@@ -5,11 +5,13 @@ from __future__ import annotations
 import contextlib
 import json
 import os
+import select
 import socket
 import subprocess
 import sys
 import threading
 import time
+from collections.abc import Callable
 from typing import Final
 
 from fuzzfarm.harness import early_start
@@ -21,6 +23,7 @@ REPLY_S: Final = 60.0
 """The time that a session may take for a report, in addition to the slice."""
 REMEMBER_S: Final = 60.0
 """The time after the end of a session in which its last report can be requested again."""
+CANCEL_CHECK_MS: Final = 200
 _PROGRAM: Final = """\
 import sys
 if (root := sys.argv.pop(1)) not in sys.path:
@@ -32,7 +35,7 @@ _links: dict[tuple[str, str, str], _Link] = {}
 _lock = threading.Lock()
 
 
-def answer(message: bytes, folder: str, cores: int) -> bytes:
+def answer(message: bytes, folder: str, cores: int, is_cancelled: Callable[[], bool]) -> bytes:
     """Return the report for an order. Raise NodeError if the run cannot continue on this node."""
     order = decode_order(message)
     key = (folder, order.run, order.workspace)
@@ -42,7 +45,7 @@ def answer(message: bytes, folder: str, cores: int) -> bytes:
             _links[key] = _Link(folder, order.workspace, cores)
             threading.Thread(target=_forget, args=(key, _links[key]), daemon=True).start()
         link = _links[key]
-    header, parts = decode(link.exchange(order, message))
+    header, parts = decode(link.exchange(order, message, is_cancelled))
     if "error" in header:
         raise NodeError(header["error"])
     return parts[0]
@@ -84,26 +87,38 @@ class _Link:
         """Whether the session has ended, and its first order is not the one to be repeated."""
         return self._number > 0 and self.process.returncode is not None
 
-    def exchange(self, order: Order, message: bytes) -> bytes:
+    def exchange(self, order: Order, message: bytes, is_cancelled: Callable[[], bool]) -> bytes:
         """Return the session's reply to an order, or its earlier reply to the same order."""
         with self._lock:
             if order.number < self._number:
                 raise NodeError(f"order {order.number} came after order {self._number}")
             if order.number > self._number:
-                self._reply = self._ask(message, order.slice_s + REPLY_S)
+                self._reply = self._ask(message, order.slice_s + REPLY_S, is_cancelled)
                 self._number = order.number
             return self._reply
 
-    def _ask(self, message: bytes, timeout_s: float) -> bytes:
+    def _ask(self, message: bytes, timeout_s: float, is_cancelled: Callable[[], bool]) -> bytes:
         try:
             self._socket.settimeout(timeout_s)
             frames.send(self._socket, message)
+            self._await_reply(timeout_s, is_cancelled)
             return frames.receive(self._socket)
         except TimeoutError as error:
             self.process.kill()  # the supervisor stops when its parent is gone
             raise NodeError(f"its session did not reply within {timeout_s:.0f} s") from error
         except OSError as error:
             raise NodeError(self._cause()) from error
+
+    def _await_reply(self, timeout_s: float, is_cancelled: Callable[[], bool]) -> None:
+        """Wait until the reply begins. End the session if nobody wants the reply any more."""
+        poller, end_s = select.poll(), time.monotonic() + timeout_s
+        poller.register(self._socket, select.POLLIN)
+        while not poller.poll(CANCEL_CHECK_MS):
+            if is_cancelled():
+                self.process.terminate()
+                raise NodeError("its task was cancelled")
+            if time.monotonic() > end_s:
+                raise TimeoutError
 
     def _cause(self) -> str:
         """Return the reason why the session takes no more orders."""
