@@ -6,6 +6,8 @@ import dataclasses
 from collections.abc import Iterator, Sequence
 from typing import Final
 
+from fuzzfarm.harness.cluster.messages import SLICE_S
+
 MOST_CORES: Final = 0.5
 MOST_MIB: Final = 1e9 / (1 << 20)
 MOST_GROWTH: Final = 1.5
@@ -34,6 +36,11 @@ class Load:
     """The length of the event log, without the event for each node that joins."""
 
     @property
+    def needed_cores(self) -> float:
+        """The coordinator's cores if all slices are on time, which they are not under load."""
+        return max(self.cores, self.slice_ms / 1000 * self.nodes / SLICE_S)
+
+    @property
     def traffic_per_s(self) -> float:
         """The traffic of an average node in both directions."""
         return self.sent_per_s + self.received_per_s
@@ -44,6 +51,7 @@ _ROWS: Final = (
     ("slices", "slices", ",d"),
     ("coordinator: cores", "cores", ".3f"),
     ("coordinator: CPU ms per slice", "slice_ms", ".1f"),
+    ("coordinator: cores if on time", "needed_cores", ".3f"),
     ("coordinator: peak MiB", "memory_mib", ".0f"),
     ("scheduler: cores", "scheduler_cores", ".3f"),
     ("bytes/s to a node", "sent_per_s", ",.0f"),
@@ -65,8 +73,8 @@ def misses(loads: Sequence[Load]) -> Iterator[str]:
     """Yield a line for each goal that a run has missed."""
     smallest = min(loads, key=lambda load: load.nodes)
     for load in loads:
-        if load.cores >= MOST_CORES:
-            yield f"{load.nodes} nodes: the coordinator used half a core or more"
+        if load.needed_cores >= MOST_CORES:
+            yield f"{load.nodes} nodes: the coordinator needs half a core or more"
         if load.memory_mib >= MOST_MIB:
             yield f"{load.nodes} nodes: the coordinator used 1 GB or more"
         if load.traffic_per_s > MOST_GROWTH * smallest.traffic_per_s:
