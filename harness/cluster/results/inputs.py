@@ -126,6 +126,11 @@ class Inputs:
         """Return the number of inputs in the user's corpus of a job."""
         return len(self._of_job[job].inputs)
 
+    def under_review(self) -> int:
+        """Return the number of inputs in the user's corpora that wait for a verdict."""
+        known = (it for corpus in self._corpora.values() for it in corpus.inputs.values())
+        return sum(not it.is_listed for it in known)
+
     def take(self, node: int, packed: bytes) -> list[str]:
         """Store the inputs in a node's pack, act on its verdicts, and return the problems."""
         problems: dict[str, None] = {}

@@ -31,6 +31,8 @@ MAX_LINES: Final = 100_000
 """The most event lines that are read from one report."""
 MAX_MESSAGES: Final = 500
 """The most distinct notices, omissions and blocked attempts that a run reports."""
+MANY_UNREVIEWED: Final = 1000
+"""The number of inputs without a verdict at the end of a run that is worth a notice."""
 _LANE: Final = re.compile(r"(.*?)(#\d{1,4})?", re.DOTALL)
 _IGNORED: Final = re.compile(r'"event": "(?:InputKept|CrashTold)"')
 """The events that the coordinator derives from the user's state directory instead."""
@@ -135,6 +137,12 @@ class Merger:
         for job, claim in missing:
             text = f"a node found a crash whose input did not arrive: {claim.title}"
             merged += self._once(text, job, Noticed(text))
+        if (unreviewed := self._hub.inputs.under_review()) >= MANY_UNREVIEWED:
+            text = (
+                f"{unreviewed:,} inputs were still under review, and most may be redundant: "
+                "`fuzz corpus prune` removes those"
+            )
+            merged.append((None, Noticed(text)))
         merged += self._final_results()
         is_cut_short = reason in ("interrupted", "full", "surroundings") or "broke" in reason
         unhealthy = {} if is_cut_short else dict(self._unhealthy())
