@@ -27,8 +27,8 @@ def main() -> None:
     nodes: dict[str, SimulatedNode] = {}
     numbers = itertools.count()
 
-    def call(handler: str, message: bytes, *, folder: str, cores: int) -> bytes:
-        del handler, cores  # the only calls are slices
+    def call(handler: str, message: bytes, *, folder: str, **_options: object) -> bytes:
+        del handler  # the only calls are slices
         began_s, order = time.monotonic(), messages.decode_order(message)
         if folder not in nodes:
             nodes[folder] = SimulatedNode(recorded, os.getpid() * NODES_PER_PROCESS + next(numbers))
