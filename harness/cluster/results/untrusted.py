@@ -9,7 +9,7 @@ import typing
 from collections.abc import Callable
 from typing import Any, Final
 
-from fuzzfarm.harness.runs.events import Event, Said, from_json
+from fuzzfarm.harness.runs.events import KINDS, Said, from_json
 from fuzzfarm.targets.support.escaping import for_terminal
 from fuzzfarm.targets.toolkit.remarks import Rejection
 
@@ -48,13 +48,15 @@ def parse(line: str, translate: Clean) -> Said:
         return printable(translate(text[: 2 * MAX_TEXT]))
 
     kind = type(said.event)
-    values = (check(it, clean) for check, it in zip(_checks(kind), said.event, strict=True))
+    values = (
+        check(it, clean) for check, it in zip(_checks(kind.__name__), said.event, strict=True)
+    )
     return said._replace(event=kind(*values))
 
 
 @functools.cache
-def _checks(kind: type[Event]) -> list[_Check]:
-    return [_check_of(hint) for hint in typing.get_type_hints(kind).values()]
+def _checks(kind: str) -> list[_Check]:
+    return [_check_of(hint) for hint in typing.get_type_hints(KINDS[kind]).values()]
 
 
 def _check_of(hint: Any) -> _Check:
