@@ -140,6 +140,8 @@ class Farm:
     project: pathlib.Path
     variables: dict[str, str] = dataclasses.field(default_factory=dict, hash=False, kw_only=True)
     """Additional environment variables for all commands."""
+    prefix: tuple[str, ...] = dataclasses.field(default=(), kw_only=True)
+    """A command that runs each command, for example in other namespaces."""
 
     def start(self, *arguments: str, room: str = "harness") -> subprocess.Popen[str]:
         """`fuzz arguments…` (or a room's own command), running; its process group is its own.
@@ -149,7 +151,7 @@ class Farm:
         if arguments[:1] in (("run",), ("faults",)):
             arguments = (arguments[0], "--seed", str(core.global_force_seed), *arguments[1:])
         return subprocess.Popen(
-            [sys.executable, "-P", "-c", COMMAND.format(room), *arguments],
+            [*self.prefix, sys.executable, "-P", "-c", COMMAND.format(room), *arguments],
             cwd=self.project,
             env={
                 "PATH": os.environ["PATH"],
