@@ -205,8 +205,8 @@ def test_damaged_findings_never_raise(cluster):
     put(cluster.node("a"), b"x")
     cluster.crash(cluster.node("a"))
     findings = cluster.nodes["a"].give()
-    for at in range(0, len(findings), 7):
-        assert cluster.hub.take("a", findings[: at + 1])
+    for at in range(1, len(findings), 7):
+        assert cluster.hub.take("a", findings[:at])
         cluster.hub.take("a", findings[:at] + b"7" + findings[at + 1 :])
 
 
