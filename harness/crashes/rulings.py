@@ -60,17 +60,30 @@ class Split:
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
+class Ungrouped:
+    """The decision that `crash` has a cause of its own, so that it belongs to no group."""
+
+    crash: str
+    reason: str = ""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
 class Rulings:
     """All triage decisions about the crashes of one target."""
 
     accepted: tuple[Accepted, ...] = ()
     merged: tuple[Merged, ...] = ()
     split: tuple[Split, ...] = ()
+    ungrouped: tuple[Ungrouped, ...] = ()
 
     def acceptance(self, crash: Crash) -> Accepted | None:
         """Return the decision that accepts this crash, or None if it is not accepted."""
         names = {crash.id, *crash.aliases}
         return next((item for item in self.accepted if item.crash in names), None)
+
+    def keeps_apart(self, crash: Crash) -> bool:
+        """Return whether a user took this crash out of its group."""
+        return any(item.crash in (crash.id, *crash.aliases) for item in self.ungrouped)
 
     def ruled(self, crash: Crash) -> Crash:
         """Return the crash under the ID that the decisions give it.
@@ -146,6 +159,7 @@ def read(folder: pathlib.Path) -> Rulings:
             accepted=tuple(Accepted(**_checked(item)) for item in record["accepted"]),
             merged=tuple(Merged(**_checked(item)) for item in record["merged"]),
             split=tuple(Split(**_checked(item)) for item in record["split"]),
+            ungrouped=tuple(Ungrouped(**_checked(item)) for item in record.get("ungrouped", ())),
         )
     except FileNotFoundError:
         return NONE
@@ -181,6 +195,8 @@ def write(folder: pathlib.Path, rulings: Rulings) -> pathlib.Path:
         "merged": _records(rulings.merged),
         "split": _records(rulings.split),
     }
+    if rulings.ungrouped:  # the key is optional, so that format 1 covers files with and without it
+        record["ungrouped"] = _records(rulings.ungrouped)
     text = json.dumps(record, indent=2, ensure_ascii=False)
     path = folder / FILE
     write_atomic(path, f"{text}\n".encode("utf-8", "backslashreplace"))

@@ -1,0 +1,1 @@
+"""Groups crashes by their probable cause."""
