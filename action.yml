@@ -31,6 +31,9 @@ inputs:
   issues:
     description: "In mode `hunt`, also file issues for new crashes and close the issues of fixed bugs. This needs the `issues: write` permission."
     default: "false"
+  max-issues:
+    description: Create at most this many issues in one run, for the most severe groups of crashes. Later runs file the rest.
+    default: "10"
   public-key:
     description: In a public repository, encrypt private crashes to this age public key, so that you can download them. See docs/private-crashes.md.
     default: ""
@@ -117,6 +120,7 @@ runs:
         FUZZFARM_INSTALL: ${{ inputs.install }}
         FUZZFARM_CORPUS: ${{ inputs.corpus }}
         FUZZFARM_NAME: ${{ inputs.name }}
+        FUZZFARM_MAX_ISSUES: ${{ inputs.max-issues }}
         FUZZFARM_EARLIER: ${{ steps.lookup.outputs.earlier }}
         FUZZFARM_PUBLIC_KEY: ${{ inputs.public-key }}
         FUZZFARM_REPOSITORY_PRIVATE: ${{ steps.lookup.outputs.private }}
@@ -129,6 +133,7 @@ runs:
       shell: bash
       env:
         FUZZFARM_MODE: publish
+        FUZZFARM_MAX_ISSUES: ${{ inputs.max-issues }}
         FUZZFARM_NAME: ${{ inputs.name }}
         FUZZFARM_PUBLIC_KEY: ${{ inputs.public-key }}
         FUZZFARM_REPOSITORY_PRIVATE: ${{ steps.lookup.outputs.private }}

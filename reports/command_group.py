@@ -5,6 +5,7 @@ from __future__ import annotations
 import dataclasses
 import json
 import pathlib
+from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
 
 import click
@@ -12,7 +13,10 @@ import click
 from fuzzfarm.harness.commands import help_texts
 from fuzzfarm.harness.crashes.crash import Crash, to_json
 from fuzzfarm.harness.crashes.store import Problem, crashes
+from fuzzfarm.harness.grouping.groups import groups_of
 from fuzzfarm.harness.home import Home, default_root, find_home, home_option, write_atomic
+from fuzzfarm.harness.runs.events import CrashesGrouped
+from fuzzfarm.harness.runs.group_description import described
 from fuzzfarm.reports import benchmark
 from fuzzfarm.reports.aliases import Aliases
 from fuzzfarm.reports.fold import Run
@@ -122,7 +126,11 @@ def _of_run(home: Home, run: Run, form: str, option: str) -> str:
         else:
             stored[item.id] = item
     run = Aliases(stored.values()).follow(run)
-    return markdown(run, stored, option) if form == "markdown" else as_json(run, stored)
+    found = [stored[crash] for crash in run.crashes if crash in stored]
+    groups = [described(group) for group in groups_of(home, found)]
+    if form == "markdown":
+        return markdown(run, stored, option, groups)
+    return as_json(run, stored, groups)
 
 
 @reports.command("bench")
@@ -132,11 +140,12 @@ def bench(results: pathlib.Path) -> None:
     click.echo(benchmark.markdown(benchmark.read(results)), nl=False)
 
 
-def as_json(run: Run, stored: dict[str, Crash]) -> str:
+def as_json(run: Run, stored: dict[str, Crash], groups: Sequence[CrashesGrouped] = ()) -> str:
     """Return a run as JSON. The field `stored` holds the stored records of the run's crashes."""
     record = {field.name: _plain(getattr(run, field.name)) for field in dataclasses.fields(run)}
     record["wall_s"] = run.wall_s
     record["stored"] = {crash: to_json(stored[crash]) for crash in run.crashes if crash in stored}
+    record["groups"] = [{"group": group.crashes[0], **group._asdict()} for group in groups]
     return json.dumps(record, indent=1) + "\n"
 
 

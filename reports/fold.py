@@ -17,6 +17,7 @@ from fuzzfarm.harness.runs import node_counts
 from fuzzfarm.harness.runs.events import (
     AttemptBlocked,
     Compared,
+    CrashesGrouped,
     CrashFound,
     Event,
     InputKept,
@@ -176,8 +177,10 @@ def _apply(run: Run, entry: Said, number: int) -> None:
             jobs = run.crash_jobs.setdefault(event.crash, [])
             if entry.job and entry.job not in jobs:
                 jobs.append(entry.job)
-        case Compared() | TargetChosen() | NodeJoined():
-            pass  # the command itself prints why it selected each target, and which nodes it used
+        case Compared() | TargetChosen() | NodeJoined() | CrashesGrouped():
+            # The command itself prints why it selected each target, and which nodes it used.
+            # Reports group the stored crashes, whose evidence may have grown since the run.
+            pass
         case _:
             name = entry.job or "(no job)"
             _apply_to_job(run.jobs.setdefault(name, Job(name)), event)

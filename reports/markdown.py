@@ -4,26 +4,34 @@ data."""
 from __future__ import annotations
 
 import datetime
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 
 from fuzzfarm.harness.crashes.crash import Crash
-from fuzzfarm.harness.runs.events import CrashFound, JobFinished, Progress
-from fuzzfarm.harness.runs.summary import counted
+from fuzzfarm.harness.runs.events import CrashesGrouped, CrashFound, JobFinished, Progress
+from fuzzfarm.harness.runs.summary import counted, more_members
 from fuzzfarm.reports.fold import Job, Run
-from fuzzfarm.triage.markup import code, inline
+from fuzzfarm.triage.markup import code, group_items, inline
 
 NOTICES_SHOWN = 20
 
 
-def markdown(run: Run, stored: Mapping[str, Crash], home_option: str = "") -> str:
+def markdown(
+    run: Run,
+    stored: Mapping[str, Crash],
+    home_option: str = "",
+    groups: Sequence[CrashesGrouped] = (),
+) -> str:
     """Return the report.
 
-    `stored` maps IDs to crashes. `home_option` is appended to replay commands.
+    `stored` maps IDs to crashes. `home_option` is appended to replay commands. `groups` are
+    the groups of the run's stored crashes, the most severe first.
     """
-    return "\n".join(_lines(run, stored, home_option)) + "\n"
+    return "\n".join(_lines(run, stored, home_option, groups)) + "\n"
 
 
-def _lines(run: Run, stored: Mapping[str, Crash], home_option: str) -> Iterator[str]:
+def _lines(
+    run: Run, stored: Mapping[str, Crash], home_option: str, groups: Sequence[CrashesGrouped]
+) -> Iterator[str]:
     yield f"# Run {inline(run.name)}"
     yield ""
     yield from _summary(run)
@@ -39,7 +47,7 @@ def _lines(run: Run, stored: Mapping[str, Crash], home_option: str) -> Iterator[
     yield ""
     yield "## Crashes"
     yield ""
-    yield from _crashes(run, stored, home_option)
+    yield from _crashes(run, stored, home_option, groups)
     if run.notices:
         yield ""
         yield "## Notices"
@@ -149,21 +157,33 @@ def _remarks(job: Job) -> Iterator[str]:
         yield f"- {name}: a worker died from {inline(cause)}" + (f", {count}×" if count > 1 else "")
 
 
-def _crashes(run: Run, stored: Mapping[str, Crash], home_option: str) -> Iterator[str]:
+def _crashes(
+    run: Run, stored: Mapping[str, Crash], home_option: str, groups: Sequence[CrashesGrouped]
+) -> Iterator[str]:
     if not run.crashes:
         yield "The run found no crashes."
-    for found in sorted(run.crashes.values(), key=lambda found: (not found.new, found.crash)):
-        yield from _crash(found, stored.get(found.crash), run, home_option)
+    missing = run.crashes.keys() - {crash for group in groups for crash in group.crashes}
+    groups = [*groups, *(CrashesGrouped((crash,)) for crash in sorted(missing))]
+    for group in sorted(groups, key=lambda it: not any(run.crashes[c].new for c in it.crashes)):
+        first, *others = (run.crashes[crash] for crash in group.crashes)
+        yield from _crash(first, stored.get(first.crash), run, home_option)
+        if others:
+            yield f"  - {more_members([_age(found) for found in others], _age(first))}"
+            yield from (f"  {item}" for item in group_items(group))
+
+
+def _age(found: CrashFound) -> str:
+    return "new" if found.new else "known"
 
 
 def _crash(found: CrashFound, now: Crash | None, run: Run, home_option: str) -> Iterator[str]:
     jobs = run.crash_jobs
     tried = f" ({inline(found.reproduced)})" if found.reproduced else ""
-    age = "new" if found.new else "known"
     yield f"- **{inline(found.title)}**  "
     yield (
-        f"  {code(found.crash)}, {age}, {inline(found.state)}{tried}, {inline(found.kind)}, "
-        f"{found.size_bytes} bytes, in {', '.join(map(code, jobs.get(found.crash, []))) or '–'}  "
+        f"  {code(found.crash)}, {_age(found)}, {inline(found.state)}{tried}, "
+        f"{inline(found.kind)}, {found.size_bytes} bytes, "
+        f"in {', '.join(map(code, jobs.get(found.crash, []))) or '–'}  "
     )
     if former := [old for old, new in run.renamed.items() if new == found.crash]:
         yield f"  This run reported it as {', '.join(map(code, former))}.  "

@@ -7,7 +7,9 @@ text cannot end the code. Outside code, every special character is escaped.
 from __future__ import annotations
 
 import re
+from collections.abc import Iterator
 
+from fuzzfarm.harness.runs.events import CrashesGrouped
 from fuzzfarm.targets.support.escaping import without_commands
 from fuzzfarm.targets.support.masking import mask
 from fuzzfarm.triage.text import safe
@@ -46,6 +48,14 @@ def fence(text: str, language: str = "text") -> str:
     shown = COMMENT_START.sub(f"<!{JOINER}", without_commands("\n".join(lines)))
     ticks = "`" * max(3, _longest_run(shown) + 1)
     return f"{ticks}{language}\n{shown}\n{ticks}"
+
+
+def group_items(group: CrashesGrouped, *, with_members: bool = True) -> Iterator[str]:
+    """Yield the list items for a group's evidence, its suspicious lines and its other members."""
+    yield from (f"- evidence: {code(sentence)}" for sentence in group.evidence)
+    yield from (f"- suspicious: {code(line)}" for line in group.suspicious)
+    if with_members:
+        yield f"- other crashes: {', '.join(map(code, group.crashes[1:]))}"
 
 
 def _longest_run(text: str) -> int:

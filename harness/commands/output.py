@@ -18,7 +18,7 @@ def sinks(
     as_json: bool, junit: pathlib.Path | None, console: Callable[[], Sink] | None = None
 ) -> list[Callable[[], Sink]]:
     """Return the factories of the requested sinks. `console` replaces the usual console."""
-    makers: list[Callable[[], Sink]] = [_JsonLines if as_json else console or _console]
+    makers: list[Callable[[], Sink]] = [_JsonLines if as_json else console or run_console]
     return makers if junit is None else [*makers, lambda: _junit(junit)]
 
 
@@ -28,10 +28,11 @@ def _junit(path: pathlib.Path) -> Sink:
     return Junit(path)
 
 
-def _console() -> Sink:
+def run_console(*, every_crash: bool = False) -> Sink:
+    """Return the console of `fuzz run`. With `every_crash`, its summary has no groups."""
     from fuzzfarm.harness.runs.console import Console
 
-    return Console()
+    return Console(every_crash=every_crash)
 
 
 class _JsonLines:

@@ -14,7 +14,7 @@ from fuzzfarm.harness import completion
 from fuzzfarm.harness.commands import help_texts, libfuzzer_flags
 from fuzzfarm.harness.commands.cluster_options import cluster_options
 from fuzzfarm.harness.commands.interrupted import summarized
-from fuzzfarm.harness.commands.output import sinks
+from fuzzfarm.harness.commands.output import run_console, sinks
 from fuzzfarm.harness.commands.sandbox_option import sandbox_argument
 from fuzzfarm.harness.durations import MINUTES, SECONDS
 from fuzzfarm.harness.runs.execution import execute
@@ -56,6 +56,7 @@ FORMAT = "Generate a function's input with a built-in grammar, such as json, tom
 ROOT = "Report input that makes a function or harness open a path outside DIR. Can be repeated."
 NO_DETECT = "Turn off an injection detector: shell, eval, pickle, path or all. Can be repeated."
 FAULT = "Inject the bug NAME into the target's reference implementation, to test the fuzzer."
+ALL = "List every crash in the summary, instead of one for each group."
 METRICS = "Serve Prometheus metrics on 127.0.0.1:PORT during the run."
 
 
@@ -85,6 +86,7 @@ METRICS = "Serve Prometheus metrics on 127.0.0.1:PORT during the run."
 @click.option("--home", type=pathlib.Path, metavar="DIR", help=help_texts.HOME)
 @click.option("--yes", "consent", is_flag=True, help=YES)
 @click.option("--json", "as_json", is_flag=True, help=help_texts.JSON_EVENTS)
+@click.option("--all", "every_crash", is_flag=True, help=ALL)
 @click.option("--junit", type=pathlib.Path, metavar="FILE", help=help_texts.JUNIT)
 @click.option("--fail-on", default="new,regressed", show_default=True, metavar="KINDS", help=FAIL)
 @click.option("--metrics-port", type=click.IntRange(1, 65535), metavar="PORT", help=METRICS)
@@ -93,7 +95,12 @@ METRICS = "Serve Prometheus metrics on 127.0.0.1:PORT during the run."
 @python_option
 @summarized(sinks)
 def command(
-    as_json: bool, junit: pathlib.Path | None, metrics_port: int | None, fail_on: str, **fields: Any
+    as_json: bool,
+    every_crash: bool,
+    junit: pathlib.Path | None,
+    metrics_port: int | None,
+    fail_on: str,
+    **fields: Any,
 ) -> int:
     """Fuzz targets, harnesses, functions or Hypothesis tests.
 
@@ -110,7 +117,8 @@ def command(
     line = shlex.join(["fuzz", *sys.argv[1:]])
 
     def outputs() -> list[Callable[[], Sink]]:
-        return sinks(as_json, junit) + _metrics(metrics_port)
+        chosen = sinks(as_json, junit, lambda: run_console(every_crash=every_crash))
+        return chosen + _metrics(metrics_port)
 
     if request.cluster is not None:
         from fuzzfarm.harness.cluster.coordinator.running import execute_on_cluster

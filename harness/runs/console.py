@@ -45,7 +45,8 @@ _TERMINAL_VARIABLES: Final = ("FORCE_COLOR", "TTY_COMPATIBLE")
 class Console:
     """The event sink that writes to the console. It closes the live table at `RunFinished`."""
 
-    def __init__(self) -> None:
+    def __init__(self, *, every_crash: bool = False) -> None:
+        self._every_crash = every_crash
         self._screen: Screen | None = None
         self._heard = Heard()
         self._progress: dict[str, Progress] = {}
@@ -167,7 +168,7 @@ class Console:
     def _summary(self, run: RunFinished) -> None:
         heard = self._heard
         heard.tests = together(heard.tests)
-        *lines, last = summary(heard, run, self._idle(run))
+        *lines, last = summary(heard, run, self._idle(run), every_crash=self._every_crash)
         for line in (*lines, *([self._nodes.summary()] if self._nodes else []), last):
             sys.stdout.write(line + "\n")
         sys.stdout.flush()

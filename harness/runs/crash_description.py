@@ -41,7 +41,7 @@ def told(crash: Crash, job: Job, suffix: str = "") -> CrashTold:
     """
     example = crash.example
     frame = blamed(example.failure, example.own)
-    location = f"{_short(frame.file)}:{frame.line}" if frame and frame.file else ""
+    location = f"{short_path(frame.file)}:{frame.line}" if frame and frame.file else ""
     package = job.selected.subject.package
     is_bytes = not job.usual_engine.inputs.is_choices
     of_cluster = evidence.brief(example.failure.text)
@@ -72,7 +72,7 @@ def _checked_at(failure: Failure) -> str:
     frames = [it for it in failure.frames if not it.module.startswith(_MACHINERY)]
     if failure.kind != "oracle" or not frames:
         return ""
-    return f"{_short(frames[-1].file)}:{frames[-1].line}"
+    return f"{short_path(frames[-1].file)}:{frames[-1].line}"
 
 
 def _details(failure: Failure, title: str) -> tuple[str, ...]:
@@ -153,7 +153,7 @@ def _before(crash: Crash, is_bytes: bool) -> tuple[str, ...]:
     return (f"{len(inputs)} other test case{'' if len(inputs) == 1 else 's'}",)
 
 
-def _short(file: str) -> str:
+def short_path(file: str) -> str:
     """Return a file's path relative to the working directory or to `site-packages`."""
     path = pathlib.Path(file)
     if path.is_relative_to(pathlib.Path.cwd()):

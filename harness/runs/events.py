@@ -169,6 +169,20 @@ class CrashTold(NamedTuple):
     """The `file:line` of the check that raised a violation, if no code of the subject failed."""
 
 
+class CrashesGrouped(NamedTuple):
+    """Crashes of the run that probably have one cause, with the simplest first.
+
+    A run with several crashes ends with one such event for each group, the most severe first.
+    `evidence` has sentences, and `suspicious` has lines of the subject as `file:line: code`. Both
+    are empty for a group of one crash.
+    """
+
+    crashes: tuple[str, ...]
+    severity: str = ""
+    evidence: tuple[str, ...] = ()
+    suspicious: tuple[str, ...] = ()
+
+
 class WorkerDied(NamedTuple):
     """The unexpected end of a worker process. `cause` names the signal or the exit code."""
 
@@ -315,6 +329,7 @@ Event = (
     | InputKept
     | CrashFound
     | CrashTold
+    | CrashesGrouped
     | WorkerDied
     | Noticed
     | AttemptBlocked

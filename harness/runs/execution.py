@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import shutil
 import time
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING
 
 from fuzzfarm.harness import signals
@@ -44,7 +44,10 @@ def execute(
 
         _require_known(plan, places.close)
         supervisor = Supervisor(plan.home, places, plan.options, stop, steering)
-        return _publish(plan, supervisor.events(), stop, sinks, opening)
+        events = supervisor.events()
+        if steering is None:  # the coordinator groups the crashes of all nodes
+            events = _with_groups(plan, events)
+        return _publish(plan, events, stop, sinks, opening)
 
     return _as_run(plan, supervise)
 
@@ -59,7 +62,7 @@ def execute_elsewhere(
 
     def relay(stop: Stop) -> int:
         _require_known(plan, lambda: None)
-        return _publish(plan, events(stop), stop, sinks, opening)
+        return _publish(plan, _with_groups(plan, events(stop)), stop, sinks, opening)
 
     return _as_run(plan, relay)
 
@@ -93,6 +96,21 @@ def _require_known(plan: Plan, abandon: Callable[[], None]) -> None:
         abandon()
         shutil.rmtree(plan.home.run(plan.options.run), ignore_errors=True)
         raise
+
+
+def _with_groups(plan: Plan, events: Iterable[Said]) -> Iterator[Said]:
+    """Yield the events of a run, with the groups of its crashes before the last one."""
+    from fuzzfarm.harness.runs.events import RunFinished
+
+    for said in events:
+        end = said.event
+        if isinstance(end, RunFinished) and (
+            len({*end.new_crashes, *end.known_crashes, *end.flaky_crashes}) > 1
+        ):
+            from fuzzfarm.harness.runs.group_description import of_run
+
+            yield from (said._replace(event=group) for group in of_run(plan.home, end))
+        yield said
 
 
 def _publish(

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
 from fuzzfarm.harness.runs import blocked, rejections
@@ -12,6 +12,7 @@ from fuzzfarm.harness.runs.crash_description import lines
 from fuzzfarm.harness.runs.events import (
     PRIVATE,
     AttemptBlocked,
+    CrashesGrouped,
     CrashFound,
     CrashTold,
     Event,
@@ -26,7 +27,11 @@ from fuzzfarm.harness.runs.events import (
 from fuzzfarm.harness.runs.omissions import Omissions
 
 WHOLE: Final = 5
-"""The number of crashes that are shown with location and input. Further ones get one line each."""
+"""The number of groups that are shown with location and input. Further ones get one line each."""
+LISTED: Final = 25
+"""The number of groups that are shown at all, unless the user asks for every crash."""
+BRIEF: Final = 3
+"""The number of sentences of evidence, and of suspicious lines, in a summary or a list."""
 MANY_EXECUTIONS = 10_000
 """The count from which a missing estimate means that the engine takes no samples."""
 LIKELY: Final = 0.995
@@ -42,6 +47,7 @@ class Heard:
     crashes: Counter[str] = dataclasses.field(default_factory=Counter)
     """The number of crashes that each job found."""
     told: dict[str, CrashTold] = dataclasses.field(default_factory=dict)
+    groups: list[CrashesGrouped] = dataclasses.field(default_factory=list)
     refused: dict[str, str] = dataclasses.field(default_factory=dict)
     deaths: dict[str, int] = dataclasses.field(default_factory=dict)
     references: set[str] = dataclasses.field(default_factory=set)
@@ -62,6 +68,8 @@ class Heard:
                 self.found[found.crash] = found
             case CrashTold() as told:
                 self.told[told.crash] = told
+            case CrashesGrouped() as group:
+                self.groups.append(group)
             case AttemptBlocked() as attempt:
                 self.blocked.append((job, attempt))
             case LeftOut(kind=kind, names=names, reason=reason):
@@ -83,9 +91,11 @@ class Heard:
         return {job.partition("#")[0]: message for job, message in self.refused.items()}
 
 
-def summary(heard: Heard, run: RunFinished, idle: str = "") -> Iterator[str]:
+def summary(
+    heard: Heard, run: RunFinished, idle: str = "", *, every_crash: bool = False
+) -> Iterator[str]:
     """Yield the lines of the summary. `idle` is an optional line about jobs that never started."""
-    yield from crashes(heard, run)
+    yield from crashes(heard, run, every_crash=every_crash)
     yield from blocked_attempts(heard)
     yield from _tests(heard.tests)
     for job, end in heard.finished.items():
@@ -157,26 +167,90 @@ def slowest(slowest_s: float) -> str:
     return f"{slowest_s * 1000:.0f} ms" if slowest_s else "< 40 ms"
 
 
-def _state(found: CrashFound) -> str:
+def _age(found: CrashFound) -> str:
     age = "new" if found.new else "accepted" if found.accepted else "known"
-    age = "regressed" if found.regressed else age
+    return "regressed" if found.regressed else age
+
+
+def _state(found: CrashFound) -> str:
     replays = f" (reproduced {found.reproduced})" if found.reproduced else ""
-    return f"{age}, {found.state}{replays}"
+    return f"{_age(found)}, {found.state}{replays}"
 
 
-def crashes(heard: Heard, run: RunFinished) -> Iterator[str]:
-    """Yield the lines that describe the crashes, starting with new and regressed ones."""
-    rest = [crash for crash in run.known_crashes if crash not in run.regressed_crashes]
-    order = (*run.new_crashes, *run.regressed_crashes, *rest, *run.flaky_crashes)
-    known = [crash for crash in order if crash in heard.found]
-    for number, crash in enumerate(known):
-        found = heard.found[crash]
-        if number < WHOLE and crash in heard.told:
-            yield from lines(heard.told[crash], _state(found))
+def crashes(heard: Heard, run: RunFinished, *, every_crash: bool = False) -> Iterator[str]:
+    """Yield the lines that describe the groups of crashes, or else every crash."""
+    groups = _ranked(heard, run)
+    total = sum(len(group.crashes) for group in groups)
+    if every_crash:
+        groups = [CrashesGrouped((crash,)) for group in groups for crash in group.crashes]
+    shown = groups if every_crash else groups[:LISTED]
+    for number, group in enumerate(shown):
+        first, *others = (heard.found[crash] for crash in group.crashes)
+        if number < WHOLE and first.crash in heard.told:
+            *description, replay = lines(heard.told[first.crash], _state(first))
+            yield from description
+            if others:
+                yield f"  {_others(first, others)}"
+                yield from (f"    {line}" for line in evidence_lines(group, BRIEF))
+            yield replay
         else:
-            yield crash_line(found)
-    if known:
+            yield crash_line(first)
+            if others:
+                yield f"  {_others(first, others)}"
+    if len(shown) < total:
+        first = heard.found[groups[0].crashes[0]]
+        option = first.replay.partition(first.crash)[2]
+        left = len(groups) - len(shown)
+        hidden = f", of which the last {left:,} are not shown" if left else ""
+        yield (
+            f"{total:,} crashes in {counted(len(groups), 'group')}{hidden}; "
+            f"`triage list --all{option}` lists every crash"
+        )
+    if groups:
         yield ""
+
+
+def _ranked(heard: Heard, run: RunFinished) -> list[CrashesGrouped]:
+    """Return the groups with new or regressed crashes, then known ones, then flaky ones.
+
+    Each part keeps the order by severity. A crash that no event has grouped is a group of its own.
+    """
+    ranks = dict.fromkeys((*run.new_crashes, *run.regressed_crashes), 0)
+    for rank, names in enumerate((run.known_crashes, run.flaky_crashes), 1):
+        ranks |= {crash: rank for crash in names if crash not in ranks}
+    left = {crash for crash in ranks if crash in heard.found}
+    groups = []
+    for group in (*heard.groups, *(CrashesGrouped((crash,)) for crash in ranks)):
+        if members := tuple(crash for crash in group.crashes if crash in left):
+            left.difference_update(members)
+            groups.append(group._replace(crashes=members))
+    return sorted(groups, key=lambda group: min(map(ranks.__getitem__, group.crashes)))
+
+
+def _others(first: CrashFound, others: Sequence[CrashFound]) -> str:
+    """Count the other members of a group. If `first` is known, name one that is not."""
+    text = more_members([_age(found) for found in others], _age(first))
+    urgent = [found for found in (first, *others) if found.new or found.regressed]
+    if urgent and urgent[0] is not first:
+        return f"{text}, such as the {_age(urgent[0])} {urgent[0].crash}"
+    return text
+
+
+def more_members(states: Sequence[str], usual: str) -> str:
+    """Count the other members of a group, and their states unless all have the `usual` one.
+
+    >>> more_members(["new", "known", "new"], "new")
+    'and 3 more crashes with the same probable cause (2 new, 1 known)'
+    """
+    text = f"and {counted(len(states), 'more crash', 'es')} with the same probable cause"
+    counts = ", ".join(f"{count:,} {state}" for state, count in Counter(states).most_common())
+    return text if set(states) == {usual} else f"{text} ({counts})"
+
+
+def evidence_lines(group: CrashesGrouped, most: int | None = None) -> Iterator[str]:
+    """Yield a group's evidence and its suspicious lines, at most `most` of each."""
+    yield from group.evidence[:most]
+    yield from (f"suspicious: {line}" for line in group.suspicious[:most])
 
 
 def blocked_attempts(heard: Heard) -> Iterator[str]:

@@ -46,6 +46,8 @@ class Asked:
     """A shell command that installs the project, or empty to detect how to install it."""
     requirements: tuple[str, ...] = ()
     """Requirements to install in addition to the project."""
+    max_issues: int | None = None
+    """The most issues to create in this run, or None for the default of `triage file`."""
 
     @property
     def home(self) -> pathlib.Path:
@@ -104,6 +106,7 @@ def read(environment: Mapping[str, str]) -> Asked:
         python=given("PYTHON_VERSION"),
         install=given("INSTALL"),
         requirements=tuple(given("WITH").split()),
+        max_issues=_max_issues(given("MAX_ISSUES")),
     )
 
 
@@ -119,6 +122,12 @@ def within_job_limit(
         "hosted job after 6 hours: use several jobs or a self-hosted runner"
     )
     return dataclasses.replace(asked, minutes=longest)
+
+
+def _max_issues(text: str) -> int | None:
+    if text and not (text.isascii() and text.isdigit() and len(text) < 10):
+        raise FarmError(f"invalid max-issues input {text!r}: give a whole number, such as 10")
+    return int(text) if text else None
 
 
 def _minutes(text: str) -> float | None:

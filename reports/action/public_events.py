@@ -80,9 +80,16 @@ def screen(entries: Sequence[Said], public: Collection[str]) -> PublicLog:
 def _screened(
     entries: Sequence[Said], public: Collection[str], is_affected: Callable[[str | None], bool]
 ) -> Iterator[Said]:
+    near_private = {
+        entry.event.crash
+        for entry in entries
+        if isinstance(entry.event, events.CrashFound) and is_affected(entry.job)
+    }
     for entry in _without_hosts(entries):
         event: Event | None = entry.event
-        if isinstance(event, events.CrashFound) and event.crash not in public:
+        if isinstance(event, events.CrashesGrouped):
+            event = _public_part(event, public, near_private)
+        elif isinstance(event, events.CrashFound) and event.crash not in public:
             event = event._replace(kind=events.PRIVATE, title=TITLE, size_bytes=0)
         elif isinstance(event, events.CrashTold) and event.crash not in public:
             event = None
@@ -90,6 +97,19 @@ def _screened(
             event = _without_text(entry.event)
         if event is not None:
             yield entry._replace(event=event)
+
+
+def _public_part(
+    group: events.CrashesGrouped, public: Collection[str], near_private: Collection[str]
+) -> events.CrashesGrouped | None:
+    """Return a group without its private members, or None if it has no others.
+
+    The evidence is dropped if a private crash may have shaped it, even one outside the group.
+    """
+    members = tuple(crash for crash in group.crashes if crash in public)
+    if members == group.crashes and not any(crash in near_private for crash in members):
+        return group
+    return events.CrashesGrouped(members) if members else None
 
 
 def _without_hosts(entries: Sequence[Said]) -> Iterator[Said]:

@@ -74,6 +74,7 @@ def _file_issues(asked: Asked, home: Home, environment: Mapping[str, str]) -> di
     code, _ = follow(
         *("triage", "file", "--all-new", "--repo", repository, "--yes"),
         *("--home", str(home.root)),
+        *(() if asked.max_issues is None else ("--limit", str(asked.max_issues))),
     )
     changed = issue_numbers.save(asked.issues, _crashes(home))
     return {"code": str(code), "changed": str(changed).lower()}

@@ -13,6 +13,7 @@ from fuzzfarm.harness.failures.fingerprint import Parts, blamed, parts
 from fuzzfarm.harness.failures.frames import Sieve
 from fuzzfarm.harness.failures.origin import origin, resolved
 from fuzzfarm.harness.runs.crash_description import preview
+from fuzzfarm.harness.runs.events import CrashesGrouped
 from fuzzfarm.targets.cluster import evidence
 from fuzzfarm.targets.toolkit import input_sequences, notes
 from fuzzfarm.targets.toolkit.wire import dialogs
@@ -28,6 +29,8 @@ URGENCY: Final = (
     "fixed",
 )
 """The crash states, from most to least urgent."""
+_OPEN: Final = ("confirmed", "minimized", "new", "filed")
+"""The states among which severity decides the order."""
 MOST_STEPS: Final = 60
 LITERAL_BYTES: Final = 600
 """Size in bytes of the largest input that the suggested test includes as a literal."""
@@ -42,6 +45,17 @@ class Moment:
     step: str
     time: str
     nodes: list[str]
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Membership:
+    """The place of a crash in its group, as the report shows it."""
+
+    first: str
+    """The ID of the crash whose row stands for the group."""
+    group: CrashesGrouped
+    others: tuple[tuple[str, str], ...] = ()
+    """The IDs and titles of the other crashes. Only the first crash has them."""
 
 
 class Bug:
@@ -59,7 +73,7 @@ class Bug:
         self.notes = notes.split(self.example.failure.text)[0]
         """The `label: value` lines in which the check recorded what it sent and received."""
         self.state = crash.state if accepted is None or crash.state == "fixed" else "accepted"
-        self.rank = URGENCY.index(self.state)
+        self.rank = URGENCY.index(_OPEN[0] if self.state in _OPEN else self.state)
         self.call = blamed(self.example.failure, self.example.own)
         self.evidence = evidence.sections(self.example.failure.text)
         """The schedule, the operations and the logs of a real cluster, by heading."""

@@ -20,11 +20,13 @@ import jinja2
 from markupsafe import Markup
 
 from fuzzfarm.harness.crashes.crash import AS, Crash
+from fuzzfarm.harness.grouping.groups import SEVERITIES, groups_of
 from fuzzfarm.harness.runs.crash_description import preview
+from fuzzfarm.harness.runs.group_description import described
 from fuzzfarm.harness.runs.summary import counted
 from fuzzfarm.reports.fold import Run
 from fuzzfarm.reports.pages import charts, runs
-from fuzzfarm.reports.pages.bugs import URGENCY, Bug, place
+from fuzzfarm.reports.pages.bugs import URGENCY, Bug, Membership, place
 from fuzzfarm.reports.pages.facts import Facts
 from fuzzfarm.targets.discovery.own_code import short_form
 from fuzzfarm.targets.discovery.registry import Registry
@@ -87,8 +89,9 @@ class Page:
         self._macros: Any = _TEMPLATES.get_template("bug.html").module
         self._bugs: list[Bug] = []
         self._runs: list[Run] = []
-        self._drawn: dict[Bug, tuple[dict[str, object], str]] = {}
-        """The rendered table row and details of each bug."""
+        self._drawn: dict[tuple[Bug, Membership], tuple[dict[str, object], str]] = {}
+        """The rendered row and details of each bug, starting with the first of each group."""
+        self._group_count = 0
         self._withheld = 0
         self._rulings: list[str] = []
         """Errors from reading the triage decisions."""
@@ -97,10 +100,11 @@ class Page:
         """Return the complete HTML document."""
         self.read_bugs()
         script = (_FOLDER / "page.js").read_text(encoding="utf-8")
+        rows = [row["html"] for row, _ in self._drawn.values()][: self._group_count]
         parts = {
             "runs": self.runs(),
             "summary": self.summary(),
-            "first": [self._drawn[bug][0]["html"] for bug in self._bugs[:FIRST_ROWS]],
+            "first": rows[:FIRST_ROWS],
             "style": Markup((_FOLDER / "page.css").read_text(encoding="utf-8")),
             "script": Markup(script),
             "digest": base64.b64encode(hashlib.sha256(script.encode()).digest()).decode(),
@@ -112,7 +116,7 @@ class Page:
         return _rendered("page.html", **parts, packed=self.packed(free_bytes))
 
     def read_bugs(self) -> None:
-        """Reload the crashes and sort them by urgency."""
+        """Reload the crashes and group them. A withheld crash has no influence on any group."""
         wanted, crashes = self._wanted, self._facts.crashes()
         if wanted.run is not None:
             crashes = [it for it in crashes if wanted.run in (r.partition(AS)[0] for r in it.runs)]
@@ -126,8 +130,31 @@ class Page:
         )
         each = ((crash, reasons.get(crash.id)) for crash in shown)
         self._bugs = [known.get((id(it), why)) or self._bug(it, why) for it, why in each]
-        self._bugs.sort(key=lambda bug: (bug.rank, -bug.crash.first_s, bug.crash.id))
-        self._drawn = {bug: self._drawn.get(bug) or self._draw(bug) for bug in self._bugs}
+        firsts, others = self._grouped()
+        self._group_count = len(firsts)
+        self._drawn = {it: self._drawn.get(it) or self._draw(*it) for it in (*firsts, *others)}
+
+    def _grouped(self) -> tuple[list[tuple[Bug, Membership]], list[tuple[Bug, Membership]]]:
+        """Return the first bug of each group, the most urgent group first, and the other bugs.
+
+        The first bug is the simplest in the most urgent state, so that an accepted crash does not
+        hide an open one.
+        """
+        bugs = {bug.crash.id: bug for bug in self._bugs}
+        firsts, others = [], []
+        for group in groups_of(self._facts.home, [bug.crash for bug in self._bugs]):
+            first, *rest = sorted((bugs[it.id] for it in group.members), key=lambda bug: bug.rank)
+            texts = described(group)
+            titles = tuple((bug.crash.id, bug.crash.title) for bug in rest)
+            firsts.append((first, Membership(first.crash.id, texts, titles)))
+            others += [(bug, Membership(first.crash.id, texts)) for bug in rest]
+
+        def urgency(item: tuple[Bug, Membership]) -> tuple[float, ...]:
+            bug, group = item[0], item[1].group
+            severity, state = SEVERITIES.index(group.severity), URGENCY.index(bug.state)
+            return bug.rank, severity, -len(group.crashes), state, -bug.crash.first_s
+
+        return sorted(firsts, key=urgency), others
 
     def packed(self, max_bytes: int = MOST_BYTES) -> dict[str, object]:
         """Return the compressed rows and details of as many bugs as fit, and the total bug
@@ -167,6 +194,7 @@ class Page:
                 bool(one.job.refused or one.job.not_tested) for one in runs.latest(self._runs)
             ),
             withheld=self._withheld,
+            groups=self._group_count,
             problems=[it for own in (self._rulings, *self._facts.problems.values()) for it in own],
         )
 
@@ -187,20 +215,21 @@ class Page:
             self._rulings = [str(error)]
             return {}
 
-    def _draw(self, bug: Bug) -> tuple[dict[str, object], str]:
+    def _draw(self, bug: Bug, membership: Membership) -> tuple[dict[str, object], str]:
         crash = bug.crash
         row = {
             "ids": [crash.id, *(it[:18] for it in crash.aliases[:8])],
             "target": safe(crash.target[:40]),
+            "group": membership.first,
             "state": bug.state,
             "rank": bug.rank,
             "title": crash.title[:40].lower(),
             "size": len(crash.data),
             "since": int(crash.first_s),
             "seen": crash.count,
-            "html": self._macros.row(bug),
+            "html": self._macros.row(bug, membership),
         }
-        return row, self._macros.fold(bug)
+        return row, self._macros.fold(bug, membership)
 
 
 def _rendered(name: str, **parts: object) -> Markup:

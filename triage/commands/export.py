@@ -10,7 +10,9 @@ import click
 from fuzzfarm.harness import completion
 from fuzzfarm.harness.crashes.crash import STATES, Crash
 from fuzzfarm.harness.crashes.store import load
+from fuzzfarm.harness.grouping.groups import groups_of
 from fuzzfarm.harness.home import Home, default_root, find_home, write_atomic
+from fuzzfarm.harness.runs.group_description import described
 from fuzzfarm.targets.discovery.registry import Registry, discover
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.triage import damaged_folders
@@ -87,7 +89,8 @@ def command(
         case "junit":
             text = junit.document(entries(chosen, registry), home)
         case _:
-            text = markdown.document(entries(chosen, registry), home)
+            groups = [described(group) for group in groups_of(store, chosen)]
+            text = markdown.document(entries(chosen, registry), home, groups)
     if output.is_dir():
         raise FarmError(f"--output {output} is a folder: name a file for format {form}")
     _write(output, text)

@@ -1,4 +1,4 @@
-"""`triage file`: keeps one GitHub issue up to date for each crash.
+"""`triage file`: keeps one GitHub issue up to date for each group of crashes.
 
 Without --yes it is a dry run.
 """
@@ -22,14 +22,17 @@ from fuzzfarm.harness.crashes import rulings
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.store import load
 from fuzzfarm.harness.extras import needed
+from fuzzfarm.harness.grouping.groups import groups_of
 from fuzzfarm.harness.home import Home, default_root, find_home, open_home
+from fuzzfarm.harness.runs.summary import counted
 from fuzzfarm.targets.discovery.registry import Registry, discover
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.toolkit.kinds import spelled
 from fuzzfarm.triage import damaged_folders
 from fuzzfarm.triage.github import body, sensitive
+from fuzzfarm.triage.github.actions import Candidate, Rules
 from fuzzfarm.triage.github.body import Told
-from fuzzfarm.triage.github.decisions import Candidate, Rules, plan
+from fuzzfarm.triage.github.decisions import plan
 from fuzzfarm.triage.github.lines import Done, describe
 from fuzzfarm.triage.github.lock import alone
 from fuzzfarm.triage.github.threads import View
@@ -40,6 +43,8 @@ REPOSITORY = re.compile(r"[A-Za-z0-9][\w-]{0,99}/(?!\.{1,2}$)[\w.-]{1,100}", re.
 API = "https://api.github.com"
 TOKENS = ("GITHUB_TOKEN", "GH_TOKEN")
 HIDDEN = "(token)"
+MAX_ISSUES = 10
+"""The default of both limits on new issues."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -50,7 +55,9 @@ class Request:
     all_new: bool
     repo: str
     yes: bool
-    cap: int
+    separately: bool
+    limit: int | None
+    cap: int | None
     close_after: int
     private_ok: bool
     api: str
@@ -64,7 +71,15 @@ class Request:
 @click.command("file")
 @click.argument("crash_ids", nargs=-1, metavar="[CRASH-ID]...", shell_complete=completion.crashes)
 @click.option(
-    "--all-new", is_flag=True, help="File all confirmed crashes, and update the existing issues."
+    "--all-new",
+    is_flag=True,
+    help="File all groups of confirmed crashes, and update the existing issues.",
+)
+@click.option(
+    "--separately",
+    is_flag=True,
+    help="Open one issue for each crash instead of each group. A crash that is given by its ID "
+    "then gets one even if the issue of a group lists it.",
 )
 @click.option(
     "--repo", required=True, metavar="OWNER/NAME", help="File the issues in this GitHub repository."
@@ -75,10 +90,14 @@ class Request:
     help="Make the changes. Without this option, only print what would be done.",
 )
 @click.option(
+    "--limit",
+    type=click.IntRange(0),
+    help="Create at most this many issues in this run (default: 10, or --cap if that is given).",
+)
+@click.option(
     "--cap",
     type=click.IntRange(0),
-    default=10,
-    help="Create at most this many issues in 24 hours (default: 10).",
+    help="Create at most this many issues in 24 hours (default: 10, or --limit if that is more).",
 )
 @click.option(
     "--close-after",
@@ -124,18 +143,21 @@ class Request:
 )
 @click.option("--json", "as_json", is_flag=True, help="Print the result as one JSON object.")
 def command(**given: Any) -> int:
-    """File one GitHub issue for each crash, and keep it up to date.
+    """File one GitHub issue for each group of crashes, and keep it up to date.
 
-    An issue is closed after a fixed version passes enough replays, and reopened if the bug returns.
-    It is left alone if someone labelled it wontfix or fuzz-ignore, or closed it as not planned. If
-    it was marked as a duplicate, the original issue receives the updates.
+    A new crash is added to the issue of its group. A crash that is given by its ID is filed alone,
+    unless an issue already lists it.
+
+    An issue is closed after all its crashes pass enough replays, and reopened if one returns or a
+    new one appears. It is left alone if someone labelled it wontfix or fuzz-ignore, or closed it as
+    not planned. If it was marked as a duplicate, the original issue receives the updates.
 
     A possible security bug never goes into a public issue. Its report is written to private/ in the
     state directory instead.
 
-    The token is read from GITHUB_TOKEN or GH_TOKEN. If --cap limits the new issues, the most severe
-    kinds come first (death, memory, leak, hang, oracle, exception), and the oldest crash within a
-    kind. You can rerun the command after an interruption: nothing is filed twice.
+    The token is read from GITHUB_TOKEN or GH_TOKEN. If --limit or --cap holds issues back, the most
+    severe groups are filed first. You can rerun the command after an interruption: nothing is filed
+    twice.
     """
     request = Request(**given)
     if not REPOSITORY.fullmatch(request.repo):
@@ -180,10 +202,13 @@ def _results(
 ) -> Iterator[Done]:
     """Yield the result of each action, or in a dry run each planned action."""
     home, registry, candidates = known
-    rules = Rules(time.time(), request.cap, request.close_after)
+    cap = max(MAX_ISSUES, request.limit or 0) if request.cap is None else request.cap
+    rules = Rules(time.time(), cap, request.close_after, request.limit)
     if not token:
         unseen = [_noted(one, request.repo) for one in _with_privacy(candidates, registry, False)]
-        yield from map(describe, plan(unseen, View(request.repo), rules))
+        yield from map(
+            describe, plan(_with_groups(unseen, request, home), View(request.repo), rules)
+        )
         return
     # Importing the GitHub client takes half a second, which other subcommands must not pay.
     with needed("triage", "triage file"):
@@ -203,7 +228,9 @@ def _results(
         name, private = tracker.open()
         marked = _with_privacy(candidates, registry, private and request.private_ok)
         view = View(name, login=tracker.login())
-        return Filing(tracker, home, rules, details, hide, view), list(marked)
+        return Filing(tracker, home, rules, details, hide, view), _with_groups(
+            list(marked), request, home
+        )
 
     if not request.yes:
         work, marked = filing()
@@ -230,7 +257,7 @@ def _candidates(request: Request, home: Home, registry: Registry) -> Iterator[Ca
         if accepted:
             yield Candidate(crash, leave=f"accepted: {accepted.reason}")
         elif request.crash_ids:
-            yield Candidate(crash)
+            yield Candidate(crash, is_leaving=request.separately)
         elif found is not None and found.target.on_purpose:
             yield Candidate(
                 crash, leave=f"{crash.target} fails on purpose; give the crash ID to file it anyway"
@@ -256,6 +283,18 @@ def _with_privacy(
     for candidate in candidates:
         reason = "" if allow_sensitive else sensitive.reason(candidate.crash, registry)
         yield dataclasses.replace(candidate, private=reason)
+
+
+def _with_groups(candidates: list[Candidate], request: Request, home: Home) -> list[Candidate]:
+    """Return the candidates with their groups, unless each crash is to be filed alone.
+
+    Private crashes take no part, so that no evidence in an issue comes from them.
+    """
+    if request.crash_ids or request.separately:
+        return candidates
+    groups = groups_of(home, [one.crash for one in candidates if not one.private])
+    group_of = {crash.id: group for group in groups for crash in group.members}
+    return [dataclasses.replace(one, group=group_of.get(one.crash.id)) for one in candidates]
 
 
 def _noted(candidate: Candidate, repo: str) -> Candidate:
@@ -325,7 +364,8 @@ class _Output:
         self._done.append(done)
         if not self._request.as_json:
             number = f"#{done.number}" if done.number else ""
-            rest = "  ".join(filter(None, (number, safe(done.why), safe(done.url))))
+            more = f"and {counted(len(done.others), 'more crash', 'es')}" if done.others else ""
+            rest = "  ".join(filter(None, (more, number, safe(done.why), safe(done.url))))
             click.echo(self._hide(f"{done.what:<8}  {done.crash.id}  {rest}"))
 
     def end(self, at_end: bool) -> None:
@@ -334,14 +374,16 @@ class _Output:
         if self._request.as_json:
             actions = [
                 {
-                    "action": done.what,
-                    "crash": done.crash.id,
-                    "title": body.title(done.crash),
+                    "action": "join" if at and done.what == "create" else done.what,
+                    "crash": crash.id,
+                    "group": done.crash.id,
+                    "title": body.title(crash),
                     "issue": done.number,
                     "url": done.url or None,
                     "why": done.why,
                 }
                 for done in self._done
+                for at, crash in enumerate((done.crash, *done.others))
             ]
             record = {"repo": self._request.repo, "done": self._request.yes, "actions": actions}
             click.echo(self._hide(json.dumps(record, indent=1)))
@@ -350,7 +392,7 @@ class _Output:
         summary = ", ".join(f"{count} {what}" for what, count in counts.items()) or "nothing to do"
         dry = "" if self._request.yes else "dry run, nothing was changed (add --yes to apply): "
         click.echo(f"{dry}{summary}", err=True)
-        later = [done.crash.id for done in self._done if done.what == "postpone"]
-        if later:
+        if later := [done for done in self._done if done.postponed_by]:
+            names = ", ".join(done.crash.id for done in later[:8])
             more = f" and {len(later) - 8:,} more" if len(later) > 8 else ""
-            click.echo(f"postponed because of --cap: {', '.join(later[:8])}{more}", err=True)
+            click.echo(f"postponed because of {later[0].postponed_by}: {names}{more}", err=True)

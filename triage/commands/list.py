@@ -1,4 +1,4 @@
-"""`triage list`: prints one line for each stored crash, the most recently seen last."""
+"""`triage list`: prints the groups of the stored crashes, or one line for each crash."""
 
 from __future__ import annotations
 
@@ -6,11 +6,15 @@ import dataclasses
 import fnmatch
 import json
 import pathlib
+from collections.abc import Iterator, Sequence
 
 import click
 
 from fuzzfarm.harness.crashes.crash import STATES, Crash, to_json
+from fuzzfarm.harness.grouping.groups import Group, groups_of
 from fuzzfarm.harness.home import default_root, find_home, home_option
+from fuzzfarm.harness.runs.group_description import described
+from fuzzfarm.harness.runs.summary import BRIEF, counted, evidence_lines, more_members
 from fuzzfarm.targets.discovery.own_code import named_in, selections_of
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.triage import damaged_folders
@@ -28,18 +32,30 @@ from fuzzfarm.triage.text import line, safe
 )
 @click.option("--state", type=click.Choice(STATES), help="List only crashes in this state.")
 @click.option(
+    "--all",
+    "every_crash",
+    is_flag=True,
+    help="List every crash, the most recently seen last, instead of one for each group.",
+)
+@click.option(
     "--home",
     type=pathlib.Path,
     help="Use this state directory (default: $FUZZ_HOME, or else .fuzz).",
 )
 @click.option("--json", "as_json", is_flag=True, help="Print the result as one JSON object.")
-def command(target: str, state: str | None, home: pathlib.Path | None, as_json: bool) -> int:
-    """List the stored crashes, each with its replay command.
+def command(
+    target: str, state: str | None, every_crash: bool, home: pathlib.Path | None, as_json: bool
+) -> int:
+    """List the stored crashes in groups by probable cause, the most severe first.
 
-    Crashes that are probably the same bug are reported on stderr. Damaged crash folders are also
-    reported there, and make the exit code 2.
+    Each group is shown as its simplest crash with the replay command, followed by the number of
+    other crashes, the evidence and the most suspicious lines.
 
-    With --json, the output is {"crashes": […], "alike": […], "problems": […]}.
+    Suggestions to merge crashes are printed on stderr. Damaged crash folders are also reported
+    there, and make the exit code 2.
+
+    With --json, the output is {"crashes": […], "groups": […], "alike": […], "problems": […]}, and
+    has every crash.
     """
     store = find_home(home or default_root())
     known, problems = damaged_folders.divided(store)
@@ -52,9 +68,18 @@ def command(target: str, state: str | None, home: pathlib.Path | None, as_json: 
         ),
         key=lambda crash: (crash.last_s, crash.id),
     )
+    # A filter does not change the groups, so that a group has one name in every command.
+    groups = groups_of(store, known)
+    group_of = {crash.id: group.simplest.id for group in groups for crash in group.members}
     if as_json:
+        shown = {group_of[crash.id] for crash in chosen}
         record = {
-            "crashes": [to_json(crash) for crash in chosen],
+            "crashes": [to_json(crash) | {"group": group_of[crash.id]} for crash in chosen],
+            "groups": [
+                {"group": group.simplest.id, **described(group)._asdict()}
+                for group in groups
+                if group.simplest.id in shown
+            ],
             "alike": [dataclasses.asdict(one) for one in likenesses(chosen)],
             "problems": [
                 {"id": problem.id, "path": str(problem.path), "reason": problem.reason}
@@ -63,10 +88,15 @@ def command(target: str, state: str | None, home: pathlib.Path | None, as_json: 
         }
         click.echo(json.dumps(record, indent=1))
     else:
-        tolerated = accepted_of(chosen)
-        for crash in chosen:
-            click.echo(line(crash, home, accepted=crash.id in tolerated))
+        for text in _lines(chosen, None if every_crash else groups, home):
+            click.echo(text)
+        count = len({group_of[crash.id] for crash in chosen})
+        if count < len(chosen) and not every_crash:
+            total = f"{len(chosen):,} crashes in {counted(count, 'group')}"
+            click.echo(f"{total}; --all lists every crash", err=True)
         for one in likenesses(chosen):
+            if group_of[one.crash] == group_of[one.into] and not every_crash:
+                continue
             merge = f"triage merge {one.into} {one.crash}{home_option(home)}"
             click.echo(f"probably the same: {safe(one.why)}: {merge}", err=True)
     damaged_folders.tell(problems)
@@ -74,6 +104,25 @@ def command(target: str, state: str | None, home: pathlib.Path | None, as_json: 
         others = f" ({len(known)} did not match)" if known else ""
         click.echo(f"no matching crashes in {store.root}{others}", err=True)
     return damaged_folders.exit_code()
+
+
+def _lines(
+    chosen: Sequence[Crash], groups: Sequence[Group] | None, home: pathlib.Path | None
+) -> Iterator[str]:
+    """Yield the lines for the groups of the chosen crashes, or without groups for each crash."""
+    tolerated = accepted_of(chosen)
+    if groups is None:
+        yield from (line(crash, home, accepted=crash.id in tolerated) for crash in chosen)
+        return
+    states = {crash.id: "accepted" if crash.id in tolerated else crash.state for crash in chosen}
+    for group in groups:
+        members = [crash for crash in group.members if crash.id in states]
+        if members:
+            yield line(members[0], home, accepted=members[0].id in tolerated)
+        if len(members) > 1:
+            first, *others = (states[crash.id] for crash in members)
+            yield f"  {more_members(others, first)}"
+            yield from (f"    {safe(text)}" for text in evidence_lines(described(group), BRIEF))
 
 
 def _named_by(text: str) -> set[str]:

@@ -11,42 +11,73 @@ import click
 from fuzzfarm.harness import completion
 from fuzzfarm.harness.crashes.crash import AS, Crash, to_json
 from fuzzfarm.harness.crashes.store import load
-from fuzzfarm.harness.home import default_root, find_home
+from fuzzfarm.harness.grouping.groups import Group, groups_of
+from fuzzfarm.harness.home import Home, default_root, find_home
+from fuzzfarm.harness.runs.group_description import described
+from fuzzfarm.harness.runs.summary import evidence_lines
 from fuzzfarm.targets.cluster import evidence
 from fuzzfarm.targets.discovery.own_code import named_in, short_form
 from fuzzfarm.targets.discovery.registry import discover
-from fuzzfarm.triage import finding, plain_atheris, plain_native
+from fuzzfarm.triage import damaged_folders, finding, plain_atheris, plain_native
 from fuzzfarm.triage.crash_entry import entries
 from fuzzfarm.triage.text import hex_dump, literal, moment, replay_command, safe
+
+MAX_MEMBERS = 20
+"""The number of crashes that are listed of a group, unless the user asks for all."""
 
 
 @click.command("show")
 @click.argument("crash_id", metavar="CRASH-ID", shell_complete=completion.crashes)
+@click.option("--all", "every_crash", is_flag=True, help="List every crash of a large group.")
 @click.option(
     "--home",
     type=pathlib.Path,
     help="Use this state directory (default: $FUZZ_HOME, or else .fuzz).",
 )
 @click.option("--json", "as_json", is_flag=True, help="Print the result as one JSON object.")
-def command(crash_id: str, home: pathlib.Path | None, as_json: bool) -> None:
-    """Show a crash's explanation, history, stack and input.
+def command(crash_id: str, every_crash: bool, home: pathlib.Path | None, as_json: bool) -> None:
+    """Show a crash's explanation, group, history, stack and input.
 
     CRASH-ID may be any unique prefix of the ID.
     """
     store = find_home(home or default_root())
     crash = load(store, crash_id)
+    group = _group_of(crash, store)
     if as_json:
         record = to_json(crash)
         record["input"] = crash.example.shown.hex()
         record["trace"] = crash.example.failure.text
         record["folder"] = str(store.crash(crash.id))
+        record["group"] = group.simplest.id
         click.echo(json.dumps(record, indent=1))
         return
-    for text in _lines(crash, store.crash(crash.id), home):
+    about_group = _group_lines(group, None if every_crash else MAX_MEMBERS)
+    for text in _lines(crash, store.crash(crash.id), home, about_group):
         click.echo(text)
 
 
-def _lines(crash: Crash, folder: pathlib.Path, home: pathlib.Path | None) -> Iterator[str]:
+def _group_of(crash: Crash, store: Home) -> Group:
+    others = [other for other in damaged_folders.divided(store)[0] if other.id != crash.id]
+    groups = groups_of(store, [crash, *others])
+    return next(group for group in groups if any(it.id == crash.id for it in group.members))
+
+
+def _group_lines(group: Group, most: int | None) -> Iterator[str]:
+    """Yield the section about a group of several crashes, with at most `most` of them."""
+    count, listed = len(group.members), group.members[:most]
+    if count == 1:
+        return
+    yield f"group of {count:,} crashes with the same probable cause, the simplest first"
+    yield from (f"  {safe(text)}" for text in evidence_lines(described(group)))
+    yield from (f"  {crash.id}  {crash.state:<9}  {safe(crash.title)}" for crash in listed)
+    if len(listed) < count:
+        yield f"  and {count - len(listed):,} more, which --all lists"
+    yield ""
+
+
+def _lines(
+    crash: Crash, folder: pathlib.Path, home: pathlib.Path | None, about_group: Iterator[str]
+) -> Iterator[str]:
     example = crash.example
     original = example.original_bytes
     before = "" if original is None else f" (minimized from {original})"
@@ -58,6 +89,7 @@ def _lines(crash: Crash, folder: pathlib.Path, home: pathlib.Path | None) -> Ite
     yield ""
     yield from finding.explanation(entry, pathlib.Path.cwd())
     yield ""
+    yield from about_group
     facts = {
         "kind": crash.kind,
         "state": f"{crash.state}{tried}",

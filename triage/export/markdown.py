@@ -6,22 +6,29 @@ import pathlib
 from collections import Counter
 from collections.abc import Iterator, Sequence
 
+from fuzzfarm.harness.runs.events import CrashesGrouped
 from fuzzfarm.targets.discovery.own_code import short_form
 from fuzzfarm.triage import finding
 from fuzzfarm.triage.crash_entry import Entry
-from fuzzfarm.triage.markup import code, fence, inline
+from fuzzfarm.triage.markup import code, fence, group_items, inline
 from fuzzfarm.triage.text import hex_dump, literal, moment, replay_command, safe
 
 MAX_TRACE_LINES = 60
 """The number of lines that are shown from the end of a stack."""
 
 
-def document(entries: Sequence[Entry], home: pathlib.Path | None = None) -> str:
+def document(
+    entries: Sequence[Entry],
+    home: pathlib.Path | None = None,
+    groups: Sequence[CrashesGrouped] = (),
+) -> str:
     """Return the page. `home` is the value of `--home`, for the replay commands."""
-    return "\n".join(_lines(entries, home)) + "\n"
+    return "\n".join(_lines(entries, home, groups)) + "\n"
 
 
-def _lines(entries: Sequence[Entry], home: pathlib.Path | None) -> Iterator[str]:
+def _lines(
+    entries: Sequence[Entry], home: pathlib.Path | None, groups: Sequence[CrashesGrouped]
+) -> Iterator[str]:
     states = Counter(entry.crash.state for entry in entries)
     yield "# Crashes"
     yield ""
@@ -31,6 +38,15 @@ def _lines(entries: Sequence[Entry], home: pathlib.Path | None) -> Iterator[str]
     counts = ", ".join(f"{count} {name}" for name, count in sorted(states.items()))
     yield f"{len(entries)} in total: {counts}."
     yield ""
+    titles = {entry.crash.id: entry.crash.title for entry in entries}
+    for group in groups:
+        if len(group.crashes) > 1:
+            first = group.crashes[0]
+            yield (
+                f"{len(group.crashes):,} crashes have the same probable cause. The simplest is "
+                f"[{first}](#{first}): {inline(titles[first])}"
+            )
+            yield from ("", *group_items(group), "")
     yield "| crash | title | check | package | kind | state | seen | bytes |"
     yield "|---|---|---|---|---|---|--:|--:|"
     for entry in entries:

@@ -10,17 +10,21 @@ import base64
 import dataclasses
 import pathlib
 import shlex
+from collections.abc import Sequence
 
 from fuzzfarm.harness.crashes.crash import Crash, Trial
+from fuzzfarm.harness.grouping.groups import Group
+from fuzzfarm.harness.runs.group_description import described
+from fuzzfarm.harness.runs.summary import counted
 from fuzzfarm.targets.discovery.own_code import named_in, short_form
 from fuzzfarm.targets.support.user_code import project_root
 from fuzzfarm.triage import finding, plain_atheris, plain_native
 from fuzzfarm.triage.crash_entry import Entry
-from fuzzfarm.triage.github import markers, occurrences
+from fuzzfarm.triage.github import markers, occurrences, roster
 from fuzzfarm.triage.github.markdown import code, details, heading
 from fuzzfarm.triage.github.occurrences import Tally
 from fuzzfarm.triage.github.threads import LABEL
-from fuzzfarm.triage.markup import fence
+from fuzzfarm.triage.markup import fence, group_items
 from fuzzfarm.triage.text import HEX_BYTES, hex_dump, literal, moment
 
 MAX_TITLE = 120
@@ -67,13 +71,27 @@ def labels(crash: Crash) -> tuple[str, ...]:
     return (LABEL, f"fuzz: {crash.target}"[:MAX_LABEL].replace(",", " "), f"fuzz: {crash.kind}")
 
 
-def issue(crash: Crash, extras: Told) -> str:
-    """Return the body of a new issue."""
+def issue(
+    crash: Crash, extras: Told, others: Sequence[Crash] = (), group: Group | None = None
+) -> str:
+    """Return the body of a new issue. `others` are the crashes of `group` that share it."""
     marked = [
         markers.owner(crash.id),
         markers.facts(crash.id, occurrences.to_record(occurrences.of(crash))),
     ]
-    return _fitted(marked, report(crash, extras))
+    first, *rest = report(crash, extras)
+    if not others or group is None:
+        return _fitted(marked, [first, *rest])
+    intro = (
+        f"This issue covers {len(others) + 1:,} crashes with the same probable cause, and "
+        "describes the simplest. They are listed at the end, and the issue is closed once all of "
+        "them are fixed."
+    )
+    evidence = _without_home("\n".join(group_items(described(group), with_members=False)))
+    listed = roster.section([crash, *others])
+    limit = MAX_BODY - len(listed.encode("utf-8", "replace")) - roster.reserved(listed)
+    sections = [first, f"### Group\n\n{intro}\n\n{evidence}", *rest]
+    return f"{_fitted(marked, sections, limit)}\n{listed}\n"
 
 
 def report(crash: Crash, extras: Told) -> list[str]:
@@ -123,24 +141,43 @@ def said_above() -> str:
     return "Another machine posted the same comment above."
 
 
-def closed(crash: Crash, passed: Trial) -> str:
-    """Return the comment for closing the issue."""
+def joined(crashes: Sequence[Crash], number: int) -> str:
+    """Return the comment about crashes that were added to the list in issue `number`."""
+    lines = [f"- {code(it.id)} {code(_cut(it.title))}" for it in crashes[:MAX_LISTED]]
+    more = [f"- and {len(crashes) - MAX_LISTED:,} more"] if len(crashes) > MAX_LISTED else []
+    count = counted(len(crashes), "new crash", "es")
+    head = f"Added {count} with the same probable cause to the list in #{number}:"
+    return "\n".join([head, "", *lines, *more, "", fence(_replay(crashes[0]), "sh")])
+
+
+def closed(crash: Crash, passed: Trial, count: int = 1) -> str:
+    """Return the comment for closing the issue, which has `count` crashes."""
     fixed = {one.first_fixed for one in crash.bisections.values() if one.first_fixed}
     first = f" It was fixed in {_listed(tuple(sorted(fixed)))}." if fixed else ""
     mark = markers.step("closed", crash.id, _version(passed))
+    if count > 1:
+        return (
+            f"Fixed: each of the {count:,} crashes has passed its fresh-process replays, the last "
+            f"of them in {_named(crash, passed)}.\n\n{mark}"
+        )
     return (
         f"Fixed: the input did not fail in {passed.tries} fresh-process replays of "
         f"{_named(crash, passed)}.{first}\n\n{mark}"
     )
 
 
-def reopened(crash: Crash, failed: Trial) -> str:
-    """Return the comment for reopening the issue."""
+def reopened(crash: Crash, failed: Trial, *, is_new: bool = False, is_listed: bool = False) -> str:
+    """Return the comment for reopening the issue. `is_listed` means that it has several crashes."""
     mark = markers.step("reopened", crash.id, _version(failed))
+    if is_new:
+        return (
+            f"The crash {code(crash.id)} has the same probable cause, and is not known to be "
+            f"fixed. It failed in {_named(crash, failed)}.\n\n{mark}"
+        )
+    name = f" {code(crash.id)}" if is_listed else ""
     return (
-        f"The crash is back: the input failed in {failed.failed} of {failed.tries} fresh-process "
-        "replays of "
-        f"{_named(crash, failed)}.\n\n{mark}"
+        f"The crash{name} is back: the input failed in {failed.failed} of {failed.tries} "
+        f"fresh-process replays of {_named(crash, failed)}.\n\n{mark}"
     )
 
 
@@ -153,12 +190,12 @@ def private(crash: Crash, extras: Told, reason: str) -> str:
     return "\n\n".join([head, *report(crash, extras)]) + "\n"
 
 
-def _fitted(marked: list[str], sections: list[str]) -> str:
+def _fitted(marked: list[str], sections: list[str], limit: int = MAX_BODY) -> str:
     kept = list(sections)
     note: list[str] = []
     while True:
         body = "\n\n".join(["\n".join(marked), *kept, *note]) + "\n"
-        if len(body.encode("utf-8", "replace")) <= MAX_BODY or not kept:
+        if len(body.encode("utf-8", "replace")) <= limit or not kept:
             return body
         kept.pop()
         left = len(sections) - len(kept)

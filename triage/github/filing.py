@@ -1,4 +1,4 @@
-"""Runs the planned actions on GitHub, one crash at a time.
+"""Runs the planned actions on GitHub, one at a time.
 
 Issues are looked up again before and after one is created. After a rate limit, a timeout or a kill,
 the next run finds what exists and adds what is missing.
@@ -14,9 +14,8 @@ from fuzzfarm.harness.crashes.crash import Crash, Issue
 from fuzzfarm.harness.crashes.store import change
 from fuzzfarm.harness.home import Home
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.triage.github import body, markers, sensitive
-from fuzzfarm.triage.github.body import Told
-from fuzzfarm.triage.github.decisions import (
+from fuzzfarm.triage.github import body, markers, roster, sensitive
+from fuzzfarm.triage.github.actions import (
     Action,
     Adopt,
     Candidate,
@@ -24,18 +23,17 @@ from fuzzfarm.triage.github.decisions import (
     Create,
     Heal,
     Private,
+    Relist,
     Reopen,
     Rules,
     Update,
-    adopted,
-    decide,
-    last_step,
-    news,
-    plan,
 )
+from fuzzfarm.triage.github.body import Told
+from fuzzfarm.triage.github.closing import last_step
+from fuzzfarm.triage.github.decisions import adopted, news, plan
 from fuzzfarm.triage.github.lines import Done, describe
 from fuzzfarm.triage.github.retries import Refused
-from fuzzfarm.triage.github.threads import LABEL, Thread, View, matching, place
+from fuzzfarm.triage.github.threads import LABEL, Thread, View, listing, matching, place
 from fuzzfarm.triage.github.tracker import Tracker
 
 MAX_ROUNDS = 3
@@ -81,7 +79,8 @@ class Filing:
 
     def _read(self, candidate: Candidate) -> None:
         """Read the issues and comments that are needed to decide which issue a crash belongs to."""
-        if candidate.leave or candidate.private:
+        # A crash that is left alone may still have the issue of its group.
+        if candidate.private or (candidate.leave and candidate.group is None):
             return
         while (number := place(candidate.crash, self.view).unread) is not None:
             known = self.view.threads.get(number)
@@ -97,12 +96,13 @@ class Filing:
     def _do(self, action: Action) -> Iterator[Done]:
         match action:
             case Create():
-                yield from self._create(action.crash)
+                yield from self._create(action)
             case Private():
                 yield self._private(action)
             case _:
                 yield self._change(action)
-                self._note(action.crash)
+                for crash in action.listed if isinstance(action, Relist) else action.crashes:
+                    self._note(crash)
 
     def _change(self, action: Action) -> Done:
         """Run an action on an existing issue, and return its result."""
@@ -119,16 +119,39 @@ class Filing:
                     )
                 case Update():
                     thread = self._update(action, thread)
-                case Close(crash=crash, passed=passed):
+                case Relist():
+                    thread = self._relist(action, thread)
+                case Close(crash=crash, passed=passed, count=count):
                     if thread.is_open:
                         thread = self.tracker.edit(thread, state="closed", reason="completed")
-                    thread = self._post_step(crash, thread, body.closed(crash, passed))
-                case Reopen(crash=crash, failed=failed):
+                    thread = self._post_step(crash, thread, body.closed(crash, passed, count))
+                case Reopen(crash=crash, failed=failed, is_new=is_new):
                     if not thread.is_open:
                         thread = self.tracker.edit(thread, state="open", reason="reopened")
-                    thread = self._post_step(crash, thread, body.reopened(crash, failed))
+                    is_listed = bool(roster.read(thread.body))
+                    text = body.reopened(crash, failed, is_new=is_new, is_listed=is_listed)
+                    thread = self._post_step(crash, thread, text)
             self.view = self.view.having(thread)
         return describe(action)
+
+    def _relist(self, action: Relist, thread: Thread) -> Thread:
+        """Write the list of crashes, and announce the new ones unless another machine has."""
+        thread = self._refreshed(thread)  # someone may have edited the body in the meantime
+        change = roster.updated(thread.body, action.listed, self.rules.close_after)
+        if change.body != thread.body:
+            thread = self.tracker.edit(thread, text=self.hide(change.body))
+        new = [crash for crash in action.crashes if action.is_joining and crash in change.added]
+        if not new:
+            return thread
+        text = self.hide(body.joined(new, thread.number))
+        target = thread if action.target.number == thread.number else action.target
+        target = self.tracker.say(target, text, lambda one: one.body.strip() == text.strip())
+        return target if target.number == thread.number else thread
+
+    def _refreshed(self, thread: Thread) -> Thread:
+        """Return the issue with its current body and comments."""
+        now = self.tracker.read(thread.number)
+        return thread if now is None else dataclasses.replace(now, original=thread.original)
 
     def _update(self, action: Update, thread: Thread) -> Thread:
         """Write the occurrence comment, and retry if another machine overwrote it."""
@@ -157,7 +180,7 @@ class Filing:
         """Post the closing or reopening comment, unless another machine has already done so."""
         step = markers.read_step(text)
         thread = self._reread(thread)
-        if last_step(crash, thread.comments or ()) == step:
+        if last_step(crash, thread, thread.comments or ()) == step:
             return thread
         before = {comment.id for comment in thread.comments or ()}
         thread = self.tracker.say(
@@ -180,36 +203,50 @@ class Filing:
         self.view = self.view.having(thread)
         return thread
 
-    def _create(self, crash: Crash) -> Iterator[Done]:
+    def _create(self, action: Create) -> Iterator[Done]:
         """Create an issue unless another machine has filed one, and resolve a simultaneous
         filing."""
-        candidate = Candidate(crash)
-        found = self._found(crash)
-        if found is not None:
-            yield from self._follow(candidate)
+        crash = action.crash
+        if self._found(action):
+            yield from self._follow(action)
             return
-        text = self.hide(body.issue(crash, self.told(crash)))
+        text = self.hide(body.issue(crash, self.told(crash), action.others, action.group))
         title = self.hide(body.title(crash))
-        thread = self.tracker.create(title, text, body.labels(crash), lambda: self._found(crash))
+
+        def created() -> Thread | None:
+            self._found(action)
+            return next(iter(matching(crash, self.view)), None)
+
+        thread = self.tracker.create(title, text, body.labels(crash), created)
         self.view = self.view.having(thread)
-        self._note(crash, thread)
+        for member in action.crashes:
+            self._note(member, thread)
         if not thread.is_ours:
             raise FarmError(
                 f"{self.view.repo} dropped the labels of #{thread.number}: without {LABEL!r} "
                 "other machines cannot find the issue; give the token write access to issues, "
                 "add the label by hand, and run the command again"
             )
-        yield Done("create", crash, thread.number, thread.url, body.title(crash))
-        self._found(crash)
+        yield Done("create", crash, thread.number, thread.url, body.title(crash), action.others)
+        rivals = self._found(action) - {thread.number}
+        # Every machine that notices the race makes the same edit to resolve it. After a timeout, a
+        # machine does not even know which of the issues it created.
         if len(matching(crash, self.view)) > 1:
-            # Every machine that notices the race makes the same edit to resolve it. After a
-            # timeout, a machine does not even know which of the issues it created.
-            yield from self._follow(candidate)
+            yield from self._follow(action)
+        elif rivals and min(rivals) < thread.number:  # it was filed for another crash of the group
+            yield self._change(Heal(crash, thread, min(rivals)))
+            yield from self._follow(action)
 
-    def _found(self, crash: Crash) -> Thread | None:
-        """Read the newest issues into the view, and return the crash's issue if there is one."""
+    def _found(self, action: Create) -> set[int]:
+        """Read the newest issues into the view, and return the numbers of the crashes' ones."""
         self._look(self.tracker.newer(self.listed))
-        return next(iter(matching(crash, self.view)), None)
+        searches = (matching,) if action.is_leaving else (matching, listing)
+        return {
+            thread.number
+            for crash in action.crashes
+            for search in searches
+            for thread in search(crash, self.view)
+        }
 
     def _look(self, threads: list[Thread]) -> None:
         """Add listed issues to the view.
@@ -220,10 +257,12 @@ class Filing:
         self.view = self.view.having(*threads)
         self.listed = max((self.listed, *(thread.number for thread in threads)))
 
-    def _follow(self, candidate: Candidate) -> Iterator[Done]:
-        """Plan and run the actions for a crash whose issue has turned out to exist."""
-        self._read(candidate)
-        for action in decide(candidate, self.view, self.rules):
+    def _follow(self, create: Create) -> Iterator[Done]:
+        """Plan and run the actions for crashes whose issue has turned out to exist."""
+        candidates = [Candidate(crash, group=create.group) for crash in create.crashes]
+        for candidate in candidates:
+            self._read(candidate)
+        for action in plan(candidates, self.view, self.rules):
             if not isinstance(action, Create):
                 yield from self._do(action)
 

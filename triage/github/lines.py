@@ -6,13 +6,14 @@ import dataclasses
 
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.triage.github import body
-from fuzzfarm.triage.github.decisions import (
+from fuzzfarm.triage.github.actions import (
     Action,
     Adopt,
     Close,
     Create,
     Heal,
     Private,
+    Relist,
     Reopen,
     Skip,
     Update,
@@ -23,7 +24,7 @@ from fuzzfarm.triage.github.decisions import (
 class Done:
     """One line of output: the action `what` for `crash`, and the `number` of its issue.
 
-    `what` is create, adopt, update, close, reopen, heal, private, skip, postpone or fail.
+    `what` is create, join, adopt, update, close, reopen, heal, private, skip, postpone or fail.
     """
 
     what: str
@@ -31,36 +32,47 @@ class Done:
     number: int | None = None
     url: str = ""
     why: str = ""
+    others: tuple[Crash, ...] = ()
+    """The other crashes of the group that the action applies to."""
+    postponed_by: str = ""
 
 
 def describe(action: Action) -> Done:
     """Return the description of an action, whether it was run or only planned."""
-    crash = action.crash
     if isinstance(action, Create):
-        return Done("create", crash, why=body.title(crash))
+        return Done("create", action.crash, why=body.title(action.crash), others=action.others)
     if isinstance(action, Private):
-        return Done("private", crash, why=action.reason)
+        return Done("private", action.crash, why=action.reason)
+    number, url = (action.thread.number, action.thread.url) if action.thread else (None, "")
     if isinstance(action, Skip):
-        number, url = (action.thread.number, action.thread.url) if action.thread else (None, "")
-        return Done("postpone" if action.tomorrow else "skip", crash, number, url, action.reason)
-    number, url = action.thread.number, action.thread.url
+        what = "postpone" if action.postponed_by else "skip"
+        return Done(
+            what, action.crash, number, url, action.reason, action.others, action.postponed_by
+        )
+    what, why = _change(action)
+    return Done(what, action.crash, number, url, why, action.others)
+
+
+def _change(action: Adopt | Relist | Update | Close | Reopen | Heal) -> tuple[str, str]:
+    """Return the name and the reason of an action on an existing issue."""
     match action:
         case Adopt():
-            return Done("adopt", crash, number, url, "the issue was filed under an older crash ID")
+            return "adopt", "the issue was filed under an older crash ID"
+        case Relist(is_joining=True):
+            return "join", "added to the issue of its group"
+        case Relist():
+            return "update", "the list shows which crashes are fixed"
         case Update(total=total, comment=comment):
-            how = "comment edited" if comment else "comment added"
-            return Done("update", crash, number, url, f"seen {total.count:,} times, {how}")
-        case Close(passed=passed):
-            why = f"{passed.tries} passing replays of {passed.version or 'the current code'}"
-            return Done("close", crash, number, url, why)
-        case Reopen(failed=failed):
-            why = f"failed again in {failed.version or 'the current code'}"
-            return Done("reopen", crash, number, url, why)
-        case Heal(keeper=keeper):
-            return Done(
-                "heal",
-                crash,
-                number,
-                url,
-                f"a duplicate of #{keeper}, which another machine filed at the same time",
+            return (
+                "update",
+                f"seen {total.count:,} times, comment {'edited' if comment else 'added'}",
             )
+        case Close(passed=passed, count=count):
+            each = f"all {count:,} crashes are fixed: " if count > 1 else ""
+            version = passed.version or "the current code"
+            return "close", f"{each}{passed.tries} passing replays of {version}"
+        case Reopen(failed=failed, is_new=is_new):
+            how = "a new crash of the group failed" if is_new else "failed again"
+            return "reopen", f"{how} in {failed.version or 'the current code'}"
+        case Heal(keeper=keeper):
+            return "heal", f"a duplicate of #{keeper}, which another machine filed at the same time"

@@ -1,7 +1,8 @@
 """Hidden markers (one-line HTML comments) that identify fuzzfarm's issues and comments.
 
-`<!-- fuzzfarm crash-… -->` marks an issue as belonging to that crash. The other markers give the
-purpose of a comment or carry data. Text from a crash cannot contain a marker: see `markdown`.
+`<!-- fuzzfarm crash-… -->` marks an issue as belonging to that crash, and a `member` marker lists
+one crash of a group. The other markers give the purpose of a comment or carry data. Text from a
+crash cannot contain a marker: see `markdown`.
 """
 
 from __future__ import annotations
@@ -14,6 +15,9 @@ from typing import Any
 
 _CRASH = r"crash-[0-9a-f]{12}"
 _OWNER = re.compile(rf"<!-- fuzzfarm ({_CRASH}) -->")
+_MEMBER = re.compile(
+    rf'<!-- fuzzfarm member ({_CRASH})(?: (fixed|failed) (\d{{1,12}}(?:\.\d+)?) ("[^\n]*?"))? -->'
+)
 _DUPLICATE = re.compile(rf"<!-- fuzzfarm duplicate of #(\d+): ({_CRASH}) -->")
 _SIGHTINGS = re.compile(rf"<!-- fuzzfarm sightings ({_CRASH}) -->")
 _FACTS = re.compile(rf"<!-- fuzzfarm facts ({_CRASH}) (\{{.*\}}) -->")
@@ -32,10 +36,39 @@ def owners(body: str) -> frozenset[str]:
 
 
 def disowned(body: str, crash: str, number: int) -> str:
-    """Return the body rewritten as a duplicate of issue `number`, without its owner markers."""
+    """Return the body rewritten as a duplicate of issue `number`, without its crashes' markers."""
     marked = _OWNER.sub(lambda found: f"<!-- fuzzfarm duplicate of #{number}: {found[1]} -->", body)
     note = f"Duplicate of #{number}: two machines filed {crash} at the same moment.\n\n"
-    return f"{note}{marked}"
+    return f"{note}{_MEMBER.sub('', marked)}"
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Result:
+    """The replay at `time_s` that showed a listed crash to be fixed, or to fail again."""
+
+    is_fixed: bool
+    version: str
+    time_s: float
+
+
+def member(crash: str, result: Result | None) -> str:
+    """Return the marker that lists a crash in the issue of a group."""
+    if result is None:
+        return f"<!-- fuzzfarm member {crash} -->"
+    what = "fixed" if result.is_fixed else "failed"
+    return f"<!-- fuzzfarm member {crash} {what} {result.time_s:.3f} {_encoded(result.version)} -->"
+
+
+def read_member(line: str) -> tuple[str, Result | None] | None:
+    """Return the crash ID and the result in a line's `member` marker, or None if it has none."""
+    found = _MEMBER.search(line)
+    if found is None:
+        return None
+    try:
+        version = str(json.loads(found[4] or '""'))
+    except ValueError:  # someone edited it
+        return found[1], None
+    return found[1], Result(found[2] == "fixed", version, float(found[3])) if found[2] else None
 
 
 def is_disowned(body: str) -> bool:

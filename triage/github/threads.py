@@ -7,7 +7,7 @@ import re
 from collections.abc import Mapping
 
 from fuzzfarm.harness.crashes.crash import Crash
-from fuzzfarm.triage.github import markers
+from fuzzfarm.triage.github import markers, roster
 
 LABEL = "fuzz-crash"
 """The label by which fuzzfarm finds its issues.
@@ -147,11 +147,14 @@ def ids(crash: Crash) -> frozenset[str]:
 
 
 def place(crash: Crash, view: View) -> Place:
-    """Find a crash's issue. Of several, choose the one a maintainer kept, or else the oldest."""
+    """Find a crash's issue. Of several, choose the one a maintainer kept, or else the oldest.
+
+    A crash without an issue of its own belongs to the first issue that lists it.
+    """
     noted = _noted(crash, view)
     if noted is not None and noted not in view.threads and noted not in view.gone:
         return Place(unread=noted)
-    found = matching(crash, view)
+    found = matching(crash, view) or listing(crash, view)[:1]
     if not found:
         gone = noted in view.gone
         return Place(refusal=f"its issue #{noted} was deleted or moved" if gone else "")
@@ -193,6 +196,17 @@ def matching(crash: Crash, view: View) -> list[Thread]:
     return found
 
 
+def listing(crash: Crash, view: View) -> list[Thread]:
+    """Return the issues of groups that list the crash, the lowest number first."""
+    names, noted = ids(crash), _noted(crash, view)
+    return [
+        thread
+        for _, thread in sorted(view.threads.items())
+        if (thread.is_ours or thread.number == noted)
+        and not roster.read(thread.body).keys().isdisjoint(names)
+    ]
+
+
 def _noted(crash: Crash, view: View) -> int | None:
     """Return the issue number that is stored with the crash for this repository, or None."""
     return crash.issues[view.repo].number if view.repo in crash.issues else None
@@ -201,7 +215,7 @@ def _noted(crash: Crash, view: View) -> int | None:
 def _followed(found: Place, view: View) -> Place:
     """Follow the chain of issues marked as duplicates, and make its end the `target`."""
     target, passed = found.target, {0}
-    while target is not None and _is_duplicate(target):
+    while target is not None and is_duplicate(target):
         passed.add(target.number)
         if target.original is None:
             return dataclasses.replace(found, unread=target.number)
@@ -235,10 +249,11 @@ def _ruled(thread: Thread) -> str:
 
 def is_decided(thread: Thread) -> bool:
     """Return whether the issue was marked to be ignored or as a duplicate."""
-    return bool(_ruled(thread)) or _is_duplicate(thread)
+    return bool(_ruled(thread)) or is_duplicate(thread)
 
 
-def _is_duplicate(thread: Thread) -> bool:
+def is_duplicate(thread: Thread) -> bool:
+    """Return whether the issue was marked as a duplicate."""
     return thread.has(DUPLICATE) or (not thread.is_open and thread.reason == DUPLICATE)
 
 

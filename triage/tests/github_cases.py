@@ -8,8 +8,8 @@ from typing import Any
 from fuzzfarm.harness.crashes.crash import Crash, of, tried
 from fuzzfarm.harness.crashes.lifecycle import Trial
 from fuzzfarm.triage.github import body, markers
+from fuzzfarm.triage.github.actions import Rules
 from fuzzfarm.triage.github.body import Told
-from fuzzfarm.triage.github.decisions import Rules
 from fuzzfarm.triage.github.threads import LABEL, Comment, Thread, View
 from fuzzfarm.triage.tests.filing import sighting
 

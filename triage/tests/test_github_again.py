@@ -9,8 +9,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from fuzzfarm.triage.github import body, decisions, markers
-from fuzzfarm.triage.github.body import Told
-from fuzzfarm.triage.github.decisions import (
+from fuzzfarm.triage.github.actions import (
     Action,
     Adopt,
     Candidate,
@@ -22,8 +21,9 @@ from fuzzfarm.triage.github.decisions import (
     Rules,
     Skip,
     Update,
-    plan,
 )
+from fuzzfarm.triage.github.body import Told
+from fuzzfarm.triage.github.decisions import plan
 from fuzzfarm.triage.github.threads import LABEL, Comment, Thread, View, is_decided
 from fuzzfarm.triage.tests.github_cases import CLOSED, NOW_S, OLD, crash, said, thread, view
 

@@ -9,7 +9,7 @@ import pytest
 from fuzzfarm.harness.crashes.crash import Crash, Issue, Seen, tried
 from fuzzfarm.harness.crashes.lifecycle import Trial
 from fuzzfarm.triage.github import body, markers
-from fuzzfarm.triage.github.decisions import (
+from fuzzfarm.triage.github.actions import (
     Adopt,
     Candidate,
     Create,
@@ -18,8 +18,8 @@ from fuzzfarm.triage.github.decisions import (
     Rules,
     Skip,
     Update,
-    plan,
 )
+from fuzzfarm.triage.github.decisions import plan
 from fuzzfarm.triage.github.threads import LABEL, Thread, place
 from fuzzfarm.triage.tests.github_cases import (
     BACK,

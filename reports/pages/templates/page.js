@@ -34,9 +34,13 @@ function textOf(row) {
 function chosen() {
   const words = byId("words").value.toLowerCase().split(/\s+/).filter(Boolean);
   const [target, state] = [byId("target").value, byId("state").value];
+  // A group is shown as its first crash that passes the filters, and as the crashes that are open.
+  const groups = new Set();
+  const isFirst = (row) => !groups.has(row.group) && groups.add(row.group);
   return rows
     .filter((row) => ["", row.target].includes(target) && ["", row.state].includes(state))
     .filter((row) => words.every((word) => textOf(row).includes(word)))
+    .filter((row) => isFirst(row) || byId("view").value || open.has(row.ids[0]))
     .sort((one, other) => sign * ((one[key] > other[key]) - (one[key] < other[key])));
 }
 
@@ -50,7 +54,7 @@ function show(most = limit) {
   byId(focused)?.querySelector(".title").focus({ preventScroll: true });
   const beyond = packed.count - rows.length;
   byId("count").textContent = !packed.count ? "No bugs were found."
-    : `${shown.length} of ${all.length} shown.` + (beyond ? ` Run “triage list” to see ${beyond} more.` : "");
+    : `${shown.length} of ${all.length} shown.` + (beyond ? ` Run “triage list --all” to see ${beyond} more.` : "");
   byId("more").hidden = shown.length === all.length;
   table.hidden = byId("filters").hidden = !packed.count;
 }
@@ -119,7 +123,7 @@ table.onclick = ({ target }) => {
   else if (target.matches(".copy")) copy(target);
   else if (target.dataset.sort) sortBy(target);
 };
-byId("words").oninput = byId("target").onchange = byId("state").onchange = () => show((limit = step));
+byId("words").oninput = byId("target").onchange = byId("state").onchange = byId("view").onchange = () => show((limit = step));
 byId("more").onclick = () => show((limit *= 4));
 byId("dark").ariaPressed = matchMedia("(prefers-color-scheme: dark)").matches;
 byId("dark").onclick = ({ target }) => {

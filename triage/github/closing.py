@@ -1,0 +1,84 @@
+"""Decides when an issue is closed as fixed, and when it is reopened."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from fuzzfarm.harness.crashes.crash import Crash, Trial
+from fuzzfarm.harness.crashes.lifecycle import version_key
+from fuzzfarm.triage.github import markers, roster
+from fuzzfarm.triage.github.actions import Action, Close, Reopen, Rules
+from fuzzfarm.triage.github.threads import Comment, Thread, View, ids
+
+
+def close_or_reopen(crash: Crash, thread: Thread, view: View, rules: Rules) -> tuple[Action, ...]:
+    """Return the action that closes a fixed crash's issue or reopens a regressed one, if any."""
+    passed = roster.passed(crash, rules.close_after)
+    if passed and is_due(crash, thread, view, passed):
+        return (Close(crash, thread, passed),)
+    last = last_step(crash, thread, view.trusted(thread))
+    failed = regression(crash, thread, last)
+    came_back = last is not None and last.what == "closed"
+    if failed and (came_back or not thread.is_open or thread.reason == "reopened"):
+        is_done = thread.is_open and _is_posted(crash, thread, "reopened")
+        return () if is_done else (Reopen(crash, thread, failed),)
+    return ()
+
+
+def is_due(crash: Crash, thread: Thread, view: View, passed: Trial) -> bool:
+    """Return whether the issue of a fixed crash still needs to be closed, or its comment."""
+    last = last_step(crash, thread, view.trusted(thread))
+    if last is None or last.what != "closed":
+        return thread.is_open or not _is_posted(crash, thread, "closed")
+    # Someone reopened it, and only a newer version closes it again.
+    return thread.is_open and last.version != (passed.version or "")
+
+
+def _is_posted(crash: Crash, thread: Thread, what: str) -> bool:
+    """Return whether any account, even an untrusted one, has posted this as the last step."""
+    posted = last_step(crash, thread, thread.comments or ())
+    return posted is not None and posted.what == what
+
+
+def last_step(crash: Crash, thread: Thread, comments: Iterable[Comment]) -> markers.Step | None:
+    """Return the last closing or reopening of the crash's issue that the comments record."""
+    names = ids(crash) | roster.read(thread.body).keys()
+    steps = [markers.read_step(comment.body) for comment in comments]
+    ours = [step for step in steps if step is not None and step.crash in names]
+    return ours[-1] if ours else None
+
+
+def regression(crash: Crash, thread: Thread, last: markers.Step | None) -> Trial | None:
+    """Return the verification that shows a regression after the issue was closed, or None.
+
+    Either the local state directory saw the crash fixed and then failing, or another machine closed
+    the issue and the crash fails in a newer version than the fixed one.
+    """
+    failed = roster.failed(crash)
+    if failed is None:
+        return None
+    if thread.closed_s is not None and failed.time_s <= thread.closed_s:
+        return None
+    if last is not None and last.what == "reopened":
+        # Someone closed it by hand after the reopening, knowing that this version fails.
+        return failed if crash.state == "regressed" and failed.version != last.version else None
+    if crash.state == "regressed":
+        return failed
+    if last is None or crash.state in ("fixed", "flaky"):
+        return None
+    after = version_key(failed.version) > version_key(last.version)
+    return failed if after or (not failed.version and not last.version) else None
+
+
+def skip_reason(crash: Crash, thread: Thread, rules: Rules) -> str:
+    """Return the reason why an existing issue needs no action."""
+    if crash.state == "fixed" and thread.is_open:
+        passed = [one for one in crash.trials.values() if not one.failed]
+        tries = max(passed, key=roster.order).tries
+        if tries < rules.close_after:
+            return (
+                f"fixed, but only {tries} of the {rules.close_after} replays needed for closing "
+                "have passed"
+            )
+        return "someone reopened the issue"
+    return "nothing new"

@@ -1,0 +1,180 @@
+"""Turns the actions for single crashes into the actions for their groups.
+
+Groups change as evidence arrives, but an issue keeps the crashes that it lists. A group therefore
+only decides where a crash without an issue goes. The list in an issue decides when it is closed.
+"""
+
+from __future__ import annotations
+
+import collections
+from collections.abc import Iterator, Mapping, Sequence
+
+from fuzzfarm.harness.crashes.crash import Crash, Trial
+from fuzzfarm.harness.grouping.groups import Group
+from fuzzfarm.triage.github import closing, roster
+from fuzzfarm.triage.github.actions import (
+    Action,
+    Candidate,
+    Close,
+    Create,
+    Relist,
+    Reopen,
+    Rules,
+    Skip,
+)
+from fuzzfarm.triage.github.threads import Place, Thread, View, ids, is_duplicate, place
+
+MAX_NAMED = 3
+"""The number of crash IDs that a reason names."""
+
+
+def regrouped(
+    actions: Sequence[Action], candidates: Sequence[Candidate], view: View, rules: Rules
+) -> list[Action]:
+    """Return the actions with one new issue for each group, and with the issues of groups updated.
+
+    `actions` are the decisions about each candidate alone.
+    """
+    unfiled = {action.crash.id for action in actions if isinstance(action, Create)}
+    places = {it.crash.id: place(it.crash, view) for it in candidates if not it.private}
+    groups = {it.group.simplest.id: it.group for it in candidates if it.group is not None}
+    joining = collections.defaultdict[int, list[Crash]](list)
+    of_groups = [
+        action for group in groups.values() for action in _placed(group, unfiled, places, joining)
+    ]
+    replaced = {crash.id for group in groups.values() for crash in group.members} & unfiled
+    kept = [action for action in actions if action.crash.id not in replaced]
+    for number, own in _by_issue(candidates, places, unfiled).items():
+        found = places[own[0].crash.id]
+        thread = view.threads[number]
+        is_wanted = any(not it.leave for it in own) and roster.read(thread.body)
+        if found.refusal or not (joining[number] or is_wanted):
+            continue
+        crashes = [it.crash for it in own if not it.leave]
+        handled = {crash.id for crash in crashes}
+        kept = [
+            action
+            for action in kept
+            if action.crash.id not in handled or not isinstance(action, Close | Reopen | Skip)
+        ]
+        changes = list(
+            _maintained(found, _known(thread, own, candidates), joining[number], view, rules)
+        )
+        shown = {crash.id for it in (*kept, *changes) for crash in it.crashes}
+        if rest := [crash for crash in crashes if crash.id not in shown]:
+            why = _skip_reason(rest, thread, view, rules)
+            changes.append(Skip(rest[0], why, thread, others=tuple(rest[1:])))
+        kept += changes
+    return [*kept, *of_groups]
+
+
+def _by_issue(
+    candidates: Sequence[Candidate], places: Mapping[str, Place], unfiled: set[str]
+) -> dict[int, list[Candidate]]:
+    """Return the candidates that belong to each issue, by its number."""
+    found = collections.defaultdict[int, list[Candidate]](list)
+    for candidate in candidates:
+        own = places.get(candidate.crash.id, Place())
+        if own.thread is not None and own.unread is None and candidate.crash.id not in unfiled:
+            found[own.thread.number].append(candidate)
+    return found
+
+
+def _known(
+    thread: Thread, own: Sequence[Candidate], candidates: Sequence[Candidate]
+) -> list[Crash]:
+    """Return an issue's crashes, and those that it lists although they belong to another issue."""
+    listed = roster.read(thread.body).keys()
+    others = (it for it in candidates if not it.private and not listed.isdisjoint(ids(it.crash)))
+    return list({it.crash.id: it.crash for it in (*own, *others)}.values())
+
+
+def _placed(
+    group: Group, unfiled: set[str], places: Mapping[str, Place], joining: dict[int, list[Crash]]
+) -> Iterator[Action]:
+    """Add a group's crashes without an issue to `joining`, or else yield the actions for them."""
+    new = [crash for crash in group.members if crash.id in unfiled]
+    filed = [places.get(it.id, Place()) for it in group.members if it.id not in unfiled]
+    usable = [it for it in filed if it.thread and it.target and not (it.refusal or it.unread)]
+    for found in sorted(usable, key=_preference):
+        assert found.thread is not None, "it was checked above"
+        others = joining[found.thread.number]
+        free = max(roster.room(found.thread.body) - len(others), 0)
+        others += new[:free]
+        new = new[free:]
+    barred = next((it for it in filed if it.refusal or it.unread), None)
+    if new and barred is not None and not usable:
+        why = barred.refusal or f"#{barred.unread} was filed"
+        reason = f"for another crash of its group, {why}; give the crash ID to file it alone"
+        yield Skip(new[0], reason, others=tuple(new[1:]))
+        return
+    for at in range(0, len(new), roster.MAX_MEMBERS):
+        first, *rest = new[at : at + roster.MAX_MEMBERS]
+        yield Create(first, group=group, others=tuple(rest))
+
+
+def _preference(found: Place) -> tuple[bool, bool, int]:
+    """Return the sort key that puts the best issue for new members first: the oldest open one."""
+    assert found.thread is not None, "only issues are compared"
+    return is_duplicate(found.thread), not found.thread.is_open, found.thread.number
+
+
+def _maintained(
+    found: Place, known: Sequence[Crash], joining: Sequence[Crash], view: View, rules: Rules
+) -> Iterator[Action]:
+    """Yield the actions that update an issue's list of crashes, and close or reopen the issue.
+
+    Reopening comes before the list and closing after it. An interrupted command then never leaves
+    a closed issue that lists a failing crash.
+    """
+    assert found.thread is not None, "the crashes have an issue"
+    target = found.target or found.thread
+    thread = view.threads[found.thread.number]
+    crashes = (*known, *joining)
+    change = roster.updated(thread.body, crashes, rules.close_after)
+    failing = _failing(change.body, thread, view)
+    last = closing.last_step(known[0], thread, view.trusted(thread))
+    is_own = target.number == thread.number  # the original of a duplicate is left as it is
+    if is_own and (last.what == "closed" if last and thread.is_open else not thread.is_open):
+        back = [
+            crash
+            for crash in known
+            if not failing.isdisjoint(ids(crash))
+            and (crash in change.returned or closing.regression(crash, thread, last))
+        ]
+        # A crash may have been added while another machine closed the issue.
+        missed = [it for it in known if last and last.what == "closed" and it.id in failing]
+        for crash in (*back, *joining, *missed)[:1]:
+            trial = roster.failed(crash) or Trial(None, crash.last_s, 0, 0)
+            yield Reopen(crash, thread, trial, is_new=not back)
+    if change.body != thread.body:
+        first, *others = joining or known[:1]
+        yield Relist(first, thread, target, crashes, bool(joining), others=tuple(others))
+    results = [result for result in roster.read(change.body).values() if result]
+    if is_own and results and not failing:
+        newest = max(results, key=roster.order)
+        trial = Trial(newest.version or None, newest.time_s, 0, rules.close_after)
+        if closing.is_due(known[0], thread, view, trial):
+            yield Close(known[0], thread, trial, count=len(results))
+
+
+def _failing(body: str, thread: Thread, view: View) -> set[str]:
+    """Return the listed crashes that are not known to be fixed, and have no issue of their own."""
+    moved = {
+        name
+        for other in view.threads.values()
+        if other.number != thread.number and other.is_ours and not is_duplicate(other)
+        for name in other.owners - thread.owners
+    }
+    listed = roster.read(body).items()
+    return {name for name, result in listed if not (result and result.is_fixed)} - moved
+
+
+def _skip_reason(crashes: Sequence[Crash], thread: Thread, view: View, rules: Rules) -> str:
+    """Return the reason why the issue of a group needs no action for these crashes."""
+    body = roster.updated(thread.body, crashes, rules.close_after).body
+    failing = sorted(_failing(body, thread, view))
+    if thread.is_open and failing and any(crash.state == "fixed" for crash in crashes):
+        more = f" and {len(failing) - MAX_NAMED:,} more" if len(failing) > MAX_NAMED else ""
+        return f"not verified as fixed yet: {', '.join(failing[:MAX_NAMED])}{more}"
+    return "nothing new"

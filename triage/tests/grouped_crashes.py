@@ -1,0 +1,15 @@
+"""Crashes that fall into known groups, for the tests of how groups are shown and filed."""
+
+from fuzzfarm.harness.crashes.store import record
+from fuzzfarm.harness.failures.failure import from_exception
+from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.triage.tests.filing import sighting
+
+
+def member(home, command, cause="value is out of range", **changes):
+    """Store a violation in a command. One `cause` gives one group, the shortest name first."""
+    violation = Violation(
+        f"{command} replies differently", expected=ValueError(cause), actual=len(command)
+    )
+    changes = {"failure": from_exception(violation), "data": command.encode(), **changes}
+    return record(home, sighting(**changes))[0]
