@@ -12,6 +12,7 @@ from fuzzfarm.harness.runs.events import (
     KINDS,
     AttemptBlocked,
     Compared,
+    CrashesGrouped,
     CrashFound,
     CrashTold,
     Event,
@@ -212,7 +213,7 @@ def test_the_page_shows_what_a_job_could_not_do(words: str) -> None:
 def test_every_kind_of_event_is_known_here() -> None:
     """A new kind must be folded, or be left out on purpose."""
     gate = (Compared("main (0123)", ("a.py",)), TargetChosen("resp", True, "a.py changed"))
-    gate += (NodeJoined("a", 1, 1),)
+    gate += (NodeJoined("a", 1, 1), CrashesGrouped((CRASH.id,)))
     others = [event for _, event in EVENTS] + list(SHORTCOMINGS.values())
     assert set(KINDS) == {type(event).__name__ for event in (*gate, *others)}
     assert not fold("r", journal([(None, event) for event in gate])).jobs

@@ -8,6 +8,7 @@ from fuzzfarm.harness import exit_status
 from fuzzfarm.harness.grouping.groups import Group, SuspiciousLine
 from fuzzfarm.harness.home import open_home
 from fuzzfarm.harness.runs import events, group_description, summary
+from fuzzfarm.harness.tests import leaky
 from fuzzfarm.reports.action import public_events
 from fuzzfarm.reports.cli import reports
 from fuzzfarm.reports.tests import homes, test_pages
@@ -85,14 +86,13 @@ def test_a_hundred_unrelated_crashes_fit_on_a_screen():
     assert summarized(run, (), every_crash=True).count("fuzz replay") == 100
 
 
-def test_evidence_is_masked_before_it_is_cut(home, monkeypatch):
-    secret = "ghp_" + "a1B2" * 9
-    monkeypatch.setenv("GITHUB_TOKEN", secret)
+def test_evidence_is_masked_before_it_is_cut(home):
     crashes = (member(home, "get"), member(home, "hget"))
-    text = f"{'x' * (group_description.MAX_TEXT - 20)}\n{secret}"
+    text = f"{'x' * (group_description.MAX_TEXT - 20)}\n{leaky.TOKEN}"
     group = Group(crashes, crashes[0], "hang", "t", (text,), (SuspiciousLine("a", 1, text),))
-    described = group_description.described(group)
-    assert "a1B2" not in repr(described)
+    with leaky.environment(API_TOKEN=leaky.TOKEN):
+        described = group_description.described(group)
+    assert leaky.TOKEN[:6] not in repr(described)
     assert "\n" not in "".join((*described.evidence, *described.suspicious))
 
 

@@ -154,7 +154,7 @@ def test_a_listed_crash_gets_its_own_issue_only_on_request(desk):
 
 def test_private_and_unconfirmed_crashes_are_in_no_issue(desk):
     public = [member(desk.home, name).id for name in ("hget", "zscore")]
-    private, flaky = member(desk.home, "get", check="gone"), member(desk.home, "set", failed=1)
+    private, flaky = member(desk.home, "del", check="gone"), member(desk.home, "set", failed=1)
     assert sorted(filed(desk)) == ["create", "private"]
     assert listed(desk) == public
     sent = json.dumps(desk.hub.issues)

@@ -267,7 +267,7 @@ def test_the_cap_takes_the_worst_and_the_oldest_first() -> None:
     created = [action.crash for action in actions if isinstance(action, Create)]
     assert created == [several[3], several[1], several[2]]
     left = [action for action in actions if isinstance(action, Skip)]
-    assert [(action.crash, action.tomorrow) for action in left] == [(several[0], True)]
+    assert [(action.crash, action.postponed_by) for action in left] == [(several[0], "--cap")]
 
 
 def test_what_must_stay_out_stays_out() -> None:
