@@ -7,6 +7,7 @@ import datetime
 from collections.abc import Iterator, Mapping, Sequence
 
 from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.runs import outlook
 from fuzzfarm.harness.runs.events import CrashesGrouped, CrashFound, JobFinished, Progress
 from fuzzfarm.harness.runs.summary import counted, more_members
 from fuzzfarm.reports.fold import Job, Run
@@ -91,9 +92,9 @@ def _jobs(run: Run) -> Iterator[str]:
     yield (
         "| job | version | share of time | active (s) | executions | per second | edges "
         "| features | corpus | crashes | slowest input (s) "
-        "| chance of a new feature in the next hour |"
+        "| last new branch | chance of a new branch |"
     )
-    yield "|---|---|" + "--:|" * 10
+    yield "|---|---|" + "--:|" * 11
     total_s = sum(job.totals.active_s for job in run.jobs.values() if job.totals is not None)
     for job in run.jobs.values():
         yield "| " + " | ".join(_cells(job, total_s)) + " |"
@@ -107,7 +108,7 @@ def _cells(job: Job, total_s: float) -> list[str]:
     totals = job.totals
     first = [code(job.name, cell=True), inline(", ".join(job.versions)) or "–"]
     if totals is None:
-        return [*first, *["–"] * 10]
+        return [*first, *["–"] * 11]
     share = totals.share if isinstance(totals, JobFinished) else totals.active_s / (total_s or 1.0)
     per_s = totals.executions / totals.active_s if totals.active_s > 0 else 0.0
     return [
@@ -121,21 +122,15 @@ def _cells(job: Job, total_s: float) -> list[str]:
         f"{totals.corpus:,}",
         str(totals.crashes),
         f"{totals.slowest_s:.3f}",
-        _chance(totals),
+        *_outlook(totals),
     ]
 
 
-def _chance(totals: JobFinished | Progress) -> str:
-    """Format the chance of a new feature in the next hour, or return `–` if there is no
-    estimate."""
-    if not isinstance(totals, JobFinished) or totals.chance_next_hour is None:
-        return "–"
-    chance = totals.chance_next_hour
-    if 0.0 < chance < 0.001:
-        return "< 0.1 %"
-    if 0.999 < chance < 1.0:
-        return "> 99.9 %"
-    return f"{chance:.1%}".replace("%", " %")
+def _outlook(totals: JobFinished | Progress) -> tuple[str, str]:
+    """Return the cells for the last new branch and for the chance of another one."""
+    if not isinstance(totals, JobFinished):
+        return "–", "–"
+    return outlook.last_branch(totals) or "–", inline(outlook.chance(totals))
 
 
 def _remarks(job: Job) -> Iterator[str]:

@@ -29,6 +29,10 @@ ENGINE = (
     "Hypothesis test cases, and can also generate bytes from a check's strategy."
 )
 EXECUTIONS = "Stop each check after N executions. The default one-minute limit then does not apply."
+PLATEAU = (
+    "Stop each check once it has fuzzed for DURATION (such as 90s or 5m) without a new branch or "
+    "crash, and give its time to the others. The default one-minute limit then does not apply."
+)
 FAIL = (
     "Exit with code 1 for these kinds of crashes, separated by commas: new, regressed or known. "
     "Use 'nothing' to ignore all crashes."
@@ -68,6 +72,7 @@ METRICS = "Serve Prometheus metrics on 127.0.0.1:PORT during the run."
 @click.option("--minutes", type=MINUTES, help=MINUTES_HELP)
 @click.option("--seconds", type=SECONDS, help=SECONDS_HELP)
 @click.option("--executions", type=int, metavar="N", help=EXECUTIONS)
+@click.option("--until-plateau", type=SECONDS, metavar="DURATION", help=PLATEAU)
 @click.option("--scale", type=float, default=1.0, show_default=True, help=SCALE)
 @click.option("--jobs", type=int, metavar="N", help=help_texts.JOBS)
 @click.option("--engine", type=click.Choice(["atheris", "choices"]), help=ENGINE)

@@ -113,6 +113,8 @@ class Coverage(NamedTuple):
     edges: int
     features: int
     origin: str
+    executions: int = 0
+    """The executions of this process so far, or 0 if the supervisor has to look them up."""
 
 
 class Sighting(NamedTuple):

@@ -27,6 +27,7 @@ from fuzzfarm.harness.runs.events import (
 from fuzzfarm.harness.runs.job_names import shortened
 from fuzzfarm.harness.runs.node_counts import NodeCounts
 from fuzzfarm.harness.runs.options import ENDLESS_S
+from fuzzfarm.harness.runs.outlook import duration
 from fuzzfarm.harness.runs.suite_counts import together
 from fuzzfarm.harness.runs.summary import Heard, counted, crash_line, slowest, summary
 from fuzzfarm.targets.support import descriptors
@@ -63,7 +64,7 @@ class Console:
 
     def hear(self, said: Said) -> None:
         """Show one event."""
-        job = self._names.get(said.job or "", said.job or "")
+        job = self._name_of(said.job or "")
         self._heard.note(job, said.event)
         match said.event:
             case RunStarted() as started:
@@ -94,6 +95,12 @@ class Console:
             case _:
                 pass
 
+    def _name_of(self, job: str) -> str:
+        """Return the name to show for a job. A lane may have been added after the run began."""
+        check, mark, lane = job.rpartition("#")
+        is_added = job not in self._names and check in self._names
+        return self._names[check] + mark + lane if is_added else self._names.get(job, job)
+
     def _begin(self, started: RunStarted) -> None:
         self._began_s = time.monotonic()
         if started.executions is None and started.budget_s < ENDLESS_S:
@@ -106,6 +113,10 @@ class Console:
             how_long = f"for {started.executions:,} executions each"
         elif self._end_s is not None:
             how_long = f"for {started.budget_s:g} s"
+        if started.plateau_s is not None:
+            is_limited = started.executions is not None or self._end_s is not None
+            plateau = f"until each finds nothing new for {duration(started.plateau_s)}"
+            how_long = f"{how_long} or {plateau}" if is_limited else plateau
         jobs = counted(len(started.jobs), "job")
         python = f", {started.python}" if started.python else ""
         self._line(f"{jobs} {how_long}, {started.parallel} at a time, seed {started.seed}{python}")
@@ -176,7 +187,8 @@ class Console:
     def _idle(self, run: RunFinished) -> str:
         """Return a line about the jobs that never started, which a passing run has not tested."""
         began = self._began | self._heard.finished.keys() | self._heard.refused.keys()
-        idle = [job for job in self._jobs if job not in began]
+        stopped = {job for job, end in self._heard.finished.items() if end.plateau_s}
+        idle = [job for job in self._jobs if job not in began and job.split("#")[0] not in stopped]
         if not idle:
             return ""
         shown = ", ".join(idle[:3]) + (f" and {len(idle) - 3} more" if len(idle) > 3 else "")

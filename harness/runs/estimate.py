@@ -1,30 +1,78 @@
-"""Estimates the probability that more fuzzing finds new coverage, from sampled executions.
+"""Estimates the chance that more fuzzing reaches a new branch; see docs/estimate.md.
 
-The method is the Good–Turing estimator: I. J. Good, "The population frequencies of species" (1953),
-applied to fuzzing in M. Böhme, "STADS: Software testing as species discovery" (2018). The
-probability that the next execution shows a new feature is about (features seen exactly once) /
-(executions).
+A search that found branches in its latest doublings of effort tends to find more in the next ones.
+Each discovery is therefore weighted by how late it came, and a logistic curve turns the sum into a
+probability. `fuzz bench estimate` checks the result, and `--fit` derives the constants.
 """
 
 from __future__ import annotations
 
 import math
+from typing import Final, NamedTuple
+
+from fuzzfarm.harness.runs.events import JobFinished
+from fuzzfarm.harness.runs.history import History
+
+HORIZON: Final = 3
+"""The further effort that the estimate is about, as a multiple of the effort so far."""
+LEAST_EXECUTIONS: Final = 200
+"""The shortest search on which the estimate has been checked."""
+LOWEST, HIGHEST = 0.05, 0.95
+"""The limits of the estimate. A benchmark of a hundred pairs cannot support anything beyond."""
+NO_COVERAGE: Final = "the job has no branch coverage"
+TOO_FEW: Final = f"the job ran fewer than {LEAST_EXECUTIONS} executions"
+EXHAUSTED: Final = "the job has nothing left to run"
 
 
-def chance_of_new(singletons: int, sampled: int, more: float) -> float | None:
-    """Return the probability that `more` further sampled executions show a new feature.
+class Model(NamedTuple):
+    """The constants of the estimate."""
 
-    The number of singletons is held constant, so the expected number of new features is `singletons
-    * ln(1 + more / sampled)`. This equals the Good–Turing estimate for the next few executions and
-    stays finite for many. Return None if nothing was sampled.
+    decay: float
+    """A discovery at the share `x` of the effort so far has the weight `x ** decay`."""
+    prior: float
+    """The weight that is added to that of the discoveries, because a search can always be lucky."""
+    slope: float
+    intercept: float
+
+
+MODEL: Final = Model(decay=1.0, prior=0.1, slope=1.0, intercept=0.5)
+
+
+def weight_of(history: History, decay: float) -> float:
+    """Return the number of discoveries, of which the early ones count for less."""
+    total = max(history.executions, 1)
+    return math.fsum(min(it.executions / total, 1.0) ** decay for it in history.discoveries)
+
+
+def chance_of(weight: float, model: Model) -> float:
+    """Return the probability of a new branch after discoveries with this weight."""
+    odds = math.exp(model.intercept + model.slope * math.log(model.prior + weight))
+    return min(max(odds / (1.0 + odds), LOWEST), HIGHEST)
+
+
+def predict(history: History) -> float:
+    """Return the probability that `HORIZON` times the executions so far reach a new branch.
+
+    It comes in steps of 5 %, because more digits would mean nothing.
     """
-    if sampled <= 0:
-        return None
-    return 1.0 - math.exp(-singletons * math.log1p(max(more, 0.0) / sampled))
+    return round(chance_of(weight_of(history, MODEL.decay), MODEL) * 20) / 20
 
 
-def chance_next_hour(singletons: int, sampled: int, active_s: float) -> float | None:
-    """Return the probability that one more hour at the same sampling rate finds a new feature."""
-    if active_s <= 0:
-        return None
-    return chance_of_new(singletons, sampled, sampled / active_s * 3600.0)
+def obstacle(history: History) -> str:
+    """Return the reason why the history allows no estimate, or "" if it allows one."""
+    if not history.edges:
+        return NO_COVERAGE
+    return TOO_FEW if history.executions < LEAST_EXECUTIONS else ""
+
+
+def estimated(end: JobFinished, history: History, *, is_exhausted: bool = False) -> JobFinished:
+    """Return a job's last event with the estimate for this history."""
+    reason = obstacle(history) or (EXHAUSTED if is_exhausted else "")
+    last_s = max((it.active_s for it in history.discoveries), default=None)
+    return end._replace(
+        chance_new_branch=None if reason else predict(history),
+        horizon_s=0.0 if reason else round(HORIZON * history.active_s, 3),
+        no_estimate=reason,
+        fuzzed_s=round(history.active_s, 3),
+        since_branch_s=None if last_s is None else round(max(history.active_s - last_s, 0.0), 3),
+    )

@@ -32,6 +32,8 @@ class RunStarted(NamedTuple):
     """The version and the environment of the interpreter that runs the project's code."""
     distributed: bool = False
     """Whether nodes do the work. The budget then counts from the first `NodeJoined`."""
+    plateau_s: float | None = None
+    """The fuzzing time without anything new after which a job stops, or None."""
 
 
 class NodeJoined(NamedTuple):
@@ -105,6 +107,8 @@ class Progress(NamedTuple):
     active_s: float
     scenario: str = ""
     """The scenario that a suite is running, with its position; empty for other jobs."""
+    discovered_at: tuple[int, ...] = ()
+    """The job's execution count at each input with a new branch since its previous event."""
 
 
 class InputKept(NamedTuple):
@@ -265,7 +269,7 @@ class SuiteTestFinished(NamedTuple):
 
 
 class JobFinished(NamedTuple):
-    """The final statistics of a job. `chance_next_hour` is None if there is no estimate."""
+    """The final statistics of a job. The lanes of a check all have the same estimate."""
 
     executions: int
     edges: int
@@ -276,6 +280,7 @@ class JobFinished(NamedTuple):
     share: float
     slowest_s: float
     chance_next_hour: float | None
+    """Always None, except in the event logs of earlier versions; see `chance_new_branch`."""
     features_seen_once: int
     sampled_executions: int
     silent_exemptions: tuple[str, ...] = ()
@@ -288,6 +293,19 @@ class JobFinished(NamedTuple):
     """The errors with which a function rejected input on purpose, with their counts."""
     unit: str = "execution"
     """The name of one execution: `schedule` for a cluster, whose `note` then has its counts."""
+    chance_new_branch: float | None = None
+    """The probability that `horizon_s` more seconds of fuzzing reach a new branch, if known."""
+    horizon_s: float = 0.0
+    no_estimate: str = ""
+    """The reason why `chance_new_branch` is None."""
+    fuzzed_s: float = 0.0
+    """The fuzzing time that the estimate rests on: that of all lanes, and of known earlier runs."""
+    since_branch_s: float | None = None
+    """The part of `fuzzed_s` since the last new branch, or None if the search has found none."""
+    discovered_at: tuple[int, ...] = ()
+    """See `Progress`."""
+    plateau_s: float | None = None
+    """The duration of `--until-plateau` if that stopped the job, and otherwise None."""
 
 
 class RunFinished(NamedTuple):
@@ -295,6 +313,7 @@ class RunFinished(NamedTuple):
 
     - `budget`: the time budget was used up.
     - `executions`: each job completed the requested number of executions.
+    - `plateau`: `--until-plateau` stopped the jobs that did not end by themselves.
     - `interrupted`: a signal or the caller stopped the run.
     - `late`: a gate reached its time limit before it had a result.
     - `nothing-left`: no job could run any further.

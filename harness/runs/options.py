@@ -48,6 +48,8 @@ class Options:
     """The size of suite scenarios, relative to their default size."""
     executions: int | None = None
     """The number of executions after which each job stops, or None if only time limits it."""
+    plateau_s: float | None = None
+    """The fuzzing time without a new branch or crash after which a job stops, or None."""
     steady: bool = False
     """Whether the run is deterministic: it depends on inputs, seed and counts, never on a clock.
 

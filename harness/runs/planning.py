@@ -95,7 +95,7 @@ def _plan(request: RunRequest, command: str, warn: Callable[[str], None], make: 
         _require_consent(jobs, request.consent, warn)
     is_default = not (request.selections or request.pytest)
     suites_only = all(job.engine.capabilities.is_finite for job in jobs)
-    ends_by_itself = request.executions is not None or suites_only
+    ends_by_itself = bool(request.executions or request.until_plateau or suites_only)
     options = Options(
         run=new_name(),
         selections=selections,
@@ -107,6 +107,7 @@ def _plan(request: RunRequest, command: str, warn: Callable[[str], None], make: 
         elsewhere=request.home is not None,
         scale=float(request.scale),
         executions=request.executions,
+        plateau_s=request.until_plateau and float(request.until_plateau),
         optional=optional(jobs) if is_default else assigned.optional_among(jobs),
         fail_on=tuple(request.fail_on),
     )

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 import json
+import math
 import os
 import reprlib
 import shlex
@@ -17,6 +18,8 @@ LARGEST_SCALE: Final = 100
 """The maximum size of suite scenarios, relative to their default size."""
 LEAST_S: Final = 3.0
 """The shortest budget. A shorter one would end before a worker has imported its subject."""
+LEAST_PLATEAU_S: Final = 1.0
+"""The shortest plateau. Workers report their progress only twice a second."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True, kw_only=True)
@@ -35,6 +38,8 @@ class RunRequest:
     seconds: float | None = None
     executions: int | None = None
     """Number of executions after which each check stops."""
+    until_plateau: float | None = None
+    """Seconds of its own fuzzing time without a new branch or crash after which a check stops."""
     scale: float = 1.0
     jobs: int | None = None
     """Number of workers at a time. The default is the number of cores."""
@@ -173,6 +178,12 @@ class RunRequest:
                 f"--{unit} {typed}: the time budget must be at least {LEAST_S:g} seconds, e.g. "
                 "--minutes 5"
             )
+        if self.until_plateau is not None and not LEAST_PLATEAU_S <= self.until_plateau < math.inf:
+            typed = getattr(self.until_plateau, "text", self.until_plateau)
+            raise FarmError(
+                f"--until-plateau {typed}: give a duration of at least {LEAST_PLATEAU_S:g} second, "
+                "e.g. --until-plateau 5m"
+            )
         if self.jobs is not None and self.jobs < 1:
             raise FarmError(f"--jobs {self.jobs}: give a number of 1 or more")
         if not set(self.fail_on) <= set(CRASH_KINDS):
@@ -190,6 +201,7 @@ _FIELDS: Final[dict[str, tuple[str, tuple[type, ...], str]]] = {
     "minutes": ("--minutes", _NUMBER, "a number"),
     "seconds": ("--seconds", _NUMBER, "a number"),
     "executions": ("--executions", (int,), "a whole number"),
+    "until_plateau": ("--until-plateau", _NUMBER, "a number of seconds"),
     "scale": ("--scale", _NUMBER, "a number"),
     "jobs": ("--jobs", (int,), "a whole number"),
     "engine": ("--engine", (str,), "a string"),

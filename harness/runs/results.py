@@ -5,16 +5,57 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 
 from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.project_python import entry
 from fuzzfarm.harness.runs import health, rejections
-from fuzzfarm.harness.runs.estimate import chance_next_hour
-from fuzzfarm.harness.runs.events import Event, JobFinished, JobNotTested, RunFinished
+from fuzzfarm.harness.runs.events import (
+    Event,
+    JobFinished,
+    JobNotTested,
+    Progress,
+    RunFinished,
+    RunStarted,
+)
 from fuzzfarm.harness.runs.findings import Findings
 from fuzzfarm.harness.runs.instrumentation_fallback import Remedies
 from fuzzfarm.harness.runs.options import Options
 from fuzzfarm.harness.runs.run_status import exit_code, sorted_crashes
 from fuzzfarm.harness.runs.running_job import Running
+from fuzzfarm.harness.runs.searches import Searches
 from fuzzfarm.harness.runs.slots import Places
 from fuzzfarm.targets.support.errors import MissingError
+
+
+def run_started(options: Options, jobs: Sequence[Job]) -> RunStarted:
+    """Return the first event of a run."""
+    return RunStarted(
+        selections=options.selections,
+        jobs=tuple(job.name for job in jobs),
+        budget_s=options.budget_s,
+        seed=options.seed,
+        parallel=options.parallel,
+        command=options.command,
+        executions=options.executions,
+        python=entry.description(),
+        plateau_s=options.plateau_s,
+    )
+
+
+def progress(places: Places, index: int, findings: Findings, searches: Searches) -> Progress:
+    """Return the current figures of the job with this index."""
+    running = places.jobs[index]
+    totals = running.totals
+    return Progress(
+        executions=totals.executions,
+        executions_per_s=round(running.rate(), 1),
+        edges=totals.edges,
+        features=totals.features,
+        corpus=running.corpus.size(),
+        crashes=findings.crashes_of(running.job),
+        slowest_s=totals.slowest_s,
+        active_s=round(places.turns.ran_s(index), 3),
+        scenario=totals.scenario,
+        discovered_at=searches.take_discoveries(running),
+    )
 
 
 def newly_ended(jobs: Sequence[Running], is_replayed: Callable[[str], bool]) -> list[Running]:
@@ -35,6 +76,7 @@ def newly_ended(jobs: Sequence[Running], is_replayed: Callable[[str], bool]) -> 
 def final_events(
     places: Places,
     findings: Findings,
+    searches: Searches,
     jobs: Sequence[Running],
     unhealthy: Sequence[tuple[Job, JobNotTested]],
 ) -> Iterator[tuple[Job, Event]]:
@@ -45,13 +87,14 @@ def final_events(
         if running.started:  # results from before a job's error are still valid
             yield from ((running.job, test) for test in running.tally.finished())
         if running.started and running.refused is None:
-            yield running.job, job_finished(places, places.jobs.index(running), findings)
+            end = job_finished(places, places.jobs.index(running), findings)
+            yield running.job, searches.finish(running, end)
     names = {running.job.name for running in due}
     yield from ((job, problem) for job, problem in unhealthy if job.name in names)
 
 
 def job_finished(places: Places, index: int, findings: Findings) -> JobFinished:
-    """Return the last event of the job with this index."""
+    """Return the last event of the job with this index, without the estimate."""
     running = places.jobs[index]
     totals, active_s = running.totals, places.worked_s(index)
     return JobFinished(
@@ -63,7 +106,7 @@ def job_finished(places: Places, index: int, findings: Findings) -> JobFinished:
         active_s=round(active_s, 3),
         share=round(places.turns.share(index), 4),
         slowest_s=totals.slowest_s,
-        chance_next_hour=chance_next_hour(totals.singletons, totals.sampled, active_s),
+        chance_next_hour=None,
         features_seen_once=totals.singletons,
         sampled_executions=totals.sampled,
         silent_exemptions=tuple(sorted(totals.silent or ())),
@@ -71,6 +114,7 @@ def job_finished(places: Places, index: int, findings: Findings) -> JobFinished:
         blocked_executions=totals.blocked,
         rejections=rejections.records(totals.rejections),
         unit="schedule" if running.job.engine.capabilities.repeats_trials else "execution",
+        plateau_s=totals.plateau_s,
     )
 
 
@@ -78,7 +122,7 @@ def not_tested(
     places: Places, findings: Findings, remedies: Remedies, reason: str
 ) -> list[tuple[Job, JobNotTested]]:
     """Return the jobs that began and fail the health check, in a run that ended for this reason."""
-    if reason not in ("budget", "executions", "nothing-left"):
+    if reason not in ("budget", "executions", "plateau", "nothing-left"):
         return []  # the run was cut short, and its exit code shows that already
     found = []
     for index, running in enumerate(places.jobs):

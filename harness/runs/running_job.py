@@ -18,6 +18,7 @@ from fuzzfarm.harness.jobs.worker import Worker, starved_s
 from fuzzfarm.harness.protocol.messages import (
     IMPORTED,
     INITIAL,
+    SEARCH,
     Apart,
     Begun,
     Blocked,
@@ -36,7 +37,7 @@ from fuzzfarm.harness.runs.corpora import reader_of, worker_folders
 from fuzzfarm.harness.runs.corpus import Corpus
 from fuzzfarm.harness.runs.options import Options
 from fuzzfarm.harness.runs.suite_counts import Tally
-from fuzzfarm.harness.runs.totals import Totals
+from fuzzfarm.harness.runs.totals import Gain, Totals
 from fuzzfarm.harness.workers.import_time import SILENCE_S
 from fuzzfarm.harness.workers.limits import SANITIZER_MIB
 
@@ -246,7 +247,7 @@ class Running:
         rest: list[Message] = []
         for message in worker.messages():
             if isinstance(message, Coverage):
-                self._cover(message)
+                self._cover(message, worker)
             else:
                 rest += self._take(message)
         limit_s = self.job.selected.check.timeout_s * 2 + 5 if self.ready else START_LIMIT_S
@@ -295,7 +296,10 @@ class Running:
                 self.totals.add(message, self._before)
         yield message
 
-    def _cover(self, coverage: Coverage) -> None:
+    def _cover(self, coverage: Coverage, worker: Worker) -> None:
+        if coverage.edges > self.totals.edges:
+            executions = self._before + (coverage.executions or worker.executions())
+            self.totals.gains.append(Gain(executions, coverage.edges, coverage.origin == SEARCH))
         before = self.totals.features
         self.totals.edges = max(self.totals.edges, coverage.edges)
         self.totals.features = max(before, coverage.features)

@@ -7,6 +7,7 @@ measures real time.
 
 from __future__ import annotations
 
+import dataclasses
 import re
 import time
 from collections.abc import Sequence
@@ -47,6 +48,7 @@ class Places:
         self._corpora = Corpora(home, options.run)
         self._readers: dict[Corpus, set[str]] = {}
         self.jobs: list[Running] = []
+        self._lanes: dict[str, list[int]] = {}
         self.suspended: set[int] = set()
         """The indexes of the jobs that get no worker slot at present."""
         self.budget_s = options.budget_s
@@ -72,9 +74,26 @@ class Places:
         self.jobs.append(
             Running(job, folder, self._corpus_of(job), options.seed + seed_offset, options)
         )
+        self._lanes.setdefault(job.selected.name, []).append(len(self.jobs) - 1)
         self.turns.add(job.selected.check.weight)
         self.stop_s = max(self.stop_s, job.engine.capabilities.stop_s)
         return len(self.jobs) - 1
+
+    def occupy_idle_cores(self) -> None:
+        """Add lanes to the checks that still run, until there is one for each worker slot."""
+        # Several workers on one check would split a fixed number of executions unpredictably.
+        while self._options.executions is None:
+            alive = set(self.alive())
+            growing = [
+                indexes
+                for indexes in self._lanes.values()
+                if alive.issuperset(indexes) and self.jobs[indexes[0]].job.runs_in_parallel
+            ]
+            if len(alive) >= self._options.parallel or not growing:
+                return
+            indexes = min(growing, key=len)
+            job = dataclasses.replace(self.jobs[indexes[0]].job, lane=len(indexes) + 1)
+            self.add(job, len(self.jobs))
 
     def _corpus_of(self, job: Job) -> Corpus:
         """Return the job's corpus, and register the job as one of its readers."""
@@ -98,6 +117,14 @@ class Places:
             if running.refused is None and not running.over
         ]
 
+    def has_work(self) -> bool:
+        """Return whether any job can still run, or has a worker that is shutting down."""
+        return bool(self.alive()) or any(running.is_retiring for running in self.jobs)
+
+    def lanes(self) -> dict[str, list[int]]:
+        """Return the indexes of each check's jobs, by the name of the check and its subject."""
+        return self._lanes
+
     def active(self) -> list[int]:
         """Return the indexes of the jobs that occupy a worker slot."""
         return [
@@ -115,7 +142,7 @@ class Places:
         crowded = len(waiting) > slots and not self._options.steady
         for index in self.active():
             running = self.jobs[index]
-            if not running.job.engine.capabilities.can_pause:
+            if running.is_retiring or not running.job.engine.capabilities.can_pause:
                 continue
             surplus = len(self.active()) > slots
             over = index in self.suspended or (crowded and self.turns.is_over(index))
@@ -171,6 +198,7 @@ class Places:
             self.problems += [(problem, running.job) for problem in problems]
             return
         adopted = screened(running.corpus, running.corpus.prepare(self.sharing(running.corpus)))
+        running.totals.had_corpus = running.corpus.size() > 0
         self.problems += [(problem, running.job) for problem in (*problems, *adopted.problems)]
 
     def sharing(self, corpus: Corpus) -> set[str]:

@@ -7,7 +7,7 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
-from fuzzfarm.harness.runs import blocked, rejections
+from fuzzfarm.harness.runs import blocked, outlook, rejections
 from fuzzfarm.harness.runs.crash_description import lines
 from fuzzfarm.harness.runs.events import (
     PRIVATE,
@@ -32,10 +32,6 @@ LISTED: Final = 25
 """The number of groups that are shown at all, unless the user asks for every crash."""
 BRIEF: Final = 3
 """The number of sentences of evidence, and of suspicious lines, in a summary or a list."""
-MANY_EXECUTIONS = 10_000
-"""The count from which a missing estimate means that the engine takes no samples."""
-LIKELY: Final = 0.995
-"""The probability from which new coverage is reported as almost certain."""
 
 
 @dataclasses.dataclass(slots=True)
@@ -98,22 +94,15 @@ def summary(
     yield from crashes(heard, run, every_crash=every_crash)
     yield from blocked_attempts(heard)
     yield from _tests(heard.tests)
-    for job, end in heard.finished.items():
-        if end.unit != "execution":  # neither coverage nor speed means anything for a cluster
-            yield f"{job}: {counted(end.executions, end.unit)} in {end.active_s:.1f} s"
-            yield from (f"  {line}" for line in end.note.splitlines())
-            continue
-        if end.executions and heard.tests and not end.edges and not heard.has_lost_guidance:
-            if end.note:
-                yield f"{job}: {end.note}"
-            continue  # a suite of scenarios, whose results are already listed
-        yield from _job(job, end, heard.deaths.get(job, 0), alone=len(heard.finished) == 1)
-        if job not in heard.not_tested and (end.edges or not heard.has_lost_guidance):
-            yield f"  {_more(end)}"
-        if end.note:
-            yield f"  {end.note}"
-        if job.partition("#")[0] == job:
-            yield from rejections.lines(*_rejections(heard, job))
+    checks: dict[str, list[str]] = {}
+    for job in heard.finished:
+        checks.setdefault(job.partition("#")[0], []).append(job)
+    for lanes in checks.values():
+        for job in lanes:
+            yield from _lane(heard, job, lanes)
+        ends = [heard.finished[job] for job in lanes]
+        if ends[0].plateau_s is not None:
+            yield f"  {outlook.plateau(ends[0].plateau_s, any(end.edges for end in ends))}"
     yield from shortcomings(heard)
     if idle:
         yield idle
@@ -126,6 +115,32 @@ def summary(
             "that you can test"
         )
     yield _last(run)
+
+
+def _lane(heard: Heard, job: str, lanes: list[str]) -> Iterator[str]:
+    """Yield the lines about one worker of a check. The check's estimate follows its last one."""
+    end = heard.finished[job]
+    if end.unit != "execution":  # neither coverage nor speed means anything for a cluster
+        yield f"{job}: {counted(end.executions, end.unit)} in {end.active_s:.1f} s"
+        yield from (f"  {line}" for line in end.note.splitlines())
+        return
+    is_searching = end.edges or end.plateau_s or heard.has_lost_guidance
+    if end.executions and heard.tests and not is_searching:
+        if end.note:
+            yield f"{job}: {end.note}"
+        return  # a suite of scenarios, whose results are already listed
+    yield from _job(job, end, heard.deaths.get(job, 0), alone=len(heard.finished) == 1)
+    if job not in heard.not_tested and not end.executions:
+        yield (
+            f"  no input was run: the worker was still starting after {end.active_s:.0f} s; give "
+            "it more time"
+        )
+    elif job == lanes[-1] and not heard.not_tested.keys() >= set(lanes):
+        yield f"  {outlook.sentence(end, len(lanes))}"
+    if end.note:
+        yield f"  {end.note}"
+    if job.partition("#")[0] == job:
+        yield from rejections.lines(*_rejections(heard, job))
 
 
 def _rejections(heard: Heard, job: str) -> tuple[list[dict[str, Any]], int]:
@@ -307,22 +322,6 @@ def _job(job: str, end: JobFinished, deaths: int, *, alone: bool) -> Iterator[st
     )
 
 
-def _more(end: JobFinished) -> str:
-    """Return a line that estimates whether more fuzzing would find new coverage."""
-    if not end.executions:
-        return (
-            f"no input was run: the worker was still starting after {end.active_s:.0f} s; give it "
-            "more time"
-        )
-    if end.chance_next_hour is None and end.executions >= MANY_EXECUTIONS:
-        return "no estimate of whether more fuzzing would find new coverage is available"
-    if end.chance_next_hour is None:
-        return "too few executions to estimate whether more fuzzing would find new coverage"
-    if end.chance_next_hour >= LIKELY:
-        return "one more hour would almost certainly find new coverage"
-    return f"one more hour has a {end.chance_next_hour:.0%} chance of finding new coverage"
-
-
 def _last(run: RunFinished) -> str:
     parts = [
         counted(len(run.new_crashes), "new crash", "es"),
@@ -338,6 +337,8 @@ def _reason(reason: str) -> str:
     match reason:
         case "budget":
             return "the time budget was used up"
+        case "plateau":
+            return "each job had reached a plateau or its end"
         case "executions":
             return "the execution limit was reached"
         case "interrupted":

@@ -28,7 +28,6 @@ from fuzzfarm.harness.failures.fingerprint import fingerprint
 from fuzzfarm.harness.home import Home, home_option
 from fuzzfarm.harness.jobs import confinement
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.project_python import entry
 from fuzzfarm.harness.protocol import messages
 from fuzzfarm.harness.protocol.corpus_index import SPENT
 from fuzzfarm.harness.protocol.messages import Begun, Measured, Message, Ready, Sighting
@@ -38,11 +37,10 @@ from fuzzfarm.harness.runs.diagnosis_queue import DiagnosingTrials
 from fuzzfarm.harness.runs.events import (
     Event,
     InputKept,
+    JobNotTested,
     JobReady,
     JobStarted,
     Noticed,
-    Progress,
-    RunStarted,
     Said,
     WorkerDied,
 )
@@ -50,11 +48,20 @@ from fuzzfarm.harness.runs.findings import Findings
 from fuzzfarm.harness.runs.instrumentation_fallback import Remedies
 from fuzzfarm.harness.runs.omissions import Omissions
 from fuzzfarm.harness.runs.options import Options, Stop
+from fuzzfarm.harness.runs.plateau import Plateaus
 from fuzzfarm.harness.runs.reproduction import Suspect, Verdict
 from fuzzfarm.harness.runs.resource_growth import Growth
-from fuzzfarm.harness.runs.results import final_events, newly_ended, not_tested, run_finished
+from fuzzfarm.harness.runs.results import (
+    final_events,
+    newly_ended,
+    not_tested,
+    progress,
+    run_finished,
+    run_started,
+)
 from fuzzfarm.harness.runs.run_status import cause_of
 from fuzzfarm.harness.runs.running_job import Death, Running
+from fuzzfarm.harness.runs.searches import Searches
 from fuzzfarm.harness.runs.slots import Places
 from fuzzfarm.harness.runs.steering import Steering
 from fuzzfarm.harness.workers.failure_recorder import RECENT
@@ -100,6 +107,8 @@ class Supervisor:
         self._findings = Findings(home, options.run, self._trials, suffix)
         self._findings.trusts_store = steering is not None
         self._growth = Growth(self._findings)
+        self._searches = Searches(places, is_stored=steering is None and not options.steady)
+        self._plateaus = Plateaus(places, options.plateau_s, self._findings.crashes_of)
         self._held: list[Sighted] = []
         """The failures of a deterministic run, which are reproduced after all jobs have ended."""
         self._reported_problems: set[str] = set()
@@ -118,18 +127,7 @@ class Supervisor:
         options = self._options
         broke: Exception | None = None
         reason = "broke"
-        yield self._envelope(
-            RunStarted(
-                selections=options.selections,
-                jobs=tuple(running.job.name for running in self._jobs),
-                budget_s=options.budget_s,
-                seed=options.seed,
-                parallel=options.parallel,
-                command=options.command,
-                executions=options.executions,
-                python=entry.description(),
-            )
-        )
+        yield self._envelope(run_started(options, [running.job for running in self._jobs]))
         try:
             reason = yield from self._work()
             yield from self._wind_down()
@@ -148,8 +146,7 @@ class Supervisor:
         for job, text in self._growth.unexplained():
             yield self._envelope(Noticed(text), job)
         unhealthy = not_tested(self._places, self._findings, self._remedies, reason)
-        for job, result in final_events(self._places, self._findings, self._jobs, unhealthy):
-            yield self._envelope(result, job)
+        yield from self._final_events(self._jobs, unhealthy)
         for job, description in self._findings.told():
             yield self._envelope(description, job)
         shutil.rmtree(self._scratch, ignore_errors=True)
@@ -178,7 +175,7 @@ class Supervisor:
                 left_s = math.inf
             elif left_s <= 0 and not self._is_about_to_begin(-left_s):
                 return "late" if self._options.steady else "budget"
-            elif not self._places.alive() and not self._trials.pending:
+            elif not self._places.has_work() and not self._trials.pending:
                 self._places.stop()
                 yield from self._try_held()  # a diagnosis may restart a job
                 if not self._places.alive():
@@ -188,7 +185,9 @@ class Supervisor:
             self._wait(min(POLL_S, max(left_s, 0.01)))
             for index, running in enumerate(self._jobs):
                 yield from self._read_worker(index, running)
+            self._searches.update()
             yield from self._judge()
+            yield from (self._envelope(notice, job) for job, notice in self._plateaus.review())
             yield from self._adopt()
             yield from self._report()
 
@@ -201,9 +200,14 @@ class Supervisor:
             yield from map(self._envelope, self._findings.look_again(added))
         if ended := newly_ended(self._jobs, self._trials.is_busy_with):
             unhealthy = not_tested(self._places, self._findings, self._remedies, "executions")
-            for job, result in final_events(self._places, self._findings, ended, unhealthy):
-                yield self._envelope(result, job)
+            yield from self._final_events(ended, unhealthy)
             steering.report_ended([it.job.name for it in ended if it.job.lane == 1])
+
+    def _final_events(
+        self, jobs: list[Running], unhealthy: list[tuple[Job, JobNotTested]]
+    ) -> Iterator[Said]:
+        events = final_events(self._places, self._findings, self._searches, jobs, unhealthy)
+        return (self._envelope(event, job) for job, event in events)
 
     def _expect_crashes(self) -> None:
         """Start a replay process early if a core is idle while the first subject is imported.
@@ -249,6 +253,8 @@ class Supervisor:
         self._places.give(slots, self._left_s())
 
     def _why_nothing_is_left(self) -> str:
+        if self._plateaus.has_stopped:
+            return "plateau"
         done = all(running.is_done for running in self._jobs if not running.rests)
         return "executions" if done else "nothing-left"
 
@@ -401,21 +407,8 @@ class Supervisor:
                 continue
             self._reported_s[index] = now_s
             running.trim_log()
-            totals = running.totals
-            yield self._envelope(
-                Progress(
-                    executions=totals.executions,
-                    executions_per_s=round(running.rate(), 1),
-                    edges=totals.edges,
-                    features=totals.features,
-                    corpus=running.corpus.size(),
-                    crashes=self._findings.crashes_of(running.job),
-                    slowest_s=totals.slowest_s,
-                    active_s=round(self._places.turns.ran_s(index), 3),
-                    scenario=totals.scenario,
-                ),
-                running.job,
-            )
+            event = progress(self._places, index, self._findings, self._searches)
+            yield self._envelope(event, running.job)
 
     # Shutdown
 
@@ -424,8 +417,9 @@ class Supervisor:
         self._is_working = False
         self._places.stop()
         workers = [running.worker for running in self._jobs if running.worker is not None]
-        for worker in workers:
-            worker.ask_to_stop()
+        for running in self._jobs:
+            if running.worker and not running.is_retiring:  # a second signal would skip teardown
+                running.worker.ask_to_stop()
         until_s = time.monotonic() + self._places.stop_s
         for worker in workers:
             if not worker.wait(until_s - time.monotonic()):

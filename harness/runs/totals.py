@@ -4,8 +4,18 @@ from __future__ import annotations
 
 import collections
 import dataclasses
+from typing import NamedTuple
 
 from fuzzfarm.harness.protocol.messages import Progress
+
+
+class Gain(NamedTuple):
+    """An increase of a job's branches to `edges`, after this many of its executions."""
+
+    executions: int
+    edges: int
+    is_found: bool
+    """Whether the job's own search caused it, and not a seed or an input of the corpus."""
 
 
 @dataclasses.dataclass(slots=True)
@@ -19,6 +29,12 @@ class Totals:
     """Executions that ended at an attempt that the sandbox blocked."""
     edges: int = 0
     features: int = 0
+    gains: list[Gain] = dataclasses.field(default_factory=list)
+    """The increases of `edges` that `Searches` has not taken yet."""
+    had_corpus: bool = False
+    """Whether the corpus had any input when the job started."""
+    plateau_s: float | None = None
+    """The duration of `--until-plateau`, if that has stopped the job."""
     slowest_s: float = 0.0
     sampled: int = 0
     singletons: int = 0

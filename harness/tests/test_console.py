@@ -38,7 +38,9 @@ JOB = "kv:key"
 """Followed by a colon it would be a picture of a key, if the console drew any."""
 STARTED = RunStarted(("kv",), (JOB, "kv:other"), 60.0, 7, 1, "fuzz run kv")
 PROGRESS = Progress(12345, 678.9, 41, 99, 17, 2, 0.06, 3.0)
-END = JobFinished(12345, 41, 99, 17, 2, 10.0, 0.5, 0.0, 0.25, 3, 1000)
+END = JobFinished(12345, 41, 99, 17, 2, 10.0, 0.5, 0.0, None, 3, 1000)._replace(
+    chance_new_branch=0.25, horizon_s=30.0, fuzzed_s=10.0, since_branch_s=4.0
+)
 
 
 Ids = tuple[str, ...]
@@ -171,7 +173,7 @@ def test_the_summary_of_jobs(capsys: pytest.CaptureFixture[str]) -> None:
     assert captured.out.splitlines() == [
         f"{JOB}: 12,345 executions in 10.0 s (50% of the time), 1,234/s",
         "  reached 41 branches, kept 17 inputs; slowest execution < 40 ms; 1 restart",
-        "  one more hour has a 25% chance of finding new coverage",
+        "  last new branch: 4 s ago; chance of a new branch: about 25% in another 30 s",
         "kv:other: 0 executions in 0.0 s (0% of the time), 0/s",
         "  reached 0 branches, kept 0 inputs; slowest execution < 40 ms",
         "  no input was run: the worker was still starting after 0 s; give it more time",

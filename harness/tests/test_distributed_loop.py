@@ -50,9 +50,10 @@ class Cluster:
         order = decode_order(message)
         self.orders.append((name, order))
         ended = tuple(self.script(name, order) or ())
-        figures = (1000 * (order.number + 1), 300.0, 50, 60, 5, 0, 0.0, 3.0)
+        active_s = 3.0 * (order.number + 1)
+        figures = (1000 * (order.number + 1), 300.0, 50, 60, 5, 0, 0.0, active_s)
         kinds = (events.JobStarted(1, 0, None), events.JobReady(0.1), events.Progress(*figures))
-        final = events.JobFinished(figures[0], 50, 60, 5, 0, 3.0, 1.0, 0.0, None, 0, 0)
+        final = events.JobFinished(figures[0], 50, 60, 5, 0, active_s, 1.0, 0.0, None, 0, 0)
         said = [(job, event) for job in order.weights for event in kinds]
         self.held[name] = order.weights or self.held.get(name, ())
         said += [(job, final) for job in (self.held[name] if order.is_last else ended)]
@@ -196,3 +197,12 @@ def test_an_interrupted_run_collects_the_last_reports(run):
     cluster = Cluster("a", script=lambda _, order: order.number == 1 and cluster.stop.request())
     assert run(cluster, seconds=1e4) == ("interrupted", 130)
     assert [order.is_last for _, order in cluster.orders] == [False, False, True]
+
+
+def test_jobs_at_a_plateau_are_taken_from_all_nodes(run):
+    cluster = Cluster("a", "b")
+    assert run(cluster, (JOB, OTHER), until_plateau=30) == ("plateau", 0)
+    assert [end.plateau_s for end in cluster.of(events.JobFinished)] == [30, 30]
+    assert all(end.active_s >= 30 for end in cluster.of(events.JobFinished))
+    assert all(end.chance_new_branch <= 0.25 for end in cluster.of(events.JobFinished))
+    assert sum("plateau" in it.message for it in cluster.of(events.Noticed)) == 2

@@ -1,83 +1,119 @@
-"""The chance of something new, against populations that are known."""
-
-from __future__ import annotations
-
-import bisect
-import collections
-import itertools
-import math
-import random
+"""The chance of a new branch, and the history of discoveries that it rests on."""
 
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from fuzzfarm.harness.runs.estimate import chance_next_hour, chance_of_new
+from fuzzfarm.harness.cluster.results.job_totals import JobTotals, Lane
+from fuzzfarm.harness.runs import estimate, history_files, outlook
+from fuzzfarm.harness.runs.events import JobFinished, Progress, RunFinished
+from fuzzfarm.harness.runs.history import Discovery, History
+from fuzzfarm.harness.runs.summary import Heard, summary
+from fuzzfarm.harness.tests.projects import write_target
 
-POPULATIONS = {
-    "equal": [1.0] * 300,
-    "zipf": [1.0 / rank for rank in range(1, 500)],
-    "geometric": [0.97**rank for rank in range(400)],
+END = JobFinished(10_000, 50, 90, 9, 0, 10.0, 1.0, 0.0, None, 0, 0)
+CHECKS = {
+    "atheris": "{'one': Fuzz('mine.code:check', 'a check')}",
+    "choices": "{'one': Property('mine.code:values', 'mine.code:check', 'a check')}",
 }
+SMALL = """
+from hypothesis import strategies
+values = strategies.binary
+def check(data, subject):
+    if len(data) > 1:
+        if data[0] % 2:
+            return 1
+    return 0
+"""
 
 
-@pytest.mark.parametrize("name", POPULATIONS)
-def test_one_more_execution_is_estimated_well(name: str) -> None:
-    """Good–Turing's estimate is close to the true unseen part, on average over samples."""
-    weights = POPULATIONS[name]
-    total = sum(weights)
-    bounds = list(itertools.accumulate(weights))
-    rng = random.Random(1)
-    told, true = 0.0, 0.0
-    for _ in range(60):
-        seen = collections.Counter(bisect.bisect(bounds, rng.random() * total) for _ in range(400))
-        singletons = sum(1 for count in seen.values() if count == 1)
-        chance = chance_of_new(singletons, 400, 1)
-        assert chance is not None
-        told += chance
-        true += 1.0 - sum(weights[kind] for kind in seen) / total
-    assert told / 60 == pytest.approx(true / 60, rel=0.15)
+def history(executions, *found_at, edges=50):
+    found = [Discovery(at, at / 1000, edges) for at in found_at]
+    return History(executions, executions / 1000, edges, found)
 
 
-@given(st.integers(0, 10**6), st.integers(1, 10**9), st.floats(0, 1e12))
-def test_a_chance_is_a_chance(singletons: int, sampled: int, more: float) -> None:
-    """Between 0 and 1 for any numbers; 0 when nothing was rare, or nothing more is done."""
-    chance = chance_of_new(singletons, sampled, more)
-    assert chance is not None
-    assert 0.0 <= chance <= 1.0
-    assert chance_of_new(0, sampled, more) == 0.0
-    assert chance_of_new(singletons, sampled, 0) == 0.0
-    assert chance_of_new(singletons, sampled, -5.0) == 0.0
+@given(st.integers(1, 10**9), st.lists(st.integers(0, 10**9), max_size=300))
+def test_no_history_gives_zero_or_certainty(executions, found_at):
+    assert 0.05 <= estimate.predict(history(executions, *found_at)) <= 0.95
 
 
-@given(st.integers(0, 1000), st.integers(1, 10**6), st.floats(0, 1e9), st.floats(0, 1e9))
-def test_more_of_anything_rare_is_more_chance(
-    singletons: int, sampled: int, more: float, further: float
-) -> None:
-    """It never falls with more executions or more singletons, nor rises with a larger sample."""
-    chance = chance_of_new(singletons, sampled, more)
-    assert chance is not None
-    for higher in (
-        chance_of_new(singletons, sampled, more + further),
-        chance_of_new(singletons + 1, sampled, more),
-    ):
-        assert higher is not None
-        assert higher >= chance
-    lower = chance_of_new(singletons, sampled + 1, more)
-    assert lower is not None
-    assert lower <= chance
+def test_late_discoveries_count_and_early_ones_fade():
+    stopped = estimate.predict(history(1_000_000, *range(10, 1000, 10)))
+    one_late = estimate.predict(history(1_000_000, 900_000))
+    growing = estimate.predict(history(1_000_000, *range(500_000, 1_000_000, 20_000)))
+    assert stopped <= 0.25 < one_late < 0.8 <= growing
 
 
-def test_nothing_known_is_no_number() -> None:
-    """Without a sample, or without time, there is no estimate."""
-    assert chance_of_new(0, 0, 100) is None
-    assert chance_next_hour(0, 0, 10.0) is None
-    assert chance_next_hour(3, 100, 0.0) is None
-    assert chance_next_hour(0, 100, 10.0) == 0.0
+@pytest.mark.parametrize(
+    ("past", "is_exhausted", "reason"),
+    [
+        (history(10_000, edges=0), False, "the job has no branch coverage"),
+        (history(199, 5), False, "the job ran fewer than 200 executions"),
+        (history(10_000, 5), True, "the job has nothing left to run"),
+    ],
+)
+def test_an_unknown_chance_has_a_reason(past, is_exhausted, reason):
+    end = estimate.estimated(END._replace(edges=past.edges), past, is_exhausted=is_exhausted)
+    assert end.chance_new_branch is None
+    assert outlook.sentence(end).endswith(f"chance of a new branch: unknown, because {reason}")
 
 
-def test_an_hour_goes_at_the_pace_so_far() -> None:
-    """After one hour, another one doubles the sample: ln 2 per singleton, at any pace."""
-    for sampled in (10, 10_000):
-        chance = chance_next_hour(1, sampled, 3600.0)
-        assert chance == pytest.approx(1 - math.exp(-math.log(2)))
+def test_the_lanes_of_a_check_get_one_line():
+    end, heard = estimate.estimated(END, history(20_000, 4000)), Heard()
+    for job in ("a:b", "a:c", "a:b#2"):
+        heard.note(job, end if "b" in job else END._replace(edges=0, no_estimate="of this"))
+    lines = list(summary(heard, RunFinished("budget", 0, (), (), (), 1.0)))
+    assert [line.split(": ")[0] for line in lines[:5:2]] == ["a:b", "a:b#2", "  last new branch"]
+    assert lines[4].startswith("  last new branch: 16 s ago; chance of a new branch: about ")
+    assert lines[4].endswith(" in another 60 s (20 s so far, with 2 workers and any earlier runs)")
+
+
+def test_a_run_continues_the_earlier_ones_unless_it_lost_their_coverage():
+    earlier = history(1000, 100)
+    found = [Discovery(5, 0.1, 48), Discovery(700, 0.5, 51)]
+    together = History(3000, 3.0, 51, found).after(earlier)
+    assert together == History(4000, 4.0, 51, [*earlier.discoveries, Discovery(1700, 1.5, 51)])
+    assert history(3000, 7, edges=20).after(earlier) == history(3000, 7, edges=20)
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        *("", "[]", "{", "[" * 100_000, '{"code": "c"}'),
+        '{"code": "c", "executions": NaN, "active_s": 1, "edges": 1, "discoveries": []}',
+        '{"code": "c", "executions": 1, "active_s": 1, "edges": 1, "discoveries": [["a", 1, 1]]}',
+    ],
+    ids=range(7),
+)
+def test_a_damaged_history_is_ignored(tmp_path, text):
+    (tmp_path / "file").write_text(text)
+    assert history_files.read(tmp_path / "file", "c") == History()
+
+
+def test_a_history_holds_only_for_its_code(tmp_path):
+    history_files.write(tmp_path / "file", "old", history(1000, 5))
+    assert history_files.read(tmp_path / "file", "old") == history(1000, 5)
+    assert history_files.read(tmp_path / "file", "new") == History()
+
+
+def test_a_branch_that_another_node_has_is_no_discovery():
+    totals = JobTotals(is_optional=False, is_finite=False)
+    for edges, found_at in ((40, (10, 20)), (40, (30, 900)), (41, (50, 600))):
+        event = Progress(1000, 1.0, edges, 0, 0, 0, 0.0, 2.0, discovered_at=found_at)
+        totals.follow(Lane("node"), event)
+    assert [it.executions for it in totals.history.discoveries] == [10, 20, 2600]
+    assert (totals.history.executions, totals.history.active_s) == (3000, 6.0)
+
+
+@pytest.mark.parametrize("engine", CHECKS)
+def test_loading_the_corpus_is_no_discovery_and_earlier_runs_count(tmp_path, engine):
+    project = write_target(tmp_path, CHECKS[engine], SMALL)
+    (first,) = project.run("mine", executions=400).of("JobFinished")
+    second = project.run("mine", executions=400)
+    (end,) = second.of("JobFinished")
+    assert first["since_branch_s"] is not None
+    assert not any(it["discovered_at"] for it in (*second.of("Progress"), end))
+    assert end["fuzzed_s"] == pytest.approx(first["fuzzed_s"] + end["active_s"], abs=0.01)
+    assert end["horizon_s"] == pytest.approx(3 * end["fuzzed_s"], abs=0.01)
+    assert 0 < end["chance_new_branch"] <= first["chance_new_branch"] < 1
+    assert end["chance_next_hour"] is None

@@ -22,6 +22,7 @@ VALUES: dict[object, st.SearchStrategy[object]] = {
     int | None: st.none() | st.integers(),
     str | None: st.none() | st.text(),
     float | None: st.none() | st.floats(allow_nan=False),
+    tuple[int, ...]: st.lists(st.integers(), max_size=3).map(tuple),
     tuple[str, ...]: st.lists(st.text()).map(tuple),
 }
 

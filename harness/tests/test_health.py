@@ -66,7 +66,7 @@ def test_failures_that_no_clean_process_shows_fail_the_run_in_every_report(tmp_p
     done = project.command(*words, FIRST=str(project.temporary / "first"))
     line = "mine:one@own: did not test its subject: 199 of 200 executions had a failure that"
     assert (done.returncode, line in done.stdout) == (3, True), done.stdout
-    assert "one more hour" not in done.stdout
+    assert "chance of a new branch" not in done.stdout
     assert ET.parse(project.folder / "junit.xml").find("testsuite").get("errors") == "1"
     for form in ("markdown", "html"):
         report = project.command("build", "--format", form, room="reports")

@@ -296,7 +296,7 @@ def test_stats_and_output_have_their_own_ways(start: Start) -> None:
         """
     )
     assert worker.wait(LIMIT_S)
-    assert worker.messages() == [Broke("0"), Coverage(2, 3, INITIAL)]
+    assert worker.messages() == [Broke("0"), Coverage(2, 3, INITIAL, 1)]
     assert (worker.folder / "log.txt").read_text() == "printed\n"
     worker.send(signal.SIGTERM)  # it ended: nobody is there to be hit
     worker.ask_to_stop()

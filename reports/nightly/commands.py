@@ -17,7 +17,7 @@ from fuzzfarm.harness.commands import help_texts
 from fuzzfarm.harness.commands.cluster_options import cluster_options
 from fuzzfarm.harness.commands.sandbox_option import sandbox_argument
 from fuzzfarm.harness.home import default_root, open_home, write_atomic
-from fuzzfarm.harness.runs.request import LARGEST_SCALE, RunRequest
+from fuzzfarm.harness.runs.request import LARGEST_SCALE, LEAST_PLATEAU_S, RunRequest
 from fuzzfarm.reports.nightly import table
 from fuzzfarm.reports.nightly.jobs import Job, plan, settings
 from fuzzfarm.reports.nightly.limits import longest_minutes
@@ -65,6 +65,9 @@ def nightly(
         raise FarmError(f"--scale {scale:g}: give a number above 0, at most {LARGEST_SCALE}")
     asked, where = settings(), RunRequest(**fields)
     total = asked.total_minutes * scale
+    if asked.plateau_minutes < math.inf:
+        plateau_s = max(asked.plateau_minutes * 60 * scale, LEAST_PLATEAU_S)
+        where = dataclasses.replace(where, until_plateau=plateau_s)
     try:
         signals.release()
         jobs = _named(plan(discover(), asked, scale), names)

@@ -70,6 +70,8 @@ class Settings:
     """Time budget of each fuzzing job, unless `total_minutes` shortens it."""
     total_minutes: float = math.inf
     """Time budget for all jobs together, when they run on one machine."""
+    plateau_minutes: float = math.inf
+    """Fuzzing time without a new branch or crash after which a check stops early."""
 
 
 def settings(start: pathlib.Path | None = None) -> Settings:
@@ -83,7 +85,7 @@ def settings(start: pathlib.Path | None = None) -> Settings:
     file, table = project
     where = f"{file}: [{TABLE}]"
     config = read(Settings, table.get("nightly", {}), where)
-    for key in ("minutes", "total_minutes"):
+    for key in ("minutes", "total_minutes", "plateau_minutes"):
         if getattr(config, key) <= 0:
             raise FarmError(f"{where}: {key} = {getattr(config, key):g}: give a number above 0")
     return config

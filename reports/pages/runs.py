@@ -11,6 +11,7 @@ from typing import Final
 from markupsafe import Markup
 
 from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.runs import outlook
 from fuzzfarm.harness.runs.events import SuiteTestFinished
 from fuzzfarm.reports.fold import Job, Run
 from fuzzfarm.reports.pages import charts
@@ -39,6 +40,22 @@ class Latest:
     def active_s(self) -> float:
         """The time that the job ran, in seconds."""
         return self.job.totals.active_s if self.job.totals else 0.0
+
+    @property
+    def last_branch(self) -> str:
+        """The fuzzing time since the last new branch, as text."""
+        return (self.job.finished and outlook.last_branch(self.job.finished)) or "–"
+
+    @property
+    def chance(self) -> str:
+        """The chance that more fuzzing reaches a new branch, as text."""
+        return outlook.chance(self.job.finished) if self.job.finished else "not finished"
+
+    @property
+    def plateau(self) -> str:
+        """The reason why `--until-plateau` stopped the job, or "" if it did not."""
+        end = self.job.finished
+        return outlook.plateau(end.plateau_s, end.edges > 0) if end and end.plateau_s else ""
 
 
 def latest(runs: Sequence[Run]) -> list[Latest]:

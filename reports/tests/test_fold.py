@@ -40,6 +40,7 @@ from fuzzfarm.reports.fold import Run, fold
 from fuzzfarm.reports.markdown import markdown
 
 A, B, C = "resp:parse@redis-py", "resp:parse@reference", "sql:split@sqlparse"
+OUTLOOK = {"chance_new_branch": 0.15, "horizon_s": 60.0, "fuzzed_s": 20.0, "since_branch_s": 8.0}
 CRASH = of(
     Sighting(
         target="resp",
@@ -77,7 +78,7 @@ EVENTS: list[tuple[str | None, Event]] = [
     (C, JobRefused("sqlparse is not installed", 3)),
     (A, SuiteTestFinished("tests/test_x.py::test_one", 500, 2.5, 12, (), "")),
     (A, CrashTold(CRASH.id, CRASH.title, "a.py:3", "x[0]", "", ("b''",), 9, "fuzz replay x")),
-    (A, JobFinished(123456, 12, 34, 5, 1, 20.0, 0.6667, 0.5, 0.0123, 2, 100)),
+    (A, JobFinished(123456, 12, 34, 5, 1, 20.0, 0.6667, 0.5, None, 2, 100, **OUTLOOK)),
     (None, RunFinished("budget", 1, (CRASH.id,), (), (), 60.2)),
 ]
 
@@ -109,7 +110,8 @@ def test_a_whole_run() -> None:
         "- Started: 2023-11-14 22:13:20 UTC",
         "- Ended: budget, after 60.2 s, exit code 1",
         "- Crashes: 1 new, 0 known, 0 flaky",
-        f"| `{A}` | 8.1.0 | 67% | 20.0 | 123,456 | 6,173 | 12 | 34 | 5 | 1 | 0.500 | 1.2 % |",
+        f"| `{A}` | 8.1.0 | 67% | 20.0 | 123,456 | 6,173 | 12 | 34 | 5 | 1 | 0.500 | 8 s ago "
+        "| about 15% in another 60 s |",
         f"- `{A}`: a worker died from SIGSEGV, 2×",
         f"- `{B}` did not finish: its numbers are the last that it reported",
         f"- `{C}` could not run: sqlparse is not installed",

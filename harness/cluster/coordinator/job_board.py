@@ -120,6 +120,12 @@ class JobBoard:
         """Remove a job that no node holds, for the rest of the run."""
         del self._jobs[job]
 
+    def stop(self, job: str) -> None:
+        """Take a job from all nodes, for the rest of the run."""
+        for node in self._nodes:
+            self.exclude(node, (job,))
+        self.close(job)
+
     def homeless(self) -> list[str]:
         """Return the unfinished jobs that none of the nodes can run."""
         return [name for name, job in self._jobs.items() if not job.reach]

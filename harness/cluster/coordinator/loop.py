@@ -31,7 +31,6 @@ from fuzzfarm.harness.cluster.messages import (
     decode_report,
     encode_order,
 )
-from fuzzfarm.harness.project_python import entry
 from fuzzfarm.harness.runs.events import (
     Event,
     NodeJoined,
@@ -43,6 +42,7 @@ from fuzzfarm.harness.runs.events import (
     Said,
 )
 from fuzzfarm.harness.runs.options import Stop
+from fuzzfarm.harness.runs.results import run_started
 from fuzzfarm.harness.runs.run_status import cause_of
 from fuzzfarm.harness.runs.summary import counted
 from fuzzfarm.targets.discovery.requirements import EVERYTHING
@@ -65,6 +65,11 @@ INTERRUPTED_S: Final = SLICE_S + 4.0
 """The time after a signal in which nodes can still send their last findings."""
 ENDING_S: Final = SLICE_S + 2 * GRACE_S
 """The same time at the regular end of a run."""
+SPREAD_S: Final = 2 * SLICE_S
+"""The least time between a job's last find and its stop at a plateau.
+
+Many nodes add up to a plateau within one slice, before the find has reached any of them.
+"""
 REMINDER_S: Final = 15.0
 SEED_STEP: Final = 1_000_003
 """The distance between the seeds of two nodes. A node adds the index of each job to its own."""
@@ -121,6 +126,9 @@ class Coordinator:
         self._is_complete = plan.options.executions is not None
         """Whether every job that has left the board has done its number of executions."""
         self._is_ending = False
+        self._found_s: dict[str, float] = {}
+        """The time at which each job was last seen to find something new."""
+        self._has_plateau = False
 
     def events(self) -> Iterator[Said]:
         """Run the jobs and yield all events, from `RunStarted` to `RunFinished`."""
@@ -146,17 +154,7 @@ class Coordinator:
         options, cores = self._options, 0
         with contextlib.suppress(SchedulerLostError):  # the loop reports it
             cores = sum(self._cores(member.cores) for member in self._nodes.members())
-        return RunStarted(
-            selections=options.selections,
-            jobs=tuple(job.name for job in self._plan.jobs),
-            budget_s=options.budget_s,
-            seed=options.seed,
-            parallel=cores,
-            command=options.command,
-            executions=options.executions,
-            python=entry.description(),
-            distributed=True,
-        )
+        return run_started(options, self._plan.jobs)._replace(parallel=cores, distributed=True)
 
     def _work(self) -> Generator[Said, None, str]:
         while True:
@@ -173,7 +171,8 @@ class Coordinator:
                     yield self._said(Noticed(f"{text}; `fuzz cluster check` shows their state"))
                     return CLUSTER_LOST
             if not self._board.unfinished:
-                return "executions" if self._is_complete else "nothing-left"
+                ended = "executions" if self._is_complete else "nothing-left"
+                return "plateau" if self._has_plateau else ended
             yield from self._take_news()
 
     def _wind_down(self) -> Iterator[Said]:
@@ -211,12 +210,27 @@ class Coordinator:
         if now_s - self._accounted_s >= SLICE_S:
             self._board.account(now_s - self._accounted_s, self._merger.discoveries)
             self._accounted_s = now_s
+        if self._options.plateau_s is not None:
+            yield from self._stop_at_plateaus(self._options.plateau_s)
         for stay in stays:
             if stay.workspace is not None and not stay.is_busy:
                 self._order(stay)
         if self._board.has_nodes:
             yield from self._refuse_homeless()
         yield from self._merger.tick()
+
+    def _stop_at_plateaus(self, plateau_s: float) -> Iterator[Said]:
+        """Take the jobs that have found nothing new for this long off the board."""
+        for job in self._plan.jobs:
+            if job.name not in self._board.unfinished or job.engine.capabilities.is_finite:
+                continue
+            lull_s = self._merger.lull_s(job.name)
+            if not lull_s:
+                self._found_s[job.name] = self._clock()
+            elif lull_s >= plateau_s and self._clock() - self._found_s[job.name] >= SPREAD_S:
+                self._board.stop(job.name)
+                self._has_plateau = True
+                yield from self._merger.stop_at_plateau(job.name, plateau_s)
 
     def _is_deserted(self) -> bool:
         """Return whether no node is left, and it is no use to wait for one."""

@@ -7,6 +7,7 @@ from collections.abc import Iterable
 from typing import Final
 
 from fuzzfarm.harness.runs import rejections
+from fuzzfarm.harness.runs.estimate import EXHAUSTED, estimated
 from fuzzfarm.harness.runs.events import (
     JobFinished,
     JobNotTested,
@@ -14,6 +15,8 @@ from fuzzfarm.harness.runs.events import (
     Progress,
     SuiteTestFinished,
 )
+from fuzzfarm.harness.runs.history import Discovery, History
+from fuzzfarm.harness.runs.plateau import Lull
 
 MOST_OF_THE_BUDGET: Final = 0.8
 """The share of the budget after which a job counts as tested although its nodes were lost."""
@@ -73,6 +76,28 @@ class JobTotals:
     scenario: str = ""
     progressed_s: float = 0.0
     """The seconds from the start of the run to the job's latest progress."""
+    history: History = dataclasses.field(default_factory=History)
+    """The search on all nodes together, in the order in which their reports arrived."""
+    lull: Lull = dataclasses.field(default_factory=Lull)
+    plateau_s: float | None = None
+    """The duration of `--until-plateau`, if that has stopped the job."""
+
+    def follow(self, lane: Lane, event: Progress | JobFinished) -> None:
+        """Add a worker's work since its previous event to the history, before `lane` takes it."""
+        history, before = self.history, lane.figures
+        executions = max(event.executions - before.executions, 0)
+        active_s = max(event.active_s - before.active_s, 0.0)
+        # A branch that is new to one node may be known to another, so only the gain counts.
+        gain = event.edges - history.edges
+        for at in event.discovered_at[-gain:] if gain > 0 else ():
+            done = min(max(at - before.executions, 0), executions)
+            done_s = active_s * done / max(executions, 1)
+            history.add(
+                Discovery(history.executions + done, history.active_s + done_s, event.edges)
+            )
+        history.executions += executions
+        history.active_s += active_s
+        history.edges = max(history.edges, event.edges)
 
     def progress(self, corpus: int, crashes: int) -> Progress:
         """Return the job's progress over all nodes."""
@@ -94,10 +119,10 @@ class JobTotals:
     def finished(self, now: Progress, all_active_s: float) -> JobFinished:
         """Return the job's final figures, given its last progress and the time of all jobs."""
         final = [lane.figures for lane in self.lanes if lane.is_final] or [_NOTHING]
-        # The estimate and the note are those of the worker that has seen the most.
+        # The note and the sample are those of the worker that has seen the most.
         best = max(final, key=lambda it: (it.sampled_executions, it.executions))
         silent = set(best.silent_exemptions)
-        return best._replace(
+        end = best._replace(
             executions=now.executions,
             edges=now.edges,
             features=now.features,
@@ -113,7 +138,10 @@ class JobTotals:
             ),
             blocked_executions=sum(it.blocked_executions for it in final),
             rejections=rejections.merged(record for it in final for record in it.rejections),
+            discovered_at=(),
+            plateau_s=self.plateau_s,
         )
+        return estimated(end, self.history, is_exhausted=best.no_estimate == EXHAUSTED)
 
     def tests(self) -> Iterable[SuiteTestFinished]:
         """Return the results of the job's tests on all nodes."""

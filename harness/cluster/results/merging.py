@@ -18,7 +18,7 @@ from fuzzfarm.harness.cluster.results.crash_events import CrashEvents
 from fuzzfarm.harness.cluster.results.exchange import Hub
 from fuzzfarm.harness.cluster.results.job_totals import JobTotals, Lane
 from fuzzfarm.harness.exit_status import BROKEN
-from fuzzfarm.harness.runs import blocked, events, health, run_status
+from fuzzfarm.harness.runs import blocked, events, health, outlook, run_status
 from fuzzfarm.harness.runs.events import Event, JobNotTested, JobRefused, Noticed, Progress, Said
 from fuzzfarm.harness.runs.omissions import Omissions
 from fuzzfarm.harness.runs.planning import Plan
@@ -125,6 +125,21 @@ class Merger:
         """Return how often the job has reached new coverage or found a crash, on any node."""
         return self._jobs[job].discoveries + len(self._crashes.of_job.get(job, ()))
 
+    def lull_s(self, job: str) -> float:
+        """Return the job's fuzzing time on all nodes since it last found anything new."""
+        totals, crashes = self._jobs[job], len(self._crashes.of_job.get(job, ()))
+        history = totals.history
+        length_s = totals.lull.length_s(
+            history.active_s, edges=history.edges, features=totals.features, others=crashes
+        )
+        return length_s if history.executions else 0.0
+
+    def stop_at_plateau(self, job: str, plateau_s: float) -> list[Said]:
+        """Record that `--until-plateau` has stopped a job, and return the notice."""
+        totals = self._jobs[job]
+        totals.plateau_s = plateau_s
+        return self._said([(job, Noticed(outlook.plateau(plateau_s, totals.history.edges > 0)))])
+
     def finish(self, reason: str) -> list[Said]:
         """Return the last events of a run that ended for this reason, up to `RunFinished`."""
         crashes = self._crashes
@@ -189,6 +204,7 @@ class Merger:
         totals = self._jobs[job]
         match event:
             case Progress():
+                totals.follow(lane, event)
                 lane.note(event)
                 totals.scenario, totals.progressed_s = event.scenario, self._clock() - self._began_s
                 totals.discoveries += max(0, event.features - totals.features)
@@ -214,6 +230,7 @@ class Merger:
             case events.SuiteTestFinished() if len(lane.tests) < untrusted.MAX_ITEMS:
                 lane.tests[event.test] = event
             case events.JobFinished():
+                totals.follow(lane, event)
                 lane.figures, lane.is_final, lane.executions_per_s = event, True, 0.0
                 self._just_finished.append(lane)
 

@@ -249,4 +249,5 @@ class Loop:
         return self._folder / hashlib.sha1(data, usedforsecurity=False).hexdigest()
 
     def _report(self, origin: str) -> None:
-        self._channel.say(Coverage(self._branches.bit_count(), self._features.bit_count(), origin))
+        edges, features = self._branches.bit_count(), self._features.bit_count()
+        self._channel.say(Coverage(edges, features, origin, self._runs))

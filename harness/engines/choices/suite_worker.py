@@ -27,7 +27,15 @@ from fuzzfarm.harness.engines.choices.worker import REPORT_S
 from fuzzfarm.harness.instrumentation import omissions
 from fuzzfarm.harness.protocol import last_input
 from fuzzfarm.harness.protocol.channel import Channel
-from fuzzfarm.harness.protocol.messages import INITIAL, SEARCH, Broke, Coverage, Over, Progress
+from fuzzfarm.harness.protocol.messages import (
+    IMPORTED,
+    INITIAL,
+    SEARCH,
+    Broke,
+    Coverage,
+    Over,
+    Progress,
+)
 from fuzzfarm.harness.protocol.spec import NO_DATABASE, Spec
 from fuzzfarm.harness.workers import lifecycle, limits
 from fuzzfarm.harness.workers.clock import now_s
@@ -86,6 +94,8 @@ class SuiteEngine:
                 self._by_name[name].over = True
         self._reported_s = 0.0
         self._current: Search | None = None
+        self._reached: dict[Search, tuple[int, int]] = {}
+        """The branches and features of each search, which take too long to count for all tests."""
         self._watch = Watch(
             loaded.check.timeout_s,
             lambda: self._around.executions,
@@ -215,7 +225,6 @@ class SuiteEngine:
         test.account = charge(test.account, ran_s, test.features - features, pull)
         self._take(test, ended, explored)
         self._report_test(test)
-        self._report_coverage(SEARCH)
 
     def _take(self, test: Tested, ended: Ended, explored: bool) -> None:
         """Record any failure outside the test cases of a time slice, and decide whether the test
@@ -270,12 +279,15 @@ class SuiteEngine:
             choices = choices_of(item.data)
             if choices is not None:
                 self._shelf.judge(item, search, added=search.replay(choices))
+        self._report_coverage(IMPORTED)
         # Once a call is set up, run at least one test case, however short the time is.
         while search.explorer.executions == before or goes_on(until_s):
             kept = search.step()
             if kept is not None:
                 self._shelf.store(kept)
+                self._report_coverage(SEARCH)
             search.shrink(test.account.ran_s, self._now_s)
+        self._report_coverage(SEARCH)
 
     def _sort(self, item: Item) -> None:
         """Queue a stored test case for the next time slices of its test."""
@@ -287,9 +299,11 @@ class SuiteEngine:
         self._channel.say(test.message())
 
     def _report_coverage(self, origin: str) -> None:
-        pools = [it.explorer.pool for test in self._tests for it in test.searches.values()]
-        edges, features = sum(it.branches for it in pools), sum(it.features for it in pools)
-        self._channel.say(Coverage(edges, features, origin))
+        if self._current is not None:
+            pool = self._current.explorer.pool
+            self._reached[self._current] = (pool.branches, pool.features)
+        edges, features = (sum(it[part] for it in self._reached.values()) for part in (0, 1))
+        self._channel.say(Coverage(edges, features, origin, self._around.executions))
 
 
 def _saving(state: Any) -> Callable[[bytes], None]:

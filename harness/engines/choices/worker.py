@@ -23,7 +23,7 @@ from fuzzfarm.harness.engines.choices.stored_cases import Shelf
 from fuzzfarm.harness.instrumentation import missing_coverage
 from fuzzfarm.harness.protocol import last_input
 from fuzzfarm.harness.protocol.channel import Channel
-from fuzzfarm.harness.protocol.messages import INITIAL, SEARCH, Coverage, Progress
+from fuzzfarm.harness.protocol.messages import IMPORTED, INITIAL, SEARCH, Coverage, Progress
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.workers import limits
 from fuzzfarm.harness.workers.corpus_backlog import Item
@@ -130,8 +130,8 @@ class Engine:
                 shelf.store(kept)
                 self._report_coverage(SEARCH)
             search.shrink(self._used_s(), self._used_s)
-            for item in shelf.portion():
-                self._take(item)
+            if sum(map(self._take, shelf.portion())):
+                self._report_coverage(IMPORTED)
         self.report()
         os._exit(0)
 
@@ -143,10 +143,11 @@ class Engine:
             self._shelf.say()
         os._exit(0)
 
-    def _take(self, item: Item) -> None:
+    def _take(self, item: Item) -> bool:
         added = self._replay(item.data)
         if added is not None:
             self._shelf.judge(item, self._search, added=added)
+        return bool(added)
 
     def _replay(self, data: bytes) -> bool | None:
         """Run a stored input, and return whether it was added to the pool.
@@ -158,5 +159,5 @@ class Engine:
         return None if choices is None else self._search.replay(choices)
 
     def _report_coverage(self, origin: str) -> None:
-        pool = self._search.explorer.pool
-        self._channel.say(Coverage(pool.branches, pool.features, origin))
+        pool, executions = self._search.explorer.pool, self._search.explorer.executions
+        self._channel.say(Coverage(pool.branches, pool.features, origin, executions))

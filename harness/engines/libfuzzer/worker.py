@@ -203,7 +203,8 @@ class _Worker:
             self._channel.say_ready()
             self._report()
         for message in coverage:
-            self._channel.say(message)
+            executions = self._earlier_executions + message.executions
+            self._channel.say(message._replace(executions=executions))
         for event in events:
             if session.load_s is None or session.abandoned < 1000:
                 self._inputs.exclude(event.data)

@@ -8,7 +8,7 @@ from fuzzfarm.harness.subcommands import Verbs
 
 VERBS = (
     *("keepgoing", "overhead", "proxy", "start", "bugs", "choices", "suites"),
-    *("coverage", "fingerprint", "harnesses", "minimize", "sandbox", "wire", "cluster"),
+    *("coverage", "fingerprint", "harnesses", "minimize", "sandbox", "wire", "cluster", "estimate"),
 )
 
 

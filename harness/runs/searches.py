@@ -1,0 +1,75 @@
+"""Follows the search of each check in a run, over all its lanes and the restarts of its workers."""
+
+from __future__ import annotations
+
+import collections
+import contextlib
+from collections.abc import Sequence
+
+from fuzzfarm.harness.runs import history_files
+from fuzzfarm.harness.runs.estimate import estimated
+from fuzzfarm.harness.runs.events import JobFinished
+from fuzzfarm.harness.runs.history import MOST_DISCOVERIES, Discovery, History
+from fuzzfarm.harness.runs.running_job import Running
+from fuzzfarm.harness.runs.slots import Places
+from fuzzfarm.targets.support.errors import FarmError
+
+
+class Searches:
+    """The histories of a run's checks. With `is_stored`, they continue those of earlier runs."""
+
+    def __init__(self, places: Places, *, is_stored: bool) -> None:
+        self._places, self._is_stored = places, is_stored
+        self._histories = collections.defaultdict[str, History](History)
+        self._unreported = collections.defaultdict[Running, list[int]](list)
+        self._complete: dict[str, History] = {}
+        """The histories of the checks that have ended, including their earlier runs."""
+
+    def update(self) -> None:
+        """Take the increases of coverage that the workers have reported since the last call."""
+        for running in (it for it in self._places.jobs if it.totals.gains):
+            history = self._current(running)
+            elsewhere = history.executions - running.totals.executions
+            for gain in running.totals.gains:
+                # Another lane, or this one before a restart, may have reached the branch already.
+                if gain.is_found and gain.edges > history.edges:
+                    active_s = round(history.active_s, 3)
+                    history.add(Discovery(elsewhere + gain.executions, active_s, gain.edges))
+                    self._unreported[running].append(gain.executions)
+                history.edges = max(history.edges, gain.edges)
+            running.totals.gains.clear()
+
+    def take_discoveries(self, running: Running) -> tuple[int, ...]:
+        """Return the lane's execution count at each of its discoveries since the last call."""
+        return tuple(self._unreported.pop(running, [])[-MOST_DISCOVERIES:])
+
+    def finish(self, running: Running, end: JobFinished) -> JobFinished:
+        """Return a lane's last event with the estimate of its check, and store the history."""
+        self.update()
+        name = running.job.selected.name
+        lanes = [self._places.jobs[index] for index in self._places.lanes()[name]]
+        if name not in self._complete:
+            self._complete[name] = self._with_earlier_runs(lanes, self._current(running))
+        end = end._replace(discovered_at=self.take_discoveries(running))
+        is_exhausted = all(it.over and not (it.is_done or it.totals.plateau_s) for it in lanes)
+        return estimated(end, self._complete[name], is_exhausted=is_exhausted)
+
+    def _current(self, running: Running) -> History:
+        """Return the history of the lane's check in this run, with the effort until now."""
+        places, name = self._places, running.job.selected.name
+        history, indexes = self._histories[name], places.lanes()[name]
+        history.executions = sum(places.jobs[index].totals.executions for index in indexes)
+        history.active_s = sum(map(places.turns.ran_s, indexes))
+        return history
+
+    def _with_earlier_runs(self, lanes: Sequence[Running], history: History) -> History:
+        if not self._is_stored or not history.edges:
+            return history
+        first = lanes[0]
+        with contextlib.suppress(OSError, FarmError):  # the code was removed during the run
+            code = f"{first.job.subject_version or ''} {first.job.source}"
+            path = history_files.path_of(first.corpus.claims.path(first.reader))
+            if first.totals.had_corpus:
+                history = history.after(history_files.read(path, code))
+            history_files.write(path, code, history)
+        return history

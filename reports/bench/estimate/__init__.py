@@ -1,0 +1,1 @@
+"""The check of the estimate: pairs of a run and its continuation; see docs/estimate.md."""
