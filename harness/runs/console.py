@@ -192,6 +192,8 @@ class Console:
         if not idle:
             return ""
         shown = ", ".join(idle[:3]) + (f" and {len(idle) - 3} more" if len(idle) > 3 else "")
+        if run.reason == "cluster-lost":  # a longer budget would not help
+            return f"{len(idle)} of {len(self._jobs)} jobs did not start: {shown}"
         enough_s = 1.2 * run.wall_s * len(self._jobs) / max(len(began), 1)
         return (
             f"{len(idle)} of {len(self._jobs)} jobs did not start in time: {shown}; running all "

@@ -163,8 +163,8 @@ class JobTotals:
         worst = max(judged, key=lambda lane: lane.figures.executions, default=None)
         if worst is not None and worst.problem and (worst.figures.executions or not executions):
             return worst.problem
-        fix = "check the nodes with `fuzz cluster check`, and start the run again"
+        fix = "check the scheduler and the nodes with `fuzz cluster check`, and start the run again"
         if executions:
-            cause = f"every node that ran it was lost, after {executions:,} executions"
+            cause = f"the run lost contact with every node that ran it, after {executions:,} executions"
             return JobNotTested("ended", cause, fix)
         return JobNotTested("idle", "no node ran any input", fix)
