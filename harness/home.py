@@ -51,6 +51,11 @@ class Home:
         return self.runs / run
 
     @property
+    def coverage(self) -> pathlib.Path:
+        """The folder of the HTML reports and the results of `fuzz coverage`."""
+        return self.root / "coverage"
+
+    @property
     def envs(self) -> pathlib.Path:
         """The folder that contains the virtual environments of pinned subject versions."""
         return self.root / "envs"

@@ -6,23 +6,38 @@ fair comparisons between fuzzers.
 
 from __future__ import annotations
 
+import collections
 import contextlib
 import dataclasses
 import json
 import pathlib
+import re
 import tempfile
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from typing import TYPE_CHECKING, Any
 
+from fuzzfarm.harness.blockers.source import FileCoverage
+from fuzzfarm.harness.crashes import store
+from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import single_task
 from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.runs.rechecks import names_of
+from fuzzfarm.harness.workers import arc_log, line_tracer
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
+
+if TYPE_CHECKING:
+    from coverage import Coverage, CoverageData
 
 LIMIT_S = 1800.0
 """The time limit for one batch of inputs, in wall-clock seconds."""
 BATCH = 500
-"""Inputs per process. An input that crashes its process only loses the coverage of its batch."""
+"""The number of inputs for each process."""
+MAX_FATAL = 20
+"""The number of inputs that may kill their process before further such batches are given up."""
+HANG_S = 2.0
+"""The CPU time for the input of a stored hang, which by then repeats the same lines."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -46,6 +61,15 @@ class Reached:
     lost: int
 
 
+@dataclasses.dataclass(frozen=True, slots=True)
+class Report:
+    """The combined coverage: one entry of `files` and `details` for each file, and the total."""
+
+    files: tuple[Part, ...] = ()
+    total: Part = Part("total", 0, 0, 0, 0)
+    details: tuple[FileCoverage, ...] = ()
+
+
 def inputs_of(job: Job, home: Home) -> list[pathlib.Path]:
     """Return the paths of the job's seeds and of the inputs in its stored corpus."""
     kept = home.corpus(job.selected.found.name, job.corpus)
@@ -58,6 +82,38 @@ def inputs_of(job: Job, home: Home) -> list[pathlib.Path]:
     ]
 
 
+def crashes_of(job: Job, crashes: Sequence[Crash | store.Problem]) -> list[Crash]:
+    """Return the crashes that were found on the job's subject, in any version and with any options.
+
+    A suite gets the crashes of all suites, because it recognizes the test cases of its own tests.
+    """
+    names = {name.partition("?")[0] for name in names_of(job)}
+    return [
+        crash
+        for crash in crashes
+        if isinstance(crash, Crash) and crash.target == job.selected.found.name
+        if job.engine.capabilities.tests_project
+        or crash.example.selection.partition("?")[0].partition("==")[0] in names
+        # A process with a sanitizer cannot limit its own memory.
+        if not (crash.kind == "memory" and job.extensions)
+    ]
+
+
+def trace_crashes(job: Job, crashes: Sequence[Crash], folder: pathlib.Path) -> tuple[int, int]:
+    """Run the inputs of crashes like `trace`. The corpus lacks them, and with them their paths."""
+    folder.mkdir(parents=True, exist_ok=True)
+    done = lost = 0
+    for limit_s in (0.0, HANG_S):
+        paths = []
+        for crash in crashes:
+            if (crash.kind == "hang") == bool(limit_s):
+                paths.append(folder / crash.id)
+                paths[-1].write_bytes(crash.data)
+        more, died = _trace_batches(job, _batches(paths), folder, limit_s)
+        done, lost = done + more, lost + died
+    return done, lost
+
+
 def trace(job: Job, inputs: Sequence[pathlib.Path], folder: pathlib.Path) -> tuple[int, int]:
     """Run `inputs` under coverage.py, and write its data files to `folder`.
 
@@ -68,17 +124,67 @@ def trace(job: Job, inputs: Sequence[pathlib.Path], folder: pathlib.Path) -> tup
         raise FarmError(
             f"{job.name}: coverage can only be measured for Python code; select another check"
         )
-    done = lost = 0
     folder.mkdir(parents=True, exist_ok=True)
-    batches = [inputs[start : start + BATCH] for start in range(0, len(inputs), BATCH)]
+    batches = _batches(inputs)
     if job.engine.capabilities.tests_project:
         batches.insert(0, ())  # an empty batch runs the test's explicit examples
-    for number, batch in enumerate(batches):
-        with tempfile.TemporaryDirectory(prefix="trace-", dir=folder) as name:
-            task = ["line_tracer", str(folder.absolute() / f"coverage.{number}")]
-            ran = single_task.run(job, task, batch, pathlib.Path(name), LIMIT_S)
-        done, lost = (done, lost + 1) if ran is None else (done + ran["inputs"], lost)
+    return _trace_batches(job, batches, folder, 0.0)
+
+
+def _batches(inputs: Sequence[pathlib.Path]) -> list[Sequence[pathlib.Path]]:
+    return [inputs[start : start + BATCH] for start in range(0, len(inputs), BATCH)]
+
+
+def _trace_batches(
+    job: Job, batches: Sequence[Sequence[pathlib.Path]], folder: pathlib.Path, limit_s: float
+) -> tuple[int, int]:
+    """Trace batches. If an input kills its process, repeat the batch and that input separately."""
+    done = lost = fatal = 0
+    waiting = collections.deque(batches)
+    while waiting:
+        batch = waiting.popleft()
+        count, position = _run_batch(job, batch, folder, limit_s)
+        if count is not None:
+            done += count
+        elif position is None or not batch or fatal >= MAX_FATAL:
+            lost += 1
+        else:
+            _run_batch(job, [batch[position]], folder, limit_s, is_fatal=True)
+            done, fatal = done + 1, fatal + 1
+            waiting += filter(None, (batch[:position], batch[position + 1 :]))
     return done, lost
+
+
+def _run_batch(
+    job: Job,
+    batch: Sequence[pathlib.Path],
+    folder: pathlib.Path,
+    limit_s: float,
+    *,
+    is_fatal: bool = False,
+) -> tuple[int | None, int | None]:
+    """Return the number of inputs that ran, or else the index of one that killed the process."""
+    import coverage
+
+    with tempfile.TemporaryDirectory(prefix="trace-", dir=folder) as name:
+        scratch = pathlib.Path(name).absolute()
+        data_file, log = scratch.with_name(f"coverage.{scratch.name}"), scratch / "arcs"
+        task = ["line_tracer", str(data_file), str(limit_s), *([str(log)] if is_fatal else [])]
+        position_file = scratch / line_tracer.POSITION
+        try:
+            ran = single_task.run(job, task, batch, scratch, LIMIT_S)
+        except RuntimeError:  # an input may also kill its process in a way that looks like our bug
+            if not position_file.exists():
+                raise
+            ran = None
+        if log.exists():
+            data = coverage.CoverageData(f"{data_file}.fatal")
+            data.set_context(line_tracer.INPUTS)
+            data.add_arcs(arc_log.read(log))
+        if ran is not None:
+            return ran["inputs"], None
+        position = position_file.read_bytes() if position_file.exists() else b""
+        return None, int(position) if position else None
 
 
 def combine(folders: Sequence[pathlib.Path], html: pathlib.Path | None) -> tuple[Part, ...]:
@@ -86,29 +192,82 @@ def combine(folders: Sequence[pathlib.Path], html: pathlib.Path | None) -> tuple
 
     If `html` is given, also write an HTML report to that folder.
     """
+    combined = report(folders, html, None)
+    return (*combined.files, combined.total)
+
+
+def report(
+    folders: Sequence[pathlib.Path], html: pathlib.Path | None, lcov: pathlib.Path | None
+) -> Report:
+    """Combine the coverage data in `folders`, and write it as HTML and as LCOV if paths are given.
+
+    The paths in the LCOV file are relative for the files below the working directory.
+    """
     import coverage
 
     data = [str(path) for folder in folders for path in sorted(folder.glob("coverage.*"))]
     if not data:
-        return (Part("total", 0, 0, 0, 0),)
-    with temporary_folder("fuzzfarm-coverage-") as scratch, contextlib.chdir(scratch):
-        tracer = coverage.Coverage(
-            data_file=str(scratch / "all"),
-            branch=True,
-            config_file=False,
-            messages=False,
-        )
-        tracer.combine(data, keep=True)
-        record_file = scratch / "all.json"
-        try:
-            tracer.json_report(outfile=str(record_file), ignore_errors=True)
-        except coverage.exceptions.NoDataError:
-            return (Part("total", 0, 0, 0, 0),)
-        if html is not None:
-            tracer.html_report(directory=str(html), ignore_errors=True)
-        record = json.loads(record_file.read_text(encoding="utf-8"))
-    files = [_part(name, item["summary"]) for name, item in sorted(record["files"].items())]
-    return (*files, _part("total", record["totals"]))
+        return Report()
+    with temporary_folder("fuzzfarm-coverage-") as scratch:
+        with contextlib.chdir(scratch):  # the names of files must be absolute
+            tracer = _reporter(scratch / "all")
+            tracer.combine(data, keep=True)
+            try:
+                tracer.json_report(outfile="all.json", ignore_errors=True)
+            except coverage.exceptions.NoDataError:
+                return Report()
+            if html is not None:
+                tracer.html_report(directory=str(html), ignore_errors=True)
+        record = json.loads((scratch / "all.json").read_text(encoding="utf-8"))
+        items = sorted(record["files"].items())
+        details = tuple(_details(name, item, tracer.get_data()) for name, item in items)
+        if lcov is not None:
+            relative = _reporter(scratch / "all")
+            relative.load()
+            relative.lcov_report(outfile=str(scratch / "lcov"), ignore_errors=True)
+            records = (scratch / "lcov").read_text(encoding="utf-8").split("\n")
+            lcov.write_text("\n".join(_for_any_lcov(records)), encoding="utf-8")
+    files = tuple(_part(name, item["summary"]) for name, item in items)
+    return Report(files, _part("total", record["totals"]), details)
+
+
+def _for_any_lcov(records: Sequence[str]) -> Iterator[str]:
+    """Yield the records in the form that lcov 1 reads as well as lcov 2.
+
+    Version 1 takes the last line of a function for its name, and ignores branches that have names.
+
+    >>> [*_for_any_lcov(["FN:3,9,f", "BRDA:4,0,jump to line 5,1", "BRDA:4,0,exit,0"])]
+    ['FN:3,f', 'BRDA:4,0,0,1', 'BRDA:4,0,1,0']
+    """
+    line, number = "", 0
+    for record in records:
+        if branch := re.fullmatch(r"(BRDA:\d+),.*,(\d+|-)", record):
+            line, number = branch[1], number + 1 if branch[1] == line else 0
+            yield f"{line},0,{number},{branch[2]}"
+        else:
+            line = ""
+            yield re.sub(r"^(FN:\d+),\d+,", r"\1,", record)
+
+
+def _reporter(data_file: pathlib.Path) -> Coverage:
+    import coverage
+
+    return coverage.Coverage(str(data_file), branch=True, config_file=False, messages=False)
+
+
+def _details(name: str, item: dict[str, Any], data: CoverageData) -> FileCoverage:
+    data.set_query_contexts(None)
+    entered = frozenset(-start for start, _ in data.arcs(name) or () if start < 0)
+    data.set_query_context(line_tracer.INPUTS)
+    return FileCoverage(
+        path=name,
+        executed=frozenset(item["executed_lines"]),
+        missing=frozenset(item["missing_lines"]),
+        excluded=frozenset(item["excluded_lines"]),
+        missing_branches=frozenset(map(tuple, item.get("missing_branches", ()))),
+        entered=entered,
+        by_inputs=frozenset(data.lines(name) or ()),
+    )
 
 
 def _part(name: str, summary: dict[str, int]) -> Part:

@@ -1,4 +1,4 @@
-"""`fuzz coverage`: reports which lines and branches of a subject the corpus covers."""
+"""`fuzz coverage`: reports what the corpus covers, and where the search is stuck."""
 
 from __future__ import annotations
 
@@ -7,16 +7,24 @@ import json
 import pathlib
 import re
 import shlex
+import time
+from collections.abc import Iterator
+from typing import Any
 
 import click
 
 from fuzzfarm.harness import completion, line_coverage
+from fuzzfarm.harness.blockers import listing, results
+from fuzzfarm.harness.blockers.analysis import analyze
+from fuzzfarm.harness.blockers.results import Measurement
+from fuzzfarm.harness.blockers.source import short_path
 from fuzzfarm.harness.commands import help_texts
 from fuzzfarm.harness.commands.sandbox_option import no_sandbox
+from fuzzfarm.harness.crashes import store as crash_store
 from fuzzfarm.harness.engines.registry import engine_of
 from fuzzfarm.harness.home import Home, default_root, open_home
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
-from fuzzfarm.harness.line_coverage import Part
+from fuzzfarm.harness.line_coverage import Part, Report
 from fuzzfarm.harness.runs.planning import selected
 from fuzzfarm.harness.subcommands import python_option
 from fuzzfarm.targets.discovery.own_code import short_form
@@ -24,9 +32,12 @@ from fuzzfarm.targets.discovery.patterns import parse
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.discovery.selection import select
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.masking import mask
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 
 HTML = "Write the HTML report to DIR (default: under coverage/ in the state directory)."
+LCOV = "Also write the coverage to FILE in the LCOV format."
+TOP = "List N blockers and N functions that were never called. Use 0 for all."
 TRACER = "coverage>=7.4"
 _WORKER = re.compile(r"#\d+$")
 """The suffix of a job's name that numbers its worker."""
@@ -43,22 +54,23 @@ MAX_FOLDER_NAME = 120
 )
 @click.option("--pytest", "suites", multiple=True, metavar="PATH", help=help_texts.PYTEST)
 @click.option("--html", type=pathlib.Path, metavar="DIR", help=HTML)
+@click.option("--lcov", type=pathlib.Path, metavar="FILE", help=LCOV)
+@click.option("--top", type=click.IntRange(0), default=10, show_default=True, metavar="N", help=TOP)
 @click.option("--home", type=pathlib.Path, metavar="DIR", help=help_texts.HOME)
 @click.option("--json", "as_json", is_flag=True, help=help_texts.JSON_OBJECT)
 @python_option
 @no_sandbox
 def command(
-    selections: tuple[str, ...],
-    suites: tuple[str, ...],
-    html: pathlib.Path | None,
-    home: pathlib.Path | None,
-    as_json: bool,
+    selections: tuple[str, ...], suites: tuple[str, ...], home: pathlib.Path | None, **output: Any
 ) -> int:
-    """Report the line and branch coverage of the corpus.
+    """Report the coverage of the corpus, and where the search is stuck.
 
     Each SELECTION is TARGET[:CHECK][@SUBJECT[==VERSION]], a path or a function, as for `fuzz run`.
-    The seeds and stored inputs of the selected checks run once under coverage.py, and the result is
-    written as a table and as HTML. Use `fuzz run` first, or only the seeds are measured.
+    The seeds, stored inputs and crashes of the selected checks run once under coverage.py. Use
+    `fuzz run` first, or only the seeds are measured.
+
+    The report lists the coverage of each file, the conditions that were reached but never passed,
+    and the public functions that were never called. The page of `reports build` shows both lists.
 
     Hypothesis tests also run their explicit examples. The test code itself is not measured.
     """
@@ -67,29 +79,98 @@ def command(
     selections = _without_native(selections, store)
     jobs = _jobs(selections, store)
     name = short_form(selections[0]) if len(selections) == 1 else "selections"
-    pages = (html or store.root / "coverage" / _folder(name)).absolute()
+    pages = (output["html"] or store.coverage / _folder(name)).absolute()
+    lcov = output["lcov"] and output["lcov"].absolute()
+    _require_writable(pages, lcov)
+    report, result = _measure(selections, jobs, store, pages, lcov)
+    try:
+        results.save(store, result)
+    except OSError as error:
+        click.echo(f"the result was not stored in {store.coverage}: {error.strerror}", err=True)
+    if output["as_json"]:
+        click.echo(json.dumps(_record(report, result, pages, lcov), indent=2))
+        return 0
+    for line in (*_table(report), *listing.lines(result, output["top"] or None)):
+        click.echo(line)
+    click.echo(f"\nHTML report: {pages / 'index.html'}")
+    if lcov is not None:
+        click.echo(f"LCOV file: {lcov}")
+    return 0
+
+
+def _require_writable(pages: pathlib.Path, lcov: pathlib.Path | None) -> None:
+    """Raise FarmError if a report cannot be written, before the inputs have taken their time."""
+    for option, path in (("--lcov", lcov), ("--html", pages / "index.html")):
+        if path is None:
+            continue
+        try:
+            path.parent.mkdir(parents=True, exist_ok=True)
+            existed = path.exists()
+            path.open("ab").close()
+            if not existed:
+                path.unlink()
+        except OSError as error:
+            raise FarmError(
+                f"{path} cannot be written: {error.strerror}; choose another path with {option}"
+            ) from error
+
+
+def _measure(
+    selections: tuple[str, ...],
+    jobs: list[Job],
+    store: Home,
+    pages: pathlib.Path,
+    lcov: pathlib.Path | None,
+) -> tuple[Report, Measurement]:
+    """Run the inputs of all jobs, write the reports of coverage.py, and find the blockers."""
+    stored, crash_ids = list(crash_store.crashes(store)), set[str]()
     inputs = lost = 0
     with temporary_folder("fuzzfarm-coverage-") as scratch:
-        folders = []
-        for number, job in enumerate(jobs):
-            folders.append(scratch / str(number))
-            done, died = line_coverage.trace(job, line_coverage.inputs_of(job, store), folders[-1])
-            inputs, lost = inputs + done, lost + died
-            click.echo(f"{short_form(job.name)}: {done:,} inputs", err=True)
-        *files, total = line_coverage.combine(folders, pages)
+        folders = [scratch / str(number) for number in range(len(jobs))]
+        for job, folder in zip(jobs, folders, strict=True):
+            done, died = line_coverage.trace(job, line_coverage.inputs_of(job, store), folder)
+            crashes = line_coverage.crashes_of(job, stored)
+            failing, more_died = line_coverage.trace_crashes(job, crashes, folder)
+            crash_ids.update(crash.id for crash in crashes)
+            inputs, lost = inputs + done + failing, lost + died + more_died
+            of_crashes = f", {failing:,} of them from crashes" if failing else ""
+            click.echo(f"{short_form(job.name)}: {done + failing:,} inputs{of_crashes}", err=True)
+        report = line_coverage.report(folders, pages, lcov)
     if not inputs:
         click.echo("no stored inputs were run: `fuzz run` collects them", err=True)
     if lost:
         click.echo(
-            f"{lost} batches of inputs crashed or timed out, so their coverage is missing", err=True
+            f"{lost} batches of inputs crashed or timed out, so their coverage is missing and "
+            "their paths may be listed as blocked",
+            err=True,
         )
-    if not files:
+    if not report.files:
         raise FarmError(
             f"{inputs} inputs covered no line of {', '.join(selections)}: only Python code can be "
             "measured"
         )
-    _show(files, total, pages, as_json)
-    return 0
+    packages = [name for job in jobs for name in job.selected.subject.instrument]
+    blockers, uncalled = analyze(report.details, packages, set(_harnesses(jobs)))
+    return report, Measurement(
+        selections=tuple(mask(short_form(text)) for text in selections),
+        time_s=int(time.time()),
+        inputs=inputs,
+        lines=report.total.lines,
+        all_lines=report.total.all_lines,
+        crashes=tuple(sorted(crash_ids)),
+        blockers=tuple(blockers),
+        all_blockers=len(blockers),
+        uncalled=tuple(uncalled),
+        all_uncalled=len(uncalled),
+    )
+
+
+def _harnesses(jobs: list[Job]) -> Iterator[str]:
+    """Yield the paths of the harness files, whose functions are not part of the subject's API."""
+    for job in jobs:
+        described = job.selected.subject.described
+        if job.selected.found.name == "pyharness" and described is not None:
+            yield str(pathlib.Path(described.files[0]).resolve())
 
 
 def _as_selection(text: str) -> str:
@@ -135,35 +216,30 @@ def _folder(selection: str) -> str:
     return name[-MAX_FOLDER_NAME:]
 
 
-def _show(files: list[Part], total: Part, pages: pathlib.Path, as_json: bool) -> None:
-    if as_json:
-        record = {
-            "files": [dataclasses.asdict(part) for part in files],
-            "total": dataclasses.asdict(total),
-            "html": str(pages),
-        }
-        click.echo(json.dumps(record, indent=2))
-        return
-    rows = [(_short(part.name), part) for part in files] + [("total", total)]
+def _record(
+    report: Report, result: Measurement, pages: pathlib.Path, lcov: pathlib.Path | None
+) -> dict[str, object]:
+    return {
+        "files": [dataclasses.asdict(part) for part in report.files],
+        "total": dataclasses.asdict(report.total),
+        "html": str(pages),
+        "lcov": lcov and str(lcov),
+        "inputs": result.inputs,
+        "blockers": [dataclasses.asdict(it) for it in result.blockers],
+        "uncalled": [dataclasses.asdict(it) for it in result.uncalled],
+    }
+
+
+def _table(report: Report) -> Iterator[str]:
+    rows: list[tuple[str, Part]] = [(short_path(part.name), part) for part in report.files]
+    rows.append(("total", report.total))
     width = max(len(name) for name, _ in rows)
-    click.echo(f"{'file':{width}}  {'lines':>17}  {'branches':>17}")
+    yield f"{'file':{width}}  {'lines':>17}  {'branches':>17}"
     for name, part in rows:
         lines = _share(part.lines, part.all_lines)
-        click.echo(f"{name:{width}}  {lines}  {_share(part.branches, part.all_branches)}")
-    click.echo(f"HTML report: {pages / 'index.html'}")
+        yield f"{name:{width}}  {lines}  {_share(part.branches, part.all_branches)}"
 
 
 def _share(some: int, all_: int) -> str:
     percent = f"{100 * some / all_:.0f}%" if all_ else "-"
     return f"{some:>6,}/{all_:<6,}{percent:>4}"
-
-
-def _short(name: str) -> str:
-    """Return the path below `site-packages` or the working directory, or else its last parts."""
-    for mark in ("site-packages/", "dist-packages/"):
-        if mark in name:
-            return name.rpartition(mark)[2]
-    path = pathlib.Path(name)
-    if path.is_relative_to(pathlib.Path.cwd()):
-        return str(path.relative_to(pathlib.Path.cwd()))
-    return "/".join(path.parts[-3:])

@@ -4,9 +4,15 @@ from __future__ import annotations
 
 import json
 import pathlib
+import re
 from typing import Any
 
+from fuzzfarm.harness.blockers import results
+from fuzzfarm.harness.crashes import store
+from fuzzfarm.harness.failures.failure import Failure
+from fuzzfarm.harness.home import open_home
 from fuzzfarm.harness.tests.farm import Example, Farm, write_project
+from fuzzfarm.targets.support import user_code
 
 SUBJECT = """
     import asyncio
@@ -66,3 +72,70 @@ def test_what_nothing_reaches_is_told(tmp_path: pathlib.Path) -> None:
     done = _farm(tmp_path, b"A").fuzz("coverage", "nothing-like-this")
     assert done.code == 2
     assert "unknown target" in done.stderr
+
+
+HARNESS = """
+import sys
+import atheris
+import reader
+
+def one_input(data):
+    reader.read(data)
+
+def main():
+    atheris.Setup(sys.argv, one_input)
+    atheris.Fuzz()
+
+if __name__ == "__main__":
+    main()
+"""
+READER = """
+import os
+
+def read(data):
+    if data == b"raise":
+        raise KeyError
+    if data == b"abort":
+        data += b"!"
+        os.abort()
+    if data == b"blocked":
+        return write(data)
+    if data == b"after":
+        return 1
+    return None
+
+def write(data):
+    return data
+"""
+
+
+def test_blockers_leave_out_the_paths_of_crashes(tmp_path: pathlib.Path) -> None:
+    """A stored crash raises, and an input kills the process of its batch."""
+    (tmp_path / "fuzz_read.py").write_text(HARNESS)
+    (tmp_path / "reader.py").write_text(READER)
+    farm, home = Farm(tmp_path / "home", tmp_path), open_home(tmp_path / "home")
+    name = user_code.corpus_name("fuzz_read", "fuzz_read.py")
+    corpus = home.corpus("pyharness", f"atheris-{name}")
+    corpus.mkdir(parents=True)
+    for number, data in enumerate((b"before", b"abort", b"after")):
+        (corpus / str(number)).write_bytes(data)
+    check = ("pyharness", "atheris", "file://fuzz_read.py", "reader", None)
+    failure = Failure("exception", "KeyError")
+    store.record(home, store.Sighting(*check, failure, ("reader",), b"raise", "run", 1.0))
+    done = farm.fuzz("coverage", "fuzz_read.py", "--json", "--lcov", "out/lcov.info")
+    record = json.loads(done.stdout)
+    assert [(it["file"], it["line"], it["code"], it["guarded"]) for it in record["blockers"]] == [
+        ("reader.py", 10, 'if data == b"blocked":', 2)
+    ]
+    assert [it["name"] for it in record["uncalled"]] == ["reader.write"]
+    assert [len(results.read(path).crashes) for path in results.stored(home)] == [1]
+    lcov = (tmp_path / "out" / "lcov.info").read_text().partition("SF:reader.py\n")[2]
+    assert re.findall(r"^DA:(\d+),0", lcov, re.MULTILINE) == ["11", "17"]
+    assert all(
+        re.search(rf"^{it}$", lcov, re.MULTILINE) for it in ("FN:\\d+,read", "BRDA:10,0,1,1")
+    )
+
+
+def test_an_unwritable_lcov_file_is_a_usage_error(tmp_path: pathlib.Path) -> None:
+    done = _farm(tmp_path, b"A").fuzz("coverage", "halves", "--lcov", str(tmp_path))
+    assert (done.code, "choose another path with --lcov" in done.line) == (2, True)

@@ -2,33 +2,42 @@
 reaches.
 
 The arguments are a specification file, whose `inputs` are paths, and the coverage data file to
-write. Exceptions are ignored, and an input that hangs is interrupted. A suite without inputs runs
-its explicit examples.
+write. Two more are optional: the CPU seconds for each input, or 0 for the check's own limit, and a
+file for `arc_log`, which then measures the inputs in place of coverage.py.
+Exceptions are ignored, and an input that hangs is interrupted. A suite without inputs runs its
+explicit examples.
 """
 
 from __future__ import annotations
 
+import importlib.util
+import os
 import pathlib
 import signal
 import sys
 from collections.abc import Iterator
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from fuzzfarm.harness.failures.ownership import INSTALLED_FILE, Project
 from fuzzfarm.harness.protocol import answers, last_input
 from fuzzfarm.harness.protocol.spec import Spec, read
 from fuzzfarm.harness.protocol.subjects import check_and_subject
-from fuzzfarm.harness.workers import confinement, limits
+from fuzzfarm.harness.workers import arc_log, confinement, limits
 from fuzzfarm.harness.workers.loading import Loaded, load_job
 from fuzzfarm.targets.discovery.registry import open_target
 from fuzzfarm.targets.pytest.stored import stored, test_of
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit import input_sequences
 
 if TYPE_CHECKING:
     from coverage import Coverage
 
     from fuzzfarm.targets.pytest.suite import TestSuite
 
+INPUTS: Final = "inputs"
+"""The context of coverage.py for the lines that run after the subject has been loaded."""
+POSITION: Final = "position"
+"""The file in the job's folder that holds the index of the running input."""
 _SCRIPTS = frozenset(("setup.py", "noxfile.py"))
 """The files that build a project. They are not code under test."""
 
@@ -48,6 +57,8 @@ def main(arguments: list[str]) -> int:
     """Trace the job, and answer how many inputs ran, or why none did."""
     import coverage
 
+    if importlib.util.find_spec("coverage.tracer"):
+        os.environ["COVERAGE_CORE"] = "ctrace"  # the default core of Python 3.14 has no contexts
     limits.die_with_parent()
     limits.no_core_file()
     spec = read(pathlib.Path(arguments[0]))
@@ -72,43 +83,71 @@ def main(arguments: list[str]) -> int:
     confinement.begin_loading(spec, str(pathlib.Path(arguments[1]).parent))
     if not is_suite:
         tracer.start()
+    limit_s = float(arguments[2]) if arguments[2:] else 0.0
     try:
         loaded = load_job(spec, instrumented=False, on_project=trace_project)
-        result: dict[str, object] | FarmError = {"inputs": _run(spec, loaded)}
+        if arguments[3:]:
+            arc_log.start(pathlib.Path(arguments[3]), _finish(tracer, loaded, arguments[1]))
+        elif coverage.Coverage.current() is tracer:
+            tracer.switch_context(INPUTS)
+        result: dict[str, object] | FarmError = {"inputs": _run(spec, loaded, limit_s)}
     except FarmError as error:
         result = error
     else:
-        tracer.stop()
-        tracer.save()
-        if loaded.suite is not None:
-            _save_project(tracer, loaded.suite, arguments[1])
+        if not arguments[3:]:
+            _finish(tracer, loaded, arguments[1])
     answers.write(pathlib.Path(spec.folder), result)
     return 0
 
 
-def _run(spec: Spec, loaded: Loaded) -> int:
+def _finish(tracer: Coverage, loaded: Loaded, path: str) -> set[str]:
+    """Stop measuring, save the data, and return the files that it covers."""
+    tracer.stop()
+    tracer.save()
+    if loaded.suite is not None:
+        return _save_project(tracer, loaded.suite, path)
+    return tracer.get_data().measured_files()
+
+
+def _run(spec: Spec, loaded: Loaded, limit_s: float) -> int:
     """Run the inputs, and return how many of them belong to this job."""
     folder = pathlib.Path(spec.folder)
     confinement.begin_executing(spec, folder)
-    inputs = [pathlib.Path(path).read_bytes() for path in spec.inputs]
+    stored_inputs = [pathlib.Path(path).read_bytes() for path in spec.inputs]
+    inputs = [
+        (number, data)
+        for number, sequence in enumerate(stored_inputs or _explicit_examples(loaded))
+        for data in input_sequences.split(sequence)
+    ]
     if loaded.suite is not None:  # all suites of a state directory share one corpus
         tests = set(loaded.suite.tests)
-        inputs = [data for data in inputs if test_of(data) in tests]
-    everything = inputs if spec.inputs else list(_explicit_examples(loaded))
-    memory = last_input.create(folder, max(map(len, everything), default=0))
+        inputs = [(number, data) for number, data in inputs if test_of(data) in tests]
+    memory = last_input.create(folder, max((len(data) for _, data in inputs), default=0))
     signal.signal(signal.SIGVTALRM, _interrupt)
-    for data in everything:
-        last_input.write(memory, data)
-        signal.setitimer(signal.ITIMER_VIRTUAL, 3 * loaded.check.timeout_s)
-        try:
-            loaded.run(data, loaded.adapter)
-        except BaseException:  # a failing input still counts towards coverage
-            continue
-        finally:
-            signal.setitimer(signal.ITIMER_VIRTUAL, 0)
+    limits.limit_memory(loaded.check.memory_mib)
+    with (folder / POSITION).open("wb") as position:
+        for number, data in inputs:
+            last_input.write(memory, data)
+            os.pwrite(position.fileno(), b"%12d" % number, 0)
+            _execute(loaded, data, limit_s or 3 * loaded.check.timeout_s)
+    limits.lift_memory_limit()
+    (folder / POSITION).unlink()
     if loaded.suite is not None:
         loaded.suite.close()
-    return len(inputs)
+    return len({number for number, _ in inputs}) if stored_inputs else 0
+
+
+def _execute(loaded: Loaded, data: bytes, limit_s: float) -> None:
+    signal.setitimer(signal.ITIMER_VIRTUAL, limit_s)
+    # SIGALRM has no handler, so it also ends an input that sleeps or hangs in native code.
+    signal.setitimer(signal.ITIMER_REAL, 5 + 3 * limit_s)
+    try:
+        loaded.run(data, loaded.adapter)
+    except BaseException:  # a failing input still counts towards coverage
+        return
+    finally:
+        signal.setitimer(signal.ITIMER_VIRTUAL, 0)
+        signal.setitimer(signal.ITIMER_REAL, 0)
 
 
 def _explicit_examples(loaded: Loaded) -> Iterator[bytes]:
@@ -117,8 +156,8 @@ def _explicit_examples(loaded: Loaded) -> Iterator[bytes]:
         yield stored(test, b"")
 
 
-def _save_project(tracer: Coverage, suite: TestSuite, path: str) -> None:
-    """Save the coverage of the project's code.
+def _save_project(tracer: Coverage, suite: TestSuite, path: str) -> set[str]:
+    """Save the coverage of the project's code, and return its files.
 
     Test files are included only if no other code ran.
     """
@@ -135,7 +174,11 @@ def _save_project(tracer: Coverage, suite: TestSuite, path: str) -> None:
     data = CoverageData(path)
     data.add_arcs(kept)
     data.touch_files(kept)  # the modules that no test has imported
+    data.set_context(INPUTS)
+    measured.set_query_context(INPUTS)
+    data.add_arcs({file: measured.arcs(file) or [] for file in kept})
     data.write()
+    return set(kept)
 
 
 def _is_library(file: str, suite: TestSuite) -> bool:

@@ -1,0 +1,1 @@
+"""Finds where the search is stuck, from line coverage and the syntax trees of the subject."""

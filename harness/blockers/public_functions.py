@@ -1,0 +1,125 @@
+"""Lists the public functions and methods that were never called."""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Collection, Iterator, Sequence
+from typing import Final
+
+from fuzzfarm.harness.blockers.calls import Calls
+from fuzzfarm.harness.blockers.results import Uncalled
+from fuzzfarm.harness.blockers.source import Definition, package_of, short_path
+from fuzzfarm.harness.blockers.symbols import Imported, Scope, Symbols
+from fuzzfarm.harness.failures.ownership import TEST_FILE
+
+_DECLARATIONS: Final = frozenset(("overload", "abstractmethod", "abstractproperty"))
+"""The decorators of definitions that are not meant to run."""
+_TEST_PACKAGES: Final = frozenset(("test", "tests"))
+
+
+def uncalled(
+    symbols: Symbols, calls: Calls, packages: Sequence[str], harnesses: Collection[str]
+) -> list[Uncalled]:
+    """Return the public functions that never ran, those that reach the most code first.
+
+    `packages` are the subject's prefixes, and `harnesses` are the paths of files that only call it.
+    """
+    names: dict[Scope, tuple[bool, int, bool, str]] = {}
+    for module in symbols.modules:
+        if module.source.coverage.path in harnesses or not _is_public(module, packages):
+            continue
+        for name in _exports(module, symbols):
+            for found in _definitions(symbols, module, name):
+                path = f"{module.source.module}.{name}"
+                for full, function, is_inherited in _functions(symbols, found, path, ()):
+                    is_alias = full.rpartition(".")[2] != function.name.rpartition(".")[2]
+                    rank = is_inherited, full.count("."), is_alias, full
+                    names[function] = min(rank, names.get(function, rank))
+    listed = [_described(it, rank[-1], calls) for it, rank in names.items() if _is_missed(it)]
+    return sorted(listed, key=lambda it: (-it.reachable, -it.statements, it.name, it.path, it.line))
+
+
+def _is_public(module: Scope, packages: Sequence[str]) -> bool:
+    """Return whether a module is public. One that the subject names is, whatever its name."""
+    name = module.source.module
+    parts = name.removeprefix(package_of(name, packages)).split(".")
+    is_test = TEST_FILE.search(module.source.coverage.path) or _TEST_PACKAGES.intersection(parts)
+    return not is_test and not any(part.startswith("_") for part in parts)
+
+
+def _exports(module: Scope, symbols: Symbols) -> list[str]:
+    """Return the public names of a module. Only a package re-exports its plain imports."""
+    prefix = module.source.module
+    if module.exported is not None:
+        listed = [*module.exported, *_included(module, symbols)]
+        # A package that lists only its submodules does so for `import *`, not to hide functions.
+        if not listed or not all(symbols.module(f"{prefix}.{it}", module) for it in listed):
+            return listed
+    names = [
+        name
+        for name, bound in module.names.items()
+        if module.source.is_package
+        or any(not isinstance(it, Imported) or it.is_exported for it in bound)
+    ]
+    for other in symbols.starred(module):
+        names += other.names if other.exported is None else other.exported
+    return [name for name in names if not name.startswith("_")]
+
+
+def _included(module: Scope, symbols: Symbols) -> Iterator[str]:
+    """Yield the names that `__all__` takes from other modules, as in `__all__ += core.__all__`."""
+    values = (it for it in module.names["__all__"] if isinstance(it, ast.expr))
+    for node in (part for value in values for part in ast.walk(value)):
+        if isinstance(node, ast.Attribute) and node.attr == "__all__":
+            for other in symbols.resolve(node.value, module):
+                yield from other.exported or ()
+
+
+def _definitions(symbols: Symbols, scope: Scope, name: str) -> list[Scope]:
+    """Return the definitions of a name, but not the entries of a table with that name."""
+    bound = [it for owner in symbols.lineage(scope) for it in owner.names.get(name, ())]
+    is_table = any(isinstance(it, ast.Dict | ast.List | ast.Tuple) for it in bound)
+    return [] if is_table else symbols.member(scope, name)
+
+
+def _functions(
+    symbols: Symbols, scope: Scope, name: str, outer: tuple[Scope, ...]
+) -> Iterator[tuple[str, Scope, bool]]:
+    """Yield a function, or a class's public methods, with their names and whether inherited."""
+    if scope.is_function:
+        yield name, scope, bool(outer) and scope.parent is not outer[-1]
+    elif scope.is_class and scope not in outer:
+        for member in {it for owner in symbols.lineage(scope) for it in owner.names}:
+            if member == "__call__" or not member.startswith("_"):
+                for found in _definitions(symbols, scope, member):
+                    yield from _functions(symbols, found, f"{name}.{member}", (*outer, scope))
+
+
+def _is_missed(function: Scope) -> bool:
+    """Return whether a function exists at run time, has code of its own, and never ran."""
+    node, coverage = function.node, function.source.coverage
+    if not isinstance(node, Definition) or function.was_called or not function.size:
+        return False
+    if function.decorators & _DECLARATIONS or node.lineno in coverage.excluded:
+        return False
+    # A definition that the import skipped is for another platform or version of Python.
+    body = function.source.tree.body
+    was_imported = any(it.lineno in coverage.executed for it in body)
+    is_skipped = was_imported and node.lineno in coverage.missing
+    return not is_skipped and not all(map(_is_placeholder, node.body))
+
+
+def _is_placeholder(statement: ast.stmt) -> bool:
+    match statement:
+        case ast.Pass() | ast.Expr(value=ast.Constant()):
+            return True
+        case ast.Raise(exc=ast.Name(id=name) | ast.Call(func=ast.Name(id=name))):
+            return name == "NotImplementedError"
+    return False
+
+
+def _described(function: Scope, name: str, calls: Calls) -> Uncalled:
+    path = function.source.coverage.path
+    line = getattr(function.node, "lineno", 1)
+    reachable = sum(it.size for it in calls.reachable([function]))
+    return Uncalled(name, short_path(path), path, line, function.size, reachable)
