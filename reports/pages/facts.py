@@ -8,6 +8,7 @@ import pathlib
 from collections.abc import Callable
 from typing import Any, Final, TypeVar, cast
 
+from fuzzfarm.harness.blockers import results
 from fuzzfarm.harness.crashes import folder
 from fuzzfarm.harness.crashes.crash import Crash, merge
 from fuzzfarm.harness.home import Home
@@ -71,6 +72,17 @@ class Facts:
     def curves(self, run: Run) -> dict[str, Curve]:
         """Return the chart data of each job in a run, by job name."""
         return self._cached(self.home.run(run.name) / "events.jsonl", _curves)
+
+    def measurements(self) -> list[results.Measurement]:
+        """Return the readable results of `fuzz coverage`, newest first."""
+        found = {path: self._cached(path, results.read) for path in results.stored(self.home)}
+        self.problems[self.home.coverage] = [
+            f"coverage/{path.name} cannot be read: {it}; run `fuzz coverage` again, or delete it"
+            for path, it in found.items()
+            if isinstance(it, str)
+        ]
+        readable = (it for it in found.values() if not isinstance(it, str))
+        return sorted(readable, key=lambda it: (-it.time_s, it.selections))
 
     def _cached(self, path: pathlib.Path, read: Callable[[pathlib.Path], T]) -> T:
         now = stamp(path)

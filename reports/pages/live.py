@@ -55,7 +55,7 @@ class Server(http.server.ThreadingHTTPServer):
             if is_due:
                 before, self._journals = (
                     self._journals,
-                    [*map(stamp, journals(self._home).values())],
+                    [*map(stamp, (*journals(self._home).values(), self._home.coverage))],
                 )
                 if before != self._journals:
                     parts["runs"] = self.page.runs()

@@ -19,6 +19,7 @@ from typing import Any, Final
 import jinja2
 from markupsafe import Markup
 
+from fuzzfarm.harness.blockers.results import Measurement
 from fuzzfarm.harness.crashes.crash import AS, Crash
 from fuzzfarm.harness.grouping.groups import SEVERITIES, groups_of
 from fuzzfarm.harness.runs.crash_description import preview
@@ -39,7 +40,7 @@ from fuzzfarm.triage.text import moment, safe
 
 MOST_BYTES: Final = 1_490_000
 RUNS_BYTES: Final = 500_000
-"""Maximum size of the sections on targets, suites and history together."""
+"""Maximum size of the sections on targets, coverage, suites and history together."""
 FIRST_ROWS: Final = 25
 """Number of rows that are shown initially, and when JavaScript is disabled."""
 _FOLDER: Final = pathlib.Path(__file__).with_name("templates")
@@ -164,7 +165,7 @@ class Page:
         return {"rows": rows, "folds": folds, "count": len(self._bugs)}
 
     def runs(self) -> Markup:
-        """Reload the event logs and render the sections on targets, suites and history."""
+        """Reload the event logs and render the sections that follow the bugs."""
         self._runs = [it for it in self._facts.runs() if self._wanted.run in (None, it.name)]
         jobs, most = runs.latest(self._runs), 32
         days = runs.days(self._runs, [bug.crash for bug in self._bugs])
@@ -176,6 +177,7 @@ class Page:
             "days": days,
             "history": [*runs.history(days)] if len(days) > 1 else [],
             "runs": self._runs,
+            "measurements": [(it, self._discloses(it)) for it in self._facts.measurements()],
             "wanted": self._wanted,
         }
         while len((html := _rendered("runs.html", **parts, most=most)).encode()) > RUNS_BYTES:
@@ -206,6 +208,13 @@ class Page:
         name = crash.example.selection.partition("@")[0].partition(":")[2]
         check = found.target.checks.get(name) if found else None
         return Bug(crash, accepted, self._wanted.option, check.summary if check else "")
+
+    def _discloses(self, result: Measurement) -> bool:
+        """Return whether a public page must omit lists that depend on a crash that it omits."""
+        if not self._wanted.public or not result.crashes:
+            return False
+        crashes = (it for it in self._facts.crashes() if not sensitive.reason(it, self._registry))
+        return not {name for it in crashes for name in (it.id, *it.aliases)} >= set(result.crashes)
 
     def _reasons(self, crashes: Sequence[Crash]) -> dict[str, str]:
         try:

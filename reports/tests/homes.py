@@ -2,6 +2,7 @@
 
 import random
 
+from fuzzfarm.harness.blockers import results
 from fuzzfarm.harness.crashes import store
 from fuzzfarm.harness.failures.failure import Failure, Frame
 from fuzzfarm.harness.runs import events
@@ -20,6 +21,15 @@ def crash(home, number, message="", data=b"", text="", check="resp:parse"):
     data = data or random.Random(number).randbytes(number % 50 + 1)
     told = (*check.split(":"), "own", "shop", "1.0", failure, ("shop",), data, "run-000")
     return store.record(home, store.Sighting(*told, BEGIN_S + 3600 * number, failed=1, tries=1))[0]
+
+
+def measurement(home, selection=JOB, code='if magic == b"RIFF":', crashes=()):
+    """A stored result of `fuzz coverage`, with twelve entries in each list."""
+    place = ("shop/cart.py", "/srv/shop/cart.py", 7)
+    blocker = results.Blocker(*place, "read", "if", "never true", code, 40, 41, ("Cart.fill",))
+    uncalled = results.Uncalled("shop.checkout", *place, 3, 30)
+    lists = (blocker,) * 12, 50, (uncalled,) * 12, 12
+    results.save(home, results.Measurement((selection,), BEGIN_S, 5, 10, 90, crashes, *lists))
 
 
 def run(home, number, points=20, job=JOB, note="", fixed=()):

@@ -56,6 +56,7 @@ def usual(tmp_path_factory):
     crashes.append(homes.crash(home, 30, text=CLUSTER, check="gossip:machine"))
     crashes.append(homes.crash(home, 31, data=b'{"send": "GET a"}\n{"close": "", "connection": 2}'))
     homes.run(home, 0)
+    homes.measurement(home)
     homes.run(home, 3, fixed=(crashes[0].id,))
     return built(home).as_uri(), [crash.id for crash in crashes]
 
@@ -95,6 +96,8 @@ def test_all_parts_fit_and_are_accessible(browser, usual, width, scheme):
     browser.one(f"#{ids[31]} .title").click()
     assert "closes the connection" in browser.one(".sequence").text
     assert "1.5 ● kill(one=4)" in browser.one(".lanes").text
+    browser.one("#coverage summary").click()
+    assert 'if magic == b"RIFF":' in browser.one("#coverage details").text
     assert "50 ms early and 200 ms late" in browser.one("#suites").get_property("textContent")
     assert browser.one("#history tbody td:last-child a").get_property("hash") == f"#{ids[0]}"
     assert browser.value("document.querySelectorAll('svg').length") == 5
@@ -133,6 +136,7 @@ def test_what_subjects_said_stays_text(browser, home):
     long = HOSTILE + "\ud800" + "x" * (1 << 20)
     crash = homes.crash(home, 1, long, HOSTILE.encode(), f"Failing test case:\n{long}\n\nx")
     homes.run(home, 0, job=f"{HOSTILE}:{long}", note=long)
+    homes.measurement(home, long, long)
     file = built(home)
     browser.open(f"{file.as_uri()}#{crash.id}", 390)
     assert file.stat().st_size < 100_000
@@ -158,6 +162,25 @@ def test_damage_is_told_beside_the_rest(home):
         whole.id,
     ):
         assert told in page
+
+
+def test_coverage_is_shown_with_its_time_or_with_the_command_that_measures_it(home):
+    assert "Coverage has not been measured. Run <code>fuzz coverage" in built(home).read_text()
+    homes.measurement(home)
+    (home.coverage / "blockers-0.json").write_text("[")
+    page = built(home).read_text()
+    for text in ("Measured at 2026-09-21", "never true", "shop.checkout", "38 more are listed"):
+        assert text in page
+    assert "blockers-0.json cannot be read: it is damaged" in page
+
+
+def test_a_public_page_omits_the_blockers_of_sensitive_crashes(home):
+    secret, plain = homes.crash(home, 1, check="functions:rows"), homes.crash(home, 2)
+    homes.measurement(home, "functions", "if private:", (secret.id,))
+    homes.measurement(home, "resp", "if public:", (plain.id,))
+    assert "if private:" in built(home).read_text()
+    page = built(home, "--public").read_text()
+    assert ("if public:" in page, "if private:" in page, secret.id in page) == (True, False, False)
 
 
 def test_the_same_files_give_the_same_bytes(home, tmp_path):
