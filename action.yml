@@ -27,6 +27,9 @@ inputs:
   name:
     description: Use this name for the cache entry and the artifact. Give each job of a matrix a different name.
     default: all
+  coverage:
+    description: "In mode `hunt`, measure the corpus with `fuzz coverage` after the run. The report then shows where the search is stuck, and the artifact holds `reports/lcov.info`."
+    default: "false"
 
   issues:
     description: "In mode `hunt`, also file issues for new crashes and close the issues of fixed bugs. This needs the `issues: write` permission."
@@ -115,6 +118,7 @@ runs:
         FUZZFARM_SELECT: ${{ inputs.select }}
         FUZZFARM_MODE: ${{ inputs.mode }}
         FUZZFARM_MINUTES: ${{ inputs.minutes }}
+        FUZZFARM_COVERAGE: ${{ inputs.coverage }}
         FUZZFARM_WITH: ${{ inputs.with }}
         FUZZFARM_PYTHON_VERSION: ${{ inputs.python-version }}
         FUZZFARM_INSTALL: ${{ inputs.install }}

@@ -48,6 +48,8 @@ class Asked:
     """Requirements to install in addition to the project."""
     max_issues: int | None = None
     """The most issues to create in this run, or None for the default of `triage file`."""
+    coverage: bool = False
+    """Whether to measure line coverage after a fuzzing run."""
 
     @property
     def home(self) -> pathlib.Path:
@@ -95,6 +97,8 @@ def read(environment: Mapping[str, str]) -> Asked:
         ) from None
     if "|" in given("NAME"):
         raise FarmError(f"invalid name input {given('NAME')!r}: choose a name without '|'")
+    if given("COVERAGE", "false").lower() not in ("true", "false"):
+        raise FarmError(f"invalid coverage input {given('COVERAGE')!r}: use true or false")
     temporary = environment.get("RUNNER_TEMP") or ".fuzz"
     return Asked(
         select=select,
@@ -107,6 +111,7 @@ def read(environment: Mapping[str, str]) -> Asked:
         install=given("INSTALL"),
         requirements=tuple(given("WITH").split()),
         max_issues=_max_issues(given("MAX_ISSUES")),
+        coverage=given("COVERAGE").lower() == "true",
     )
 
 

@@ -23,7 +23,7 @@ from fuzzfarm.harness.crashes.scrubbing import scrub
 from fuzzfarm.harness.exit_status import SHRUNK
 from fuzzfarm.harness.home import Home, open_home
 from fuzzfarm.harness.protocol.spec import NO_DATABASE
-from fuzzfarm.harness.runs.events import RunFinished
+from fuzzfarm.harness.runs.events import RunFinished, RunStarted
 from fuzzfarm.harness.runs.suite_counts import together
 from fuzzfarm.harness.runs.summary import Heard, summary
 from fuzzfarm.reports.action import history, public_corpus, public_events
@@ -90,6 +90,8 @@ def work(asked: Asked, environment: Mapping[str, str]) -> Outcome:
     text = "\n".join(summary(collected, finished)) if finished else ran.last
     is_hunt = asked.mode == "hunt"
     save_code = keep(asked, home, saved, prune=bool(privacy.crashes)) if is_hunt else 0
+    if is_hunt and asked.coverage and ran.journal and not signals.received():
+        _measure_coverage(asked, ran.journal, privacy)
     _export(asked, home, earlier)
     code = ran.code or save_code
     if code == 0 and corpus in ("lost", "shrunk"):
@@ -153,6 +155,18 @@ def _run_in_public(
     output.finish(log)
     last = f"its last message is {WITHHELD}" if log.affected else ran.last
     return _Ran(ran.code, last, ran.journal, tuple(advice(asked, log, environment)))
+
+
+def _measure_coverage(asked: Asked, journal: pathlib.Path, privacy: Privacy) -> None:
+    """Run `fuzz coverage` for the selections of a run. Its failure does not fail the job."""
+    if privacy.is_public and (privacy.crashes or seen(asked.kept)):
+        # The inputs of private crashes are withheld, so their paths would stand out as blocked.
+        sys.stderr.write("coverage was not measured, because it could disclose a private crash\n")
+        return
+    events = (entry.event for entry in public_events.read(journal))
+    if started := next((it for it in events if isinstance(it, RunStarted)), None):
+        options = "--home", str(asked.home), "--lcov", str(asked.shown / "lcov.info")
+        follow("fuzz", "coverage", *started.selections, *options)
 
 
 def _run_home(asked: Asked) -> Home:

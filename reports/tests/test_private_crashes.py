@@ -127,7 +127,8 @@ def project(tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
 @pytest.fixture(scope="module")
 def night(project: pathlib.Path, tmp_path_factory: pytest.TempPathFactory) -> Step:
     """A first nightly run with a key, in a repository of unknown visibility."""
-    return start(project, tmp_path_factory.mktemp("night"), select=SELECT, public_key=KEY).wait()
+    folder = tmp_path_factory.mktemp("night")
+    return start(project, folder, select=SELECT, public_key=KEY, coverage="true").wait()
 
 
 @pytest.fixture(scope="module")
@@ -141,6 +142,18 @@ def readable(project: pathlib.Path, tmp_path_factory: pytest.TempPathFactory) ->
         (home.corpus("image", check) / name).write_text(text, encoding="utf-8")
     Push(home, Folder(step.kept / "corpus"), prune=False).run()
     return step
+
+
+def test_coverage_is_not_measured_while_a_crash_is_private(night) -> None:
+    assert "coverage was not measured" in night.log
+    assert not (night.farm / "reports" / "lcov.info").exists()
+
+
+@pytest.mark.nightly
+def test_coverage_is_published_without_private_crashes(project, tmp_path) -> None:
+    step = start(project, tmp_path, select="image:measure --executions 50", coverage="true").wait()
+    assert "SF:images.py" in (step.farm / "reports" / "lcov.info").read_text()
+    assert "images.decode" in (step.farm / "reports" / "public" / "index.html").read_text()
 
 
 def test_nothing_that_leaves_the_machine_discloses_a_private_crash(night) -> None:
