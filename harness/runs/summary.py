@@ -114,6 +114,8 @@ def summary(
             f"implementation, where no bug is expected; `fuzz list {target}` shows the packages "
             "that you can test"
         )
+    if any(end.edges and _is_python(job) for job, end in heard.finished.items()):
+        yield "`fuzz coverage` with the same selection shows where the search is stuck"
     yield _last(run)
 
 
@@ -141,6 +143,12 @@ def _lane(heard: Heard, job: str, lanes: list[str]) -> Iterator[str]:
         yield f"  {end.note}"
     if job.partition("#")[0] == job:
         yield from rejections.lines(*_rejections(heard, job))
+
+
+def _is_python(job: str) -> bool:
+    """Return whether a job's coverage comes from Python code in the worker."""
+    is_server = "@server://" in job or "@tcp://" in job
+    return not is_server and not job.startswith(("libfuzzer:", "gofuzz:"))
 
 
 def _rejections(heard: Heard, job: str) -> tuple[list[dict[str, Any]], int]:

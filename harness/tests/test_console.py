@@ -178,6 +178,7 @@ def test_the_summary_of_jobs(capsys: pytest.CaptureFixture[str]) -> None:
         "  reached 0 branches, kept 0 inputs; slowest execution < 40 ms",
         "  no input was run: the worker was still starting after 0 s; give it more time",
         "kv:third: did not run: needs module absent",
+        "`fuzz coverage` with the same selection shows where the search is stuck",
         "0 new crashes, 0 known; stopped after 61.0 s because the time budget was used up",
     ]
     assert f"{JOB}: worker 5 ended (SIGSEGV); restarted" in captured.err

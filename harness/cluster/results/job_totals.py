@@ -165,6 +165,8 @@ class JobTotals:
             return worst.problem
         fix = "check the scheduler and the nodes with `fuzz cluster check`, and start the run again"
         if executions:
-            cause = f"the run lost contact with every node that ran it, after {executions:,} executions"
+            cause = (
+                f"the run lost contact with every node that ran it, after {executions:,} executions"
+            )
             return JobNotTested("ended", cause, fix)
         return JobNotTested("idle", "no node ran any input", fix)
