@@ -7,7 +7,7 @@ import click
 from fuzzfarm.harness.subcommands import Verbs
 
 VERBS = (
-    *("list", "show", "fingerprint", "explain", "verify", "minimize", "bisect"),
+    *("list", "show", "fingerprint", "explain", "verify", "minimize", "group", "bisect"),
     *("keep", "accept", "merge", "split", "export", "import", "file"),
 )
 

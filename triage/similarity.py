@@ -4,22 +4,9 @@ from __future__ import annotations
 
 import dataclasses
 from collections.abc import Iterable, Iterator
-from typing import Final
 
 from fuzzfarm.harness.crashes.crash import SPLIT, Crash
-from fuzzfarm.harness.failures.frames import Sieve, qualified_place
-from fuzzfarm.harness.failures.origin import origin, resolved
-
-NEAR: Final = 5
-"""The maximum distance in lines between two statements that one missing check could explain."""
-_CAUSES: Final = {
-    **dict.fromkeys(
-        ("IndexError", "KeyError", "StopIteration", "struct.error"), "a missing element"
-    ),
-    **dict.fromkeys(("AttributeError", "TypeError"), "a value of the wrong type"),
-    **dict.fromkeys(("ValueError", "OverflowError", "ZeroDivisionError"), "a value out of range"),
-}
-"""The usual cause of each exception type."""
+from fuzzfarm.harness.grouping.locations import NEAR, site_of
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -37,11 +24,8 @@ def likenesses(crashes: Iterable[Crash]) -> Iterator[Likeness]:
     for crash in sorted(crashes, key=lambda crash: (crash.first_s, crash.id)):
         if crash.kind != "exception" or SPLIT in crash.fingerprint:
             continue
-        failure = resolved(crash.example.failure)
-        sieve = Sieve(failure, crash.example.own)
-        link = origin(failure, sieve)
-        for call in sieve.names(link.frames)[-1:]:
-            place, cause = qualified_place(call), _CAUSES.get(link.type)
+        if site := site_of(crash):
+            call, place, cause = site.frame, site.place, site.cause
             where = crash.target, crash.package, place
             own = [(*where, call.source or call.line), (*where, cause, call.line)]
             near = range(call.line - NEAR, call.line + NEAR + 1) if cause else ()
@@ -51,7 +35,7 @@ def likenesses(crashes: Iterable[Crash]) -> Iterator[Likeness]:
                 hint = "" if key == own[0] else f", and both suggest {cause}"
                 how = "the same line" if key == own[0] else f"within {NEAR} lines"
                 yield Likeness(
-                    crash.id, into, f"{other} and {link.type} come from {how} of {place}{hint}"
+                    crash.id, into, f"{other} and {site.type} come from {how} of {place}{hint}"
                 )
             else:
-                firsts |= dict.fromkeys(own, (crash.id, link.type))
+                firsts |= dict.fromkeys(own, (crash.id, site.type))

@@ -1,19 +1,38 @@
-"""Divides crashes into groups that probably have one cause each, from stored data alone."""
+"""Divides crashes into groups that probably have one cause each, from stored data alone.
+
+Every member of a group shares one and the same clue with all the others. A crash that resembles
+two groups in different ways therefore joins one of them, and never links them.
+"""
 
 from __future__ import annotations
 
 import collections
+import contextlib
 import dataclasses
-from collections.abc import Iterator, Sequence
+import heapq
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Final
 
+from fuzzfarm.harness.crashes import rulings
 from fuzzfarm.harness.crashes.crash import Crash
-from fuzzfarm.harness.failures.fingerprint import blamed
-from fuzzfarm.harness.grouping.clues import SuspiciousLine
+from fuzzfarm.harness.crashes.rulings import Rulings
+from fuzzfarm.harness.grouping import traces
+from fuzzfarm.harness.grouping.clues import Clue, ids
+from fuzzfarm.harness.grouping.cores import same_core
 from fuzzfarm.harness.grouping.differences import same_difference
+from fuzzfarm.harness.grouping.fixes import Fix, contradict, fix_of, same_fix
+from fuzzfarm.harness.grouping.locations import same_location
 from fuzzfarm.harness.grouping.severity import SEVERITIES, severity_of
+from fuzzfarm.harness.grouping.suspects import SuspiciousLine, same_suspects, suspicious
 from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.protocol.spectra import Spectrum
+from fuzzfarm.targets.discovery.registry import discover
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.masking import mask
 
 __all__ = ["SEVERITIES", "Group", "SuspiciousLine", "groups_of"]
+
+MAX_SENTENCE: Final = 300
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -32,30 +51,104 @@ class Group:
     """The lines of the subject to look at first, with the most suspicious first."""
 
 
-def groups_of(home: Home, crashes: Sequence[Crash]) -> list[Group]:  # noqa: ARG001 - for traces
-    """Return the groups of these crashes, the most severe first. Each crash is in exactly one."""
-    parts = collections.defaultdict(list)
-    for crash in crashes:
-        parts[crash.target, crash.package, crash.state == "fixed"].append(crash)
-    groups = [group for part in parts.values() for group in _divided(part)]
-    return sorted(
-        groups, key=lambda it: (SEVERITIES.index(it.severity), -len(it.members), it.simplest.id)
-    )
+def groups_of(home: Home, crashes: Sequence[Crash]) -> list[Group]:
+    """Return the groups of these crashes, the most severe first. Each crash is in exactly one.
+
+    Fixed and accepted crashes have groups of their own, which come last. Possible security bugs
+    are grouped only with each other, so that no public report covers one.
+    """
+    decided = _decisions(crashes)
+    parts: dict[tuple[bool, bool, bool, str, str, str], list[Crash]] = collections.defaultdict(list)
+    for crash in sorted(crashes, key=_simplicity):
+        ruled = decided.get(crash.target, rulings.NONE)
+        is_fixed, is_accepted = crash.state == "fixed", ruled.acceptance(crash) is not None
+        alone = crash.id if crash.split or ruled.keeps_apart(crash) else ""
+        is_security = severity_of(crash) == SEVERITIES[0]
+        parts[is_fixed, is_accepted, is_security, crash.target, crash.package, alone].append(crash)
+    ranked = [
+        ((key[:2], SEVERITIES.index(it.severity), -len(it.members), it.simplest.id), it)
+        for key, part in parts.items()
+        for it in _groups(home, part)
+    ]
+    return [group for _, group in sorted(ranked, key=lambda pair: pair[0])]
 
 
-def _divided(crashes: Sequence[Crash]) -> Iterator[Group]:
-    left = {crash.id: crash for crash in crashes}
-    for clue in same_difference(crashes):
-        if len(clue.crashes) > 1:
-            members = [left.pop(name) for name in clue.crashes]
-            yield _group(members, (f"All {len(members)} crashes {clue.fact}.",))
-    yield from (_group([crash], ()) for crash in left.values())
+def _decisions(crashes: Sequence[Crash]) -> dict[str, Rulings]:
+    """Return the triage decisions for the targets that are available here."""
+    names = {crash.target for crash in crashes if not crash.is_report}
+    decided = {}
+    for name, found in discover(names=names).found.items() if names else ():
+        with contextlib.suppress(FarmError):  # the commands that apply decisions report this
+            decided[name] = rulings.read(rulings.place(found))
+    return decided
 
 
-def _group(crashes: Sequence[Crash], evidence: tuple[str, ...]) -> Group:
-    members = tuple(sorted(crashes, key=lambda crash: (len(crash.data), crash.id)))
-    simplest = members[0]
-    call = blamed(simplest.example.failure, simplest.example.own)
-    lines = (SuspiciousLine(call.file, call.line, call.source),) if call else ()
+def _simplicity(crash: Crash) -> tuple[bool, bool, int, str]:
+    """Return a sort key that puts reliable inputs first, and then short ones."""
+    example = crash.example
+    return not example.failed, example.failed < example.tries, len(crash.data), crash.id
+
+
+def _groups(home: Home, crashes: Sequence[Crash]) -> Iterator[Group]:
+    """Yield the groups of crashes that may be grouped together, and are sorted by simplicity."""
+    spectra = {it.id: trace.spectrum for it in crashes if (trace := traces.load(home, it))}
+    kinds = [
+        list(same_location(crashes)),
+        list(same_difference(crashes)),
+        list(same_core(crashes)),
+        list(same_suspects(spectra)),
+        list(same_fix(crashes)),
+    ]
+    of_crash: dict[str, list[tuple[int, Clue]]] = collections.defaultdict(list)
+    for kind, clues in enumerate(kinds):
+        for clue in sorted(clues, key=lambda clue: -clue.weight):
+            for name in clue.crashes:
+                of_crash[name].append((kind, clue))
+    for members in _divided(crashes, [clue for clues in kinds for clue in clues]):
+        yield _group(members, of_crash[members[0].id], spectra)
+
+
+def _divided(crashes: Sequence[Crash], clues: Sequence[Clue]) -> Iterator[list[Crash]]:
+    """Let the clue with the greatest total weight take its crashes, and repeat with the rest."""
+    left = {crash.id: (rank, fix_of(crash), crash) for rank, crash in enumerate(crashes)}
+    heap = [(-it.weight * len(it.crashes), at) for at, it in enumerate(clues) if it.weight]
+    heapq.heapify(heap)
+    while heap:
+        promised, at = heapq.heappop(heap)
+        clue = clues[at]
+        members = _compatible([left[name] for name in clue.crashes if name in left])
+        if len(members) < clue.least:
+            continue
+        if (score := -clue.weight * len(members)) <= promised:
+            for crash in members:
+                del left[crash.id]
+            yield members
+        heapq.heappush(heap, (score, at))  # it may still join crashes that had another fix
+    yield from ([crash] for _, _, crash in left.values())
+
+
+def _compatible(ranked: list[tuple[int, Fix, Crash]]) -> list[Crash]:
+    """Return the greatest set of these crashes in which no two have different fixes."""
+    sets: list[tuple[set[Fix], list[Crash]]] = []
+    for _, fix, crash in sorted(ranked, key=lambda item: item[0]):
+        fitting = (it for it in sets if not any(contradict(fix, other) for other in it[0]))
+        if (found := next(fitting, None)) is None:
+            sets.append(found := (set(), []))
+        found[0].add(fix)
+        found[1].append(crash)
+    return max((members for _, members in sets), key=len, default=[])
+
+
+def _group(
+    members: Sequence[Crash], clues: Sequence[tuple[int, Clue]], spectra: Mapping[str, Spectrum]
+) -> Group:
+    """Return a group with the strongest clue of each kind that holds for all its members."""
+    names, facts = ids(members), dict[int, str]()
+    for kind, clue in clues:
+        if len(names) >= clue.least and names <= clue.crashes:
+            facts.setdefault(kind, clue.fact)
+    subject = "Both crashes" if len(members) == 2 else f"All {len(members)} crashes"
+    evidence = tuple(f"{subject} {mask(fact)[:MAX_SENTENCE]}." for fact in facts.values())
     severity = min(map(severity_of, members), key=SEVERITIES.index)
-    return Group(members, simplest, severity, simplest.title, evidence, lines)
+    lines = suspicious(members, spectra)
+    return Group(tuple(members), members[0], severity, members[0].title, evidence, lines)

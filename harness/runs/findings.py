@@ -257,6 +257,11 @@ class Findings:
                 self._notices[text] = True
                 yield suspect.job, Noticed(text)
 
+    @property
+    def jobs(self) -> Mapping[str, Job]:
+        """The job that first found each crash of this run, by crash ID. The mapping grows."""
+        return self._jobs
+
     def told(self) -> Iterator[tuple[Job, CrashTold]]:
         """Yield a description of each crash of this run, with its smallest stored input."""
         for crash, job in self._jobs.items():

@@ -45,6 +45,7 @@ from fuzzfarm.harness.runs.events import (
     WorkerDied,
 )
 from fuzzfarm.harness.runs.findings import Findings
+from fuzzfarm.harness.runs.group_evidence import Collector
 from fuzzfarm.harness.runs.instrumentation_fallback import Remedies
 from fuzzfarm.harness.runs.omissions import Omissions
 from fuzzfarm.harness.runs.options import Options, Stop
@@ -109,6 +110,7 @@ class Supervisor:
         self._growth = Growth(self._findings)
         self._searches = Searches(places, is_stored=steering is None and not options.steady)
         self._plateaus = Plateaus(places, options.plateau_s, self._findings.crashes_of)
+        self._collector = Collector(home, folder, places, self._findings.jobs)
         self._held: list[Sighted] = []
         """The failures of a deterministic run, which are reproduced after all jobs have ended."""
         self._reported_problems: set[str] = set()
@@ -136,6 +138,7 @@ class Supervisor:
         finally:
             self._places.close()
             abandoned = self._trials.abandon()
+            self._collector.close()
         for job, found in (*self._findings.settle(), *self._findings.judge(abandoned)):
             yield self._envelope(found, job)
         yield from self._remedy(0.0)
@@ -188,6 +191,8 @@ class Supervisor:
             self._searches.update()
             yield from self._judge()
             yield from (self._envelope(notice, job) for job, notice in self._plateaus.review())
+            if self._steering is None and not self._options.steady:
+                self._collector.poll()
             yield from self._adopt()
             yield from self._report()
 
@@ -248,7 +253,7 @@ class Supervisor:
 
     def _assign_slots(self) -> None:
         """Assign the worker slots. Replays take priority, as only confirmed crashes are useful."""
-        taken = 0 if self._options.steady else self._trials.running
+        taken = 0 if self._options.steady else self._trials.running + self._collector.running
         slots = max(1, self._options.parallel - taken)
         self._places.give(slots, self._left_s())
 

@@ -1,7 +1,8 @@
-"""`triage split`: records that one crash ID covers two different bugs."""
+"""`triage split`: records that a group, or one crash ID, covers different bugs."""
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import pathlib
 
@@ -9,7 +10,8 @@ import click
 
 from fuzzfarm.harness import completion
 from fuzzfarm.harness.crashes import store as crashes
-from fuzzfarm.harness.crashes.rulings import Rulings, Split
+from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.crashes.rulings import Rulings, Split, Ungrouped
 from fuzzfarm.harness.home import default_root, open_home
 from fuzzfarm.harness.jobs.replay_cases import target_of
 from fuzzfarm.targets.discovery.registry import discover
@@ -27,7 +29,9 @@ from fuzzfarm.triage.text import safe
     "their stack.",
 )
 @click.option("--reason", default="", help="Record this reason with the decision.")
-@click.option("--undo", is_flag=True, help="Undo all splits of this crash.")
+@click.option(
+    "--undo", is_flag=True, help="Undo all splits of this crash, and let it join groups again."
+)
 @click.option(
     "--home",
     type=pathlib.Path,
@@ -36,19 +40,26 @@ from fuzzfarm.triage.text import safe
 def command(
     crash_id: str, where: str | None, reason: str, undo: bool, home: pathlib.Path | None
 ) -> None:
-    """Split a crash that covers two different bugs.
+    """Take a crash out of its group, or split a crash that covers two different bugs.
 
-    The occurrences whose message or stack contains TEXT become a separate crash.
+    Without --where, the crash belongs to no group from then on.
 
-    The decision is stored in the repository. Of the earlier occurrences, only the stored example is
-    known in full, so all earlier counts go to the crash that this example belongs to.
+    With --where, the occurrences whose message or stack contains TEXT become a separate crash. Of
+    the earlier occurrences, only the stored example is known in full, so all earlier counts go to
+    the crash that this example belongs to.
+
+    The decision is stored in the repository.
     """
     store = open_home(home or default_root())
     crash = crashes.load(store, crash_id)
     found = target_of(crash, discover())
     if undo:
-        path, _ = decide(store, found, lambda decided: without(decided, crash, "split"))
+        path, _ = decide(store, found, lambda decided: _undone(decided, crash))
         click.echo(f"{crash.id}  no longer split; updated {safe(str(path))}")
+        return
+    if where is None:
+        path, _ = decide(store, found, lambda decided: _ungrouped(decided, crash, reason))
+        click.echo(f"{crash.id}  is kept out of all groups; updated {safe(str(path))}")
         return
     if not where or not where.isprintable() or "|" in where:
         raise FarmError(
@@ -63,3 +74,18 @@ def command(
     path, moved = decide(store, found, part)
     renamed = f"the stored example matches, so its ID is now {moved[crash.id]}; " if moved else ""
     click.echo(f"{crash.id}  split where {where!r}; {renamed}updated {safe(str(path))}")
+
+
+def _ungrouped(decided: Rulings, crash: Crash, reason: str) -> Rulings:
+    others = without(decided, crash, "ungrouped") if decided.keeps_apart(crash) else decided
+    return dataclasses.replace(decided, ungrouped=(*others.ungrouped, Ungrouped(crash.id, reason)))
+
+
+def _undone(decided: Rulings, crash: Crash) -> Rulings:
+    """Return the decisions without both kinds of split. Raise FarmError if the crash has none."""
+    if decided.keeps_apart(crash):
+        decided = without(decided, crash, "ungrouped")
+        with contextlib.suppress(FarmError):  # it has no split of the other kind
+            return without(decided, crash, "split")
+        return decided
+    return without(decided, crash, "split")

@@ -238,7 +238,7 @@ MISTAKES = [
     (["merge", "X"], "name another crash"),
     (["merge", "X", "X"], "name another crash"),
     (["merge", "X", "--undo"], "nothing to undo"),
-    (["split", "X"], "--where"),
+    (["split", "X", "--where", ""], "--where"),
     (["split", "X", "--where", "a|b"], "--where"),
     (["split", "X", "--undo"], "nothing to undo"),
     (["keep", "crash-fff"], "no crash"),

@@ -1,0 +1,46 @@
+"""Finds crashes whose smallest inputs are the same, or go wrong in the same command."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.grouping.clues import Clue, ids, sharing
+
+SEARCHED_BYTES: Final = 1 << 14
+"""The number of bytes of an input in which a command is looked for."""
+_COMMAND: Final = re.compile(r"[^:]+: (?:[A-Z][^:]* [a-z]+ )?([A-Z][A-Z0-9_.]{2,})\b[^:]*: ")
+"""A violation's key of the form `check: COMMAND OPTIONS: difference`.
+
+In `check: READER after COMMAND: difference`, the first command only observes the damage.
+"""
+
+
+def same_core(crashes: Sequence[Crash]) -> Iterator[Clue]:
+    """Yield the clues from equal inputs, and from commands that violations name."""
+    for (_, is_exact), members in sharing(crashes, _inputs):
+        what = "input" if is_exact else "minimized input, apart from its numbers"
+        yield Clue(ids(members), f"have the same {what}", 2.5)
+    for command, members in sharing(crashes, _commands):
+        yield Clue(ids(members), f"go wrong in the command {command}", 1.0)
+
+
+def _inputs(crash: Crash) -> Iterator[tuple[bytes, bool]]:
+    if crash.data and not crash.is_report:
+        yield crash.data, True
+        if crash.example.original_bytes is not None and crash.data.strip(b"-0123456789"):
+            yield re.sub(rb"\d+", b"0", crash.data), False
+
+
+def _commands(crash: Crash) -> Iterator[str]:
+    """Yield the command that a violation names, or the input's command whose handler raised."""
+    failure = crash.example.failure
+    if found := _COMMAND.match(failure.about):
+        yield found[1]
+    elif crash.kind == "exception":
+        text = crash.data[:SEARCHED_BYTES].decode("latin-1")
+        commands = set(re.findall(r"(?m)^[A-Z][A-Z0-9_]{2,}\b", text))
+        names = (frame.function.rpartition(".")[2].upper() for frame in failure.frames)
+        yield from [name for name in names if name in commands][:1]

@@ -1,0 +1,92 @@
+"""Finds crashes that begin in the same line of the subject, or as related errors near it."""
+
+from __future__ import annotations
+
+import collections
+from collections.abc import Iterator, Sequence
+from typing import Final, NamedTuple
+
+from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.failures.failure import Frame
+from fuzzfarm.harness.failures.fingerprint import blamed, template
+from fuzzfarm.harness.failures.frames import Sieve, qualified_place
+from fuzzfarm.harness.failures.origin import origin, resolved
+from fuzzfarm.harness.grouping.clues import Clue, ids, sharing
+
+NEAR: Final = 5
+"""The maximum distance in lines between two statements that one missing check could explain."""
+_CAUSES: Final = {
+    **dict.fromkeys(
+        ("IndexError", "KeyError", "StopIteration", "struct.error"), "a missing element"
+    ),
+    **dict.fromkeys(("AttributeError", "TypeError"), "a value of the wrong type"),
+    **dict.fromkeys(("ValueError", "OverflowError", "ZeroDivisionError"), "a value out of range"),
+}
+"""The usual cause of each exception type."""
+
+
+class Site(NamedTuple):
+    """The frame in which a crash began, and the type and constant words of its error."""
+
+    frame: Frame
+    type: str
+    message: str
+
+    @property
+    def place(self) -> str:
+        """The qualified name of the function."""
+        return qualified_place(self.frame)
+
+    @property
+    def cause(self) -> str | None:
+        """The usual cause of such an error, if it has one."""
+        return _CAUSES.get(self.type)
+
+
+def site_of(crash: Crash) -> Site | None:
+    """Return where a crash began. A violation is raised by its check, so it has no site."""
+    failure, own = resolved(crash.example.failure), crash.example.own
+    if crash.kind == "oracle":
+        return None
+    if crash.kind != "exception" or failure.tool:
+        frame = blamed(failure, own)
+        return Site(frame, failure.type, "") if frame else None
+    sieve = Sieve(failure, own)
+    link = origin(failure, sieve)
+    names = sieve.names(link.frames)
+    return Site(names[-1], link.type, template(link.message)) if names else None
+
+
+def same_location(crashes: Sequence[Crash]) -> Iterator[Clue]:
+    """Yield the clues from the stacks of crashes."""
+    sites = {crash.id: site for crash in crashes if (site := site_of(crash))}
+
+    def facts(crash: Crash) -> Iterator[tuple[str, float]]:
+        site = sites[crash.id]
+        if site.frame.source:
+            yield f"begin in the line `{site.frame.source}` of {site.place}", 3.0
+        elif site.frame.line:
+            yield f"begin in line {site.frame.line} of {site.place}", 3.0
+        if site.message and site.type != "AssertionError":
+            yield f'raise {site.type} "{site.message}" in {site.place}', 2.0
+        if crash.kind == "exception" and site.type != "AssertionError":
+            yield f"begin in the function {site.place}", 1.0
+
+    located = [crash for crash in crashes if crash.id in sites]
+    for (fact, weight), members in sharing(located, facts):
+        yield Clue(ids(members), fact, weight)
+    yield from _near(sites)
+
+
+def _near(sites: dict[str, Site]) -> Iterator[Clue]:
+    """Yield a clue for each stretch of `NEAR` lines in which related errors begin."""
+    related = collections.defaultdict(list)
+    for crash, site in sites.items():
+        if site.cause:
+            related[site.place, site.cause].append((site.frame.line, crash))
+    for (place, cause), lines in related.items():
+        for first in sorted({line for line, _ in lines}):
+            near = {crash: line for line, crash in lines if first <= line <= first + NEAR}
+            if (last := max(near.values())) > first:
+                fact = f"begin in lines {first} to {last} of {place}, and suggest {cause}"
+                yield Clue(frozenset(near), fact, 2.2)

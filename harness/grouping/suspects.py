@@ -1,0 +1,103 @@
+"""Finds the lines and words that failing inputs share and that passing inputs rarely have."""
+
+from __future__ import annotations
+
+import collections
+import dataclasses
+import math
+import pathlib
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Final
+
+from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.failures.frames import OURS
+from fuzzfarm.harness.grouping.clues import Clue
+from fuzzfarm.harness.grouping.locations import site_of
+from fuzzfarm.harness.protocol.spectra import Jump, Spectrum
+
+LEAST_PASSING: Final = 10
+"""The number of passing inputs below which every line looks rare."""
+RARE: Final = 0.25
+"""The greatest share of the passing inputs that may execute a suspicious line."""
+SLACK: Final = 4
+"""The factor by which a crash's suspicious lines may be more common than its rarest line."""
+PRECISION: Final = 0.2
+"""The least share of the failing ones among the inputs that execute the line of a clue."""
+SHOWN: Final = 3
+"""The most suspicious lines of a group."""
+
+_Key = tuple[str, int, int, str]
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class SuspiciousLine:
+    """A line of the subject that is probably involved in a bug. `code` may be empty."""
+
+    file: str
+    line: int
+    code: str
+
+
+def same_suspects(spectra: Mapping[str, Spectrum]) -> Iterator[Clue]:
+    """Yield a clue for each rare jump or word that several crashes need. Keys are crash IDs."""
+    having: dict[str, dict[str, tuple[int, int]]] = collections.defaultdict(dict)
+    for crash, spectrum in spectra.items():
+        most = _most_passing(spectrum)
+        found = [
+            (_described(jump), jump.passing) for jump in spectrum.jumps if jump.passing <= most
+        ]
+        found += [
+            (f'fail only with "{word}" in their input', passing)
+            for word, passing in spectrum.words
+            if passing <= most
+        ]
+        for fact, passing in found:
+            having[fact][crash] = passing, spectrum.passing
+    for fact, counts in having.items():
+        passing, total = max(counts.values())
+        least = max(2, math.ceil(passing * PRECISION / (1 - PRECISION)))
+        if len(counts) >= least:
+            # Ochiai's coefficient, if these are all the failing inputs of the bug.
+            ochiai = math.sqrt(len(counts) / (len(counts) + passing))
+            rarity = f"only {passing}" if passing else "none"
+            sentence = f"{fact}, like {rarity} of {total} passing inputs"
+            yield Clue(frozenset(counts), sentence, 2.4 * ochiai, least)
+
+
+def _most_passing(spectrum: Spectrum) -> float:
+    """Return how many passing inputs may share a feature that is characteristic of a crash."""
+    if spectrum.passing < LEAST_PASSING or not spectrum.jumps:
+        return -1
+    rarest = min(jump.passing for jump in spectrum.jumps)
+    return min(SLACK * rarest + 2, RARE * spectrum.passing)
+
+
+def _described(jump: Jump) -> str:
+    after = f" right after line {jump.after}" if jump.after else ""
+    return f"execute {'/'.join(pathlib.PurePath(jump.file).parts[-2:])}:{jump.line}{after}"
+
+
+def suspicious(
+    members: Sequence[Crash], spectra: Mapping[str, Spectrum]
+) -> tuple[SuspiciousLine, ...]:
+    """Return the lines where a group's errors begin, and then its rare lines by Ochiai's rank."""
+    frames = (site.frame for site in map(site_of, members[:SHOWN]) if site and site.frame.line)
+    lines = [SuspiciousLine(frame.file, frame.line, frame.source) for frame in frames]
+    traced = [spectra[crash.id] for crash in members if crash.id in spectra]
+    jumps: dict[_Key, list[Jump]] = collections.defaultdict(list)
+    for spectrum in traced:
+        most = _most_passing(spectrum)
+        for jump in spectrum.jumps:
+            if jump.passing <= most and not _is_oracle(jump, members[0]):
+                jumps[jump.module, jump.after, jump.line, jump.code].append(jump)
+    for same in sorted(
+        jumps.values(), key=lambda it: -len(it) / math.sqrt(len(it) + it[0].passing)
+    ):
+        lines.append(SuspiciousLine(same[0].file, same[0].line, same[0].code))
+    distinct = {(line.file, line.line): line for line in lines}
+    return tuple(distinct.values())[:SHOWN]
+
+
+def _is_oracle(jump: Jump, crash: Crash) -> bool:
+    """Return whether a line is in fuzzfarm's own reference, although another subject is tested."""
+    return jump.module.startswith(OURS) and bool(crash.versions)

@@ -1,0 +1,64 @@
+"""Stores the spectrum of a crash in a file of its folder, which older versions ignore."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import json
+import time
+from typing import Final
+
+from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.crashes.lifecycle import is_local
+from fuzzfarm.harness.home import Home, write_atomic
+from fuzzfarm.harness.protocol.spectra import Spectrum, spectrum_of
+from fuzzfarm.targets.support.masking import mask
+
+FILE: Final = "spectrum.json"
+FORMAT: Final = 1
+MAX_BYTES: Final = 1 << 20
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Trace:
+    """A spectrum, the code on which it was measured, and the Unix time of that."""
+
+    spectrum: Spectrum
+    version: str | None
+    source: str
+    """The digest of the code, as in `Trial.source`."""
+    time_s: float = dataclasses.field(default_factory=time.time)
+
+
+def save(home: Home, crash: Crash, trace: Trace) -> None:
+    """Store the trace of a crash, unless the crash has been removed or renamed meanwhile."""
+    jumps = [
+        jump._replace(file=mask(jump.file), code=mask(jump.code)) for jump in trace.spectrum.jumps
+    ]
+    record = {
+        "format": FORMAT,
+        "version": trace.version,
+        "source": trace.source,
+        "time_s": trace.time_s,
+        **trace.spectrum._replace(jumps=jumps)._asdict(),
+    }
+    with contextlib.suppress(FileNotFoundError):
+        write_atomic(home.crash(crash.id) / FILE, json.dumps(record).encode(), durable=False)
+
+
+def load(home: Home, crash: Crash) -> Trace | None:
+    """Return the trace of a crash, or None if it has none, or a damaged or outdated one.
+
+    A trace of local code is outdated once the crash has been replayed on changed code.
+    """
+    try:
+        with (home.crash(crash.id) / FILE).open("rb") as file:
+            record = json.loads(file.read(MAX_BYTES))
+        if record["format"] != FORMAT:
+            return None
+        source, time_s = str(record["source"]), float(record["time_s"])
+        trace = Trace(spectrum_of(record), record["version"], source, time_s)
+    except (OSError, KeyError, TypeError, ValueError, OverflowError, RecursionError):
+        return None
+    later = (trial for trial in crash.trials.values() if trial.time_s > trace.time_s)
+    return None if any(is_local(it.source) and it.source != source for it in later) else trace
