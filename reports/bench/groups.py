@@ -30,7 +30,7 @@ from fuzzfarm.triage.spectra import complete
 LIMIT_S: Final = 120.0
 """The wall-clock limit for fuzzing one bug, and for tracing its crashes."""
 _DONE: Final = "measured"
-"""The file that marks the state directory of a bug as finished."""
+"""The file that marks the state directory of a bug as fuzzed."""
 
 
 class Terms(NamedTuple):
@@ -65,9 +65,9 @@ def measure(found: Found, fault: str, registry: Registry, root: pathlib.Path, te
     home = open_home(root / found.name / fault)
     if not (home.root / _DONE).exists():
         _fuzz(_selections(found, fault, registry), registry, home, terms)
-        complete(home, registry, _confirmed(home), LIMIT_S)
         (home.root / _DONE).touch()
     crashes = _confirmed(home)
+    complete(home, registry, crashes, LIMIT_S)
     return Bug(found.name, fault, home, crashes, len(groups_of(home, crashes)))
 
 
