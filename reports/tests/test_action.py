@@ -212,6 +212,17 @@ def test_a_deleted_issue_is_not_filed_again(project, tmp_path, in_one_job) -> No
 
 
 @pytest.mark.nightly
+def test_max_issues_holds_an_issue_back(project, tmp_path) -> None:
+    commit(project, WRONG)
+    inputs = "{issues: true, max-issues: '0', select: price --executions 2000}"
+    with serving(repo="me/prices") as server:
+        hub = Github(tmp_path / "hub", server.url, TOKEN, server.repo)
+        done = hub.play(project, WORKFLOW.replace("{issues: true}", inputs))
+    assert server.issues == {}
+    assert "postponed because of --limit: crash-" in done["fuzz"].log
+
+
+@pytest.mark.nightly
 def test_a_job_restores_only_its_own_cache(project, tmp_path) -> None:
     """The entries of earlier versions of the action are restored too."""
     commit(project, RIGHT)

@@ -89,7 +89,7 @@ def decide(candidate: Candidate, view: View, rules: Rules) -> tuple[Action, ...]
     if found.unread is not None:
         raise ValueError(f"#{found.unread} must be read before anything is decided")
     is_listed = found.thread is not None and not matching(crash, view)
-    if is_listed and candidate.is_leaving:
+    if is_listed and candidate.is_leaving and crash.state != "fixed":
         return (Create(crash, is_leaving=True),)
     if is_listed:  # the issue of a group counts only the occurrences of its first crash
         return (Skip(crash, found.refusal or "nothing new", found.thread),)

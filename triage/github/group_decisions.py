@@ -45,7 +45,7 @@ def regrouped(
     replaced = {crash.id for group in groups.values() for crash in group.members} & unfiled
     kept = [action for action in actions if action.crash.id not in replaced]
     for number, own in _by_issue(candidates, places, unfiled).items():
-        found = places[own[0].crash.id]
+        found = min((places[it.crash.id] for it in own), key=lambda it: bool(it.refusal))
         thread = view.threads[number]
         is_wanted = any(not it.leave for it in own) and roster.read(thread.body)
         if found.refusal or not (joining[number] or is_wanted):
