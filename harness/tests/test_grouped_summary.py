@@ -40,7 +40,7 @@ def farm(tmp_path):
 )
 def test_three_crashes_with_one_cause_are_shown_once(farm, arguments):
     done = farm.fuzz(*arguments)
-    assert done.returncode == 1, done.stderr
+    assert done.code == 1, done.stderr
     assert done.stdout.count("fuzz replay") == 1
     assert "\n  get accepts no key\n" in done.stdout
     assert "\n  and 2 more crashes with the same probable cause\n" in done.stdout

@@ -14,9 +14,12 @@ from fuzzfarm.triage.github.threads import Comment, Thread, View, ids
 def close_or_reopen(crash: Crash, thread: Thread, view: View, rules: Rules) -> tuple[Action, ...]:
     """Return the action that closes a fixed crash's issue or reopens a regressed one, if any."""
     passed = roster.passed(crash, rules.close_after)
+    last = last_step(crash, thread, view.trusted(thread))
+    came_back_in = last.version if last and last.what == "reopened" else ""
+    if passed and came_back_in and version_key(passed.version) < version_key(came_back_in):
+        passed = None  # another state directory has seen a newer version fail
     if passed and is_due(crash, thread, view, passed):
         return (Close(crash, thread, passed),)
-    last = last_step(crash, thread, view.trusted(thread))
     failed = regression(crash, thread, last)
     came_back = last is not None and last.what == "closed"
     if failed and (came_back or not thread.is_open or thread.reason == "reopened"):

@@ -98,6 +98,17 @@ def test_an_issue_is_closed_when_all_are_fixed_and_reopened_when_one_returns(des
     assert filed(desk) == filed(other) == []
 
 
+def test_an_outdated_fix_does_not_close_the_issue_of_a_single_crash(desk, other):
+    crash, _ = member(desk.home, "get"), member(other.home, "get")
+    desk.file()
+    fix(desk, crash)
+    fix(other, crash)
+    desk.file()
+    noted_trial(other.home, crash, "5.0.3", 3, time_s=time.time() + 60)
+    assert filed(other) == ["reopen"]
+    assert (filed(desk), desk.ours) == ([], [(1, "open")])
+
+
 def test_a_new_crash_reopens_a_closed_issue_once(desk):
     member(desk.home, "get")
     desk.file()
