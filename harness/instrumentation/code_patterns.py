@@ -55,6 +55,20 @@ def compared_numbers(code: types.CodeType) -> Iterator[int]:
             yield from compared_numbers(constant)
 
 
+def integers(code: types.CodeType) -> Iterator[int]:
+    """Yield the integer constants of plain code, including defaults but not long tables."""
+    if _LOADS_SMALL is not None:
+        pairs = zip(code.co_code[::2], code.co_code[1::2], strict=True)
+        yield from (argument for operation, argument in pairs if operation == _LOADS_SMALL)
+    for constant in code.co_consts:
+        if type(constant) is types.CodeType:
+            yield from integers(constant)
+        elif type(constant) is int:
+            yield constant
+        elif type(constant) is tuple and len(constant) <= 8:
+            yield from (item for item in constant if type(item) is int)
+
+
 def _is_pattern(text: str) -> bool:
     return _SPECIAL.search(text) is not None and text.count(" ") < 4
 

@@ -27,7 +27,7 @@ from fuzzfarm.harness.workers.limits import SANITIZER_MIB
 from fuzzfarm.harness.workers.replay import NOTES, PROBE_LIMIT_S, PROGRAM, SMALLER
 from fuzzfarm.harness.workers.watchdog import SWALLOWED
 from fuzzfarm.targets.support.masking import mask
-from fuzzfarm.targets.toolkit import input_sequences, notes
+from fuzzfarm.targets.toolkit import input_sequences, large_growth, notes
 
 _NUDGES = (signal.SIGUSR1, signal.SIGABRT, signal.SIGKILL)
 
@@ -64,6 +64,7 @@ class ForkReplayer(Replayer):
         self._is_single = True
         """Whether the input is a single one, and not a sequence with a time limit for each part."""
         self._extra_s = 0.0
+        self._is_leak = False
         self._spare = False
         self._death_within_limit: Failure | None = None
         self._pid: int | None = None
@@ -118,7 +119,10 @@ class ForkReplayer(Replayer):
         self._folder.mkdir()
         self._input = self._folder / "input"
         self._input.write_bytes(data)
-        self._extra_s = 0.0 if input_sequences.expected(data) is None else PROBE_LIMIT_S
+        self._is_leak = input_sequences.expected(data) is not None
+        self._extra_s = PROBE_LIMIT_S if self._is_leak else 0.0
+        if data.startswith(large_growth.LARGE):
+            self._extra_s = large_growth.LONGEST_S
         self._is_single = len(input_sequences.split(data)) == 1 and not self._extra_s
         self._busy, self._death_within_limit = True, None
         self._ask(worker, limited=True)
@@ -239,7 +243,7 @@ class ForkReplayer(Replayer):
             case messages.Outcome(failure=None):
                 self._outcome = Outcome()
             case messages.Outcome(failure=dict(record), fingerprint=mark):
-                smaller = (folder / SMALLER).read_bytes() if self._extra_s else b""
+                smaller = (folder / SMALLER).read_bytes() if self._is_leak else b""
                 self._outcome = Outcome(from_record(record), mark, smaller=smaller)
             case Ended(code=code) if self._outcome is None:
                 failure = self._death(code, folder)

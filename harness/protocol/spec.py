@@ -56,6 +56,8 @@ class Spec:
     """The folders with the user's own targets, which are added to `sys.path`."""
     deadly: tuple[str, ...] = ()
     """The SHA-256 hashes of inputs that are known to kill the process. The worker skips them."""
+    fatal_inputs: tuple[str, ...] = ()
+    """The latest short inputs among those, in hexadecimal. The worker avoids similar ones."""
     known_hangs: tuple[str, ...] = ()
     """The call paths of the hangs for which earlier workers of the job have waited a full
     timeout."""

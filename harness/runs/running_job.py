@@ -44,6 +44,8 @@ from fuzzfarm.harness.workers.limits import SANITIZER_MIB
 if TYPE_CHECKING:
     from fuzzfarm.harness.failures.failure import Failure
 
+FATAL_INPUTS, FATAL_BYTES = 32, 4096
+"""The number and the largest size of the process crashes that a new worker learns from."""
 MAX_STARTUP_CRASHES = 3
 """A job is abandoned once its worker has crashed this many times in a row during startup."""
 KILLED = 30
@@ -112,6 +114,7 @@ class Running:
         self._inherited: int | None = None
         self._startup_crashes = 0
         self._deadly: dict[str, None] = {}
+        self._fatal: tuple[str, ...] = ()
         self._known_hangs: tuple[str, ...] = ()
         self._died: tuple[int, int] | None = None
         """The exit code and PID of a crashed fork, while the worker waits to be restarted."""
@@ -163,6 +166,7 @@ class Running:
             dictionary=str(dictionary) if dictionary else "",
             farm=(sys.executable, ROOT, *job.selected.found.sys_path),
             deadly=tuple(self._deadly),
+            fatal_inputs=self._fatal,
             known_hangs=self._known_hangs,
             known_failures=self._known_failures(),
             budget_s=self._options.budget_s,
@@ -190,6 +194,7 @@ class Running:
         self._before = self.totals.executions
         self.refused, self.over, self.ready, self.is_suspicious = None, self.rests, False, False
         self._deadly, self._known_hangs, self._startup_crashes = {}, (), 0
+        self._fatal = ()
 
     def _found_folder(self) -> str:
         """Return the folder for the worker's new inputs.
@@ -211,6 +216,7 @@ class Running:
             {
                 "seed": self._next_seed(),
                 "deadly": list(self._deadly),
+                "fatal_inputs": self._fatal,
                 "known_hangs": self._known_hangs,
                 "inputs": [],
                 "executions": self._left(),
@@ -376,6 +382,8 @@ class Running:
         """Skip this input from now on, because it crashes the process. Return its SHA-256."""
         sha256 = hashlib.sha256(data).hexdigest()
         self._deadly[sha256] = None
+        if len(data) <= FATAL_BYTES:
+            self._fatal = (*self._fatal[1 - FATAL_INPUTS :], data.hex())
         return sha256
 
     def rate(self) -> float:

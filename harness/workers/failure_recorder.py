@@ -52,6 +52,8 @@ class Keeper:
         self._smallest: dict[str, int] = {}
         self._reports: dict[str, int] = {}
         self._blocked = self._blocked_reported = 0
+        self.latest: str | None = None
+        """The fingerprint of the latest error that `keep` got, or None if that was no verdict."""
         self.counts: dict[str, int] = {}
         """The number of failures per fingerprint since the last `take_counts`."""
 
@@ -61,6 +63,7 @@ class Keeper:
         Return the fingerprint if it is new, and None otherwise.
         """
         let_go(error)
+        self.latest = None
         if self.is_blocked(error):
             return None
         try:
@@ -74,12 +77,13 @@ class Keeper:
         known = self._fingerprint_of.get(key)
         # `mark_of` may have cached a fingerprint for which no input has been reported yet.
         if known in self._smallest and not self._improves(known, len(data)):
+            self.latest = known
             self.counts[known] = self.counts.get(known, 0) + 1
             return None
         if leaks.watch is not None:  # exhaustion can cause any type of error
             leaks.watch.after_failure()
         failure = servers.failure_of(error)
-        mark = self._mark(key, failure)
+        mark = self.latest = self._mark(key, failure)
         self.counts[mark] = self.counts.get(mark, 0) + 1
         new = mark not in self._smallest
         if new or self._improves(mark, len(data)):

@@ -19,12 +19,17 @@ from types import CodeType, FrameType
 from fuzzfarm.harness.failures.failure import ENDLESS_IN, Hang
 from fuzzfarm.harness.instrumentation import preloaded, sys_monitoring
 from fuzzfarm.harness.workers.import_time import SILENCE_S, Patience
+from fuzzfarm.targets.toolkit import cpu_time
 
 TICK_S = 0.02
 """The CPU seconds between two ticks, which is also the resolution of `slowest_s`."""
 SUSPECT_S = 0.04
 """The CPU seconds after which an execution on the call path of a known hang is interrupted
 early."""
+FAMILIAR_TICKS = 10
+"""The ticks after which an execution is interrupted on any call path, if it has spent the second
+half of them in one call of a function that is known to hang.
+"""
 SWALLOWED = 3
 """The number of `Hang` exceptions that one execution may catch before it is considered endless.
 
@@ -100,7 +105,7 @@ class Watch:
         elif self._raised >= SWALLOWED:
             return
         self._on_tick()
-        if count != self._last or not self._under_test(frame):
+        if count != self._last or cpu_time.is_excused or not self._under_test(frame):
             self._last = count
             self._ticks = 0
             self._endless = []
@@ -118,6 +123,8 @@ class Watch:
         if 2 * used_s >= self._timeout_s:
             self._see(frame)
             self._paths[path] += 1
+        elif self._known and FAMILIAR_TICKS <= 2 * self._ticks <= 2 * FAMILIAR_TICKS:
+            self._recognize(frame, path)
         if used_s >= self._timeout_s or path in self._known:
             if path not in self._known:  # the last tick may have hit a rare path
                 ((path, _),) = self._paths.most_common(1)
@@ -128,6 +135,18 @@ class Watch:
             self._patience.interrupt(list(self._calls(frame)))
             message = f"no end after {self._timeout_s:g} s of CPU time"
             raise Hang(f"{message}{ENDLESS_IN}{self._known[path]}")
+
+    def _recognize(self, frame: FrameType | None, path: str) -> None:
+        """Add the call path to the known ones if it leads to a function that is known to hang.
+
+        A recursive parser reaches one endless loop on many paths, each of which would otherwise
+        take a full timeout.
+        """
+        self._see(frame)
+        if self._ticks == FAMILIAR_TICKS:
+            if self._endless and (name := _name_of(self._endless[-1])) in self._known.values():
+                self._known[path] = name
+            self._endless = []
 
     def _force(self, _number: int, frame: FrameType | None) -> None:
         if self._raised < SWALLOWED and self._under_test(frame):

@@ -9,6 +9,7 @@ from fuzzfarm.targets.formats.faults import FAULTS
 from fuzzfarm.targets.formats.http1 import entries as http1
 from fuzzfarm.targets.formats.multipart import entries as multipart
 from fuzzfarm.targets.toolkit.kinds import Fuzz, Inputs, Subject, Target
+from fuzzfarm.targets.toolkit.sizes import ROOM_BYTES
 
 
 def _format(name: str) -> Inputs:
@@ -164,11 +165,13 @@ TARGET = Target(
             check="fuzzfarm.targets.formats.total:check",
             summary="raises only documented errors, bounds its memory and survives deep nesting",
             max_size_bytes=16 * 1024,
+            max_resized_bytes=ROOM_BYTES,
         ),
         "agree": Fuzz(
             check="fuzzfarm.targets.formats.agree:check",
             summary="accepts the same inputs as a second parser and returns the same values",
             max_size_bytes=16 * 1024,
+            max_resized_bytes=ROOM_BYTES,
             weight=1.5,
         ),
         "roundtrip": Fuzz(
@@ -180,12 +183,14 @@ TARGET = Target(
                 "werkzeug-fields",
             ),
             max_size_bytes=16 * 1024,
+            max_resized_bytes=ROOM_BYTES,
             weight=1.5,
         ),
         "linear": Fuzz(
             check="fuzzfarm.targets.formats.linear:check",
             summary="time grows at most linearly when any part of the input is repeated",
             max_size_bytes=4096,
+            growth_share=0.25,
             timeout_s=10.0,
             weight=1.5,
         ),
@@ -194,6 +199,7 @@ TARGET = Target(
             summary="the result depends neither on earlier inputs nor on the split into chunks",
             subjects=_WITH_STATE,
             max_size_bytes=16 * 1024,
+            max_resized_bytes=ROOM_BYTES,
         ),
     },
     faults=FAULTS,

@@ -6,16 +6,20 @@ from collections.abc import Callable
 from typing import Final
 
 from fuzzfarm.targets.formats.implementation import Decode, Implementation, modes, outcome
-from fuzzfarm.targets.toolkit import growth
+from fuzzfarm.targets.toolkit import growth, large_growth
 
 LONGEST_BYTES: Final = 2048
 """The size of the largest input that is measured. Longer inputs add only cost."""
-SHARE: Final = 0.7
+SHARE: Final = 0.55
 """The share of the time spent on measuring. It is high because this check does nothing else."""
 
 
 def check(data: bytes, subject: Implementation) -> None:
     """Raise Violation if time grows faster than the input. Undocumented errors propagate."""
+    if (way := large_growth.requested(data)) is not None:
+        for variant in (subject, *subject.variants):
+            large_growth.require_linear("linear", variant.run or variant.decode, way)
+        return
     for variant in modes(subject, data):
         decode = variant.run or variant.decode
 

@@ -1,6 +1,7 @@
 """Any Python function, by its name: `fuzz run mylib.dates:parse`."""
 
 from fuzzfarm.targets.toolkit.kinds import Fuzz, Property, Subject, Target
+from fuzzfarm.targets.toolkit.sizes import ROOM_BYTES
 
 TARGET = Target(
     subjects={
@@ -15,6 +16,8 @@ TARGET = Target(
         "call": Fuzz(
             "fuzzfarm.targets.pyfunction.calling:check",
             "the function returns or rejects its input on purpose",
+            max_resized_bytes=ROOM_BYTES,
+            growth_share=0.1,
         ),
         "typed": Property(
             "fuzzfarm.targets.pyfunction.calling:strategy",

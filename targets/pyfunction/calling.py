@@ -17,11 +17,12 @@ from fuzzfarm.targets.pyfunction.function import Function
 from fuzzfarm.targets.pyfunction.layout import FIELD
 from fuzzfarm.targets.pyfunction.names import Name
 from fuzzfarm.targets.pyfunction.round_trip import RoundTrip
-from fuzzfarm.targets.pyfunction.scaling import LARGE_BYTES, Scaling, growth_of
+from fuzzfarm.targets.pyfunction.scaling import LARGE_BYTES, Scaling
 from fuzzfarm.targets.pyfunction.source_code import Code, Writer
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import custom_coverage, remarks
 from fuzzfarm.targets.toolkit.growth import Growth
+from fuzzfarm.targets.toolkit.large_growth import growth_of
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 

@@ -1,6 +1,6 @@
 """The layout of a stored input: the main argument as it is, and then optional further fields.
 
-Neither marker is valid UTF-8, so no text contains one.
+No marker is valid UTF-8, so no text contains one. Those of a measurement are in `large_growth`.
 """
 
 from __future__ import annotations
@@ -10,9 +10,7 @@ from typing import Final
 
 FIELD: Final = b"\xfe\xffarg:"
 """The marker before the value of each further argument."""
-REPEAT: Final = b"\xfe\xffrep:"
-"""The marker around the parts that are repeated in a measurement of time (see `scaling`)."""
-_TOKEN: Final = re.compile(rb"\xfe\xff(?:arg|rep):|\w+|\s+|.", re.DOTALL)
+_TOKEN: Final = re.compile(rb"\xfe\xff(?:arg|rep|big|num):|\w+|\s+|.", re.DOTALL)
 
 
 def tokens(data: bytes) -> list[bytes]:

@@ -12,8 +12,7 @@ import random
 from collections.abc import Callable
 from typing import Final
 
-from fuzzfarm.targets.pyfunction.layout import REPEAT
-from fuzzfarm.targets.toolkit import cpu_time, growth, resource
+from fuzzfarm.targets.toolkit import cpu_time, growth, large_growth, resource
 from fuzzfarm.targets.toolkit.growth import Growth
 from fuzzfarm.targets.toolkit.oracles import Violation
 
@@ -53,10 +52,13 @@ class Scaling:
         if rng.random() < 0.3:  # a mismatch after the repetition makes a pattern backtrack
             way = dataclasses.replace(way, tail=growth.STOP + way.tail)
         self._spent_s += resource.worked_s() - now_s
-        return REPEAT.join((way.head, way.left, way.middle, way.right, way.tail))
+        return large_growth.stored(way)
 
     def require_linear(self, run: Callable[[bytes], object], way: Growth) -> None:
         """Raise Violation if the time of `run` grows too fast, and is long for a large input."""
+        if isinstance(way, large_growth.Large):  # the engine has a budget of its own for these
+            large_growth.require_linear("not linear", run, way)
+            return
         started_s = resource.worked_s()
         # A replay grows the input further, so that a finding near the threshold reproduces.
         is_replay = resource.every <= 1
@@ -69,11 +71,3 @@ class Scaling:
                     raise
         finally:
             self._spent_s += resource.worked_s() - started_s
-
-
-def growth_of(data: bytes) -> Growth | None:
-    """Return the measurement that an input describes, or None for an ordinary input."""
-    if REPEAT not in data:
-        return None
-    parts = [*data.split(REPEAT, 4), b"", b"", b""][:5]
-    return Growth(*parts) if parts[1] or parts[3] else None

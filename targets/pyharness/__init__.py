@@ -2,6 +2,7 @@
 
 from fuzzfarm.targets.toolkit.kinds import Fuzz, Subject, Target
 from fuzzfarm.targets.toolkit.permissions import Permissions
+from fuzzfarm.targets.toolkit.sizes import ROOM_BYTES
 
 TARGET = Target(
     subjects={
@@ -16,6 +17,8 @@ TARGET = Target(
         "atheris": Fuzz(
             "fuzzfarm.targets.pyharness.capture:check",
             "the harness's callback raises no exception",
+            max_resized_bytes=ROOM_BYTES,
+            growth_share=0.1,
         ),
     },
     # Many harnesses write each input to a fixed file in /tmp.

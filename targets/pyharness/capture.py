@@ -15,7 +15,7 @@ from typing import Any, Final
 
 from fuzzfarm.targets.pyharness import provided_values, source, suspending
 from fuzzfarm.targets.support.errors import FarmError, MissingError, one_line
-from fuzzfarm.targets.toolkit import companions
+from fuzzfarm.targets.toolkit import companions, large_growth
 from fuzzfarm.targets.toolkit.callbacks import Callback
 
 PORT_ATTEMPTS: Final = 300
@@ -71,6 +71,13 @@ def _rename(module: types.ModuleType, name: str) -> None:
 
 def check(data: bytes, harness: Callback) -> object:
     """Call the harness's callback, and return its result."""
+    if (way := large_growth.requested(data)) is not None:
+        # Time that the harness itself spends, as in comparing results, is no bug of the subject.
+        own = (f", in {getattr(harness.function, '__module__', '')}.", ", in fuzzfarm.")
+        large_growth.require_linear(
+            "not linear", harness.function, way, lambda at: bool(at) and not at.startswith(own)
+        )
+        return None
     attempts = PORT_ATTEMPTS
     while True:
         try:

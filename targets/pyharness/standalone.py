@@ -11,6 +11,7 @@ from collections.abc import Callable
 from typing import Any
 
 from fuzzfarm.targets.pyharness.suspending import Suspended, execute
+from fuzzfarm.targets.toolkit import large_growth
 
 _kept: list[object] = []
 
@@ -62,3 +63,9 @@ def load_harness(name: str, test_file: str) -> Callable[[bytes], object]:
 def call_harness(data: bytes, callback: Callable[[bytes], object]) -> None:
     """Pass an input to the harness's callback."""
     callback(data)
+
+
+def time_harness(data: bytes, callback: Callable[[bytes], object]) -> None:
+    """Raise Violation if the callback's time grows too fast for the pattern in the input."""
+    if (way := large_growth.requested(data)) is not None:
+        large_growth.require_linear("not linear", callback, way)

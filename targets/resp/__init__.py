@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from fuzzfarm.targets.toolkit.kinds import Fault, Fuzz, Subject, Target
+from fuzzfarm.targets.toolkit.sizes import ROOM_BYTES
 
 MAX_SIZE_BYTES = 64 * 1024
 GRAMMAR = "fuzzfarm.targets.resp.stream:GRAMMAR"
@@ -120,6 +121,7 @@ TARGET = Target(
             grammar=GRAMMAR,
             subjects=PARSERS,
             max_size_bytes=MAX_SIZE_BYTES,
+            max_resized_bytes=ROOM_BYTES,
             timeout_s=10.0,
             weight=2.0,
         ),
@@ -129,6 +131,7 @@ TARGET = Target(
             grammar=GRAMMAR,
             subjects=PARSERS,
             max_size_bytes=MAX_SIZE_BYTES,
+            max_resized_bytes=ROOM_BYTES,
         ),
         "roundtrip": Fuzz(
             check="fuzzfarm.targets.resp.roundtrip:check",
@@ -136,6 +139,7 @@ TARGET = Target(
             grammar=GRAMMAR,
             subjects=PARSERS,
             max_size_bytes=MAX_SIZE_BYTES,
+            max_resized_bytes=ROOM_BYTES,
         ),
         "serve": Fuzz(
             check="fuzzfarm.targets.resp.serve:check",
@@ -143,6 +147,7 @@ TARGET = Target(
             grammar=GRAMMAR,
             subjects=("reference", "fakeredis"),
             max_size_bytes=MAX_SIZE_BYTES,
+            max_resized_bytes=ROOM_BYTES,
         ),
         "differential": Fuzz(
             check="fuzzfarm.targets.resp.differential:check",
@@ -150,6 +155,7 @@ TARGET = Target(
             grammar=GRAMMAR,
             subjects=PARSERS,
             max_size_bytes=MAX_SIZE_BYTES,
+            max_resized_bytes=ROOM_BYTES,
         ),
         "replies": Fuzz(
             check="fuzzfarm.targets.resp.replies:check",

@@ -13,11 +13,12 @@ from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.discovery.selection import select
 from fuzzfarm.targets.pyfunction import calling, exporting, formats, mutating
 from fuzzfarm.targets.pyfunction.callee import MAX_ITEMS
-from fuzzfarm.targets.pyfunction.layout import FIELD, REPEAT
+from fuzzfarm.targets.pyfunction.layout import FIELD
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.tests import named_functions
 from fuzzfarm.targets.tests.named_functions import Mode, Span
 from fuzzfarm.targets.toolkit import notes
+from fuzzfarm.targets.toolkit.large_growth import REPEAT
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 HERE = named_functions.__name__

@@ -31,16 +31,29 @@ bare: Callable[[], contextlib.AbstractContextManager[None]] = contextlib.nullcon
 
 The default does nothing, and a worker replaces it.
 """
+is_excused = False
+"""Whether a measurement is running whose calls have limits of their own, and so cannot hang."""
 
 
 class _Capped(BaseException):
     """Interrupts a slow call. An `except Exception` in the code under test does not catch it."""
 
 
-def timed(run: Run, data: bytes) -> float:
-    """Return the CPU seconds of `run(data)`. The call is interrupted after about `CAP_S`."""
+@contextlib.contextmanager
+def excused() -> Iterator[None]:
+    """Return a context whose time does not count towards a hang. It must limit its own calls."""
+    global is_excused  # noqa: PLW0603 - the watchdog reads it in a signal handler
+    is_excused = threading.current_thread() is threading.main_thread()
+    try:
+        yield
+    finally:
+        is_excused = False
+
+
+def timed(run: Run, data: bytes, cap_s: float = CAP_S) -> float:
+    """Return the CPU seconds of `run(data)`. The call is interrupted after about `cap_s`."""
     started = time.thread_time()
-    with contextlib.suppress(_Capped), _alarm(_interrupt, CAP_S):
+    with contextlib.suppress(_Capped), _alarm(_interrupt, cap_s):
         run(data)
     return time.thread_time() - started
 
@@ -64,7 +77,7 @@ def exceeds(run: Run, data: bytes, limit_s: float) -> bool:
     return time.thread_time() - started > limit_s
 
 
-def hottest(run: Run, data: bytes) -> str:
+def hottest(run: Run, data: bytes, look_s: float = LOOK_S, looks: int = LOOKS) -> str:
     """Return `", in MODULE.FUNCTION"` for the deepest function under which most time is spent.
 
     The text becomes part of the crash ID, so that two slow functions in one package give two
@@ -81,11 +94,11 @@ def hottest(run: Run, data: bytes) -> str:
             stack.append(f"{frame.f_globals.get('__name__')}.{frame.f_code.co_qualname}")
             frame = frame.f_back
         stacks.append(stack[::-1])
-        if len(stacks) >= LOOKS:
+        if len(stacks) >= looks:
             raise _Capped
 
-    with contextlib.suppress(_Capped), _alarm(look, LOOK_S):
-        for _ in range(LOOKS):
+    with contextlib.suppress(_Capped), _alarm(look, look_s):
+        for _ in range(looks):
             run(data)
     location = original_name(_deepest(stacks))  # moving a module must not change a crash ID
     return f", in {location}" if location else ""

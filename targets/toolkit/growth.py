@@ -82,6 +82,11 @@ LEAP: Final = 6.0
 
 It catches cubic and exponential time.
 """
+REPORTS: Final = 2
+"""The number of violations in one function after which fuzzing confirms no more of them.
+
+The second one is a spare, in case the first does not reproduce.
+"""
 BRIEF_BYTES: Final = 200
 BRIEF_S: Final = 0.25
 """The CPU seconds that an input of at most `BRIEF_BYTES` may take."""
@@ -187,15 +192,37 @@ def require_slope(
     if resource.steady:
         return
     with cpu_time.bare():
-        steep = _steep(run, growth, limit_bytes, settled_s)
+        steep = _steep(oracle, run, growth, limit_bytes, settled_s)
         if steep is not None:
             grown = growth.at(steep.size_bytes)
             location = hottest(run, grown)
             note("grown input", grown)
-            raise Violation(
-                f"{oracle}: time grows faster than the input{location}",
-                f"{steep.told()}; {growth.told()}",
-            )
+            raise too_steep(oracle, location, growth, steep.size_bytes, steep.times_s)
+
+
+def too_steep(
+    oracle: str, location: str, growth: Growth, size_bytes: int, times_s: Sequence[float]
+) -> Violation:
+    """Return the violation for the times of a quarter, a half and all of `size_bytes`."""
+    _reported[oracle, location] += 1
+    pairs = zip((size_bytes // 4, size_bytes // 2, size_bytes), times_s, strict=True)
+    times = ", ".join(f"{size} bytes take {time_s * 1000:.1f} ms" for size, time_s in pairs)
+    return Violation(
+        f"{oracle}: time grows faster than the input{location}", f"{times}; {growth.told()}"
+    )
+
+
+def is_known(oracle: str, run: Run, growth: Growth, size: int, times: Sequence[float]) -> bool:
+    """Return whether fuzzing may end a measurement, because it leads to a reported violation.
+
+    That is so if the `times` up to `size` rise steeply, and a few samples of the stack find the
+    same function. They take a tenth of the time of a confirmation.
+    """
+    if resource.every <= 1 or not _reported or len(times) < 3:
+        return False
+    if times[-1] < max(SETTLED_S, TWICE * times[-3]):
+        return False
+    return _reported[oracle, hottest(run, growth.at(size), cpu_time.LOOK_S / 2, 6)] >= REPORTS
 
 
 def require_brief(oracle: str, run: Run, data: bytes) -> None:
@@ -326,13 +353,10 @@ class _Steep:
     size_bytes: int
     times_s: tuple[float, float, float]
 
-    def told(self) -> str:
-        sizes = (self.size_bytes // 4, self.size_bytes // 2, self.size_bytes)
-        pairs = zip(sizes, self.times_s, strict=True)
-        return ", ".join(f"{size} bytes take {time_s * 1000:.1f} ms" for size, time_s in pairs)
 
-
-def _steep(run: Run, growth: Growth, limit_bytes: int, settled_s: float) -> _Steep | None:
+def _steep(
+    oracle: str, run: Run, growth: Growth, limit_bytes: int, settled_s: float
+) -> _Steep | None:
     """Double the input size repeatedly, and return the first confirmed superlinear measurement.
 
     Return None if the growth is linear or the size limit is reached first.
@@ -341,6 +365,8 @@ def _steep(run: Run, growth: Growth, limit_bytes: int, settled_s: float) -> _Ste
     times: list[float] = []
     while size <= limit_bytes:
         times.append(timed(run, growth.at(size)))
+        if is_known(oracle, run, growth, size, times):
+            return None
         last = times[-1] >= ENOUGH_S or 2 * size > limit_bytes
         doubtful = last and len(times) > 2 and times[-1] >= max(5 * times[-3], SURE_S)
         if doubtful or (_grows_too_fast(times) and (last or times[-1] >= SURE_S)):
@@ -435,5 +461,7 @@ class _Sampling:
             yield growth
 
 
+_reported: Final = collections.Counter[tuple[str, str]]()
+"""The number of violations that this process has raised, by oracle and function."""
 _sampling = _Sampling(CREDIT_S)
 _probing = _Sampling()

@@ -292,6 +292,17 @@ class Fuzz(Check):
     dictionary: str | None = "dictionary.txt"
     """The libFuzzer dictionary, relative to the target's corpus folder. The file need not exist."""
     max_size_bytes: int = dataclasses.field(default=4096, kw_only=True)
+    max_resized_bytes: int = dataclasses.field(default=0, kw_only=True)
+    """The size up to which a part of an input is resized to a boundary, if that is more than
+    `max_size_bytes`.
+
+    Such inputs get a small share of the time, and are not stored in the corpus.
+    """
+    growth_share: float = dataclasses.field(default=0.0, kw_only=True)
+    """The share of the time for inputs that ask the check to time a repetition of up to 1 MiB.
+
+    A check with a share must pass such inputs to `large_growth.require_linear`.
+    """
     rarely_blurred: bool = dataclasses.field(default=False, kw_only=True)
     """Whether libFuzzer's byte-level mutations apply to one in eight inputs instead of half of
     them.

@@ -15,7 +15,7 @@ from fuzzfarm.targets.discovery.patterns import Pattern, parse
 from fuzzfarm.targets.discovery.registry import Found, Registry
 from fuzzfarm.targets.discovery.selection import select
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.toolkit import injection, input_sequences
+from fuzzfarm.targets.toolkit import injection, input_sequences, large_growth
 from fuzzfarm.targets.toolkit.kinds import Fuzz, Subject, Wire
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
 from fuzzfarm.triage import plain_native
@@ -134,6 +134,7 @@ def _named_case(crash: Crash, pattern: Pattern, registry: Registry, home: Home |
     if item.found.name == "pyfunction":
         call = call_of(crash, registry, home or open_home(default_root()))
         return Case(crash, pattern, item.found, check, item.subject, call=call)
-    check = dataclasses.replace(check, check=f"{_HARNESS}:call_harness")
+    name = "time_harness" if large_growth.requested(crash.example.data) else "call_harness"
+    check = dataclasses.replace(check, check=f"{_HARNESS}:{name}")
     subject = dataclasses.replace(item.subject, adapter=f"{_HARNESS}:load_harness")
     return Case(crash, pattern, item.found, check, subject, named_in(item.name)[0])

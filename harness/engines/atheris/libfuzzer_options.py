@@ -6,7 +6,9 @@ import pathlib
 
 from fuzzfarm.harness.engines.atheris.corpus_intake import seed_inputs
 from fuzzfarm.harness.engines.atheris.hooks import NEVER, NO_HANDLERS
+from fuzzfarm.harness.instrumentation import code_words
 from fuzzfarm.harness.protocol.spec import Spec
+from fuzzfarm.targets.toolkit import dictionaries, vocabulary
 
 
 def usual(spec: Spec, max_len: int, runs: int, len_control: int) -> list[str]:
@@ -28,6 +30,18 @@ def usual(spec: Spec, max_len: int, runs: int, len_control: int) -> list[str]:
         f"-artifact_prefix={spec.folder}/",
         *NO_HANDLERS,
     ]
+
+
+def dictionary(spec: Spec) -> pathlib.Path:
+    """Write a dictionary of the target's entries and the subject's words, and return its path.
+
+    With `plain_mutations`, the words from the code are left out.
+    """
+    merged = pathlib.Path(spec.folder) / "dictionary.txt"
+    entries = dictionaries.read(pathlib.Path(spec.dictionary)) if spec.dictionary else ()
+    own = "" if spec.plain_mutations else code_words.to_dictionary(vocabulary.words())
+    merged.write_text(f"{code_words.to_dictionary(entries)}\n{own}", encoding="utf-8")
+    return merged
 
 
 def inputs(spec: Spec) -> list[str]:

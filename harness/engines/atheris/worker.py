@@ -18,7 +18,7 @@ import traceback
 from collections.abc import Callable
 from typing import Any, cast
 
-from fuzzfarm.harness.engines.atheris import libfuzzer_options, server_feedback
+from fuzzfarm.harness.engines.atheris import libfuzzer_options, server_feedback, side_search
 from fuzzfarm.harness.engines.atheris.corpus_intake import Intake
 from fuzzfarm.harness.engines.atheris.harness_search import HarnessSearch
 from fuzzfarm.harness.engines.atheris.hooks import run_with_hooks
@@ -26,7 +26,6 @@ from fuzzfarm.harness.engines.atheris.mutator import Bytewise, Seeded, completed
 from fuzzfarm.harness.engines.atheris.word_mutations import WordMutator
 from fuzzfarm.harness.instrumentation import (
     branch_counts,
-    code_words,
     missing_coverage,
     sys_monitoring,
     traced_counts,
@@ -45,7 +44,7 @@ from fuzzfarm.harness.workers.loading import Loaded, Mutate
 from fuzzfarm.harness.workers.uncaught_errors import noted as strays
 from fuzzfarm.harness.workers.uncaught_errors import raise_first
 from fuzzfarm.harness.workers.watchdog import Watch
-from fuzzfarm.targets.toolkit import deviations, dictionaries, remarks, vocabulary
+from fuzzfarm.targets.toolkit import deviations, dictionaries, remarks
 from fuzzfarm.targets.toolkit.callbacks import Callback
 from fuzzfarm.targets.toolkit.kinds import Fuzz
 
@@ -99,8 +98,10 @@ class Engine:
         self._switch = Compares(loaded.own).switch
         self._has_coverage = False
         self._runs = spec.executions - (len(spec.inputs) if spec.steady else 0)
-        self._memory = last_input.create(self._folder, loaded.check.max_size_bytes)
+        self._memory = last_input.create(self._folder, side_search.largest_bytes(loaded))
         self._execute, self._count, self._once = self._make_execute()
+        worker = side_search.Worker(self._execute, self._count, self._latest, self._leave_at_limit)
+        self._side = side_search.SideSearch(spec, loaded, worker, self._max_len)
         self._watch = Watch(
             loaded.check.timeout_s,
             self._count,
@@ -191,6 +192,10 @@ class Engine:
         if self._counters is not None:
             self._counters.forget()
 
+    def _latest(self) -> bytes:
+        """Return the counters of the latest execution."""
+        return b"" if self._counters is None else self._counters.copy()
+
     def _keep(self, error: BaseException, data: bytes) -> None:
         lifecycle.refuse(error, self._channel)
         try:
@@ -203,6 +208,7 @@ class Engine:
             self._note_coverage(self._failed)
             # Mutating a failing input would mostly find the same failure again.
             self._counters.forget()
+        self._side.failed(self._keeper.latest, error, data)
 
     def _note_coverage(self, counters: bytes) -> None:
         """Record coverage that libFuzzer ignores: that of the first execution and of failing
@@ -382,7 +388,7 @@ class Engine:
             runs=self._runs,
             max_size=self._max_len,
             patience=self._patience,
-            words=dictionaries.read(self._dictionary()),
+            words=dictionaries.read(libfuzzer_options.dictionary(self._spec)),
             own=self._loaded.own,
             mutator=self._mutator,
         )
@@ -396,17 +402,6 @@ class Engine:
         loop.run([*(intake.initial() if intake is not None else ()), *filter(None, seeds)])
         self.report()
         self._leave(signal.SIGTERM, None)
-
-    def _dictionary(self) -> pathlib.Path:
-        """Write a dictionary of the target's entries and the words in the subject's code; return
-        its path.
-
-        With `plain_mutations`, the words from the code are left out.
-        """
-        merged = self._folder / "dictionary.txt"
-        own = "" if self._spec.plain_mutations else code_words.to_dictionary(vocabulary.words())
-        merged.write_text(f"{_entries(self._spec.dictionary)}\n{own}", encoding="utf-8")
-        return merged
 
     @property
     def _grammar(self) -> Mutate | None:
@@ -425,7 +420,7 @@ class Engine:
             entries = dictionaries.read(pathlib.Path(path)) if path else ()
             usual = WordMutator(self._loaded.own, self._spec.seed, head, entries).mixed_with(usual)
         usual = self._harness.mutator(usual) if self._harness else usual
-        usual = server_feedback.replacing(usual)
+        usual = self._side.around(server_feedback.replacing(usual))
         return steered(usual, self._execute, self._max_len, self._leave_at_limit)
 
     def _leave_at_limit(self) -> None:
@@ -436,7 +431,7 @@ class Engine:
         arguments = [
             *libfuzzer_options.usual(self._spec, self._max_len, self._runs, self._patience),
             *(self._harness.flags() if self._harness else ()),
-            f"-dict={self._dictionary()}",
+            f"-dict={libfuzzer_options.dictionary(self._spec)}",
             *(self._intake.options if self._intake else ()),
         ]
         return ["fuzzfarm", *arguments, *libfuzzer_options.inputs(self._spec)]
@@ -445,10 +440,6 @@ class Engine:
     def _patience(self) -> int:
         # A server runs too few inputs per second to wait for longer ones.
         return PATIENCE if self._grammar is None and server_guidance.current is None else 0
-
-
-def _entries(path: str) -> str:
-    return code_words.to_dictionary(dictionaries.read(pathlib.Path(path))) if path else ""
 
 
 DRIVE = lifecycle.Drive(Engine, probe=run_with_hooks)

@@ -9,8 +9,8 @@ from collections.abc import Callable, Sequence
 from typing import Final, TypeVar
 
 from fuzzfarm.harness.engines.atheris.byte_mutations import ByteMutator
-from fuzzfarm.harness.engines.wire import length_fields
 from fuzzfarm.harness.engines.wire.words import TOKEN, Words
+from fuzzfarm.targets.toolkit import length_fields
 from fuzzfarm.targets.toolkit.wire.dialogs import CLOSE, SEND, Dialog, Message
 
 T = TypeVar("T")

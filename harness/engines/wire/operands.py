@@ -10,8 +10,8 @@ import re
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Final
 
-from fuzzfarm.harness.engines.wire import length_fields
 from fuzzfarm.harness.engines.wire.words import Words
+from fuzzfarm.targets.toolkit import length_fields
 from fuzzfarm.targets.toolkit.wire.dialogs import SEND, Dialog, Message
 
 MOST_PER_INPUT: Final = 100

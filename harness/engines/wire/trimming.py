@@ -6,7 +6,7 @@ import re
 from collections.abc import Callable, Sequence
 from typing import Final, TypeVar
 
-from fuzzfarm.harness.engines.wire import length_fields
+from fuzzfarm.targets.toolkit import length_fields
 from fuzzfarm.targets.toolkit.wire.dialogs import Dialog, Message
 
 T = TypeVar("T")

@@ -1,0 +1,132 @@
+"""Joins the parts of the search that work beside the fuzzer: sizes, growth and known failures."""
+
+from __future__ import annotations
+
+import collections
+import dataclasses
+import hashlib
+import pathlib
+from collections.abc import Callable
+from typing import Final
+
+from fuzzfarm.harness.engines.atheris.growth_search import GrowthSearch
+from fuzzfarm.harness.engines.atheris.mutator import Seeded
+from fuzzfarm.harness.engines.atheris.repeats import Repeats
+from fuzzfarm.harness.engines.atheris.shares import Effort
+from fuzzfarm.harness.engines.atheris.size_search import Runner, SizeSearch
+from fuzzfarm.harness.instrumentation import branch_counts, traced_counts
+from fuzzfarm.harness.protocol.spec import Spec
+from fuzzfarm.harness.workers.loading import Loaded
+from fuzzfarm.targets.toolkit import large_growth
+from fuzzfarm.targets.toolkit.callbacks import Callback
+from fuzzfarm.targets.toolkit.kinds import Fuzz
+
+STEP_EVERY: Final = 48
+"""The number of mutations between two steps, which bounds their share where executions wait."""
+FIRST_STEP: Final = 256
+"""The number of mutations before the first step. Those find new branches most often."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Worker:
+    """The functions of the worker that the search calls."""
+
+    execute: Callable[[bytes], object]
+    count: Callable[[], int]
+    counters: Callable[[], bytes]
+    """A function that returns the counters of the latest execution."""
+    at_limit: Callable[[], None]
+    """A function that ends the process if all executions are done. The fuzzer does not count
+    those that are made here.
+    """
+
+
+def largest_bytes(loaded: Loaded) -> int:
+    """Return the size of the largest input that a worker may execute."""
+    return max(loaded.check.max_size_bytes, getattr(loaded.check, "max_resized_bytes", 0))
+
+
+class SideSearch:
+    """The state of those parts in one worker. `max_len` is the fuzzer's size limit."""
+
+    def __init__(self, spec: Spec, loaded: Loaded, worker: Worker, max_len: int) -> None:
+        self._spec, self._loaded, self._worker = spec, loaded, worker
+        effort = Effort(worker.count, is_steady=spec.steady)
+        fatal = [*map(bytes.fromhex, spec.fatal_inputs)]
+        self._repeats = Repeats(effort, _reached, spec.seed, fatal)
+        self._marks: set[str] = set()
+        self._has_failed = False
+        self._found: collections.deque[bytes] = collections.deque(maxlen=64)
+        """Inputs with a new branch, which the fuzzer gets in place of its next mutations."""
+        self._steps: list[Callable[[bytes], None]] = []
+        harness = loaded.adapter if isinstance(loaded.adapter, Callback) else None
+        flags = harness.flags if harness else {}
+        if not isinstance(check := loaded.check, Fuzz):
+            return
+        if flags.get("only_ascii") or (harness and harness.mutator):
+            return  # the harness relies on the form of its inputs
+        # Without a clock, nothing would keep a large input from looking like a hang.
+        is_limited = spec.steady or bool(flags.get("max_len"))
+        limit = max_len if is_limited else max(max_len, check.max_resized_bytes)
+        runner = Runner(effort, self._execute, _reached, self._keep)
+        self._steps.append(SizeSearch(runner, loaded.own, limit, spec.seed).step)
+        if check.growth_share and not is_limited:
+            failures = self._marks.__len__
+            search = GrowthSearch(runner, worker.counters, failures, check.growth_share, spec.seed)
+            self._steps.append(search.step)
+
+    def failed(self, mark: str | None, error: BaseException, data: bytes) -> None:
+        """Record a failing execution. `mark` is its fingerprint, or None if it has no verdict."""
+        self._has_failed = True
+        if mark is not None:
+            self._marks.add(mark)
+            if large_growth.REPEAT not in data:  # each mutation of it would be a measurement
+                self._repeats.failed(mark, error, data)
+
+    def around(self, usual: Seeded) -> Seeded:
+        """Return `usual`, steered away from repeats and preceded by the steps that are due."""
+        mutate, found, at_limit = self._repeats.steering(usual), self._found, self._worker.at_limit
+        if not self._steps:
+            return mutate
+        left, made = FIRST_STEP, b""
+
+        def step_and_mutate(data: bytes, max_size: int, seed: int) -> bytes:
+            nonlocal left, made
+            left -= 1
+            # An input that is not the previous result comes from the corpus, and is well-formed.
+            if left <= 0 and data and data != made and large_growth.REPEAT not in data:
+                left = STEP_EVERY
+                self._step(data)
+            at_limit()
+            if found and len(made := found.popleft()) <= max_size:
+                return made
+            made = mutate(data, max_size, seed)
+            return made
+
+        return step_and_mutate
+
+    def _step(self, data: bytes) -> None:
+        try:
+            for step in self._steps:
+                step(data)
+        except MemoryError:  # the subject has used up the limit, so let it fail by itself
+            return
+
+    def _execute(self, data: bytes) -> bool:
+        self._worker.at_limit()
+        if len(data) > largest_bytes(self._loaded) or not self._repeats.admits(data):
+            return False
+        self._has_failed = False
+        self._worker.execute(data)
+        return not self._has_failed
+
+    def _keep(self, data: bytes) -> None:
+        self._found.append(data)
+        is_rejected = not self._worker.counters().strip(b"\0")
+        if len(data) <= self._loaded.check.max_size_bytes and not is_rejected:
+            name = hashlib.sha1(data, usedforsecurity=False).hexdigest()
+            (pathlib.Path(self._spec.corpus) / name).write_bytes(data)
+
+
+def _reached() -> int:
+    return branch_counts.reached() + traced_counts.reached()
