@@ -79,9 +79,9 @@ def issue(
         markers.owner(crash.id),
         markers.facts(crash.id, occurrences.to_record(occurrences.of(crash))),
     ]
-    first, *rest = report(crash, extras)
+    first, facts, *rest = report(crash, extras)
     if not others or group is None:
-        return _fitted(marked, [first, *rest])
+        return _fitted(marked, [first, facts, *rest])
     intro = (
         f"This issue covers {len(others) + 1:,} crashes with the same probable cause, and "
         "describes the simplest. They are listed at the end, and the issue is closed once all of "
@@ -90,7 +90,7 @@ def issue(
     evidence = _without_home("\n".join(group_items(described(group), with_members=False)))
     listed = roster.section([crash, *others])
     limit = MAX_BODY - len(listed.encode("utf-8", "replace")) - roster.reserved(listed)
-    sections = [first, f"### Group\n\n{intro}\n\n{evidence}", *rest]
+    sections = [first, facts, f"### Group\n\n{intro}\n\n{evidence}", *rest]
     return f"{_fitted(marked, sections, limit)}\n{listed}\n"
 
 

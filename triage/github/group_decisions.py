@@ -150,7 +150,7 @@ def _maintained(
     if change.body != thread.body:
         first, *others = joining or known[:1]
         yield Relist(first, thread, target, crashes, bool(joining), others=tuple(others))
-    results = [result for result in roster.read(change.body).values() if result]
+    results = [it for it in roster.read(change.body).values() if it and it.is_fixed]
     if is_own and results and not failing:
         newest = max(results, key=roster.order)
         trial = Trial(newest.version or None, newest.time_s, 0, rules.close_after)

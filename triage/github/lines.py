@@ -61,7 +61,7 @@ def _change(action: Adopt | Relist | Update | Close | Reopen | Heal) -> tuple[st
         case Relist(is_joining=True):
             return "join", "added to the issue of its group"
         case Relist():
-            return "update", "the list shows which crashes are fixed"
+            return "update", "the list of crashes has new replay results"
         case Update(total=total, comment=comment):
             return (
                 "update",

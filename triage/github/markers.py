@@ -44,7 +44,7 @@ def disowned(body: str, crash: str, number: int) -> str:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Result:
-    """The replay at `time_s` that showed a listed crash to be fixed, or to fail again."""
+    """The replay at `time_s` that showed a listed crash to be fixed, or to fail."""
 
     is_fixed: bool
     version: str

@@ -29,6 +29,8 @@ MAX_TITLE: Final = 100
 MAX_VERSION: Final = 40
 LINE_CHARS: Final = 200
 """The characters that are reserved for a line without a title, whatever its result will be."""
+RESULT_CHARS: Final = 70
+"""The characters that a result can add to a line."""
 MAX_CHARS: Final = 65_000
 """The size up to which a body may grow. GitHub accepts 65,536 characters."""
 
@@ -44,19 +46,18 @@ class Change:
 
 @functools.lru_cache(1024)  # called for each pair of crash and issue, and bodies are long
 def read(body: str) -> Mapping[str, Result | None]:
-    """Return the listed crash IDs. The result is None for a crash that was never seen fixed."""
+    """Return the listed crash IDs. The result is None for a crash without a conclusive replay."""
     return dict(filter(None, map(markers.read_member, body.split("\n"))))
 
 
 def section(crashes: Sequence[Crash]) -> str:
     """Return the list for a new issue."""
-    lines = (_line(crash.id, None, crash, at) for at, crash in enumerate(crashes))
-    return "\n".join([HEADING, "", *lines])
+    return updated("", crashes, close_after=1).body.strip()
 
 
 def reserved(body: str) -> int:
     """Return the number of characters by which the results can lengthen the listed lines."""
-    return (LINE_CHARS - len(_line("crash-" + "0" * 12, None, None, 0))) * len(read(body))
+    return RESULT_CHARS * len(read(body))
 
 
 def room(body: str) -> int:
@@ -79,7 +80,7 @@ def updated(body: str, crashes: Sequence[Crash], close_after: int) -> Change:
         crash = by_name.get(name)
         if crash is not None and (after := _later(before, crash, close_after)) != before:
             lines[at] = _line(name, after, crash, list(read(body)).index(name))
-            if after is not None and not after.is_fixed:
+            if before is not None and before.is_fixed:
                 returned[crash.id] = crash
     listed = read(body)
     added = tuple(it for it in crashes if listed.keys().isdisjoint((it.id, *it.aliases)))
@@ -113,25 +114,27 @@ def failed(crash: Crash) -> Trial | None:
 
 
 def _later(recorded: Result | None, crash: Crash, close_after: int) -> Result | None:
-    """Return the local result of a crash if it overturns the recorded one, or else that one."""
-    was_fixed = recorded is not None and recorded.is_fixed
-    if was_fixed:
-        trial = None if crash.state in ("fixed", "flaky") else failed(crash)
-    else:
-        trial = passed(crash, close_after)
+    """Return the local result of a crash if it is worth recording, or else the recorded one.
+
+    The newest failing version is recorded, so that an outdated fix cannot count as one.
+    """
+    is_failing = crash.state not in ("fixed", "flaky")
+    trial = failed(crash) if is_failing else passed(crash, close_after)
     if trial is None:
         return recorded
     version = safe(trial.version or "")[:MAX_VERSION]
-    result = Result(not was_fixed, version, round(trial.time_s, 3))
-    return result if recorded is None or order(result) > order(recorded) else recorded
+    result = Result(not is_failing, version, round(trial.time_s, 3))
+    if recorded is None:
+        return result
+    is_news = result.is_fixed != recorded.is_fixed or (is_failing and version != recorded.version)
+    return result if is_news and order(result) > order(recorded) else recorded
 
 
-def _line(name: str, result: Result | None, crash: Crash | None, position: int) -> str:
+def _line(name: str, result: Result | None, crash: Crash, position: int) -> str:
     words = [f"- `{name}`"]
-    if crash is not None and position < MAX_TITLED:
+    if position < MAX_TITLED:
         is_cut = len(crash.title) > MAX_TITLE
         words.append(code(crash.title[: MAX_TITLE - 1] + "…" if is_cut else crash.title))
-    if result is not None:
-        version = f" in {code(result.version)}" if result.version else ""
-        words.append(f"({'fixed' if result.is_fixed else 'fails again'}{version})")
+    if result is not None and result.is_fixed:
+        words.append(f"(fixed in {code(result.version)})" if result.version else "(fixed)")
     return " ".join([*words, markers.member(name, result)])

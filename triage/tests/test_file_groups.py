@@ -109,6 +109,16 @@ def test_an_outdated_fix_does_not_close_the_issue_of_a_single_crash(desk, other)
     assert (filed(desk), desk.ours) == ([], [(1, "open")])
 
 
+def test_an_outdated_fix_does_not_close_the_issue_of_a_group(desk, other):
+    names = ("get", "hget")
+    for name in names:
+        member(desk.home, name, subject_version="5.0.3")
+    desk.file()
+    fix(other, *(member(other.home, name) for name in names))
+    filed(other)
+    assert desk.ours == [(1, "open")]
+
+
 def test_a_new_crash_reopens_a_closed_issue_once(desk):
     member(desk.home, "get")
     desk.file()
