@@ -138,8 +138,8 @@ class Page:
     def _grouped(self) -> tuple[list[tuple[Bug, Membership]], list[tuple[Bug, Membership]]]:
         """Return the first bug of each group, the most urgent group first, and the other bugs.
 
-        The first bug is the simplest in the most urgent state, so that an accepted crash does not
-        hide an open one.
+        The first bug is the simplest in the most urgent state, so that no other crash hides a
+        regressed one.
         """
         bugs = {bug.crash.id: bug for bug in self._bugs}
         firsts, others = [], []

@@ -252,7 +252,8 @@ def _candidates(request: Request, home: Home, registry: Registry) -> Iterator[Ca
         for name in sorted({crash.target for crash in chosen.values()} & set(registry.found))
     }
     for crash in chosen.values():
-        accepted = decided.get(crash.target, rulings.NONE).acceptance(crash)
+        ruled = decided.get(crash.target, rulings.NONE)
+        accepted = ruled.acceptance(crash)
         found = registry.found.get(crash.target)
         if accepted:
             yield Candidate(crash, leave=f"accepted: {accepted.reason}")
@@ -273,7 +274,7 @@ def _candidates(request: Request, home: Home, registry: Registry) -> Iterator[Ca
                 "to file it anyway",
             )
         else:
-            yield Candidate(crash)
+            yield Candidate(crash, is_split=ruled.keeps_apart(crash))
 
 
 def _with_privacy(

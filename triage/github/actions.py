@@ -24,6 +24,8 @@ class Candidate:
     private: str = ""
     group: Group | None = None
     """The group whose issue the crash shares, or None if the crash is filed alone."""
+    is_split: bool = False
+    """Whether a user has taken the crash out of all groups."""
     is_leaving: bool = False
     """Whether the crash gets its own issue even if the issue of a group lists it."""
 

@@ -50,8 +50,7 @@ def regrouped(
         is_wanted = any(not it.leave for it in own) and roster.read(thread.body)
         if found.refusal or not (joining[number] or is_wanted):
             continue
-        crashes = [it.crash for it in own if not it.leave]
-        handled = {crash.id for crash in crashes}
+        handled = {it.crash.id for it in own if not it.leave}
         kept = [
             action
             for action in kept
@@ -61,10 +60,8 @@ def regrouped(
             _maintained(found, _known(thread, own, candidates), joining[number], view, rules)
         )
         shown = {crash.id for it in (*kept, *changes) for crash in it.crashes}
-        if rest := [crash for crash in crashes if crash.id not in shown]:
-            why = _skip_reason(rest, thread, view, rules)
-            changes.append(Skip(rest[0], why, thread, others=tuple(rest[1:])))
-        kept += changes
+        rest = [it for it in own if not it.leave and it.crash.id not in shown]
+        kept += [*changes, *_skipped(rest, thread, view, rules)]
     return [*kept, *of_groups]
 
 
@@ -168,6 +165,23 @@ def _failing(body: str, thread: Thread, view: View) -> set[str]:
     }
     listed = roster.read(body).items()
     return {name for name, result in listed if not (result and result.is_fixed)} - moved
+
+
+def _skipped(
+    candidates: Sequence[Candidate], thread: Thread, view: View, rules: Rules
+) -> Iterator[Skip]:
+    """Yield one action for the crashes that need none, and one for each that was split off."""
+    crashes = []
+    for candidate in candidates:
+        crash = candidate.crash
+        if candidate.is_split and crash.id not in thread.owners and crash.state != "fixed":
+            why = "split off, but still listed; give its ID and --separately to file it alone"
+            yield Skip(crash, why, thread)
+        else:
+            crashes.append(crash)
+    if crashes:
+        why = _skip_reason(crashes, thread, view, rules)
+        yield Skip(crashes[0], why, thread, others=tuple(crashes[1:]))
 
 
 def _skip_reason(crashes: Sequence[Crash], thread: Thread, view: View, rules: Rules) -> str:

@@ -11,5 +11,5 @@ def member(home, command, cause="value is out of range", **changes):
     violation = Violation(
         f"{command} replies differently", expected=ValueError(cause), actual=len(command)
     )
-    changes = {"failure": from_exception(violation), "data": command.encode(), **changes}
-    return record(home, sighting(**changes))[0]
+    usual = {"failure": from_exception(violation), "data": command.encode(), "time_s": 1.7e9}
+    return record(home, sighting(**usual | changes))[0]

@@ -13,6 +13,7 @@ from fuzzfarm.triage.github.tracker import Tracker
 from fuzzfarm.triage.tests import test_file
 from fuzzfarm.triage.tests.filing import noted_trial
 from fuzzfarm.triage.tests.grouped_crashes import member
+from fuzzfarm.triage.tests.stores import ran
 
 hub, desk = test_file.hub, test_file.desk
 
@@ -162,9 +163,14 @@ def test_a_new_crash_of_a_duplicate_is_announced_in_the_original(desk):
     assert desk.ours == [(1, "closed"), (original, "open")]
 
 
-def test_a_listed_crash_gets_its_own_issue_only_on_request(desk):
+def test_a_crash_that_was_split_off_gets_its_own_issue_only_on_request(desk, tmp_path, monkeypatch):
     first, second = member(desk.home, "get"), member(desk.home, "hget")
     desk.file()
+    (tmp_path / "pyproject.toml").write_text("[tool.fuzzfarm]\n")
+    monkeypatch.chdir(tmp_path)  # the decision is written to the project
+    assert ran(desk.capsys, "split", second.id, "--home", desk.home.root)[0] == 0
+    assert filed(desk) == []
+    assert f"{second.id}  #1  split off, but still listed" in desk.file()[1]
     assert filed(desk, second.id) == filed(desk, "--separately") == []
     assert filed(desk, second.id, "--separately") == ["create"]
     assert filed(desk) == []
