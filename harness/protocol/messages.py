@@ -113,8 +113,8 @@ class Coverage(NamedTuple):
     edges: int
     features: int
     origin: str
-    executions: int = 0
-    """The executions of this process so far, or 0 if the supervisor has to look them up."""
+    executions: int | None = None
+    """The executions of this process so far, or None if the supervisor has to look them up."""
 
 
 class Sighting(NamedTuple):

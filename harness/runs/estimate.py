@@ -1,8 +1,8 @@
 """Estimates the chance that more fuzzing reaches a new branch; see docs/estimate.md.
 
 A search that found branches in its latest doublings of effort tends to find more in the next ones.
-Each discovery is therefore weighted by how late it came, and a logistic curve turns the sum into a
-probability. `fuzz bench estimate` checks the result, and `--fit` derives the constants.
+Each discovery is therefore weighted by how late it came, and the sum gives the rate of a Poisson
+process. `fuzz bench estimate` checks the result, and `--fit` derives the constants.
 """
 
 from __future__ import annotations
@@ -21,6 +21,7 @@ LOWEST, HIGHEST = 0.05, 0.95
 """The limits of the estimate. A benchmark of a hundred pairs cannot support anything beyond."""
 NO_COVERAGE: Final = "the job has no branch coverage"
 TOO_FEW: Final = f"the job ran fewer than {LEAST_EXECUTIONS} executions"
+LOADING: Final = "most executions only loaded seeds and the corpus"
 EXHAUSTED: Final = "the job has nothing left to run"
 
 
@@ -31,11 +32,11 @@ class Model(NamedTuple):
     """A discovery at the share `x` of the effort so far has the weight `x ** decay`."""
     prior: float
     """The weight that is added to that of the discoveries, because a search can always be lucky."""
-    slope: float
-    intercept: float
+    rate: float
+    """The expected number of independent discoveries within the horizon, per unit of weight."""
 
 
-MODEL: Final = Model(decay=1.0, prior=0.1, slope=1.0, intercept=0.5)
+MODEL: Final = Model(decay=1.0, prior=0.3, rate=0.5)
 
 
 def weight_of(history: History, decay: float) -> float:
@@ -46,8 +47,8 @@ def weight_of(history: History, decay: float) -> float:
 
 def chance_of(weight: float, model: Model) -> float:
     """Return the probability of a new branch after discoveries with this weight."""
-    odds = math.exp(model.intercept + model.slope * math.log(model.prior + weight))
-    return min(max(odds / (1.0 + odds), LOWEST), HIGHEST)
+    expected = model.rate * (model.prior + weight)
+    return min(max(1.0 - math.exp(-expected), LOWEST), HIGHEST)
 
 
 def predict(history: History) -> float:
@@ -62,12 +63,17 @@ def obstacle(history: History) -> str:
     """Return the reason why the history allows no estimate, or "" if it allows one."""
     if not history.edges:
         return NO_COVERAGE
-    return TOO_FEW if history.executions < LEAST_EXECUTIONS else ""
+    if history.executions < LEAST_EXECUTIONS:
+        return TOO_FEW
+    return LOADING if 2 * history.loaded > history.executions else ""
 
 
-def estimated(end: JobFinished, history: History, *, is_exhausted: bool = False) -> JobFinished:
-    """Return a job's last event with the estimate for this history."""
-    reason = obstacle(history) or (EXHAUSTED if is_exhausted else "")
+def estimated(end: JobFinished, history: History, doubt: str = "") -> JobFinished:
+    """Return a job's last event with the estimate for this history.
+
+    `doubt` is a reason against any estimate that the history does not show.
+    """
+    reason = obstacle(history) or doubt
     last_s = max((it.active_s for it in history.discoveries), default=None)
     return end._replace(
         chance_new_branch=None if reason else predict(history),

@@ -27,6 +27,8 @@ class History:
     active_s: float = 0.0
     edges: int = 0
     discoveries: list[Discovery] = dataclasses.field(default_factory=list)
+    loaded: int = 0
+    """The part of `executions` that ran seeds and corpus inputs before a search began."""
 
     def add(self, discovery: Discovery) -> None:
         """Record a discovery, and forget the oldest one if there are too many."""
@@ -52,4 +54,5 @@ class History:
             earlier.active_s + self.active_s,
             max(earlier.edges, self.edges),
             [*earlier.discoveries, *later][-MOST_DISCOVERIES:],
+            earlier.loaded + self.loaded,
         )

@@ -42,7 +42,8 @@ def write(path: pathlib.Path, code: str, history: History) -> None:
 def from_record(record: dict[str, Any]) -> History:
     """Return the history in a JSON object. Raise ValueError, LookupError or TypeError."""
     total = _point([record["executions"], record["active_s"], record["edges"]])
-    return History(*total, [_point(it) for it in record["discoveries"]])
+    loaded = _point([record.get("loaded", 0), 0, 0]).executions
+    return History(*total, [_point(it) for it in record["discoveries"]], loaded)
 
 
 def _point(values: list[Any]) -> Discovery:

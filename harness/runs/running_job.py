@@ -303,14 +303,15 @@ class Running:
         yield message
 
     def _cover(self, coverage: Coverage, worker: Worker) -> None:
+        done = worker.executions() if coverage.executions is None else coverage.executions
+        executions = self._before + done
         if coverage.edges > self.totals.edges:
-            executions = self._before + (coverage.executions or worker.executions())
             self.totals.gains.append(Gain(executions, coverage.edges, coverage.origin == SEARCH))
         before = self.totals.features
         self.totals.edges = max(self.totals.edges, coverage.edges)
         self.totals.features = max(before, coverage.features)
         if coverage.origin == INITIAL and self._inherited is None:
-            self._inherited = self.totals.features
+            self._inherited, self.totals.loaded = self.totals.features, executions
         elif coverage.origin == IMPORTED and self._inherited is not None:
             # These came from the corpus or other workers.
             self._inherited += self.totals.features - before

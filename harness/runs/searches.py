@@ -7,7 +7,7 @@ import contextlib
 from collections.abc import Sequence
 
 from fuzzfarm.harness.runs import history_files
-from fuzzfarm.harness.runs.estimate import estimated
+from fuzzfarm.harness.runs.estimate import EXHAUSTED, estimated
 from fuzzfarm.harness.runs.events import JobFinished
 from fuzzfarm.harness.runs.history import MOST_DISCOVERIES, Discovery, History
 from fuzzfarm.harness.runs.running_job import Running
@@ -52,13 +52,14 @@ class Searches:
             self._complete[name] = self._with_earlier_runs(lanes, self._current(running))
         end = end._replace(discovered_at=self.take_discoveries(running))
         is_exhausted = all(it.over and not (it.is_done or it.totals.plateau_s) for it in lanes)
-        return estimated(end, self._complete[name], is_exhausted=is_exhausted)
+        return estimated(end, self._complete[name], EXHAUSTED if is_exhausted else "")
 
     def _current(self, running: Running) -> History:
         """Return the history of the lane's check in this run, with the effort until now."""
         places, name = self._places, running.job.selected.name
         history, indexes = self._histories[name], places.lanes()[name]
         history.executions = sum(places.jobs[index].totals.executions for index in indexes)
+        history.loaded = sum(places.jobs[index].totals.loaded for index in indexes)
         history.active_s = sum(map(places.turns.ran_s, indexes))
         return history
 

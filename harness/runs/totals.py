@@ -31,6 +31,8 @@ class Totals:
     features: int = 0
     gains: list[Gain] = dataclasses.field(default_factory=list)
     """The increases of `edges` that `Searches` has not taken yet."""
+    loaded: int = 0
+    """The executions in which the first worker ran its initial inputs."""
     had_corpus: bool = False
     """Whether the corpus had any input when the job started."""
     plateau_s: float | None = None

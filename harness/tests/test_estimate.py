@@ -45,15 +45,16 @@ def test_late_discoveries_count_and_early_ones_fade():
 
 
 @pytest.mark.parametrize(
-    ("past", "is_exhausted", "reason"),
+    ("past", "doubt", "reason"),
     [
-        (history(10_000, edges=0), False, "the job has no branch coverage"),
-        (history(199, 5), False, "the job ran fewer than 200 executions"),
-        (history(10_000, 5), True, "the job has nothing left to run"),
+        (history(10_000, edges=0), "", "the job has no branch coverage"),
+        (history(199, 5), "", "the job ran fewer than 200 executions"),
+        (history(10_000, 5), estimate.EXHAUSTED, "the job has nothing left to run"),
+        (History(900, 1.0, 50, [], 800), "", "most executions only loaded seeds and the corpus"),
     ],
 )
-def test_an_unknown_chance_has_a_reason(past, is_exhausted, reason):
-    end = estimate.estimated(END._replace(edges=past.edges), past, is_exhausted=is_exhausted)
+def test_an_unknown_chance_has_a_reason(past, doubt, reason):
+    end = estimate.estimated(END._replace(edges=past.edges), past, doubt)
     assert end.chance_new_branch is None
     assert outlook.sentence(end).endswith(f"chance of a new branch: unknown, because {reason}")
 

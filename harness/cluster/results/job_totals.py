@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from typing import Final
 
 from fuzzfarm.harness.runs import rejections
-from fuzzfarm.harness.runs.estimate import EXHAUSTED, estimated
+from fuzzfarm.harness.runs.estimate import EXHAUSTED, LOADING, estimated
 from fuzzfarm.harness.runs.events import (
     JobFinished,
     JobNotTested,
@@ -141,7 +141,8 @@ class JobTotals:
             discovered_at=(),
             plateau_s=self.plateau_s,
         )
-        return estimated(end, self.history, is_exhausted=best.no_estimate == EXHAUSTED)
+        doubt = best.no_estimate if best.no_estimate in (EXHAUSTED, LOADING) else ""
+        return estimated(end, self.history, doubt)
 
     def tests(self) -> Iterable[SuiteTestFinished]:
         """Return the results of the job's tests on all nodes."""

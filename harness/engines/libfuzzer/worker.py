@@ -203,7 +203,7 @@ class _Worker:
             self._channel.say_ready()
             self._report()
         for message in coverage:
-            executions = self._earlier_executions + message.executions
+            executions = self._earlier_executions + (message.executions or 0)
             self._channel.say(message._replace(executions=executions))
         for event in events:
             if session.load_s is None or session.abandoned < 1000:

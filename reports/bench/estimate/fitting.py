@@ -11,9 +11,8 @@ from fuzzfarm.harness.runs.estimate import Model, chance_of, weight_of
 from fuzzfarm.reports.bench.estimate.pairs import Pair
 
 DECAYS: Final = (0.5, 1.0, 1.5, 2.0, 3.0)
-PRIORS: Final = (0.003, 0.01, 0.03, 0.1, 0.3, 1.0)
-SLOPES: Final = tuple(tenths / 10 for tenths in range(2, 21))
-INTERCEPTS: Final = tuple(fifths / 5 for fifths in range(-15, 16))
+PRIORS: Final = (0.025, 0.05, 0.1, 0.2, 0.3, 0.5, 1.0)
+RATES: Final = tuple(step / 20 for step in range(1, 61))
 
 
 def fit(pairs: Sequence[Pair]) -> Model:
@@ -27,5 +26,5 @@ def fit(pairs: Sequence[Pair]) -> Model:
             for chance, pair in zip(chances, pairs, strict=True)
         )
 
-    grid = itertools.product(DECAYS, PRIORS, SLOPES, INTERCEPTS)
+    grid = itertools.product(DECAYS, PRIORS, RATES)
     return max(itertools.starmap(Model, grid), key=likelihood)

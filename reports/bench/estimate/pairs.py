@@ -56,9 +56,8 @@ def cut_pairs(records: Sequence[Record]) -> Iterator[Pair]:
     """
     for runs in _chains(records):
         whole = from_record(runs[-1]["history"])
-        first = max(runs[0]["history"]["executions"], LEAST_EXECUTIONS)
         executions = whole.executions // (1 + HORIZON)
-        while executions >= first - 1:
+        while executions >= LEAST_EXECUTIONS:
             # A history keeps only its latest discoveries, so take the first that covers the cut.
             record = next(it for it in runs if it["history"]["executions"] >= executions)
             known = from_record(record["history"]).discoveries
