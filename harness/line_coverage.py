@@ -17,13 +17,12 @@ from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Any
 
 from fuzzfarm.harness.blockers.source import FileCoverage
-from fuzzfarm.harness.crashes import store
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import single_task
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.runs.rechecks import names_of
-from fuzzfarm.harness.workers import arc_log, line_tracer
+from fuzzfarm.harness.workers import arc_log, failing_inputs, line_tracer
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 
@@ -36,8 +35,12 @@ BATCH = 500
 """The number of inputs for each process."""
 MAX_FATAL = 20
 """The number of inputs that may kill their process before further such batches are given up."""
+MAX_FAILING = 1000
+"""The number of failing inputs that are taken from the folders of the latest runs."""
 HANG_S = 2.0
-"""The CPU time for the input of a stored hang, which by then repeats the same lines."""
+"""The CPU time for an input that may be a hang, which by then repeats the same lines."""
+_VARIANT = re.compile(r"(\?|==|#\d+$).*", re.DOTALL)
+"""The options, the version and the worker's number in the name of a job."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -82,36 +85,55 @@ def inputs_of(job: Job, home: Home) -> list[pathlib.Path]:
     ]
 
 
-def crashes_of(job: Job, crashes: Sequence[Crash | store.Problem]) -> list[Crash]:
-    """Return the crashes that were found on the job's subject, in any version and with any options.
-
-    A suite gets the crashes of all suites, because it recognizes the test cases of its own tests.
-    """
-    names = {name.partition("?")[0] for name in names_of(job)}
+def crashes_of(job: Job, crashes: Sequence[Crash]) -> list[Crash]:
+    """Return the crashes that were found on the job's subject."""
     return [
         crash
         for crash in crashes
-        if isinstance(crash, Crash) and crash.target == job.selected.found.name
-        if job.engine.capabilities.tests_project
-        or crash.example.selection.partition("?")[0].partition("==")[0] in names
+        if _has_inputs_for(job, crash.example.selection)
         # A process with a sanitizer cannot limit its own memory.
         if not (crash.kind == "memory" and job.extensions)
     ]
 
 
-def trace_crashes(job: Job, crashes: Sequence[Crash], folder: pathlib.Path) -> tuple[int, int]:
-    """Run the inputs of crashes like `trace`. The corpus lacks them, and with them their paths."""
+def _has_inputs_for(job: Job, other: str) -> bool:
+    """Return whether the name of a job is that of `job`, in any version and with any options.
+
+    A suite accepts all suites, because it recognizes the test cases of its own tests.
+    """
+    if job.engine.capabilities.tests_project:
+        return other.partition(":")[0] == job.selected.found.name
+    return _VARIANT.sub("", other) in {_VARIANT.sub("", name) for name in names_of(job)}
+
+
+def _failing_in_runs(job: Job, home: Home) -> Iterator[pathlib.Path]:
+    """Yield the failing inputs that the job's workers have saved, from the latest run backwards."""
+    for spec in sorted(home.runs.glob("*/jobs/*/*/spec.json"), reverse=True):
+        if paths := sorted(spec.parent.glob(failing_inputs.PATTERN)):
+            with contextlib.suppress(OSError, ValueError, LookupError, TypeError):  # it is damaged
+                yield from (
+                    paths if _has_inputs_for(job, json.loads(spec.read_bytes())["job"]) else ()
+                )
+
+
+def trace_crashes(
+    job: Job, home: Home, crashes: Sequence[Crash], folder: pathlib.Path
+) -> tuple[int, int]:
+    """Run the inputs that have failed, like `trace`. The corpus lacks them, and so their paths."""
     folder.mkdir(parents=True, exist_ok=True)
-    done = lost = 0
-    for limit_s in (0.0, HANG_S):
-        paths = []
-        for crash in crashes:
-            if (crash.kind == "hang") == bool(limit_s):
-                paths.append(folder / crash.id)
-                paths[-1].write_bytes(crash.data)
-        more, died = _trace_batches(job, _batches(paths), folder, limit_s)
-        done, lost = done + more, lost + died
-    return done, lost
+    limits_s: dict[bytes, float] = {}
+    for path in _failing_in_runs(job, home):
+        if len(limits_s) >= MAX_FAILING:
+            break
+        with contextlib.suppress(OSError):  # `fuzz clean` may be removing the run
+            limits_s[path.read_bytes()] = HANG_S
+    limits_s |= {crash.data: HANG_S if crash.kind == "hang" else 0.0 for crash in crashes}
+    paths = collections.defaultdict[float, list[pathlib.Path]](list)
+    for number, (data, limit_s) in enumerate(limits_s.items()):
+        paths[limit_s].append(folder / f"failing-{number}")
+        paths[limit_s][-1].write_bytes(data)
+    results = [_trace_batches(job, _batches(paths[it]), folder, it) for it in paths]
+    return sum(done for done, _ in results), sum(lost for _, lost in results)
 
 
 def trace(job: Job, inputs: Sequence[pathlib.Path], folder: pathlib.Path) -> tuple[int, int]:

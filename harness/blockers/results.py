@@ -59,7 +59,7 @@ class Measurement:
     lines: int
     all_lines: int
     crashes: tuple[str, ...]
-    """The IDs of the crashes whose inputs ran. The lists may disclose where these crashes are."""
+    """The IDs of the crashes whose inputs may have run, and whose place the lists may disclose."""
     blockers: tuple[Blocker, ...]
     all_blockers: int
     uncalled: tuple[Uncalled, ...]

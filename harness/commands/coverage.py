@@ -123,17 +123,21 @@ def _measure(
     lcov: pathlib.Path | None,
 ) -> tuple[Report, Measurement]:
     """Run the inputs of all jobs, write the reports of coverage.py, and find the blockers."""
-    stored, crash_ids = list(crash_store.crashes(store)), set[str]()
+    stored = [it for it in crash_store.crashes(store) if isinstance(it, crash_store.Crash)]
+    crash_ids: set[str] = set()
     inputs = lost = 0
     with temporary_folder("fuzzfarm-coverage-") as scratch:
         folders = [scratch / str(number) for number in range(len(jobs))]
         for job, folder in zip(jobs, folders, strict=True):
             done, died = line_coverage.trace(job, line_coverage.inputs_of(job, store), folder)
             crashes = line_coverage.crashes_of(job, stored)
-            failing, more_died = line_coverage.trace_crashes(job, crashes, folder)
-            crash_ids.update(crash.id for crash in crashes)
+            failing, more_died = line_coverage.trace_crashes(job, store, crashes, folder)
+            # A failing input of this job may belong to a crash whose example another job found.
+            subject = job.selected.found.name, job.package
+            related = (it for it in stored if (it.target, it.package) == subject)
+            crash_ids.update(crash.id for crash in (*crashes, *related))
             inputs, lost = inputs + done + failing, lost + died + more_died
-            of_crashes = f", {failing:,} of them from crashes" if failing else ""
+            of_crashes = f", {failing:,} of them failing" if failing else ""
             click.echo(f"{short_form(job.name)}: {done + failing:,} inputs{of_crashes}", err=True)
         report = line_coverage.report(folders, pages, lcov)
     if not inputs:

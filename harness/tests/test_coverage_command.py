@@ -139,3 +139,24 @@ def test_blockers_leave_out_the_paths_of_crashes(tmp_path: pathlib.Path) -> None
 def test_an_unwritable_lcov_file_is_a_usage_error(tmp_path: pathlib.Path) -> None:
     done = _farm(tmp_path, b"A").fuzz("coverage", "halves", "--lcov", str(tmp_path))
     assert (done.code, "choose another path with --lcov" in done.line) == (2, True)
+
+
+TWO_WAYS = """
+def parse(data: bytes):
+    divisor = 1
+    if data[:1] == b"a":
+        divisor = 0
+    elif data[:1] == b"b":
+        divisor -= 1
+    return 1 // divisor
+"""
+
+
+def test_no_way_to_a_crash_is_a_blocker(tmp_path: pathlib.Path) -> None:
+    """Both inputs give one crash, which stores only one of them."""
+    (tmp_path / "ways.py").write_text(TWO_WAYS)
+    farm = Farm(tmp_path / "home", tmp_path)
+    farm.fuzz("run", "ways:parse", "--executions", "5000", "--seed", "1", "--jobs", "1")
+    record = json.loads(farm.fuzz("coverage", "ways:parse", "--json").stdout)
+    assert len(list(farm.home.glob("crashes/crash-*"))) == 1
+    assert (record["blockers"], record["total"]["lines"]) == ([], 7)

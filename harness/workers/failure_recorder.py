@@ -14,6 +14,7 @@ from fuzzfarm.harness.failures.fingerprint import fingerprint
 from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.messages import Blocked, Sighting
 from fuzzfarm.harness.workers import confinement, leaks, servers
+from fuzzfarm.harness.workers.failing_inputs import FailingInputs
 from fuzzfarm.harness.workers.failure_paths import MAX_PATHS, path_of
 from fuzzfarm.targets.toolkit import input_sequences
 
@@ -48,6 +49,7 @@ class Keeper:
         self._channel = channel
         self._folder = folder
         self._own = own
+        self._failing = FailingInputs(folder)
         self._fingerprint_of: dict[object, str] = {}
         self._smallest: dict[str, int] = {}
         self._reports: dict[str, int] = {}
@@ -66,6 +68,7 @@ class Keeper:
         self.latest = None
         if self.is_blocked(error):
             return None
+        self._failing.offer(data)
         try:
             return self._keep(error, data)
         finally:
