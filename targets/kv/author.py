@@ -11,6 +11,7 @@ from fuzzfarm.targets.kv import dialog, repertoire, values
 from fuzzfarm.targets.kv.arguments import Stream, Writer
 from fuzzfarm.targets.kv.commands import Command
 from fuzzfarm.targets.kv.dialog import Send, Step, Wait
+from fuzzfarm.targets.kv.known import commands_of
 from fuzzfarm.targets.kv.repertoire import LEAST, Repertoire
 from fuzzfarm.targets.kv.stocks import Lines, stock
 from fuzzfarm.targets.toolkit.drawing import Draw, from_random, some
@@ -53,6 +54,8 @@ GROUPED: Final = 0.8
 """The share of filled streams that get a consumer group, which random commands rarely set up."""
 EXPIRING: Final = 0.7
 """The share of short-lived values that are left to expire and are then used by another command."""
+REDRAWS: Final = 4
+"""The number of attempts to generate arguments that are unlikely to show a known difference."""
 
 
 class Author:
@@ -97,8 +100,14 @@ class Author:
     def say(self, command: Command, theme: str, speaker: int = 1, key: bytes = b"") -> None:
         """Append a command. If it sets a short expiry, often add a wait and another command."""
         draw = self._draw
-        writer = Writer(draw, self._known, command, lambda: key or self._key(theme), self._stream)
-        words = tuple(writer.words())
+        keys, last = lambda: key or self._key(theme), self._stream.last
+        for _ in range(REDRAWS):
+            self._stream.last = last
+            writer = Writer(draw, self._known, command, keys, self._stream)
+            words = tuple(writer.words())
+            risk = self._known.known.risk(command.name, words)
+            if not risk or not draw.chance(risk):
+                break
         self.steps.append(Send(words, speaker))
         touched = [word for word in words if word in values.NAMES]
         if writer.short_ms and touched and not key and draw.chance(EXPIRING):
@@ -199,9 +208,13 @@ def piece(draw: Draw) -> bytes:
 
 
 def change(data: bytes, max_size: int, rng: random.Random) -> bytes:
-    """Return a new sequence, a line-level mutation of `data`, or a prefix of it with new
-    commands."""
-    draw = from_random(rng)
+    """Return a new sequence, a line-level mutation of `data`, or a prefix of it with new commands.
+
+    An input that has shown a new difference after a known one comes first.
+    """
+    if waiting := repertoire.current().known.waiting:
+        return waiting.popleft()[:max_size]
+    draw, data = from_random(rng), commands_of(data)
     steps = dialog.parse(data)
     named = {word for step in steps if isinstance(step, Send) for word in step.words[1:3]}
     themes = [theme for theme in THEMES if named.intersection(values.KEYS[theme])]

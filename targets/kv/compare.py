@@ -73,7 +73,7 @@ def named(reply: Reply) -> frozenset[bytes]:
     `lag`."""
     if not isinstance(reply, list):
         return frozenset()
-    own = {name for name in reply[::2] if isinstance(name, bytes)} if _is_record(reply) else set()
+    own = {name for name in reply[::2] if isinstance(name, bytes)} if is_record(reply) else set()
     return frozenset(own).union(*map(named, reply))
 
 
@@ -104,7 +104,7 @@ def _of_lists(mine: list[Reply], theirs: list[Reply], terms: Terms) -> str:
     elif terms.unordered:
         mine, theirs = sorted(mine, key=repr), sorted(theirs, key=repr)
     inner = dataclasses.replace(terms, unordered=False, pairs=False)
-    record = _is_record(theirs)
+    record = is_record(theirs)
     for place, (one, other) in enumerate(zip(mine, theirs, strict=True)):
         found = difference(one, other, inner)
         before = theirs[place - 1]
@@ -121,7 +121,7 @@ def _by_name(pairs: list[Reply]) -> list[Reply]:
     return [part for pair in found for part in pair]
 
 
-def _is_record(items: list[Reply]) -> bool:
+def is_record(items: list[Reply]) -> bool:
     """Return whether a list looks like alternating field names and values."""
     return len(items) > 2 and all(
         isinstance(name, bytes) and len(name) > 2 and name.replace(b"-", b"").isalpha()

@@ -8,6 +8,7 @@ r"""The input format of `agree`: a command sequence with one step per line, in `
 
 `~ 8` waits for 8 ms. `2:` selects the second connection; the default is the first. `now+500ms` and
 `now-2s` become Unix times. Any bytes are a valid input, and lines without a step are ignored.
+The module `known` describes lines that begin with `#known`.
 """
 
 from __future__ import annotations

@@ -12,6 +12,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Final
 
 from fuzzfarm.targets.kv.commands import Argument, Command, command_of
+from fuzzfarm.targets.kv.known import Known
 
 LEAST: Final = 0.1
 """The lowest probability with which a chosen command is kept."""
@@ -32,8 +33,7 @@ class Repertoire:
     """The names of the commands that the subject has rejected as unknown."""
     told: collections.Counter[str] = dataclasses.field(default_factory=collections.Counter)
     """For each command name, the number of inputs that failed at that command."""
-    confirmed: collections.Counter[str] = dataclasses.field(default_factory=collections.Counter)
-    """For each name of a difference, the number of inputs that reproduced it."""
+    known: Known = dataclasses.field(default_factory=Known)
     _groups: dict[str, tuple[Command, ...]] = dataclasses.field(default_factory=dict)
     _options: dict[str, dict[bytes, bool]] = dataclasses.field(default_factory=dict)
 
@@ -87,11 +87,12 @@ class Repertoire:
         """Return the weight of a command as the last step of an input.
 
         Bugs are more likely in commands with many options, and in commands that have already
-        failed.
+        failed, unless they mostly show a known difference.
         """
         optional = sum(one.optional and not one.token for one in command.arguments)
         weight = 1 + 2 * min(len(self.options(command)) + optional, 3)
-        return 2 * weight if 0 < self.told[command.name] < EXHAUSTED else weight
+        weight *= 2 if 0 < self.told[command.name] < EXHAUSTED else 1
+        return max(round(weight * (1 - self.known.risk(command.name))), 1)
 
     def interest(self, name: str) -> float:
         """Return the probability of keeping a chosen command in the middle of an input.
