@@ -12,13 +12,13 @@ import re
 from collections.abc import Callable, Sequence
 from typing import Final, TypeVar
 
-from fuzzfarm.targets.sql import groupings, phrases
+from fuzzfarm.targets.sql import dialects, groupings, phrases
 from fuzzfarm.targets.sql.implementation import MAX_CHOICES, SEPARATOR, divide, write
 from fuzzfarm.targets.sql.linear import MARKED
 from fuzzfarm.targets.sql.queries import condition, expression, query
 from fuzzfarm.targets.sql.scan import is_plain, scan
 from fuzzfarm.targets.sql.statements import routine, script
-from fuzzfarm.targets.toolkit import drawing, vocabulary
+from fuzzfarm.targets.toolkit import drawing, swarm, vocabulary
 from fuzzfarm.targets.toolkit.drawing import Draw
 from fuzzfarm.targets.toolkit.grammar import Grammar
 
@@ -35,6 +35,8 @@ These depths exceed the lowered recursion limit (see `room`), but are still affo
 takes cubic time.
 """
 _WILD: Final = re.compile(r"[:%?]|\b(?:DECLARE|DELIMITER|GO|END)\Z|--\Z|\*/\Z|-- a\Z")
+_VENDORS: Final = ("postgres", "mysql", "tsql", "sqlite")
+"""The dialects whose documented clauses are generated. Each grammar takes time to load."""
 T = TypeVar("T")
 _SOUP: Final = (
     *(
@@ -94,13 +96,18 @@ def build(draw: Draw) -> bytes:
     if draw.chance(0.2):
         number = groupings.OPERATION if draw.chance(0.7) else draw.integer(0, 255)
         return write(groupings.write(draw), bytes((number,)) + draw.binary(0, 8))
-    if draw.chance(0.4):
+    is_tame = draw.chance(0.4)
+    if is_tame and draw.chance(0.25):
+        rules = dialects.grammar(draw.choice(_VENDORS))
+        text = rules.write_rare(draw, budget=draw.choice((4, 8, 16)))
+        return write(text, draw.choice((b"\0", _operation(draw))) + _options(draw))
+    if is_tame:
         text = draw.choice((script, script, routine, _spiced))(_Tame(draw))
     else:
         text = draw.choice(
             (script, _soup, _repeated, _nested, _nested, query, _spiced, _run, _run)
         )(draw)
-    return write(text, _operation(draw) + draw.binary(0, 8) if draw.chance(0.85) else b"")
+    return write(text, _operation(draw) + _options(draw) if draw.chance(0.85) else b"")
 
 
 def build_brief(draw: Draw) -> bytes:
@@ -133,6 +140,8 @@ def mutate(data: bytes, max_size: int, random: randomness.Random) -> bytes:
     if not data or draw.chance(0.25):
         return build(draw)[:max_size]
     body, choices = divide(data)
+    if draw.chance(0.1):  # the same text with other options of the first operation
+        return _joined(body, b"\0" + _options(draw), max_size)
     if draw.chance(0.25):
         choices = _other_choices(choices, draw)
         if draw.chance(0.5):
@@ -205,6 +214,16 @@ def _spiced(draw: Draw) -> str:
 def _operation(draw: Draw) -> bytes:
     """Generate the byte that selects an operation. The first operation does most and is favored."""
     return b"\0" if draw.chance(0.25) else draw.binary(1, 1)
+
+
+def _options(draw: Draw) -> bytes:
+    """Generate option bytes, which mostly turn on few options and give them their first values.
+
+    With half of all options on, one of them would be invalid or override another most of the time.
+    """
+    if draw.chance(0.3):
+        return draw.binary(0, 8)
+    return swarm.flags(draw, 16) + bytes(draw.integer(0, 2) for _ in range(4))
 
 
 def _times(draw: Draw) -> int:

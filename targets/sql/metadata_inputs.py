@@ -30,7 +30,8 @@ def build(draw: Draw) -> bytes:
         change = draw.choice(CHANGES)
         return write(change(text, draw), bytes((draw.integer(0, 3), *_rest(draw))))
     rules = grammar(draw.choice(NAMES))
-    text = rules.write(draw, budget=draw.choice((4, 8, 16, 30)))
+    budget = draw.choice((4, 8, 16, 30))
+    text = rules.write_rare(draw, budget) if draw.chance(0.4) else rules.write(draw, budget=budget)
     if draw.chance(0.5):
         query = rules.write(draw, "select", budget=draw.choice((2, 6, 12)))
         text = f"{rules.write(draw, 'with', budget=draw.choice((4, 10)))} {query}"
@@ -42,8 +43,8 @@ def build(draw: Draw) -> bytes:
     return write(text, bytes((draw.integer(0, 3), *_rest(draw))))
 
 
-def _rest(draw: Draw) -> tuple[int, int]:
-    return draw.integer(0, 63), draw.integer(0, 63)
+def _rest(draw: Draw) -> list[int]:
+    return [draw.integer(0, 63) for _ in range(draw.integer(2, 6))]
 
 
 def mutate(data: bytes, max_size: int, random: randomness.Random) -> bytes:

@@ -100,11 +100,48 @@ class Productions:
 
         If `through` is given, the statement reaches that alternative by the shortest derivation.
         """
+        return _Writer(self, draw, budget, self._heights, self._way(through)).text(rule)
+
+    def write_rare(self, draw: Draw, budget: int) -> str:
+        """Generate a statement with a part that is chosen evenly from all that may be left out.
+
+        A random derivation seldom reaches a clause that lies behind many decisions. Half of the
+        statements also have a second part from nearby, so that the options of a clause meet.
+        """
+        first = draw.choice(self._parts)
+        way = self._way(first)
+        if draw.chance(0.5):
+            around = first
+            for _ in range(draw.integer(2, 7)):
+                around = self._above.get(id(around), around)
+            way |= self._way(draw.choice(self._parts_below.get(id(around)) or (first,)))
+        return _Writer(self, draw, budget, self._heights, way).text(START)
+
+    def _way(self, node: Node | None) -> set[int]:
+        """Return the nodes of the shortest derivation that reaches a node."""
         way: set[int] = set()
-        while through is not None:
-            way.add(id(through))
-            through = self._above.get(id(through))
-        return _Writer(self, draw, budget, self._heights, way).text(rule)
+        while node is not None:
+            way.add(id(node))
+            node = self._above.get(id(node))
+        return way
+
+    @functools.cached_property
+    def _parts(self) -> tuple[Node, ...]:
+        """The reachable alternatives, optional parts and repeated parts."""
+        found: list[Node] = []
+        waiting = list(self.rules.values())
+        for node in waiting:
+            waiting += node.items
+            found += node.items if node.kind in ("choice", "optional", "many") else ()
+        return tuple(node for node in found if id(node) in self._above)
+
+    @functools.cached_property
+    def _parts_below(self) -> dict[int, list[Node]]:
+        found: dict[int, list[Node]] = {}
+        for part in self._parts:
+            for above in self._way(part):
+                found.setdefault(above, []).append(part)
+        return found
 
     @functools.cached_property
     def _heights(self) -> dict[int, int]:

@@ -144,14 +144,23 @@ class _Metadata:
         return None
 
     def order(self, text: str, choices: Choices) -> str | None:
-        """Check that an attribute's value does not depend on which attribute was read before."""
+        """Check that an attribute's value does not depend on which attributes were read before."""
         name = choices.choice(COMPARED)
-        before = choices.choice(COMPARED)
-        if name not in self._names or before not in self._names:
-            return None
+        earlier = [choices.choice(COMPARED)]
+        self._require_independent(text, name, earlier)
+        while choices.left:
+            earlier.append(choices.choice(self._names))
+        if len(earlier) > 1:
+            self._require_independent(text, name, earlier)
+        return None
+
+    def _require_independent(self, text: str, name: str, earlier: list[str]) -> None:
+        if not {name, *earlier} <= {*self._names}:
+            return
         alone = _plain(self._ask(self._make(text), name))
         parser = self._make(text)
-        self._ask(parser, before)
+        for before in earlier:
+            self._ask(parser, before)
         after = _plain(self._ask(parser, name))
         if alone != after and _is_known(text):
             # An error that is raised only once affects every pair of attributes, but is one bug.
@@ -161,11 +170,10 @@ class _Metadata:
             )
             raise reworded(
                 f"order: {told}",
-                f"{name} is read after {before} for {text!r}",
+                f"{name} is read after {', '.join(earlier)} for {text!r}",
                 expected=alone,
                 actual=after,
             )
-        return None
 
     def _require_same(self, text: str, other: str, names: dict[str, str], how: str) -> None:
         before = self._answers(text, COMPARED)

@@ -10,7 +10,7 @@ from typing import Final
 from fuzzfarm.targets.sql.dialects import DIALECTS, grammar
 from fuzzfarm.targets.sql.implementation import SEPARATOR, divide
 from fuzzfarm.targets.sql.productions import Productions
-from fuzzfarm.targets.toolkit import drawing
+from fuzzfarm.targets.toolkit import drawing, swarm
 from fuzzfarm.targets.toolkit.drawing import Draw
 from fuzzfarm.targets.toolkit.grammar import Grammar
 
@@ -51,9 +51,11 @@ def build(draw: Draw) -> bytes:
     """Generate a statement of a random dialect, sometimes with a comment or a syntax error."""
     number = _dialect(draw)
     rules = grammar(DIALECTS[number])
-    # Half of the statements use a dialect-specific alternative, and each is equally likely.
-    through = draw.choice(rules.special) if draw.chance(0.5) else None
-    text = rules.write(draw, budget=draw.choice((6, 8, 12, 20, 40)), through=through)
+    if draw.chance(0.3):
+        text = rules.write_rare(draw, budget=draw.choice((4, 8, 12, 20)))
+    else:  # most others use a dialect-specific alternative, and each is equally likely
+        through = draw.choice(rules.special) if draw.chance(0.6) else None
+        text = rules.write(draw, budget=draw.choice((6, 8, 12, 20, 40)), through=through)
     if draw.chance(0.15):
         text = commented(text, draw)
     if draw.chance(0.15):
@@ -98,6 +100,8 @@ def _dialect(draw: Draw) -> int:
 
 def _input(text: str, number: int, draw: Draw) -> bytes:
     choices = bytes((draw.choice(OPERATIONS), number, draw.integer(0, 255), 0))
+    if draw.chance(0.3):
+        choices += swarm.flags(draw, 8)
     return text.encode("utf-8", "replace") + SEPARATOR + choices
 
 

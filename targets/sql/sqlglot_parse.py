@@ -15,6 +15,7 @@ import unicodedata
 from collections.abc import Mapping
 from typing import Any, Final
 
+from fuzzfarm.targets.sql import sqlglot_layout
 from fuzzfarm.targets.sql.dialects import BACKSLASHES, DIALECTS, grammar
 from fuzzfarm.targets.sql.implementation import Choices, Implementation, Operation
 from fuzzfarm.targets.sql.productions import Match
@@ -118,6 +119,7 @@ class RoundTrip:
             return None
         problem = self._problem(text, trees, written, name, way)
         if problem is None:
+            sqlglot_layout.require_same(sqlglot, text, (name, name), sqlglot_layout.drawn(choices))
             return None
         match = grammar(name).match(text)
         if match is not None:
@@ -235,6 +237,7 @@ class Transpile:
                 expected=before,
                 actual=after,
             )
+        sqlglot_layout.require_same(sqlglot, text, (source, target), sqlglot_layout.drawn(choices))
         return None
 
 
