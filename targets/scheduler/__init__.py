@@ -101,6 +101,13 @@ TARGET = Target(
             subjects=("croniter",),
             weight=0.5,
         ),
+        "calls": Property(
+            strategy=f"{ME}.cron.calls:strategy",
+            check=f"{ME}.cron.calls:check",
+            summary="after any sequence of calls, an iterator answers like a new one at its time",
+            subjects=("croniter",),
+            weight=0.75,
+        ),
         "triggers": Property(
             strategy=f"{ME}.cron.triggers:strategy",
             check=f"{ME}.cron.triggers:check",

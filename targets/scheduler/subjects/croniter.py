@@ -39,7 +39,7 @@ def subject() -> Cron:
     """Return the subject for the installed release of croniter."""
     import croniter
 
-    adapter = _Adapter(croniter)
+    adapter = Adapter(croniter)
     return Cron(
         name="croniter",
         dialect=dialect(adapter.release),
@@ -106,7 +106,7 @@ def error_of(package: Any, name: str, otherwise: type[Exception]) -> type[Except
     return found
 
 
-class _Adapter:
+class Adapter:
     """A wrapper that uses the parameters, errors and time zones that the installed release has."""
 
     def __init__(self, package: Any) -> None:
