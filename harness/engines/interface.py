@@ -116,6 +116,8 @@ class Capabilities(NamedTuple):
 
     The worker then confirms and shrinks its failures itself, and one passing replay proves nothing.
     """
+    shrinks_failures: bool = False
+    """Whether a worker shrinks failures while it fuzzes, which it can skip for stored crashes."""
     tests_project: bool = False
     """Whether all of the user's project is under test. The subject's argument then names tests."""
     memory_limit: Literal["address-space", "resident", "engine"] = "address-space"

@@ -62,7 +62,7 @@ class Spec:
     """The call paths of the hangs for which earlier workers of the job have waited a full
     timeout."""
     known_failures: tuple[str, ...] = ()
-    """The fingerprints of stored crashes, which a worker that repeats trials need not shrink."""
+    """The fingerprints of stored crashes, which a worker need not shrink again."""
     budget_s: float = 0.0
     """The time budget of the whole run."""
     inputs: tuple[str, ...] = ()

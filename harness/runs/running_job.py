@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 
 from fuzzfarm.harness.early_start import ROOT
 from fuzzfarm.harness.failures.exit_cause import EXTERNAL, cause_of
+from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.fork_servers import Stock, subject_of
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.worker import Worker, starved_s
@@ -181,7 +182,11 @@ class Running:
         self.worker = Worker(job.engine.fuzz(job.setting), spec, begin=stock.begin(job))
 
     def _known_failures(self) -> tuple[str, ...]:
-        if not self.job.engine.capabilities.repeats_trials:
+        able, home = self.job.engine.capabilities, self.job.home
+        # A deterministic run must not depend on what earlier runs have stored.
+        may_skip = able.shrinks_failures and not self._options.steady
+        has_crashes = may_skip and home and any(Home(home).crashes.glob("crash-*"))
+        if not (able.repeats_trials or has_crashes):
             return ()
         from fuzzfarm.harness.runs import rechecks  # the crash store would delay other workers
 

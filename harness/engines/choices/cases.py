@@ -11,7 +11,7 @@ import contextlib
 import functools
 import inspect
 import sys
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Sequence, Sized
 from typing import Any, Final
 
 import hypothesis.core
@@ -38,14 +38,18 @@ class Steps(collections.defaultdict[str, float]):
     """A replacement for Hypothesis's table of time per rule that also records the rules in
     order."""
 
-    def __init__(self) -> None:
+    def __init__(self, picks: Sized = ()) -> None:
         super().__init__(float)
+        self._picks = picks
         self.order: list[str] = []
+        self.ends: list[int] = []
+        """The length that `picks` had after each step."""
 
     def __setitem__(self, key: str, value: float) -> None:
         super().__setitem__(key, value)
         if key.startswith(_STEP):
             self.order.append(key.removeprefix(_STEP))
+            self.ends.append(len(self._picks))
 
 
 class Case:
@@ -92,8 +96,13 @@ class Case:
         """
         data = ConjectureData.for_choices(choices)
         outliner = Outliner(data)
+
+        def report(line: object) -> None:
+            if not getattr(data.hypothesis_runner, "notes_its_steps", False):
+                emit(line)
+
         try:
-            with with_reporter(emit):
+            with with_reporter(report):
                 self._once(data, is_final=True, **self._printing)
         finally:
             # An error in building the outline must not hide the failure. The subject may have used

@@ -42,7 +42,7 @@ ENGINE = Engine(
     minimize=MINIMIZE,
     digest=subject_digest,
     inputs=InputFormat("choices"),
-    capabilities=Capabilities(execution_cost=COST),
+    capabilities=Capabilities(execution_cost=COST, shrinks_failures=True),
     forking=Forking(WORKER, f"{_PACKAGE}.loaders:load_test"),
     rejects=_rejects,
     not_exportable="a Hypothesis test case",
@@ -54,7 +54,7 @@ STRATEGY = Engine(
     replay=REPLAY,
     minimize=MINIMIZE,
     digest=subject_digest,
-    capabilities=Capabilities(execution_cost=COST),
+    capabilities=Capabilities(execution_cost=COST, shrinks_failures=True),
     forking=Forking(WORKER),
     not_exportable="",
 )
@@ -66,7 +66,9 @@ PYTEST = Engine(
     minimize=MINIMIZE,
     digest=project_digest,
     inputs=InputFormat("choices", _test_name),
-    capabilities=Capabilities(tests_project=True, execution_cost=COST, stop_s=TEAR_DOWN_S),
+    capabilities=Capabilities(
+        tests_project=True, execution_cost=COST, shrinks_failures=True, stop_s=TEAR_DOWN_S
+    ),
     forking=Forking(WORKER, f"{_PACKAGE}.loaders:load_suite"),
     not_exportable="a Hypothesis test case",
 )

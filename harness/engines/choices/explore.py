@@ -10,12 +10,14 @@ from typing import TYPE_CHECKING, Any, Final
 from fuzzfarm.harness.engines.choices.cases import Case, Steps
 from fuzzfarm.harness.engines.choices.feedback import Feature, Feedback, Operands, server_branches
 from fuzzfarm.harness.engines.choices.internals import ConjectureData, Status
+from fuzzfarm.harness.engines.choices.known_failures import KnownFailures
 from fuzzfarm.harness.engines.choices.mutate import Mutator
 from fuzzfarm.harness.engines.choices.pool import Entry, Pool
-from fuzzfarm.harness.engines.choices.provider import Guided, Recorder
+from fuzzfarm.harness.engines.choices.provider import Bias, Guided, Recorder
+from fuzzfarm.harness.engines.choices.sequences import Sequences
 from fuzzfarm.harness.engines.choices.states import States
 from fuzzfarm.harness.engines.choices.trees import Token, Value, tree_of
-from fuzzfarm.harness.workers import detectors, leaks, server_guidance
+from fuzzfarm.harness.workers import detectors, leaks, server_guidance, servers
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.injection.steering import Steering
@@ -33,6 +35,13 @@ this in its first minute.
 """
 FRESH_EARLY: Final = 0.9
 """The value that replaces `FRESH` during the first `EARLY` test cases."""
+STALE: Final = 150
+"""The number of test cases without a new feature after which a state machine's pool is stale."""
+FRESH_STALE: Final = 0.6
+"""The value that replaces `FRESH` while the pool is stale.
+
+Long random test cases try many more orders of steps than the short ones in the pool do.
+"""
 _EACH: Final = 10
 """The fixed overhead of a test case, expressed as a number of choices."""
 ONWARD: Final = 0.1
@@ -50,6 +59,10 @@ _LATEST: Final = 20
 STOP: Final = 0.15
 """The probability that a state machine stops after each step beyond those of the mutated test
 case."""
+NARROW: Final = 0.5
+"""The share of a state machine's test cases in which each strategy keeps to a few values."""
+NARROW_OTHERS: Final = 0.1
+"""The value that replaces `NARROW` for other tests."""
 _KEPT_OPERANDS: Final = 200
 MAX_EVENTS: Final = 1000
 """The maximum number of distinct events that count as features.
@@ -87,8 +100,8 @@ class Rarity:
 class Explorer:
     """The state of the fuzzing loop for one test.
 
-    `keep` is called with each failure and its choices. `recorder` is called before each execution,
-    and returns the `Recorder` that writes down its choices.
+    `keep` is called with each failure and its choices, and may return its fingerprint. `recorder`
+    is called before each execution, and returns the `Recorder` that writes down its choices.
     """
 
     def __init__(
@@ -96,7 +109,7 @@ class Explorer:
         case: Case,
         feedback: Feedback,
         rng: random.Random,
-        keep: Callable[[BaseException, ConjectureData], None],
+        keep: Callable[[BaseException, ConjectureData], str | None],
         *,
         words: Sequence[Value] = (),
         recorder: Callable[[], Recorder | None] = lambda: None,
@@ -114,6 +127,16 @@ class Explorer:
         """The test. It may be replaced by the same test with other arguments."""
         self.fresh_share = FRESH
         """The share of the effort that goes into fully random test cases."""
+        self.known = KnownFailures()
+        self._repeated = False
+        """Whether the latest execution ended in a known failure."""
+        self._is_worth_mutating = False
+        """Whether the latest execution failed in a way that is cheap to repeat."""
+        self._rules = len(case.rules)
+        self._latest_new = 0
+        """The number of the latest execution with a new feature."""
+        self._is_stale = False
+        self._sequences = Sequences()
         self._early = EARLY if case.rules else 0
         self._feedback = feedback
         self._rng = rng
@@ -139,6 +162,10 @@ class Explorer:
         if detectors.current is not None and self._probe(detectors.current.steering):
             return None
         share = self.fresh_share if self.executions > self._early else FRESH_EARLY
+        is_stale = bool(self._rules) and self.executions > self._latest_new + STALE
+        if is_stale != self._is_stale:  # the shares of the past must not carry over
+            self._is_stale, self._spent, self._fresh = is_stale, 0, 0
+        share = max(share, FRESH_STALE) if is_stale else share
         if not len(self.pool) or self._fresh < share * self._spent:
             found = self.attempt(())
             self._fresh += _EACH + len(self._data.nodes)
@@ -146,6 +173,8 @@ class Explorer:
         entry = self.pool.pick()
         found = self.attempt(self._mutator.mutate(entry))
         self._mutator.learn(self._new)
+        entry.mutants += 1
+        entry.repeats += self._repeated
         chance, repair = self._rng.random(), REPAIR_SUM if self._ends_at_a_sum() else REPAIR
         if found is None and (chance < ONWARD or (chance < repair and self._lost(entry))):
             self._data.freeze()
@@ -159,7 +188,7 @@ class Explorer:
         choices = steering.probe(lambda: self._data.choices, self._rng.getrandbits(32))
         if choices is not None:
             with steering.probing():
-                self._run(ConjectureData.for_choices(choices, observer=self._recorder()))
+                self._run(ConjectureData.for_choices(choices, observer=self._recorder()), Steps())
         return choices is not None
 
     def _ends_at_a_sum(self) -> bool:
@@ -183,20 +212,28 @@ class Explorer:
         """
         if leaks.watch is not None:
             leaks.watch.before_execution()
+        is_narrow = self._rng.random() < (NARROW if self._rules else NARROW_OTHERS)
+        bias = Bias(is_narrow, self._rules, self.known.avoided)
         data = self._data = ConjectureData(
             random=self._rng,
             provider=Guided,
-            provider_kw={"tokens": tokens, "stop": STOP if tokens else 0.0},
+            provider_kw={"tokens": tokens, "stop": STOP if tokens else 0.0, "bias": bias},
             observer=self._recorder(),
         )
-        return self._judge(data, *self._run(data))
+        steps = Steps(bias.picks)
+        status, features = self._run(data, steps)
+        if steps.order:
+            features.update(self._sequences.features(steps.order, steps.ends, bias.picks))
+        if self.known.repeats:
+            self.known.learn(bias.picks, repeated=self._repeated)
+        return self._judge(data, status, features)
 
     def replay(self, choices: Sequence[Any]) -> ConjectureData | None:
         """Run stored choices unchanged, and return as `step` does."""
         if leaks.watch is not None:
             leaks.watch.before_execution()
         data = ConjectureData.for_choices(choices, observer=self._recorder())
-        return self._judge(data, *self._run(data))
+        return self._judge(data, *self._run(data, Steps()))
 
     def execute(self, data: ConjectureData) -> Status:
         """Run a test case without adding it to the pool, and return its status.
@@ -212,18 +249,20 @@ class Explorer:
                     recorder.note(choice)
         return self.case.execute(data)
 
-    def _run(self, data: ConjectureData) -> tuple[Status, set[Feature]]:
+    def _run(self, data: ConjectureData, steps: Steps) -> tuple[Status, set[Feature]]:
         """Run a test case, and return its status and its features."""
-        steps = data._stateful_run_times = Steps()
+        data._stateful_run_times = steps
         self._feedback.begin()
         self.executions += 1
-        self.failed = False
+        self.failed = self._repeated = self._is_worth_mutating = False
         if self._guide is not None:
             self._guide.begin()
         try:
             status = self.case.execute(data)
         except BaseException as error:  # every exception from the test is a finding
-            self._keep(error, data)
+            mark = self._keep(error, data)
+            self._repeated = mark is not None and self.known.is_repeat(mark)
+            self._is_worth_mutating = mark is not None and _is_cheap(error)
             self.failed = True
             status = Status.INTERESTING
         self.valid = self.valid or status in (Status.VALID, Status.INTERESTING)
@@ -262,11 +301,15 @@ class Explorer:
         if self.sample:
             self.sample = False
             self.rarity.add(features)
-        if status not in (Status.VALID, Status.INVALID) or self._is_slow:
+        # A failing test case stays in the pool, though not in the corpus, until one that passes has
+        # its features. Otherwise the code on the way to a bug would never be explored.
+        is_usable = status in (Status.VALID, Status.INVALID) or self._is_worth_mutating
+        if not is_usable or self._is_slow:
             return None
-        size = (status is Status.INVALID, len(data.nodes), data.length)
+        size = (status is not Status.VALID, len(data.nodes), data.length)
         won, fresh = pool.gains(features, apart, size)
-        self._new = fresh
+        self._new = fresh and not self._repeated
+        self._latest_new = self.executions if fresh else self._latest_new
         if not won:
             return None
         operands = dict.fromkeys(itertools.islice(self._feedback.operands, 10 * _KEPT_OPERANDS))
@@ -276,7 +319,8 @@ class Explorer:
         if not tree.values:
             return None
         reached = frozenset(goal for goal, far in apart.items() if far == 0 and type(goal) is int)
-        pool.add(Entry(tree, size, tuple(operands)[:_KEPT_OPERANDS], reached), won)
+        kept = tuple(operands)[:_KEPT_OPERANDS]
+        pool.add(Entry(tree, size, kept, reached, has_failed=self.failed), won)
         return data if fresh and status is Status.VALID else None
 
     def _server_operands(self, data: ConjectureData) -> list[Operands]:
@@ -286,6 +330,12 @@ class Explorer:
         texts = (it.encode(errors="replace") if type(it) is str else it for it in data.choices)
         joined = b"".join(it for it in texts if type(it) is bytes)
         return [*self._guide.replacements(joined)[: _KEPT_OPERANDS // 2]]
+
+
+def _is_cheap(error: BaseException) -> bool:
+    """Return whether a failure costs neither a timeout, nor much memory, nor a server's restart."""
+    is_costly = isinstance(error, MemoryError | RecursionError) or servers.is_failure(error)
+    return isinstance(error, Exception) and not is_costly
 
 
 def _bucket(value: float) -> int:

@@ -24,6 +24,8 @@ _LENGTH: Final = 0.1
 """The probability of treating compared integers as the lengths of strings."""
 _STOP: Final = 3
 """The number of tokens in a span that only marks the end of a sequence."""
+_FEW: Final = 32
+"""The size of an integer range up to which it may stand for the values of an option."""
 Frame = tuple[list[Token], list[Token]]
 """The tokens before and after an inner span, within an enclosing span."""
 _OF_VALUES: Final = {"compared": 25.0, "values": 20.0, "words_in": 12.0, "blend": 4.0}
@@ -38,6 +40,7 @@ _OF_SPANS: Final = {
     "cross": 3.0,
     "nest": 8.0,
     "hoist": 3.0,
+    "options": 5.0,
 }
 """The default weights of the mutation operators, as tuned with `fuzz bench choices`."""
 _WAYS: Final = {**_OF_VALUES, **_OF_SPANS}
@@ -196,6 +199,17 @@ class Mutator:
             return None
         donor = rng.choice(alike)
         tokens[at] = text[: gap(len(text), rng)] + donor[rng.randrange(len(donor)) :]
+        return tokens
+
+    def _options(self, entry: Entry, tokens: list[Token]) -> list[Token] | None:
+        """Redraw many flags and small choices at once, to combine rare data with other options."""
+        options = [at for at in entry.tree.values if _is_option(entry.tree.nodes[at])]
+        if len(options) < 2:
+            return None
+        # Options tend to be drawn together, before or after the data.
+        count = self._rng.randint(2, min(len(options), 12))
+        for at in self._rng.choice((options[:count], options[-count:])):
+            tokens[at] = None
         return tokens
 
     # Operators on spans
@@ -360,6 +374,17 @@ class Yields:
             self.weights[name] = usual * min(max(share / mean, 1 / _MOST), _MOST)
             self._tried[name] /= 2
             self._fresh[name] /= 2
+
+
+def _is_option(node: Any) -> bool:
+    """Return whether a choice is a flag or selects one of a few values."""
+    if node.type == "boolean":
+        return bool(node.constraints["p"] == 0.5)
+    return (
+        node.type == "integer"
+        and node.constraints["min_value"] == 0
+        and (node.constraints["max_value"] or _FEW) < _FEW
+    )
 
 
 def _siblings(entry: Entry, span: Span) -> list[Span]:

@@ -10,6 +10,7 @@ from collections.abc import Iterable, Mapping
 from typing import Final
 
 from fuzzfarm.harness.engines.choices.feedback import Feature, Goal, Operands, branch_of, is_again
+from fuzzfarm.harness.engines.choices.sequences import Run
 from fuzzfarm.harness.engines.choices.states import Fact
 from fuzzfarm.harness.engines.choices.trees import Tree
 
@@ -35,6 +36,8 @@ Size matters because a long string is only one choice.
 """
 _UNFIT = 0.3
 """The weight of a test case that the test rejects, relative to one that it accepts."""
+_RUNS = 0.2
+"""The weight of all runs of rules together, relative to that of all other features."""
 
 Size = tuple[bool, int, int]
 """A sort key in which smaller is better: whether the test rejects the test case, its number of
@@ -66,12 +69,17 @@ class Entry:
 
     None means that none has been used.
     """
+    has_failed: bool = False
+    """Whether the test fails on it. Such an entry is not in the corpus."""
+    mutants: int = 0
+    repeats: int = 0
+    """The number of its mutants that only repeated a known failure."""
 
 
-_WEIGHTS: Final[dict[type, float]] = {Near: 2.0, Fact: 0.2}
+_WEIGHTS: Final[dict[type, float]] = {Near: 2.0, Fact: 0.2, Run: 0.01}
 """The weight of other kinds of feature, relative to a branch that was seen equally often.
 
-Facts weigh little because there may be many.
+Facts and runs of rules weigh little because there may be many.
 """
 
 
@@ -135,7 +143,8 @@ class Pool:
         fresh = False
         for feature in features:
             owner = self._owners.get(feature)
-            if owner is None:
+            is_new = owner is None or (owner.has_failed and not size[0])
+            if is_new and type(feature) is not Run:  # runs are too many to store in the corpus
                 fresh = True
             if owner is None or size < owner.size:
                 won.append(feature)
@@ -194,8 +203,15 @@ class Pool:
 
     def _weigh(self) -> None:
         weight_of: dict[int, float] = collections.defaultdict(float)
+        of_runs: list[tuple[Entry, float]] = []
         for feature, entry in self._owners.items():
-            weight_of[id(entry)] += self._weight(feature, entry)
+            if type(feature) is Run:
+                of_runs.append((entry, self._weight(feature, entry)))
+            else:
+                weight_of[id(entry)] += self._weight(feature, entry)
+        scale = _RUNS * sum(weight_of.values()) / (sum(weight for _, weight in of_runs) or 1.0)
+        for entry, weight in of_runs:
+            weight_of[id(entry)] += scale * weight
         self._weighed = [*self.entries]
         self._weights = list(itertools.accumulate(weight_of[id(entry)] for entry in self.entries))
         self._picks = _OLD
@@ -208,6 +224,7 @@ class Pool:
             weight *= _AGAIN
         # A long test case weighs less, because several short ones could run in the same time.
         unfit, choices, size = entry.size
+        weight *= (1 - entry.repeats / (entry.mutants + 2)) ** 2
         return weight * (_UNFIT if unfit else 1.0) / (1 + choices / _LONG) / (1 + size / _HEAVY)
 
     def spans(self, label: int) -> list[tuple[Entry, int, int]]:

@@ -3,9 +3,10 @@ elsewhere."""
 
 from __future__ import annotations
 
+import dataclasses
 import functools
 import mmap
-from collections.abc import Hashable, Sequence
+from collections.abc import Hashable, Mapping, Sequence
 from typing import Any, Final
 
 from hypothesis.database import choices_to_bytes
@@ -16,6 +17,7 @@ from fuzzfarm.harness.engines.choices.internals import (
     HypothesisProvider,
     choice_permitted,
 )
+from fuzzfarm.harness.engines.choices.known_failures import Pick
 from fuzzfarm.harness.engines.choices.trees import CLOSE, Open, Token
 from fuzzfarm.harness.protocol import last_input
 
@@ -34,6 +36,26 @@ _ALONE: Final = 1 << 60
 
 With this value in `_lost`, nothing is read from the tree.
 """
+_VARIETIES: Final = (1, 1, 1, 1, 2, 3, 1 << 30)
+"""The numbers of distinct values to which a narrow test case limits a strategy, one at random."""
+_STRAY: Final = 0.05
+"""The probability that a draw of a narrow test case ignores its limit."""
+_REDRAWS: Final = 3
+"""The number of attempts to draw a value that no known failure needs."""
+
+
+@dataclasses.dataclass(slots=True)
+class Bias:
+    """The way in which one test case departs from Hypothesis's distribution."""
+
+    is_narrow: bool = False
+    """Whether each strategy keeps to a few values (swarm testing), so that steps meet on a key."""
+    rules: int = 0
+    """The number of rules of the state machine, or 0 for another test."""
+    avoided: Mapping[Pick, float] = dataclasses.field(default_factory=dict)
+    """The probability with which each of some values is drawn again."""
+    picks: list[Pick] = dataclasses.field(default_factory=list)
+    """The values that the test case has drawn so far, except for the ends of sequences."""
 
 
 class Guided(HypothesisProvider):
@@ -43,9 +65,23 @@ class Guided(HypothesisProvider):
     """
 
     def __init__(
-        self, data: ConjectureData | None, /, *, tokens: Sequence[Token] = (), stop: float = 0.0
+        self,
+        data: ConjectureData | None,
+        /,
+        *,
+        tokens: Sequence[Token] = (),
+        stop: float = 0.0,
+        bias: Bias | None = None,
     ) -> None:
         super().__init__(data)
+        self._bias = bias or Bias()
+        self._label = 0
+        """The label of the span that began last, which identifies the strategy that is drawing."""
+        self._rule_site: Hashable = None
+        """The strategy that selects the rules of a state machine, once it has drawn."""
+        self._variety: dict[Hashable, int] = {}
+        self._of_site: dict[Hashable, list[Any]] = {}
+        """The values that each strategy has drawn in a narrow test case."""
         self._tokens = tokens
         self._count = len(tokens)
         self._at = 0
@@ -66,6 +102,7 @@ class Guided(HypothesisProvider):
 
         Otherwise draw randomly until the span ends.
         """
+        self._label = label
         if self._lost:
             self._lost += 1
             return
@@ -109,11 +146,15 @@ class Guided(HypothesisProvider):
         randomly.
         """
         value = self._next(bool, {"p": p})
-        if value is not None:
-            return bool(value)
-        if self._stop and 0 < p < _RARE and not self._within and self._random is not None:
-            return self._random.random() < self._stop
-        return super().draw_boolean(p)
+        if value is None:
+            if self._stop and 0 < p < _RARE and not self._within and self._random is not None:
+                return self._random.random() < self._stop
+            value = super().draw_boolean(p)
+        if p == 0.5 and not self._within:  # a flag, and not the end of a sequence
+            site = (self._label, len(self._bias.picks) if not self._bias.rules else 0)
+            value ^= self._avoids((site, value))
+            self._bias.picks.append((site, value))
+        return bool(value)
 
     def draw_integer(self, *args: Any, **kwargs: Any) -> int:
         """Return the tree's next value if it is a permitted integer, and otherwise draw one
@@ -141,27 +182,54 @@ class Guided(HypothesisProvider):
         value: bytes = self._draw(bytes, super().draw_bytes, args, kwargs)
         return value
 
-    def _again(self, earlier: Sequence[Any]) -> Any:
-        if earlier and self._random is not None and self._random.random() < _AGAIN:
-            return self._random.choice(earlier)
-        return None
-
     def _draw(self, kind: type, usual: Any, args: Any, kwargs: Any) -> Any:
         value = self._next(kind, kwargs)
         if self._within:
             return usual(*args, **kwargs) if value is None else value
-        earlier = self._drawn.setdefault(_likeness(kind, kwargs), [])
+        likeness = _likeness(kind, kwargs)
+        earlier = self._drawn.setdefault(likeness, [])
+        site = (self._label, likeness)
+        if self._rule_site is None and kwargs.get("max_value") == self._bias.rules - 1 > 0:
+            self._rule_site = site
         if value is None:
-            again = self._again(earlier) if _is_wide(kwargs) else None
-            if again is not None and choice_permitted(again, kwargs):
-                return again
+            value = self._reused(site, earlier, kwargs)
+        for _ in range(_REDRAWS):
+            if value is not None and not self._avoids((site, value)):
+                break
             self._within = True
             try:
                 value = usual(*args, **kwargs)
             finally:
                 self._within = False
         earlier.append(value)
+        self._bias.picks.append((site, value))
+        if self._bias.is_narrow:
+            self._of_site.setdefault(site, []).append(value)
         return value
+
+    def _avoids(self, pick: Pick) -> bool:
+        chance = self._bias.avoided.get(pick) if self._bias.avoided else None
+        return chance is not None and self._random is not None and self._random.random() < chance
+
+    def _reused(self, site: Hashable, earlier: Sequence[Any], constraints: Any) -> Any:
+        """Sometimes return a value that this test case has drawn before, and otherwise None."""
+        rng, bias = self._random, self._bias
+        if not earlier or rng is None:
+            return None
+        # Hypothesis itself limits a test case to some of the rules.
+        if bias.is_narrow and site != self._rule_site:
+            if site not in self._variety:
+                self._variety[site] = rng.choice(_VARIETIES)
+            alike = self._of_site.get(site, ())
+            is_full = len(set(alike)) >= self._variety[site]
+            if not is_full or rng.random() < _STRAY:
+                return None
+            again = rng.choice(alike)
+        elif _is_wide(constraints) and rng.random() < _AGAIN:
+            again = rng.choice(earlier)
+        else:
+            return None
+        return again if choice_permitted(again, constraints) else None
 
 
 def _is_wide(constraints: Any) -> bool:

@@ -58,6 +58,8 @@ class Surroundings:
     """Whether the worker was asked to stop, so that slow work must be abandoned."""
     steady: bool = False
     """Whether the run is deterministic, and measures time by counting executions."""
+    known_failures: Sequence[str] = ()
+    """The fingerprints of crashes that earlier runs have confirmed, which need no shrinking."""
     is_time_limited: bool = False
     """Whether finding failures takes priority over shrinking them.
 
@@ -117,6 +119,8 @@ class Search:
         self.explorer = Explorer(
             case, around.feedback, rng, self._keep, words=around.words, recorder=self._record
         )
+        for mark in around.known_failures:
+            self.explorer.known.know(mark)
 
     @property
     def warning(self) -> str:
@@ -175,23 +179,25 @@ class Search:
             return None
         return Recorder(around.memory, around.executions, self._name)
 
-    def _keep(self, error: BaseException, data: ConjectureData) -> None:
+    def _keep(self, error: BaseException, data: ConjectureData) -> str | None:
         # A named test is from a user's suite, where even a FarmError is a test failure.
         if not self._name:
             refuse(error, self._around.channel)
         if self._around.keeper.is_blocked(error):
-            return
+            return None
         try:
             encoded = cases.stored(data)
             self._around.keeper.keep(error, self._form(encoded))
             mark = self._around.keeper.mark_of(error)
             if mark not in self.marks:  # new to this test, though the worker may know it
                 self.marks.add(mark)
-                self._failing.append((mark, encoded, self._first_s))
+                if mark not in self._around.known_failures:
+                    self._failing.append((mark, encoded, self._first_s))
                 self._smaller(encoded)
         except BaseException:  # our own bug must not look like a bug of the subject
             self._around.channel.say(Broke(traceback.format_exc()))
             os._exit(BROKE)
+        return mark
 
 
 class _Smallest:

@@ -78,6 +78,7 @@ class SuiteEngine:
         self._around = Surroundings(
             channel, self._keeper, feedback, memory, words(), steady=spec.steady
         )
+        self._around.known_failures = spec.known_failures
         self._now_s = self._around.clock(now_s)
         self._tests = [
             Tested(name) for name in suite_order.ordered(self._suite.tests, spec.job, deaths)

@@ -58,6 +58,7 @@ class Engine:
         memory = last_input.create(folder, loaded.check.max_size_bytes)
         around = Surroundings(channel, self._keeper, feedback, memory, words(), steady=spec.steady)
         around.is_time_limited = spec.executions < 0
+        around.known_failures = spec.known_failures
         self._used_s = around.clock(time.process_time)
         rng = random.Random(spec.seed)
         self._drawn: Drawn | None = None
