@@ -10,10 +10,16 @@ from typing import Final
 _OWN_CODE: Final = re.compile(
     r"(?:py\w+|libfuzzer):\w+@(?:name|file)://([^?=#]+)(?:\?[^#]*?)?(==[^=&#]+)?(#\d+)?"
 )
+_OF_METHODS: Final = re.compile(r"^([^=#]+)")
+"""The class in the short name of a job on its methods, which is shown as `mylib:Parser.*`."""
 _CONFIGURED: Final = re.compile(r"@(?:server|cluster)://")
 _IN_FOLDER: Final = re.compile(
     r"\w+:fuzz@(?:package|cargo)://([^?]+)\?(?:.*&)?(?:func|bin)=([\w-]+)[^#]*(#\d+)?"
 )
+
+
+def _is_of_methods(job: str) -> bool:
+    return job.startswith("pyfunction:methods@")
 
 
 def shortened(jobs: Sequence[str]) -> dict[str, str]:
@@ -23,6 +29,7 @@ def shortened(jobs: Sequence[str]) -> dict[str, str]:
     {'pyfunction:call@name://mylib:loads?format=toml&package=mylib==1.2#2': 'mylib:loads==1.2#2'}
     """
     short = {job: it.expand(r"\1\2\3") if (it := _OWN_CODE.fullmatch(job)) else job for job in jobs}
+    short |= {job: _OF_METHODS.sub(r"\1.*", short[job]) for job in jobs if _is_of_methods(job)}
     short |= {job: it.expand(r"\1:\2\3") for job in jobs if (it := _IN_FOLDER.fullmatch(job))}
     short |= {job: _CONFIGURED.sub("@", job) for job in jobs if _CONFIGURED.search(job)}
     counts = collections.Counter(short.values())

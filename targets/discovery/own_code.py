@@ -111,6 +111,7 @@ def short_form(selection: str) -> str:
         name = ":".join((folder, *options.pop("func", ()), *options.pop("bin", ())))
     package = "".join(f"@{it}" for it in options.pop("package", ()))
     options.pop("in", None)  # the folder of a function follows from the path that was typed
+    options.pop("methods", None)  # naming a class selects its methods
     words = [shlex.quote(name + (package + found[2] if package and found[2] else ""))]
     for key, values in options.items():
         for value in map(shlex.quote, values):

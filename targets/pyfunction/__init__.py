@@ -1,7 +1,10 @@
 """Any Python function, by its name: `fuzz run mylib.dates:parse`."""
 
-from fuzzfarm.targets.toolkit.kinds import Fuzz, Property, Subject, Target
+from fuzzfarm.targets.toolkit.kinds import Fuzz, Machine, Property, Subject, Target
 from fuzzfarm.targets.toolkit.sizes import ROOM_BYTES
+
+METHODS = "methods"
+"""The check for sequences of calls, and the option that prepares a class for that check."""
 
 TARGET = Target(
     subjects={
@@ -23,6 +26,11 @@ TARGET = Target(
             "fuzzfarm.targets.pyfunction.calling:strategy",
             "fuzzfarm.targets.pyfunction.calling:check_typed",
             "the function returns or rejects on purpose any arguments that fit its type hints",
+        ),
+        METHODS: Machine(
+            "fuzzfarm.targets.pyfunction.sequences:machine",
+            "each call in a sequence of method calls on one object returns or rejects on purpose",
+            steps=16,
         ),
     },
 )

@@ -46,6 +46,13 @@ class Plan:
         """The number of fields that may follow the main argument."""
         return len(self.decoders) + (len(self.forms) > 1) - (self.main is None)
 
+    @property
+    def option_fields(self) -> tuple[int, ...]:
+        """The indexes of the fields after the main argument that select one of a few values."""
+        first = 0 if self.main is not None else -1
+        few = (hints.choices(it.hint) or options_of(it) for it in self.decoders)
+        return tuple(index for index, values in enumerate(few, first) if values and index >= 0)
+
     def decode(self, data: bytes) -> Arguments | None:
         """Return the arguments that an input encodes, or None if it encodes none."""
         main = self.main
@@ -89,9 +96,14 @@ def first_plan(callee: Callee, *, varies_options: bool) -> Plan:
     return Plan(tuple(chosen), main, hints.forms(main.hint) if main else ())
 
 
+def is_hazardous(parameter: Parameter) -> bool:
+    """Return whether an optional parameter keeps its default, because it may be a protection."""
+    return _HAZARDOUS.search(parameter.name) is not None
+
+
 def options_of(parameter: Parameter) -> tuple[Any, ...]:
     """Return the few values that an optional parameter may take, or none to keep its default."""
-    if _HAZARDOUS.search(parameter.name):
+    if is_hazardous(parameter):
         return ()
     hint = type(parameter.default) if hints.is_open(parameter.hint) else parameter.hint
     return tuple(it for it in hints.choices(hint) if it is not parameter.default)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import copy
 import dataclasses
 import functools
 import inspect
@@ -18,6 +19,8 @@ from fuzzfarm.targets.pyfunction.names import Name
 
 MAX_ITEMS: Final = 10_000
 """The number of items that are taken from an iterator, which may be endless."""
+FEW_ITEMS: Final = 50
+"""The number that replaces `MAX_ITEMS` in a sequence of calls."""
 AWAITED, ITERATED, STREAMED = "awaitable", "iterator", "asynchronous iterator"
 _PLAIN: Final = frozenset((types.NoneType, bool, int, float, str, bytes, tuple, list, dict))
 _EMPTY: Final = inspect.Parameter.empty
@@ -56,6 +59,7 @@ class Callee:
         is_method = makes_instance and _needs_instance(owner, self.attribute)
         self.owner: Any = owner if is_method else None
         """The class whose instance the method needs, or None."""
+        self.is_property = False
         self.parameters = _parameters(self.function, skip=int(is_method))
         if is_method:
             made = _parameters(owner, skip=0, is_needed=not self.parameters)
@@ -74,7 +78,25 @@ class Callee:
         result = _apply(function, arguments, of_constructor=False)
         return result if type(result) in _PLAIN else self._completed(result)
 
-    def _completed(self, result: Any) -> Any:
+    def make(self, arguments: Arguments) -> Any:
+        """Call a class, and return the instance even if it is an iterator."""
+        return _apply(self.function, arguments, of_constructor=False)
+
+    def call_on(self, instance: object, arguments: Arguments) -> Any:
+        """Call the method or read the property of an instance, and complete the result."""
+        result = getattr(instance, self.attribute)
+        if not self.is_property:
+            result = _apply(result, arguments, of_constructor=False)
+        return result if result is instance else self._completed(result, FEW_ITEMS)
+
+    def of_property(self, name: str, getter: object) -> Callee:
+        """Return a property of this class as a method without parameters."""
+        found = copy.copy(self)
+        found.owner, found.function, found.attribute = self.function, getter, name
+        found.is_property, found.parameters, found.laziness = True, [], ""
+        return found
+
+    def _completed(self, result: Any, most: int = MAX_ITEMS) -> Any:
         if inspect.isawaitable(result):
             self.laziness = AWAITED
             return _event_loop().run_check(result)
@@ -83,7 +105,7 @@ class Callee:
             return _event_loop().run_check(_collected(result))
         if isinstance(result, Iterator) and not isinstance(result, io.IOBase):
             self.laziness = ITERATED
-            return list(itertools.islice(result, MAX_ITEMS))
+            return list(itertools.islice(result, most))
         return result
 
 

@@ -3,19 +3,20 @@
 from __future__ import annotations
 
 import copy
+import functools
 import inspect
 import pathlib
 import sys
 from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any, Final
 
-from fuzzfarm.targets.pyfunction import mutating
+from fuzzfarm.targets.pyfunction import METHODS, mutating
 from fuzzfarm.targets.pyfunction.agreement import Agreement
 from fuzzfarm.targets.pyfunction.callee import Arguments
 from fuzzfarm.targets.pyfunction.contents import Content
 from fuzzfarm.targets.pyfunction.function import Function
 from fuzzfarm.targets.pyfunction.layout import FIELD
-from fuzzfarm.targets.pyfunction.names import Name
+from fuzzfarm.targets.pyfunction.names import Name, resolve
 from fuzzfarm.targets.pyfunction.round_trip import RoundTrip
 from fuzzfarm.targets.pyfunction.scaling import LARGE_BYTES, Scaling
 from fuzzfarm.targets.pyfunction.source_code import Code, Writer
@@ -29,25 +30,43 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 if TYPE_CHECKING:
     from hypothesis.strategies import DataObject, SearchStrategy
 
+    from fuzzfarm.targets.pyfunction.methods import Method, Methods
+
 NO_ARGUMENTS: Final = (
     "no valid arguments could be made from the type hints: fuzz a small function that builds them"
 )
 
 
 class Prepared:
-    """The subject of both checks: a function with its oracles."""
+    """The subject of all checks: a function with its oracles, or a class with its methods."""
 
     def __init__(self, settings: Mapping[str, Any]) -> None:
-        self.function = Function(Name(settings["module"], settings["qualname"]), settings)
+        self._settings = settings
+        self.name = Name(settings["module"], settings["qualname"])
+        self.is_class = bool(settings.get(METHODS))
+        """Whether the subject is meant for the check `methods`."""
+        self.intercept_step: Callable[[Method, Arguments], None] | None = None
+        """A function that receives the calls of the check `methods` instead of the class."""
         self.round_trip = RoundTrip(self.function, settings) if settings.get("inverse") else None
         self.agreement = Agreement(settings) if settings.get("same-as") else None
         self.scaling = Scaling()
-        function = self.function.callee.function
-        self._is_compiled = not hasattr(inspect.unwrap(function), "__code__")
+        self._is_compiled = not hasattr(inspect.unwrap(resolve(self.name)[1]), "__code__")
         self.intercept: Callable[[Arguments, bool], None] | None = None
         """A function that receives the arguments instead of the function under test, and whether
         they are for a measurement of time.
         """
+
+    @functools.cached_property
+    def function(self) -> Function:
+        """The function of the checks `call` and `typed`."""
+        return Function(self.name, self._settings)
+
+    @functools.cached_property
+    def methods(self) -> Methods:
+        """The class of the check `methods`."""
+        from fuzzfarm.targets.pyfunction.methods import Methods  # Hypothesis is slow to import
+
+        return Methods(self.name, self._settings)
 
     def run(self, arguments: Arguments) -> None:
         """Call the function. Raise its error if that is a bug, or Violation if an oracle fails."""
@@ -102,10 +121,13 @@ def prepare(settings: Mapping[str, Any]) -> Prepared:
     """Import and probe the function that the settings name. Raise FarmError if that fails."""
     _require_unshadowed(settings["module"], settings.get("file", ""))
     prepared = Prepared(settings)
+    if prepared.is_class:  # its constructor need not be worth fuzzing alone
+        return prepared
     plan = prepared.function.plan
     scaling = prepared.scaling if plan.main is not None else None
     own = prepared.function.rejections.packages
-    mutating.use(mutating.Mutator(plan.field_count, settings.get("format", ""), scaling, own))
+    format_name = settings.get("format", "")
+    mutating.use(mutating.Mutator(plan.field_count, format_name, scaling, own, plan.option_fields))
     return prepared
 
 

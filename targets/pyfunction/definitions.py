@@ -24,6 +24,14 @@ _CONTENT: Final = re.compile(
 _SCALARS: Final = frozenset(("int", "float", "bool", "Literal"))
 _DYNAMIC: Final = frozenset(("globals", "vars", "locals", "setattr", "exec", "modules"))
 """The names with which a module can define attributes that its source does not show."""
+_PROTOCOLS: Final = frozenset(
+    f"__{name}__"
+    for name in (
+        *("call", "contains", "delitem", "getitem", "iter", "len", "next", "repr", "reversed"),
+        *("setitem", "str"),
+    )
+)
+"""The special methods that a sequence of calls includes."""
 _Function = ast.FunctionDef | ast.AsyncFunctionDef
 
 
@@ -93,6 +101,39 @@ class Sources:
         kinds = [self._kind(found.module, hint) for hint in hints if hint is not None]
         return STRUCTURE in kinds or CONTENT not in kinds
 
+    def has_methods(self, module: Module, qualname: str) -> bool:
+        """Return whether a name is a class that defines or inherits a public instance method."""
+        return any(
+            isinstance(it, _Function)
+            and is_step(it.name)
+            and it.name not in ("__repr__", "__str__")
+            and not {"staticmethod", "classmethod", "property"}
+            & {*map(_last_name, it.decorator_list)}
+            for owner in self._classes(module, qualname)
+            for it in owner.body
+        )
+
+    def takes_input(self, module: Module, qualname: str) -> bool:
+        """Return whether the constructor of a class may have a parameter."""
+        for owner in self._classes(module, qualname):
+            if _hints(owner, ""):
+                return True
+            if _method(owner, "__init__") or _method(owner, "__new__"):
+                return False
+            if any(isinstance(it, ast.AnnAssign) for it in owner.body) and owner.decorator_list:
+                return True  # a dataclass whose fields all have defaults
+        return False
+
+    def _classes(self, module: Module, name: str, steps: int = MAX_STEPS) -> Iterator[ast.ClassDef]:
+        """Yield a class, and then those of its bases that are in the same package."""
+        found = self.lookup(module, name) if steps else None
+        if found is not None and isinstance(found.node, ast.ClassDef):
+            is_own = found.module.name.partition(".")[0] == module.name.partition(".")[0]
+            if is_own or steps == MAX_STEPS:
+                yield found.node
+                for base in found.node.bases:
+                    yield from self._classes(found.module, _last_name(base), steps - 1)
+
     def _kind(self, module: Module, hint: ast.AST, steps: int = MAX_STEPS) -> str:
         """Return `CONTENT`, `SCALAR` or `STRUCTURE` for an annotation."""
         if (members := _members(hint)) is not None:
@@ -117,6 +158,11 @@ class Sources:
         package = module.name.split(".") + ([""] if module.locations else [])
         parts = [*(package[: -node.level] if node.level else ()), *filter(None, [node.module])]
         return locating.find(".".join(parts), self._folders) if parts else None
+
+
+def is_step(name: str) -> bool:
+    """Return whether a sequence of calls may include the method with this name."""
+    return not name.startswith("_") or name in _PROTOCOLS
 
 
 def _statements(body: Sequence[ast.AST]) -> Iterator[ast.AST]:

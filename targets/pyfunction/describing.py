@@ -9,7 +9,7 @@ import sys
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
-from fuzzfarm.targets.pyfunction import TARGET, formats, locating, names, seeds
+from fuzzfarm.targets.pyfunction import METHODS, TARGET, formats, locating, names, seeds
 from fuzzfarm.targets.pyfunction.definitions import Sources
 from fuzzfarm.targets.pyfunction.names import Name
 from fuzzfarm.targets.pyfunction.naming import FOLDER, PACKAGE
@@ -19,7 +19,7 @@ from fuzzfarm.targets.toolkit import injection
 from fuzzfarm.targets.toolkit.kinds import Described, Inputs, Subject
 
 _HERE: Final = "fuzzfarm.targets.pyfunction"
-_SINGLE: Final = ("format", "inverse", "same-as", PACKAGE)
+_SINGLE: Final = ("format", "inverse", "same-as", PACKAGE, METHODS)
 _REPEATED: Final = ("allow", "only-allow", "root", "no-detect", FOLDER)
 
 
@@ -31,6 +31,8 @@ def describe(argument: str) -> Subject:
 def collect(subject: Subject) -> Iterator[bytes]:
     """Yield the seeds of the function's format, and those found in its package."""
     assert subject.described is not None, "`describe` made the subject"
+    if subject.described.settings.get(METHODS):
+        return
     if name := subject.described.settings["format"]:
         yield from formats.FORMATS[name].seed_inputs()
     yield from seeds.collect(subject)
@@ -56,6 +58,7 @@ def _describe(argument: str, _working_directory: pathlib.Path) -> Subject:
         "inverse": single["inverse"],
         "same-as": single["same-as"],
         **{key: options.get(key, []) for key in ("allow", "only-allow", "root")},
+        **({METHODS: True} if single[METHODS] else {}),
     }
     described = Described(
         project=names.canonical(name.module.partition(".")[0]),

@@ -4,17 +4,20 @@ from __future__ import annotations
 
 import dataclasses
 from collections.abc import Callable
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from fuzzfarm.targets.pyfunction.agreement import Agreement
 from fuzzfarm.targets.pyfunction.callee import Arguments
 from fuzzfarm.targets.pyfunction.calling import Prepared
 from fuzzfarm.targets.pyfunction.contents import Content
-from fuzzfarm.targets.pyfunction.function import Function
+from fuzzfarm.targets.pyfunction.rejections import Rejections
 from fuzzfarm.targets.pyfunction.round_trip import RoundTrip
 from fuzzfarm.targets.pyfunction.scaling import HARMFUL_S
 from fuzzfarm.targets.pyfunction.source_code import Code, Writer
 from fuzzfarm.targets.support.errors import FarmError
+
+if TYPE_CHECKING:
+    from fuzzfarm.targets.pyfunction.methods import Method
 
 _OUTCOME: Final = '''\
 REJECTED = "the input was rejected"
@@ -62,6 +65,8 @@ def script_of(run: Callable[[bytes, Any], object], data: bytes, subject: Prepare
     `run` and `subject` are the loaded check and the adapter's result, so this needs a worker. Raise
     FarmError if the input encodes no call.
     """
+    if subject.is_class:
+        return _of_sequence(run, data, subject)
     calls: list[tuple[Arguments, bool]] = []
     subject.intercept = lambda arguments, is_timed: calls.append((arguments, is_timed))
     try:
@@ -84,13 +89,36 @@ def script_of(run: Callable[[bytes, Any], object], data: bytes, subject: Prepare
     if subject.round_trip is not None and not is_timed:
         lines = _round_trip(writer, subject.round_trip, arguments, call)
         body += ["if result is not REJECTED:", *(f"    {line}" for line in lines)]
-    helpers = _helpers(writer, function, packages)
+    helpers = _helpers(writer, [function.rejections], packages)
     return Script(tuple(sorted(writer.imports)), helpers, (*writer.setup, *body))
 
 
-def _helpers(writer: Writer, function: Function, packages: list[str]) -> str:
-    rejections = function.rejections
-    classes = [writer.value(kind) for kind in rejections.named_classes()]
+def _of_sequence(run: Callable[[bytes, Any], object], data: bytes, subject: Prepared) -> Script:
+    """Return the script for a sequence of method calls."""
+    steps: list[tuple[Method, Arguments]] = []
+    subject.intercept_step = lambda method, arguments: steps.append((method, arguments))
+    try:
+        run(data, subject)
+    finally:
+        subject.intercept_step = None
+    if not steps:
+        raise FarmError(f"the input encodes no calls for {subject.name}")
+    writer = Writer()
+    made, *calls = (writer.step(method.callee, arguments) for method, arguments in steps)
+    body = [f"obj = outcome(lambda: {made.removeprefix('obj = ')})"]
+    body += ["if obj is not REJECTED:"] * bool(calls)
+    for call, (method, _) in zip(calls, steps[1:], strict=True):
+        if usual := ", ".join(kind.__name__ for kind in method.conventional):
+            body.append(f"    with {writer.name('contextlib', 'suppress')}({usual}):")
+        body.append(f"{'    ' * (1 + bool(usual))}outcome(lambda: {call})")
+    rules = [method.rejections for method, _ in steps]
+    helpers = _helpers(writer, rules, list(rules[0].packages))
+    return Script(tuple(sorted(writer.imports)), helpers, (*writer.setup, *body))
+
+
+def _helpers(writer: Writer, of_calls: list[Rejections], packages: list[str]) -> str:
+    rejections = of_calls[-1]
+    classes = [*dict.fromkeys(writer.value(kind) for it in of_calls for kind in it.named_classes())]
     rules = [_ALLOWED.format(classes=", ".join(classes))] if classes else []
     if not rejections.is_exclusive:
         prefixes = tuple(f"{name}." for name in dict.fromkeys(packages))

@@ -12,7 +12,7 @@ from fuzzfarm.targets.pyfunction.formats import FORMATS
 from fuzzfarm.targets.pyfunction.layout import FIELD
 from fuzzfarm.targets.pyfunction.matching_text import Patterns
 from fuzzfarm.targets.pyfunction.scaling import Scaling
-from fuzzfarm.targets.toolkit import drawing
+from fuzzfarm.targets.toolkit import drawing, swarm
 from fuzzfarm.targets.toolkit.grammar import Grammar
 from fuzzfarm.targets.toolkit.references import load
 
@@ -20,6 +20,8 @@ MEASUREMENTS: Final = 0.05
 """The fraction of mutations that propose a measurement of time, if one is due."""
 FIELDS: Final = 0.15
 """The fraction of mutations that change an argument other than the main one."""
+OPTIONS: Final = 0.15
+"""The fraction of mutations that choose all flags and other options anew."""
 NUMBERS: Final = 0.15
 WORDS: Final = 0.15
 MATCHES: Final = 0.2
@@ -35,8 +37,15 @@ class Mutator:
     """The mutations for one function."""
 
     def __init__(
-        self, field_count: int, format_name: str, scaling: Scaling | None, own: Sequence[str]
+        self,
+        field_count: int,
+        format_name: str,
+        scaling: Scaling | None,
+        own: Sequence[str],
+        options: Sequence[int] = (),
     ) -> None:
+        """Create a mutator. `options` has the indexes of the fields that select from few values."""
+        self._options = options
         self._own = own
         self._field_count = field_count
         self._format = FORMATS.get(format_name)
@@ -52,7 +61,10 @@ class Mutator:
     def mutate(self, data: bytes, max_size: int, rng: random.Random) -> bytes:
         """Return a mutation of `data` of at most `max_size` bytes."""
         main, *fields = data.split(FIELD, self._field_count)
-        if data and self._field_count and rng.random() < FIELDS:
+        if data and self._options and rng.random() < OPTIONS:
+            fields = self._other_options(fields, rng)
+            main = main if rng.random() < 0.5 else self._other_main(main, max_size, rng)
+        elif data and self._field_count and rng.random() < FIELDS:
             index = rng.randrange(self._field_count)
             fields += [b""] * (index + 1 - len(fields))
             fields[index] = _other_field(fields[index], rng)
@@ -65,6 +77,14 @@ class Mutator:
         while fields and not fields[-1]:
             fields.pop()
         return FIELD.join((main, *fields))[:max_size]
+
+    def _other_options(self, fields: list[bytes], rng: random.Random) -> list[bytes]:
+        """Return the fields with some options set at random, and the others at their defaults."""
+        fields = fields + [b""] * (self._field_count - len(fields))
+        chosen = swarm.subset(drawing.from_random(rng), len(self._options))
+        for number, index in enumerate(self._options):
+            fields[index] = rng.randbytes(1) if number in chosen else b""
+        return fields
 
     def _other_main(self, data: bytes, max_size: int, rng: random.Random) -> bytes:
         if data and rng.random() < NUMBERS:

@@ -10,7 +10,7 @@ from typing import Final
 
 from fuzzfarm.targets.discovery.own_code import Options
 from fuzzfarm.targets.discovery.registry import discover
-from fuzzfarm.targets.pyfunction import formats, locating, names
+from fuzzfarm.targets.pyfunction import METHODS, formats, locating, names
 from fuzzfarm.targets.pyfunction.definitions import Sources
 from fuzzfarm.targets.pyfunction.names import Name
 from fuzzfarm.targets.support import user_code
@@ -24,7 +24,7 @@ PACKAGE: Final = "package"
 
 
 def recognize(text: str, options: Options) -> list[str]:
-    """Return the selection for the text, or none if it is something else.
+    """Return the selections for the text, or none if it is something else.
 
     Raise FarmError if it names a function that does not exist, or if an option is invalid.
     """
@@ -52,7 +52,13 @@ def recognize(text: str, options: Options) -> list[str]:
         )
     argument = user_code.with_options(name.unpinned, kept)
     pin = f"=={name.version}" if name.version else ""
-    return [f"pyfunction:{'typed' if is_typed else 'call'}@name://{argument}{pin}"]
+    alone = f"pyfunction:{'typed' if is_typed else 'call'}@name://{argument}{pin}"
+    is_about_input = any(kept[key] for key in ("format", "inverse", "same-as"))
+    if module is None or is_about_input or not Sources(search).has_methods(module, name.qualname):
+        return [alone]
+    argument = user_code.with_options(name.unpinned, kept | {METHODS: ["all"]})
+    mixed = f"pyfunction:{METHODS}@name://{argument}{pin}"
+    return [alone, mixed] if Sources(search).takes_input(module, name.qualname) else [mixed]
 
 
 def _reject_malformed_pin(text: str) -> None:

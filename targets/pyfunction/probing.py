@@ -116,7 +116,7 @@ def _tried(callee: Callee, plan: Plan) -> _Trial:
             entry = innermost(error)
             trial.locations.add((type(error), entry.tb_frame.f_code, entry.tb_lineno))
             trial.not_found += _is_missing_file(error, sample)
-            if _is_mistake(error):
+            if is_mistake(error):
                 trial.mistakes.append(error)
 
     for sample in SAMPLES:
@@ -134,7 +134,8 @@ def _is_missing_file(error: BaseException, sample: bytes) -> bool:
     return any(str(it.filename) == sample.decode() for it in missing)
 
 
-def _is_mistake(error: BaseException) -> bool:
+def is_mistake(error: BaseException) -> bool:
+    """Return whether an error indicates an argument of the wrong type."""
     if any(isinstance(link, TypeError | AttributeError) for link in _chain(error)):
         return True
     return any(isinstance(text, str) and _WRONG_TYPE.search(text) for text in error.args)

@@ -77,7 +77,7 @@ class Rejections:
             return self._verdicts[key]
         except KeyError:
             rule = self._rule(error, entry)
-            found = self._verdicts[key] = _rejection(error, rule) if rule else None
+            found = self._verdicts[key] = rejection_of(error, rule) if rule else None
             return found
 
     def named_classes(self) -> list[type[BaseException]]:
@@ -225,7 +225,8 @@ def _is_exception(thing: object) -> TypeGuard[type[BaseException]]:
     return isinstance(thing, type) and issubclass(thing, BaseException)
 
 
-def _rejection(error: BaseException, rule: str) -> remarks.Rejection:
+def rejection_of(error: BaseException, rule: str) -> remarks.Rejection:
+    """Return the record of an error that a rule accepts as deliberate."""
     entry, kind = innermost(error), type(error)
     module = str(entry.tb_frame.f_globals.get("__name__"))
     file = entry.tb_frame.f_code.co_filename.split("/")

@@ -11,6 +11,7 @@ from typing import Any, Final
 
 from fuzzfarm.targets.pyfunction.callee import (
     AWAITED,
+    FEW_ITEMS,
     ITERATED,
     MAX_ITEMS,
     STREAMED,
@@ -67,9 +68,20 @@ class Writer:
         else:
             owner = self.name(name.module, name.qualname.rpartition(".")[0])
             function = f"{owner}({self._arguments(arguments, True)}).{callee.attribute}"
-        call = f"{function}({self._arguments(arguments, False)})"
+        return self._completed(
+            callee, f"{function}({self._arguments(arguments, False)})", MAX_ITEMS
+        )
+
+    def step(self, callee: Callee, arguments: Arguments) -> str:
+        """Return a statement that constructs `obj`, or an expression that calls its method."""
+        given = "" if callee.is_property else f"({self._arguments(arguments, False)})"
+        if callee.owner is None:
+            return f"obj = {self.name(callee.name.module, callee.name.qualname)}{given}"
+        return self._completed(callee, f"obj.{callee.attribute}{given}", FEW_ITEMS)
+
+    def _completed(self, callee: Callee, call: str, most: int) -> str:
         if callee.laziness == ITERATED:
-            return f"list({self.name('itertools', 'islice')}({call}, {MAX_ITEMS}))"
+            return f"list({self.name('itertools', 'islice')}({call}, {most}))"
         if callee.laziness == STREAMED:
             # A comprehension with `async for` is valid outside a coroutine only in a generator.
             call = f"anext([item async for item in stream] for stream in [{call}])"

@@ -23,6 +23,11 @@ def note(label: str, value: object) -> None:
         _sink(f"{label}: {shown(value() if callable(value) else value)}")
 
 
+def is_recording() -> bool:
+    """Return whether notes are recorded, for a check that must prepare a value in advance."""
+    return _sink is not None
+
+
 def record_with(sink: Callable[[str], object] | None) -> None:
     """Pass each later note of this process to `sink` as one line; None stops that."""
     global _sink  # noqa: PLW0603 - a check has no other way to reach the replay
