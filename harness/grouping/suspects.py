@@ -7,7 +7,7 @@ import dataclasses
 import math
 import pathlib
 from collections.abc import Iterator, Mapping, Sequence
-from typing import Final
+from typing import Final, NamedTuple
 
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.failures.frames import OURS
@@ -17,10 +17,13 @@ from fuzzfarm.harness.protocol.spectra import Jump, Spectrum
 
 LEAST_PASSING: Final = 10
 """The number of passing inputs below which every line looks rare."""
-RARE: Final = 0.25
+RARE: Final = 0.3
 """The greatest share of the passing inputs that may execute a suspicious line."""
 SLACK: Final = 4
-"""The factor by which a crash's suspicious lines may be more common than its rarest line."""
+"""The factor by which a crash's suspicious lines may be more common than its rarest one.
+
+In a group, it applies once for each member.
+"""
 PRECISION: Final = 0.2
 """The least share of the failing ones among the inputs that execute the line of a clue."""
 SHOWN: Final = 3
@@ -38,38 +41,51 @@ class SuspiciousLine:
     code: str
 
 
+class _Need(NamedTuple):
+    """The numbers of passing inputs, as one crash's spectrum has them, for one of its features."""
+
+    passing: int
+    total: int
+    rarest: int
+    """The passing inputs that execute the crash's rarest jump."""
+
+
 def same_suspects(spectra: Mapping[str, Spectrum]) -> Iterator[Clue]:
-    """Yield a clue for each rare jump or word that several crashes need. Keys are crash IDs."""
-    having: dict[str, dict[str, tuple[int, int]]] = collections.defaultdict(dict)
+    """Yield a clue for each rare jump or word that several crashes need. Keys are crash IDs.
+
+    A feature's precision is the share of the crashes among the inputs that have it. A crash is left
+    out if one of its other lines, taken as a bug of its own, is more precise than that.
+    """
+    having: dict[str, dict[str, _Need]] = collections.defaultdict(dict)
     for crash, spectrum in spectra.items():
-        most = _most_passing(spectrum)
-        found = [
-            (_described(jump), jump.passing) for jump in spectrum.jumps if jump.passing <= most
-        ]
-        found += [
-            (f'fail only with "{word}" in their input', passing)
-            for word, passing in spectrum.words
-            if passing <= most
-        ]
-        for fact, passing in found:
-            having[fact][crash] = passing, spectrum.passing
-    for fact, counts in having.items():
-        passing, total = max(counts.values())
+        rarest = min((jump.passing for jump in spectrum.jumps), default=0)
+        facts = [(_described(jump), jump.passing) for jump in spectrum.jumps]
+        facts += [(f'need the word "{word}" in their input', n) for word, n in spectrum.words]
+        for fact, passing in facts:
+            if _is_rare(passing, spectrum):
+                having[fact][crash] = _Need(passing, spectrum.passing, rarest)
+    for fact, needs in having.items():
+        passing, total, _ = max(needs.values())
+        crashes = {it for it in needs if _precision(len(needs), passing) >= _own(needs[it])}
         least = max(2, math.ceil(passing * PRECISION / (1 - PRECISION)))
-        if len(counts) >= least:
-            # Ochiai's coefficient, if these are all the failing inputs of the bug.
-            ochiai = math.sqrt(len(counts) / (len(counts) + passing))
+        if len(crashes) >= least:
+            ochiai = math.sqrt(_precision(len(crashes), passing))  # as all of them have the feature
             rarity = f"only {passing}" if passing else "none"
             sentence = f"{fact}, like {rarity} of {total} passing inputs"
-            yield Clue(frozenset(counts), sentence, 2.4 * ochiai, least)
+            yield Clue(frozenset(crashes), sentence, 2.4 * ochiai, least)
 
 
-def _most_passing(spectrum: Spectrum) -> float:
-    """Return how many passing inputs may share a feature that is characteristic of a crash."""
-    if spectrum.passing < LEAST_PASSING or not spectrum.jumps:
-        return -1
-    rarest = min(jump.passing for jump in spectrum.jumps)
-    return min(SLACK * rarest + 2, RARE * spectrum.passing)
+def _precision(failing: int, passing: int) -> float:
+    return failing / (failing + passing)
+
+
+def _own(need: _Need) -> float:
+    """Return the precision of a crash's rarest jump, allowing for one untried passing input."""
+    return _precision(1, need.rarest + 1)
+
+
+def _is_rare(passing: int, spectrum: Spectrum) -> bool:
+    return spectrum.passing >= LEAST_PASSING and passing <= RARE * spectrum.passing
 
 
 def _described(jump: Jump) -> str:
@@ -86,9 +102,13 @@ def suspicious(
     traced = [spectra[crash.id] for crash in members if crash.id in spectra]
     jumps: dict[_Key, list[Jump]] = collections.defaultdict(list)
     for spectrum in traced:
-        most = _most_passing(spectrum)
+        most = SLACK * (1 + min((jump.passing for jump in spectrum.jumps), default=0)) * len(traced)
         for jump in spectrum.jumps:
-            if jump.passing <= most and not _is_oracle(jump, members[0]):
+            if (
+                jump.passing < most
+                and _is_rare(jump.passing, spectrum)
+                and not _is_oracle(jump, members[0])
+            ):
                 jumps[jump.module, jump.after, jump.line, jump.code].append(jump)
     for same in sorted(
         jumps.values(), key=lambda it: -len(it) / math.sqrt(len(it) + it[0].passing)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import dataclasses
 import json
+import math
 import time
 from typing import Final
 
@@ -32,6 +33,8 @@ class Trace:
 
 def save(home: Home, crash: Crash, trace: Trace) -> None:
     """Store the trace of a crash, unless the crash has been removed or renamed meanwhile."""
+    if crash.example.has_secret:
+        return
     jumps = [
         jump._replace(file=mask(jump.file), code=mask(jump.code)) for jump in trace.spectrum.jumps
     ]
@@ -51,14 +54,31 @@ def load(home: Home, crash: Crash) -> Trace | None:
 
     A trace of local code is outdated once the crash has been replayed on changed code.
     """
+    if crash.example.has_secret:  # the secret may have been declared after the tracing
+        return None
     try:
         with (home.crash(crash.id) / FILE).open("rb") as file:
-            record = json.loads(file.read(MAX_BYTES))
-        if record["format"] != FORMAT:
-            return None
-        source, time_s = str(record["source"]), float(record["time_s"])
-        trace = Trace(spectrum_of(record), record["version"], source, time_s)
-    except (OSError, KeyError, TypeError, ValueError, OverflowError, RecursionError):
+            trace = _parsed(file.read(MAX_BYTES))
+    except OSError:
+        return None
+    if trace is None:
         return None
     later = (trial for trial in crash.trials.values() if trial.time_s > trace.time_s)
-    return None if any(is_local(it.source) and it.source != source for it in later) else trace
+    return None if any(is_local(it.source) and it.source != trace.source for it in later) else trace
+
+
+def absorb(home: Home, crash: Crash, data: bytes) -> None:
+    """Store the trace file of another state directory, if it is valid and newer than this one's."""
+    theirs, ours = _parsed(data), load(home, crash)
+    if theirs is not None and (ours is None or ours.time_s < theirs.time_s):
+        save(home, crash, theirs)
+
+
+def _parsed(data: bytes) -> Trace | None:
+    try:
+        record = json.loads(data)
+        version = None if record["version"] is None else str(record["version"])
+        trace = Trace(spectrum_of(record), version, str(record["source"]), float(record["time_s"]))
+    except (KeyError, TypeError, ValueError, OverflowError, RecursionError):
+        return None
+    return trace if record.get("format") == FORMAT and math.isfinite(trace.time_s) else None

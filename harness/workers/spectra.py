@@ -41,11 +41,11 @@ VARIANTS: Final = 39
 """The most variants that are tried for one crash."""
 PORTION: Final = 10
 """The number of variants that a crash gets before it is the next one's turn."""
-KEPT: Final = 300
+KEPT: Final = 120
 """The most jumps and words in a spectrum."""
 EXECUTION_S: Final = 0.5
 """The CPU seconds after which a traced execution is abandoned."""
-SAVE_S: Final = 2.0
+SAVE_S: Final = 1.0
 """The interval between two answers, in wall-clock seconds."""
 LARGEST_BYTES: Final = 1 << 16
 """The size limit of the inputs that are traced."""

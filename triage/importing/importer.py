@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import pathlib
 import shlex
@@ -11,6 +12,7 @@ from fuzzfarm.harness.crashes import rulings
 from fuzzfarm.harness.crashes.crash import AS, Crash, Seen
 from fuzzfarm.harness.crashes.rulings import Rulings
 from fuzzfarm.harness.crashes.store import Problem, advice, bring_up_to_date, crashes, join
+from fuzzfarm.harness.grouping import traces
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Replayer
@@ -119,7 +121,9 @@ class Intake:
     def _take_found(self, found: Found) -> bool:
         """Merge or queue the classified files, and return whether there were any."""
         for label, files in found.crashes.items():
-            self._take_crash(stored.crash(files, label))
+            if (crash := self._take_crash(stored.crash(files, label))) and traces.FILE in files:
+                with contextlib.suppress(RefusedError):  # `triage group` can measure it again
+                    traces.absorb(self._home, crash, files[traces.FILE].content(traces.MAX_BYTES))
         for run, journals in found.journals.items():
             for entry in journals:
                 kept = stored.keep_journal(self._home, run, entry)
@@ -182,11 +186,11 @@ class Intake:
         """The raw inputs that are queued for `replay`."""
         return self._inputs
 
-    def _take_crash(self, crash: Crash | Refused) -> None:
+    def _take_crash(self, crash: Crash | Refused) -> Crash | None:
         if isinstance(crash, Refused):
             self.account.refused.append(crash)
-        else:
-            self._merged(crash)
+            return None
+        return self._merged(crash)
 
     def _merged(self, crash: Crash) -> Crash:
         """Merge a crash into the state directory, and return the result."""

@@ -13,7 +13,7 @@ from collections.abc import Iterable
 
 from fuzzfarm.triage.importing.entry import Entry, RefusedError
 
-CRASH_FILES = ("crash.json", "input", "input.next", "trace.txt")
+CRASH_FILES = ("crash.json", "input", "input.next", "trace.txt", "spectrum.json")
 """The files in a crash folder."""
 CRASH_FOLDER = re.compile(r"crash-[0-9a-f]{12}")
 _PART = r"[A-Za-z0-9][A-Za-z0-9_.-]{0,99}"

@@ -13,6 +13,7 @@ from fuzzfarm.harness.archive.local_corpus import keep, objection
 from fuzzfarm.harness.crashes import folder as crash_folder
 from fuzzfarm.harness.crashes.crash import Crash, merge
 from fuzzfarm.harness.crashes.files import MAX_JSON_BYTES, TRACE_BYTES
+from fuzzfarm.harness.grouping import traces
 from fuzzfarm.harness.home import Home, write_atomic
 from fuzzfarm.harness.runs.event_log import NAME as JOURNAL
 from fuzzfarm.harness.runs.masked_events import without_secrets
@@ -31,7 +32,8 @@ def crash(files: Mapping[str, Entry], label: str) -> Crash | Refused:
     problem: Crash | Refused = Refused(label, "no crash")
     for _ in range(ATTEMPTS):
         try:
-            content = {name: _content(name, files[name]) for name in CRASH_FILES if name in files}
+            names = (name for name in CRASH_FILES if name in files and name != traces.FILE)
+            content = {name: _content(name, files[name]) for name in names}
         except RefusedError as error:
             problem = Refused(label, str(error))
         else:

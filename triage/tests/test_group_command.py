@@ -7,8 +7,10 @@ import pytest
 from fuzzfarm.harness.crashes.store import crashes
 from fuzzfarm.harness.grouping import traces
 from fuzzfarm.harness.grouping.groups import groups_of
-from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.home import Home, open_home
+from fuzzfarm.harness.protocol.spectra import Spectrum
 from fuzzfarm.harness.tests.farm import Example, Farm, write_project
+from fuzzfarm.triage.tests.stores import ran, stored
 
 SUBJECT = """
     import os
@@ -106,3 +108,14 @@ def test_a_run_traces_its_crashes(tmp_path):
     found = list(crashes(home))
     assert all(traces.load(home, crash) for crash in found)
     assert [len(group.members) for group in groups_of(home, found)] == [2, 1]
+
+
+def test_an_import_brings_the_newest_spectrum(tmp_path, capsys):
+    homes = [open_home(tmp_path / name) for name in ("old", "new", "damaged", "merged")]
+    for time_s, home in enumerate(homes[:3]):
+        crash = stored(home)
+        traces.save(home, crash, traces.Trace(Spectrum(passing=time_s), "8.1.0", "", time_s))
+    (homes[2].crash(crash.id) / traces.FILE).write_text("{")
+    for source in (homes[0], homes[1], homes[0], homes[2]):
+        assert ran(capsys, "import", source.root, "--home", homes[3].root)[0] == 0
+    assert traces.load(homes[3], crash).spectrum.passing == 1
