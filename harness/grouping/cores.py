@@ -11,10 +11,13 @@ from fuzzfarm.harness.grouping.clues import Clue, ids, sharing
 
 SEARCHED_BYTES: Final = 1 << 14
 """The number of bytes of an input in which a command is looked for."""
-_COMMAND: Final = re.compile(r"[^:]+: (?:[A-Z][^:]* [a-z]+ )?([A-Z][A-Z0-9_.]{2,})\b[^:]*: ")
+_COMMAND: Final = re.compile(
+    r"[^:]+: (?:[A-Z][^:]* [a-z]+ )?([A-Z][A-Z0-9_.]{2,}\b(?: /[^\s:]*)?)[^:]*: "
+)
 """A violation's key of the form `check: COMMAND OPTIONS: difference`.
 
-In `check: READER after COMMAND: difference`, the first command only observes the damage.
+In `check: READER after COMMAND: difference`, the first command only observes the damage. An HTTP
+method is a command only together with its path.
 """
 
 

@@ -5,12 +5,11 @@ from __future__ import annotations
 import collections
 import dataclasses
 import math
-import pathlib
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
 from fuzzfarm.harness.crashes.crash import Crash
-from fuzzfarm.harness.failures.frames import OURS
+from fuzzfarm.harness.failures.frames import OURS, test_of
 from fuzzfarm.harness.grouping.clues import Clue
 from fuzzfarm.harness.grouping.locations import site_of
 from fuzzfarm.harness.protocol.spectra import Jump, Spectrum
@@ -90,7 +89,7 @@ def _is_rare(passing: int, spectrum: Spectrum) -> bool:
 
 def _described(jump: Jump) -> str:
     after = f" right after line {jump.after}" if jump.after else ""
-    return f"execute {'/'.join(pathlib.PurePath(jump.file).parts[-2:])}:{jump.line}{after}"
+    return f"execute {'/'.join(jump.file.split('/')[-2:])}:{jump.line}{after}"
 
 
 def suspicious(
@@ -98,7 +97,7 @@ def suspicious(
 ) -> tuple[SuspiciousLine, ...]:
     """Return the lines where a group's errors begin, and then its rare lines by Ochiai's rank."""
     frames = (site.frame for site in map(site_of, members[:SHOWN]) if site and site.frame.line)
-    lines = [SuspiciousLine(frame.file, frame.line, frame.source) for frame in frames]
+    lines = [SuspiciousLine(it.file, it.line, it.source) for it in frames if not test_of(it)]
     traced = [spectra[crash.id] for crash in members if crash.id in spectra]
     jumps: dict[_Key, list[Jump]] = collections.defaultdict(list)
     for spectrum in traced:

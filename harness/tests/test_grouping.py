@@ -77,6 +77,7 @@ def test_a_field_must_differ_in_the_same_way(home):
     "keys",
     [
         ("agree: SETNX: another number", "agree: SMOVE: another number"),
+        ("api: POST /users: status 500", "api: POST /orders: status 500"),
         [
             f"a: the time of the call grows much faster than the input in {f}"
             for f in ("m.f", "m.g")
@@ -95,6 +96,15 @@ def test_a_command_joins_its_options_but_not_the_commands_that_it_observes(home)
         "b: TTL after SET: y",
     ]
     assert sizes(home, [*map(violation, keys)]) == [1, 3]
+
+
+def test_the_occasion_of_a_difference_does_not_matter(home):
+    keys = (
+        "a: after a restart: size is wrong",
+        "a: while idle: size is wrong",
+        "a: with TLS: slow",
+    )
+    assert sizes(home, [*map(violation, keys)]) == [1, 2]
 
 
 def test_equal_and_minimized_inputs(home):

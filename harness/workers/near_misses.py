@@ -72,6 +72,10 @@ def _simplified(choices: list[Any], at: int, head: bytes) -> Variants:
         choices[at] = bytes((yield from _shortened(choice, lambda it: with_choice(bytes(it)))))
     elif choice and (yield with_choice(type(choice)())):
         choices[at] = type(choice)()
+    elif type(choice) is int and choice:
+        for near in dict.fromkeys((choice // 2, choice - 1, -choice)):
+            if near not in (0, choice):
+                yield with_choice(near)
 
 
 def _outline(loaded: Loaded, data: bytes) -> Outline:

@@ -1,0 +1,49 @@
+"""`fuzz bench groups`."""
+
+import dataclasses
+
+import pytest
+
+from fuzzfarm.harness import exit_status
+from fuzzfarm.harness.crashes.store import record
+from fuzzfarm.harness.home import open_home
+from fuzzfarm.reports.bench import groups
+from fuzzfarm.reports.bench.commands.groups import command
+from fuzzfarm.triage.tests.stores import seen
+
+
+def bug(folder, name, *errors):
+    """Return a bug whose crashes are errors in functions, given as `Type function`."""
+    home, crashes = open_home(folder / name), []
+    for error, function in map(str.split, errors):
+        sighting = seen(f"{error}{function}".encode(), function)
+        failure = dataclasses.replace(sighting.failure, type=error)
+        sighting = dataclasses.replace(sighting, failure=failure, package=f"reference+{name}")
+        crashes.append(record(home, sighting)[0])
+    return groups.Bug("resp", name, home, tuple(crashes), 1)
+
+
+def test_pairs_are_grouped_without_the_names_of_their_bugs(tmp_path):
+    bugs = [
+        bug(tmp_path, "a", "KeyError parse"),
+        bug(tmp_path, "b", "IndexError parse", "KeyError write"),
+        bug(tmp_path, "c", "KeyError write"),
+        bug(tmp_path, "missed"),
+    ]
+    pairs = list(groups.pairs(bugs, tmp_path / "pairs"))
+    outcomes = [(pair.shares_group, pair.shares_id) for pair in pairs]
+    assert outcomes == [(True, False), (False, False), (False, True)]
+    lines = list(groups.summary(bugs, pairs))
+    assert lines[0] == "3 of 4 injected bugs were found"
+    assert "both in 1 (33.3%); counting shared crash IDs too, 2 (66.7%)" in lines[3]
+
+
+def test_a_target_without_bugs_is_rejected(capsys):
+    assert exit_status.run(command, ["canary"]) == 2
+    assert "has no bugs to inject" in capsys.readouterr().err
+
+
+@pytest.mark.nightly
+def test_a_bug_is_fuzzed_and_grouped(capsys):
+    assert exit_status.run(command, ["sql", "--bugs", "1", "--executions", "600"]) == 0
+    assert "1 of 1 injected bugs were found" in capsys.readouterr().out
