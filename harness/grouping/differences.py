@@ -25,8 +25,6 @@ _LEAF: Final = re.compile(
 )
 _NAME: Final = re.compile(r"'[A-Za-z][\w-]{2,30}'")
 _CIRCUMSTANCE: Final = re.compile(r", (?![^(]*\))")
-_OCCASION: Final = re.compile(r"(?:after|before|during|when|while|with|without) ")
-"""The start of a key's part that states when something went wrong, and not what."""
 
 
 def is_wording(failure: Failure) -> bool:
@@ -83,8 +81,6 @@ def _patterns(crash: Crash) -> Iterator[tuple[tuple[str, ...], str]]:
     for text in texts:
         if len(text.replace("…", "").split()) >= LEAST_WORDS:
             yield (text, *places), difference
-    if len(segments) > 2 and _OCCASION.match(segments[1]):
-        yield (segments[0], *segments[2:], *places), difference
 
 
 def _variable(words: Sequence[str]) -> range:

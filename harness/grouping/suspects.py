@@ -95,7 +95,7 @@ def _described(jump: Jump) -> str:
 def suspicious(
     members: Sequence[Crash], spectra: Mapping[str, Spectrum]
 ) -> tuple[SuspiciousLine, ...]:
-    """Return the lines where a group's errors begin, and then its rare lines by Ochiai's rank."""
+    """Return the lines where a group's errors begin, then the rare lines that most members need."""
     frames = (site.frame for site in map(site_of, members[:SHOWN]) if site and site.frame.line)
     lines = [SuspiciousLine(it.file, it.line, it.source) for it in frames if not test_of(it)]
     traced = [spectra[crash.id] for crash in members if crash.id in spectra]
@@ -109,9 +109,8 @@ def suspicious(
                 and not _is_oracle(jump, members[0])
             ):
                 jumps[jump.module, jump.after, jump.line, jump.code].append(jump)
-    for same in sorted(
-        jumps.values(), key=lambda it: -len(it) / math.sqrt(len(it) + it[0].passing)
-    ):
+    shared = [same for same in jumps.values() if 2 * len(same) > len(traced)]
+    for same in sorted(shared, key=lambda it: -len(it) / math.sqrt(len(it) + it[0].passing)):
         lines.append(SuspiciousLine(same[0].file, same[0].line, same[0].code))
     distinct = {(line.file, line.line): line for line in lines}
     return tuple(distinct.values())[:SHOWN]

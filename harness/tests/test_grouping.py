@@ -98,15 +98,6 @@ def test_a_command_joins_its_options_but_not_the_commands_that_it_observes(home)
     assert sizes(home, [*map(violation, keys)]) == [1, 3]
 
 
-def test_the_occasion_of_a_difference_does_not_matter(home):
-    keys = (
-        "a: after a restart: size is wrong",
-        "a: while idle: size is wrong",
-        "a: with TLS: slow",
-    )
-    assert sizes(home, [*map(violation, keys)]) == [1, 2]
-
-
 def test_equal_and_minimized_inputs(home):
     assert sizes(home, [violation("one", b"*/0"), violation("other", b"*/0")]) == [2]
     found = [violation("one", b"*/7"), violation("other", b"*/12")]

@@ -58,6 +58,8 @@ class Pair(NamedTuple):
     """Whether the bugs have a fingerprint in common, which is one crash even without groups."""
     shares_group: bool
     """Whether a group has crashes with different fingerprints from both bugs."""
+    is_one_group: bool
+    """Whether all crashes of both bugs form a single group, or even a single crash."""
 
 
 def measure(found: Found, fault: str, registry: Registry, root: pathlib.Path, terms: Terms) -> Bug:
@@ -116,7 +118,8 @@ def pairs(bugs: Sequence[Bug], scratch: pathlib.Path) -> Iterator[Pair]:
         crashes = [dataclasses.replace(it, package="reference") for it in distinct.values()]
         marks = [{it.fingerprint for it in group.members} for group in groups_of(home, crashes)]
         is_mixed = any(found - first and found - second for found in marks)
-        yield Pair((f"{one.target} {one.name}", other.name), bool(first & second), is_mixed)
+        names = f"{one.target} {one.name}", other.name
+        yield Pair(names, bool(first & second), is_mixed, len(marks) == 1)
 
 
 def summary(bugs: Sequence[Bug], compared: Sequence[Pair]) -> Iterator[str]:
@@ -130,12 +133,13 @@ def summary(bugs: Sequence[Bug], compared: Sequence[Pair]) -> Iterator[str]:
             yield f"{label} ({len(chosen)}): crashes {_spread(crashes)}; groups {_spread(groups)}"
     if compared:
         mixed = [pair for pair in compared if pair.shares_group]
-        either = sum(pair.shares_group or pair.shares_id for pair in compared)
-        yield (
-            f"two bugs ({len(compared)} pairs, from separate runs): grouping joins crashes of both "
-            f"in {len(mixed)} ({len(mixed) / len(compared):.1%}); counting shared crash IDs too, "
-            f"{either} ({either / len(compared):.1%})"
-        )
+        counts = {
+            "end in one group": sum(pair.is_one_group for pair in compared),
+            "have a group that joins crashes of both": len(mixed),
+            "have a crash ID in common, even without groups": sum(it.shares_id for it in compared),
+        }
+        yield f"two bugs ({len(compared)} pairs, with the crashes of separate runs put together):"
+        yield from (f"  {n} ({n / len(compared):.1%}) {what}" for what, n in counts.items())
         yield from (f"  joined: {' and '.join(pair.names)}" for pair in mixed)
 
 

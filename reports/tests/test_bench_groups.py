@@ -35,7 +35,10 @@ def test_pairs_are_grouped_without_the_names_of_their_bugs(tmp_path):
     assert outcomes == [(True, False), (False, False), (False, True)]
     lines = list(groups.summary(bugs, pairs))
     assert lines[0] == "3 of 4 injected bugs were found"
-    assert "both in 1 (33.3%); counting shared crash IDs too, 2 (66.7%)" in lines[3]
+    assert lines[4:6] == [
+        "  0 (0.0%) end in one group",
+        "  1 (33.3%) have a group that joins crashes of both",
+    ]
 
 
 def test_a_target_without_bugs_is_rejected(capsys):
