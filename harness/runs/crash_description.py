@@ -154,9 +154,9 @@ def _before(crash: Crash, is_bytes: bool) -> tuple[str, ...]:
 
 
 def short_path(file: str) -> str:
-    """Return a file's path relative to the working directory or to `site-packages`."""
+    """Return a file's path relative to `site-packages`, or else to the working directory."""
     path = pathlib.Path(file)
-    if path.is_relative_to(pathlib.Path.cwd()):
+    if path.is_relative_to(pathlib.Path.cwd()) and not _PACKAGES.match(file):
         return str(path.relative_to(pathlib.Path.cwd()))
     return _PACKAGES.sub("", file)
 

@@ -28,7 +28,7 @@ from fuzzfarm.harness.runs.omissions import Omissions
 
 WHOLE: Final = 5
 """The number of groups that are shown with location and input. Further ones get one line each."""
-LISTED: Final = 25
+LISTED: Final = 15
 """The number of groups that are shown at all, unless the user asks for every crash."""
 BRIEF: Final = 3
 """The number of sentences of evidence, and of suspicious lines, in a summary or a list."""

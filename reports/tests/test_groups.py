@@ -82,7 +82,7 @@ def test_a_hundred_unrelated_crashes_fit_on_a_screen():
     run = finished(f"crash-{at:012x}" for at in range(100))
     text = summarized(run, ())
     assert text.count("\n") < 50
-    assert "100 crashes in 100 groups, of which the last 75 are not shown" in text
+    assert "100 crashes in 100 groups, of which the last 85 are not shown" in text
     assert summarized(run, (), every_crash=True).count("fuzz replay") == 100
 
 
