@@ -154,6 +154,9 @@ def test_a_damaged_crash_is_one_line(damaged: dict[str, Damaged], how: str) -> N
         if is_newer and command[0] != "import":
             assert (ended.code, "a newer fuzzfarm" in ended.line) == (2, True), command
             continue
+        if command[0] == "group":  # it prints only counts
+            assert "crashes: 2," in ended.stdout, command
+            continue
         assert first in ended.stdout, command
         assert second in ended.stdout, command
     assert result.untouched
