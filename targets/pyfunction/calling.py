@@ -18,12 +18,12 @@ from fuzzfarm.targets.pyfunction.function import Function
 from fuzzfarm.targets.pyfunction.layout import FIELD
 from fuzzfarm.targets.pyfunction.names import Name, resolve
 from fuzzfarm.targets.pyfunction.round_trip import RoundTrip
-from fuzzfarm.targets.pyfunction.scaling import LARGE_BYTES, Scaling
+from fuzzfarm.targets.pyfunction.scaling import COMPARED_BYTES, LARGE_BYTES, Scaling
 from fuzzfarm.targets.pyfunction.source_code import Code, Writer
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import custom_coverage, remarks
 from fuzzfarm.targets.toolkit.growth import Growth
-from fuzzfarm.targets.toolkit.large_growth import growth_of
+from fuzzfarm.targets.toolkit.large_growth import Large, growth_of
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
@@ -94,7 +94,8 @@ class Prepared:
         if largest is None:
             return
         if self.intercept is not None:
-            self.intercept(largest, True)
+            for size in COMPARED_BYTES if isinstance(way, Large) else (LARGE_BYTES,):
+                self.intercept(plan.decode(way.at(size) + fields) or largest, True)
             return
 
         def run(data: bytes) -> None:

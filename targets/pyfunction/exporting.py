@@ -7,7 +7,7 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Final
 
 from fuzzfarm.targets.pyfunction.agreement import Agreement
-from fuzzfarm.targets.pyfunction.callee import Arguments
+from fuzzfarm.targets.pyfunction.callee import Arguments, Callee
 from fuzzfarm.targets.pyfunction.calling import Prepared
 from fuzzfarm.targets.pyfunction.contents import Content
 from fuzzfarm.targets.pyfunction.rejections import Rejections
@@ -15,6 +15,7 @@ from fuzzfarm.targets.pyfunction.round_trip import RoundTrip
 from fuzzfarm.targets.pyfunction.scaling import HARMFUL_S
 from fuzzfarm.targets.pyfunction.source_code import Code, Writer
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit.large_growth import STEPS
 
 if TYPE_CHECKING:
     from fuzzfarm.targets.pyfunction.methods import Method
@@ -80,7 +81,9 @@ def script_of(run: Callable[[bytes, Any], object], data: bytes, subject: Prepare
     call = writer.call(function.callee, arguments)
     body = [f"result = outcome(lambda: {call})"]
     packages = list(function.rejections.packages)
-    if is_timed:
+    if is_timed and len(calls) > 1:
+        body = _comparison(writer, function.callee, [arguments for arguments, _ in calls])
+    elif is_timed:
         clock = writer.name("time", "process_time")
         body = [f"started = {clock}()", *body, f"assert {clock}() - started < {HARMFUL_S}"]
     if subject.agreement is not None and not is_timed:
@@ -91,6 +94,24 @@ def script_of(run: Callable[[bytes, Any], object], data: bytes, subject: Prepare
         body += ["if result is not REJECTED:", *(f"    {line}" for line in lines)]
     helpers = _helpers(writer, [function.rejections], packages)
     return Script(tuple(sorted(writer.imports)), helpers, (*writer.setup, *body))
+
+
+def _comparison(writer: Writer, callee: Callee, growing: list[Arguments]) -> list[str]:
+    """Return statements that fail if a call takes too long compared with the previous, smaller one.
+
+    Linear code may need more than `HARMFUL_S` for the largest, so no fixed limit would do.
+    """
+    clock = writer.name("time", "process_time")
+    lines = ["before = 1.0"]
+    for arguments in growing:
+        lines += [
+            f"started = {clock}()",
+            f"outcome(lambda: {writer.call(callee, arguments)})",
+            f"took = {clock}() - started",
+            f"assert took < max({STEPS[-1]:g} * before, {HARMFUL_S / 2})",
+            "before = took",
+        ]
+    return lines
 
 
 def _of_sequence(run: Callable[[bytes, Any], object], data: bytes, subject: Prepared) -> Script:

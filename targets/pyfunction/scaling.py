@@ -25,6 +25,8 @@ LONGEST_BYTES: Final = 256
 LARGE_BYTES: Final = 1 << 18
 HARMFUL_S: Final = 0.5
 """The CPU seconds that `LARGE_BYTES` must take for superlinear time to be worth a report."""
+COMPARED_BYTES: Final = tuple(1 << bits for bits in (11, 14, 17, 20))
+"""The sizes whose times an exported test of a `Large` pattern compares, each with the previous."""
 SETTLED_S: Final = 0.004
 
 

@@ -13,7 +13,7 @@ import re
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Final
 
-from fuzzfarm.targets.toolkit import drawing, vocabulary
+from fuzzfarm.targets.toolkit import drawing, sizes, vocabulary
 from fuzzfarm.targets.toolkit.drawing import Draw
 
 if TYPE_CHECKING:  # pragma: no cover - Hypothesis takes long to import
@@ -179,6 +179,8 @@ def _repeat(grammar: Grammar, tokens: Tokens, draw: Draw) -> None:
     unit = tokens[at : grammar.end(tokens, at)]
     size = max(1, sum(map(len, unit)))
     times = min(1 << draw.integer(1, 12), 1 + 8192 // size)
+    if draw.chance(0.3):  # the unit itself is one more
+        times = sizes.near_boundary(draw, 2, times + 2) - 1
     tokens[at:at] = unit * times
 
 

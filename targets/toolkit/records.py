@@ -8,7 +8,6 @@ Guesses that would overlap a better one are dropped, so the result always nests.
 from __future__ import annotations
 
 import functools
-import itertools
 import re
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
@@ -147,9 +146,12 @@ def _by_layout(data: bytes) -> Iterator[list[Field]]:
     packed = ((at, at + 1, head[at] & 31) for at in codes if not head[at - 1 : at].isalpha())
     yield [Field(a, b, "varint", b, b + value) for a, b, value in varints if value <= size - b]
     yield [Field(a, b, "big", b, b + value) for a, b, value in single if 0 < value <= size - b]
-    # Most letters would fit, so only a length that reaches the end of the input counts.
-    last = (Field(a, b, "packed", b, size) for a, b, value in packed if 0 < value == size - b)
-    yield [*itertools.islice(last, 1)]
+    # Most letters would fit, so the bytes must reach the end of the input, or be a word.
+    yield [
+        Field(a, b, "packed", b, b + value)
+        for a, b, value in packed
+        if 0 < value == size - b or (value <= size - b and data[b : b + value].isalnum())
+    ]
 
 
 def _varint(raw: bytes) -> int:

@@ -23,9 +23,10 @@ from fuzzfarm.targets.toolkit.large_growth import NUMBER, Large
 REPETITIONS: Final = 24
 LONGEST_BYTES: Final = 512
 """The size of the start of an input in which parts are repeated."""
-SCREENING: Final = 0.3
+SCREENING: Final = 0.2
 """The part of the share that goes to running candidates. The rest goes to measurements."""
-BATCH: Final = 4
+BATCH: Final = 8
+"""The most candidates from one input."""
 WAITING: Final = 256
 """The most candidates that wait for a measurement."""
 _IN_LOOP: Final = bytes(hits >= REPETITIONS - 2 for hits in range(256))
@@ -50,7 +51,7 @@ class GrowthSearch:
     ) -> None:
         self._runner, self._counters, self._failures = runner, counters, failures
         self._draw = drawing.from_random(random.Random(seed))
-        self._screening = Share(runner.effort, share * SCREENING)
+        self._screening = Share(runner.effort, share * SCREENING, has_credit=True)
         self._measuring = Share(runner.effort, share * (1 - SCREENING))
         self._waiting: dict[int, Large] = {}
         """The shortest candidate for each loop. A loop has the bit `8 * index` for each branch."""
@@ -58,21 +59,27 @@ class GrowthSearch:
         """The branches of all loops that were measured."""
         self._counts = collections.Counter[int]()
         """The number of measurements by the hash of the loop."""
+        self._slow: list[int] = []
+        """The loops that are known to be slow. A loop that includes one would only repeat it."""
         self._others: collections.deque[Large] = collections.deque(maxlen=16)
         """Candidates without a loop in Python. They may still have one in C or in a pattern."""
 
     def step(self, data: bytes) -> None:
         """Screen candidates from a corpus input and measure the best, as far as effort is left."""
         now = self._runner.effort.now
-        if self._screening.is_left(began := now()):
-            for _ in range(BATCH):
-                self._screen(candidate(self._draw, data))
+        for _ in range(BATCH):
+            if not self._screening.is_left(began := now()):
+                break
+            self._screen(candidate(self._draw, data))
             self._screening.spent += now() - began
-        if self._measuring.is_left(began := now()) and (way := self._next()) is not None:
+        if self._measuring.is_left(began := now()) and (chosen := self._next()) is not None:
+            loop, way = chosen
             before = self._failures()
             self._runner.execute(large_growth.stored(way))
             if self._failures() == before:  # a finding must not use up the time for the next one
                 self._measuring.spent += now() - began
+            elif loop:
+                self._slow.append(loop)
 
     def _screen(self, way: Large) -> None:
         each = way.start_bytes() - len(way.head + way.middle + way.tail)
@@ -98,15 +105,17 @@ class GrowthSearch:
     def _merit(self, loop: int) -> tuple[int, int]:
         return -self._counts[hash(loop)], (loop & ~self._timed).bit_count()
 
-    def _next(self) -> Large | None:
+    def _next(self) -> tuple[int, Large] | None:
+        """Remove and return the best candidate with its loop, or None if there is none."""
         if self._others and (not self._waiting or self._draw.chance(0.5)):
-            return self._others.pop()
+            return 0, self._others.pop()
         if not self._waiting:
             return None
         loop = max(self._waiting, key=self._merit)
         self._timed |= loop
         self._counts[hash(loop)] += 1
-        return self._waiting.pop(loop)
+        way = self._waiting.pop(loop)
+        return None if any(loop & slow == slow for slow in self._slow) else (loop, way)
 
 
 def candidate(draw: Draw, data: bytes) -> Large:

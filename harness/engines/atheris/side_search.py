@@ -3,9 +3,13 @@
 from __future__ import annotations
 
 import collections
+import contextlib
 import dataclasses
+import functools
 import hashlib
 import pathlib
+import random
+import time
 from collections.abc import Callable
 from typing import Final
 
@@ -23,7 +27,12 @@ from fuzzfarm.targets.toolkit.kinds import Fuzz
 
 STEP_EVERY: Final = 48
 """The number of mutations between two steps, which bounds their share where executions wait."""
-FIRST_STEP: Final = 256
+STEP_S: Final = 0.03
+"""The CPU seconds between two steps, if so many mutations take longer."""
+OF_SEEDS: Final = 0.3
+"""The fraction of steps that start from a seed."""
+MOST_SEEDS, SEED_BYTES = 256, 4096
+FIRST_STEP: Final = 128
 """The number of mutations before the first step. Those find new branches most often."""
 
 
@@ -54,6 +63,7 @@ class SideSearch:
         effort = Effort(worker.count, is_steady=spec.steady)
         fatal = [*map(bytes.fromhex, spec.fatal_inputs)]
         self._repeats = Repeats(effort, _reached, spec.seed, fatal)
+        self._rng = random.Random(spec.seed)
         self._marks: set[str] = set()
         self._has_failed = False
         self._found: collections.deque[bytes] = collections.deque(maxlen=64)
@@ -95,8 +105,7 @@ class SideSearch:
             left -= 1
             # An input that is not the previous result comes from the corpus, and is well-formed.
             if left <= 0 and data and data != made and large_growth.REPEAT not in data:
-                left = STEP_EVERY
-                self._step(data)
+                left = self._step(data)
             at_limit()
             if found and len(made := found.popleft()) <= max_size:
                 return made
@@ -105,12 +114,29 @@ class SideSearch:
 
         return step_and_mutate
 
-    def _step(self, data: bytes) -> None:
-        try:
+    @functools.cached_property
+    def _seeds(self) -> list[bytes]:
+        """A sample of the short seeds. The fuzzer replaces them with shorter, malformed inputs."""
+        paths = sorted(path for it in self._spec.seeds for path in pathlib.Path(it).iterdir())
+        seeds: list[bytes] = []
+        for path in self._rng.sample(paths, min(len(paths), MOST_SEEDS)):
+            with contextlib.suppress(OSError):  # the user has removed the file
+                if 0 < path.stat().st_size <= SEED_BYTES:
+                    seeds.append(path.read_bytes())
+        return [seed for seed in seeds if large_growth.REPEAT not in seed]
+
+    def _step(self, data: bytes) -> int:
+        """Do the steps for a corpus input, and return the number of mutations until the next."""
+        if self._rng.random() < OF_SEEDS and self._seeds:
+            data = self._rng.choice(self._seeds)
+        # After a MemoryError here, the subject has used up the limit, and will fail by itself.
+        with contextlib.suppress(MemoryError):
             for step in self._steps:
                 step(data)
-        except MemoryError:  # the subject has used up the limit, so let it fail by itself
-            return
+        if self._spec.steady:
+            return STEP_EVERY
+        rate = self._worker.count() / time.process_time()
+        return max(min(int(rate * STEP_S), STEP_EVERY), STEP_EVERY // 8)
 
     def _execute(self, data: bytes) -> bool:
         self._worker.at_limit()

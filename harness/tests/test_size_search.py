@@ -1,0 +1,134 @@
+"""Bugs that need an exact size, a wrong length or a very large input are found."""
+
+import contextlib
+import pathlib
+import random
+import shutil
+
+import pytest
+
+from fuzzfarm.harness.engines.atheris.growth_search import candidate
+from fuzzfarm.harness.engines.atheris.shares import Effort
+from fuzzfarm.harness.engines.atheris.size_search import Runner, SizeSearch
+from fuzzfarm.harness.instrumentation import code_patterns
+from fuzzfarm.harness.tests.farm import Farm
+from fuzzfarm.harness.tests.misses import parsers
+from fuzzfarm.targets.toolkit import cpu_time, drawing, large_growth, resource, sizes
+from fuzzfarm.targets.toolkit.large_growth import NUMBER, Large
+from fuzzfarm.targets.toolkit.oracles import Violation
+
+HARNESS = """
+import sys, atheris, parsers
+
+def feed(data):
+    try:
+        parsers.{}(data)
+    except ValueError:
+        pass
+
+atheris.Setup(sys.argv, feed)
+atheris.Fuzz()
+"""
+
+
+@pytest.mark.parametrize("name", ["frame", "lines", "netstring", "cut_header", "chunked"])
+def test_the_size_search_alone_finds(name, monkeypatch):
+    monkeypatch.setattr(sizes, "_constants", [])
+    source = pathlib.Path(parsers.__file__).read_text()
+    sizes.add_constants(code_patterns.integers(compile(source, "parsers", "exec")))
+    calls, steps = [], []
+
+    def execute(data):
+        calls.append(len(data))
+        with contextlib.suppress(ValueError):
+            getattr(parsers, name)(data)
+        return True
+
+    # Each step follows so many executions that every account has effort left.
+    effort = Effort(lambda: 1_000_000 * len(steps), is_steady=True)
+    search = SizeSearch(Runner(effort, execute, lambda: 0, print), (), sizes.ROOM_BYTES, 1)
+    with pytest.raises(parsers.BugError):
+        steps.extend(search.step(parsers.SEEDS[name]) for _ in range(300))
+    assert max(calls) <= sizes.ROOM_BYTES
+
+
+def measure(monkeypatch, seconds):
+    """Measure a subject with a simulated clock, and return the sizes that it got."""
+    seen = []
+    monkeypatch.setattr(resource, "steady", False)
+    monkeypatch.setattr(resource, "every", 64)
+    monkeypatch.setattr(cpu_time, "hottest", lambda *_: "")
+
+    def timed(_run, data, _cap_s=0):
+        seen.append(len(data))
+        return seconds(len(data), len(seen))
+
+    monkeypatch.setattr(cpu_time, "timed", timed)
+    large_growth.require_linear("simulated", len, Large(b"", b"a"))
+    return seen
+
+
+def test_a_small_quadratic_term_is_followed_until_it_dominates(monkeypatch):
+    with pytest.raises(Violation, match="faster than the input"):
+        measure(monkeypatch, lambda size, _: size * 5e-7 * (1 + size / 150_000))
+
+
+@pytest.mark.parametrize(
+    "seconds",
+    [
+        lambda size, _: size * size.bit_length() * 1e-7,
+        lambda size, _: size * (1e-8 if size < 1 << 20 else 1e-6),
+        lambda size, call: size * 1e-8 * 1.3**call,
+        lambda size, call: size * 1e-8 + (call == 20),
+    ],
+    ids=["n log n", "one jump", "slower with each call", "one pause"],
+)
+def test_no_false_alarm(monkeypatch, seconds):
+    assert len(measure(monkeypatch, seconds)) > 10
+
+
+def test_linear_time_is_not_followed_far(monkeypatch):
+    assert max(measure(monkeypatch, lambda size, _: size * 1e-6)) <= 1 << 14
+
+
+def test_a_pattern_survives_storing_and_can_have_distinct_names():
+    draw = drawing.from_random(random.Random(1))
+    ways = [candidate(draw, b"red,green,[blue]") for _ in range(200)]
+    assert all(large_growth.requested(large_growth.stored(way)) == way for way in ways)
+    names = Large(b"", b"k" + NUMBER + b",").at(7000).split(b",")
+    assert len(set(names)) == len(names) > 900
+    assert any(NUMBER in way.left for way in ways)
+
+
+def run_harness(tmp_path, name, *options):
+    pytest.importorskip("atheris")
+    farm = Farm(tmp_path / "home", tmp_path / "project")
+    (farm.project / "corpus").mkdir(parents=True)
+    (farm.project / "pyproject.toml").write_text("")
+    (farm.project / "corpus" / "seed").write_bytes(parsers.SEEDS[name])
+    (farm.project / "fuzz_x.py").write_text(HARNESS.format(name))
+    shutil.copy(parsers.__file__, farm.project)
+    farm.fuzz("run", "fuzz_x.py", "--jobs", "1", "--seed", "1", *options)
+    return " ".join(event["title"] for event in farm.said("CrashTold"))
+
+
+def test_a_harness_gets_sizes_beyond_the_default_of_libfuzzer(tmp_path):
+    assert "netstring" in run_harness(tmp_path, "netstring", "--executions", "15000")
+
+
+@pytest.mark.nightly
+def test_the_size_limit_of_a_harness_holds(tmp_path):
+    assert not run_harness(tmp_path, "netstring", "-max_len=5000", "--executions", "15000")
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("name", ["slicing", "joining", "queueing", "sorting"])
+def test_only_quadratic_time_in_a_harness_is_reported(tmp_path, name):
+    titles = run_harness(tmp_path, name, "--executions", "600000")
+    assert (f"faster than the input, in parsers.{name}" in titles) == (name != "sorting")
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("name", ["behind", "raising", "dying"])
+def test_a_bug_next_to_a_known_one_is_found(tmp_path, name):
+    assert "BugError" in run_harness(tmp_path, name, "--executions", "400000")
