@@ -156,6 +156,7 @@ TARGET = Target(
             seeds="growing",
             subjects=(*DIGESTS, "sqlparse", "sql-metadata"),
             max_size_bytes=1024,
+            growth_share=0.2,
             timeout_s=10.0,
             weight=2.5,
         ),

@@ -24,7 +24,7 @@ from fuzzfarm.targets.sql.scan import (
     TEXT,
     scan,
 )
-from fuzzfarm.targets.toolkit import growth, resource
+from fuzzfarm.targets.toolkit import growth, large_growth, resource
 from fuzzfarm.targets.toolkit.cpu_time import Run
 from fuzzfarm.targets.toolkit.growth import Growth
 from fuzzfarm.targets.toolkit.oracles import Violation
@@ -62,7 +62,8 @@ def check(data: bytes, subject: Implementation) -> None:
 
     Nothing is timed while `resource.every` is `resource.NEVER`.
     """
-    text, choices = read(data)
+    large = large_growth.requested(data)
+    text, choices = read(data if large is None else large.at(0))
     name = choices.choice(tuple(subject.operations))
     # `walk` is quadratic by its own design, so only the subject's parsing is timed.
     if name == "walk":
@@ -74,6 +75,9 @@ def check(data: bytes, subject: Implementation) -> None:
         run(_encoded(text))
         return
     oracle = f"linear: {name}"
+    if large is not None:
+        large_growth.require_linear(oracle, lambda data: run(_encoded(read(data)[0])), large)
+        return
     growth.require_brief(oracle, run, _encoded(text))
     _require_brief_within(oracle, run, text)
     if grown is None:
