@@ -1,7 +1,12 @@
 """Measures the executions per CPU second of fuzzfarm's worker relative to plain atheris.
 
-Both sides use the same check, instrumented modules, seed inputs, mutations and random seed. Neither
-depends on the clock or on memory addresses.
+Both sides use the same check, instrumented modules, seed inputs and random seed. With grammars off,
+neither depends on the clock or on memory addresses.
+
+The worker is measured twice. With grammars off, it uses libFuzzer's mutations as plain atheris
+does, so the ratio shows the cost of the engine. With grammars on, it runs as in `fuzz run`. That
+rate includes the time to generate inputs, and the time that the subject spends on inputs that are
+valid more often.
 
 The measured time is the process's CPU time between libFuzzer's `INITED` and `DONE` lines, because
 wall time would include other processes. On a shared machine, even the work done per CPU second
@@ -39,19 +44,21 @@ SILENCE_S = 120.0
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Side:
-    """A module that runs the check, and the value of `Spec.sandbox` for it."""
+    """A module that runs the check, its `Spec.sandbox`, and whether it uses the check's grammar."""
 
     module: str = "fuzzfarm.harness.engines.atheris.worker"
     sandbox: str = ""
+    grammar: bool = False
 
 
 SIDES = (Side(), Side("fuzzfarm.reports.bench.plain"))
-"""fuzzfarm's worker and plain atheris."""
+"""fuzzfarm's worker with grammars off, and plain atheris."""
+WITH_GRAMMAR = Side(grammar=True)
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Case:
-    """A check to measure. `goal` is the minimum speed ratio, or 0 if there is no goal."""
+    """A check to measure. `goal` is the minimum speed ratio with grammars off, or 0 for none."""
 
     name: str
     package: str
@@ -83,29 +90,37 @@ MUTATIONS = 2000
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Measured:
-    """Executions per CPU second of both sides, one pair per round."""
+    """Executions per CPU second of each side, in each round. `ours` has grammars off."""
 
     case: Case
     ours: tuple[float, ...]
     plain: tuple[float, ...]
     mutator_us: float | None = None
     """CPU microseconds per call of the target's custom mutator, or None if it has no mutator."""
+    with_grammar: tuple[float, ...] = ()
+    """The worker's rates with grammars on. A check without a grammar has none."""
 
     @property
     def ratio(self) -> float:
         """The median over the rounds of fuzzfarm's rate divided by that of plain atheris."""
-        return statistics.median(a / b for a, b in zip(self.ours, self.plain, strict=True))
+        return self._relative(self.ours)
+
+    @property
+    def grammar_ratio(self) -> float | None:
+        """The same ratio with grammars on, or None if the check has no grammar."""
+        return self._relative(self.with_grammar) if self.with_grammar else None
+
+    def _relative(self, ours: Sequence[float]) -> float:
+        return statistics.median(a / b for a, b in zip(ours, self.plain, strict=True))
 
 
 def measure(case: Case, rounds: int, folder: pathlib.Path) -> Measured:
-    """Measure both sides at the same time, with a different random seed in each round."""
-    ours: list[float] = []
-    plain: list[float] = []
-    for number in range(rounds):
-        one, other = rates(case, number + 1, folder, SIDES)
-        ours.append(one)
-        plain.append(other)
-    return Measured(case, tuple(ours), tuple(plain), _mutator_us(case))
+    """Measure all sides at the same time, with a different random seed in each round."""
+    inputs, _ = _inputs(case)
+    sides = SIDES if inputs.mutate is None else (*SIDES, WITH_GRAMMAR)
+    measured = [rates(case, number + 1, folder, sides) for number in range(rounds)]
+    ours, plain, *with_grammar = zip(*measured, strict=True)
+    return Measured(case, ours, plain, _mutator_us(case), *with_grammar)
 
 
 def _mutator_us(case: Case) -> float | None:
@@ -264,7 +279,7 @@ def _spec(
         executions=case.executions,
         event_fd=fds[0],
         stats_fd=fds[1],
-        plain_mutations=True,
+        plain_mutations=not side.grammar,
         sys_path=case.sys_path,
         sandbox=side.sandbox,
     )
@@ -297,14 +312,25 @@ def _number(line: bytes) -> int:
 
 def table(rows: list[Measured]) -> Iterator[str]:
     """Yield the lines of the results table."""
+    yield f"{'':24} {' grammars off ':-^37}  {' grammars on ':-^25}"
     yield (
-        f"{'check':24} {'ours/s':>10} {'plain/s':>10} {'ratio':>6}  goal     mutator  "
-        "(executions per CPU second without the custom mutator; CPU time per mutator call)"
+        f"{'check':24} {'ours/s':>10} {'plain/s':>10} {'ratio':>6}  {'goal':7}  "
+        f"{'ours/s':>9} {'ratio':>6}  mutator"
     )
     for row in rows:
         goal = f">= {row.case.goal}" if row.case.goal else "none"
-        cost = "none" if row.mutator_us is None else f"{row.mutator_us:.0f} us"
         yield (
             f"{row.case.name:24} {statistics.median(row.ours):>10,.0f} "
-            f"{statistics.median(row.plain):>10,.0f} {row.ratio:>6.3f}  {goal:7}  {cost:>7}"
+            f"{statistics.median(row.plain):>10,.0f} {row.ratio:>6.3f}  {goal:7}  {_grammar(row)}"
         )
+    yield "Rates are executions per CPU second. Plain atheris never uses a grammar."
+    yield "With grammars off, both tools use libFuzzer's mutations. `fuzz run` has grammars on."
+    yield "The last column is the CPU time of one call of the grammar's mutator."
+
+
+def _grammar(row: Measured) -> str:
+    """Return the columns for the measurement with grammars on."""
+    if row.grammar_ratio is None or row.mutator_us is None:
+        return "the check has no grammar"
+    rate = statistics.median(row.with_grammar)
+    return f"{rate:>9,.0f} {row.grammar_ratio:>6.3f}  {row.mutator_us:>4.0f} us"

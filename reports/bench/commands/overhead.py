@@ -26,7 +26,9 @@ from fuzzfarm.targets.support.errors import FarmError
 def command(rounds: int, only: str) -> int:
     """Compare executions per CPU second with plain atheris on the same checks.
 
-    Exit with code 1 if the median ratio of a check is below that check's goal.
+    The first ratio is measured with grammars off, so that both tools use libFuzzer's mutations.
+    The second has the check's grammar on, as in `fuzz run`. Exit with code 1 if the median ratio
+    with grammars off is below the check's goal.
     """
     if rounds < 1:
         raise FarmError(f"--rounds {rounds}: the number must be at least 1")
