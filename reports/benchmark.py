@@ -8,9 +8,15 @@ import statistics
 from collections.abc import Callable, Iterator
 from typing import Any, Final
 
+from fuzzfarm.reports.bench.historic_bugs import LABEL
 from fuzzfarm.targets.support.errors import FarmError
 
 OURS = "fuzzfarm"
+WITHOUT_SYMPTOMS = (
+    "These results did not check symptoms, so another bug that the same release fixed may have "
+    "counted. Run `fuzz bench bugs` again."
+)
+"""The note for a results file that has no field `rule`."""
 
 
 def read(path: pathlib.Path) -> dict[str, Any]:
@@ -39,8 +45,10 @@ def markdown(record: dict[str, Any]) -> str:
 def _bugs(record: dict[str, Any]) -> Iterator[str]:
     rows = record["rows"]
     sides = list(dict.fromkeys([OURS, *(side for row in rows for side in row["sides"])]))
-    yield "# Rediscovering historic bugs"
+    yield "# Rediscovering a regression set of bugs"
     yield ""
+    yield LABEL
+    yield record.get("rule", WITHOUT_SYMPTOMS)
     yield f"Each tool had one worker and at most {record['seconds']:g} s for each bug."
     yield ""
     for side in sides:

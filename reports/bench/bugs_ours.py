@@ -125,11 +125,11 @@ def _shown(home: Home, crash_id: str, judge: Judge) -> tuple[str, str, bytes] | 
     pattern = parse(crash.example.selection)
     (item,) = select([f"{pattern.target}:{pattern.check}@{pattern.subject}"], registry)
     bug = judge.bug
-    before = judge.run(item, bug.vulnerable, bug.pins_vulnerable, crash.data)
-    after = judge.run(item, bug.fixed, bug.pins_fixed, crash.data)
-    if before is None or before.failure is None or after is None:
+    before = judge.reproduction(item, crash.data)
+    if before is None:
         return None
-    if after.fingerprint == before.fingerprint:
+    after = judge.run(item, bug.fixed, bug.pins_fixed, crash.data)
+    if after is None or after.fingerprint == before.fingerprint:
         return None
     minimized = minimize_crash(home, registry, crash, Options(seconds=MINIMIZE_S), lambda _: None)
     example = minimized.crash.example

@@ -3,7 +3,7 @@
 Each baseline gets as much CPU time as fuzzfarm, split equally between the same jobs, and the
 target's seeds and hand-written dictionary. Atheris is restarted on its corpus after each crash.
 Hypothesis uses the target's strategy and continues after a failure. One failing input for each
-fingerprint is tested against the fixed version.
+fingerprint is judged by the same rule as fuzzfarm's crashes, which includes the bug's symptom.
 """
 
 from __future__ import annotations

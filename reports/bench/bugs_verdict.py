@@ -1,4 +1,8 @@
-"""Checks whether an input shows a historic bug: it must fail before the fix and pass after it."""
+"""Checks whether an input shows a historic bug.
+
+The input must fail with the bug's symptom before the fix, and pass after it. A release often fixes
+several bugs, so the two versions alone cannot identify one.
+"""
 
 from __future__ import annotations
 
@@ -35,12 +39,18 @@ class Judge:
     open: dict[str, Replayer] = dataclasses.field(default_factory=dict)
 
     def shows(self, selected: Selected, data: bytes) -> bool:
-        """Return whether `data` fails on the vulnerable version and passes on the fixed version."""
-        before = self.run(selected, self.bug.vulnerable, self.bug.pins_vulnerable, data)
-        if before is None or before.failure is None:
+        """Return whether `data` has the bug's symptom before the fix, and passes after it."""
+        if self.reproduction(selected, data) is None:
             return False
         after = self.run(selected, self.bug.fixed, self.bug.pins_fixed, data)
         return after is not None and after.failure is None
+
+    def reproduction(self, selected: Selected, data: bytes) -> Outcome | None:
+        """Return the outcome on the vulnerable version, or None if it lacks the bug's symptom."""
+        before = self.run(selected, self.bug.vulnerable, self.bug.pins_vulnerable, data)
+        if before is None or before.failure is None:
+            return None
+        return before if self.bug.symptom.matches(before.failure, data) else None
 
     def run(
         self, selected: Selected, version: str, pins: tuple[str, ...], data: bytes

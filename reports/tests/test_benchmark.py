@@ -8,6 +8,7 @@ import pathlib
 import pytest
 
 from fuzzfarm.reports import benchmark
+from fuzzfarm.reports.bench.historic_bugs import RULE
 from fuzzfarm.targets.support.errors import FarmError
 
 
@@ -36,6 +37,14 @@ def test_the_page_tells_who_found_what() -> None:
     assert "- atheris: 0 of 2 found" in lines
     assert "| `one` | `resp@a==1` | 2.0 s | – | `parse` | 2 bytes |" in lines
     assert "| `two` | `sql@b==2` | – | – | – | – |" in lines
+
+
+def test_the_page_states_that_the_bugs_were_known_and_how_they_counted() -> None:
+    page = benchmark.markdown({**RECORD, "rule": RULE})
+    assert "This is a regression set" in page
+    assert RULE in page
+    assert "did not check symptoms" not in page
+    assert "did not check symptoms" in benchmark.markdown(RECORD)
 
 
 @pytest.mark.parametrize("text", ["", "[]", "{}", '{"bench": "other", "rows": []}', '{"rows": 3}'])

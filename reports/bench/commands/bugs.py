@@ -1,5 +1,4 @@
-"""`fuzz bench bugs`: how fast fuzzfarm and other tools rediscover real bugs in released
-packages."""
+"""`fuzz bench bugs`: how fast fuzzfarm and other tools rediscover a regression set of real bugs."""
 
 from __future__ import annotations
 
@@ -19,7 +18,7 @@ from fuzzfarm.harness.home import Home, default_root, open_home, write_atomic
 from fuzzfarm.reports.bench import bugs_ours, bugs_rivals
 from fuzzfarm.reports.bench.bugs_ours import Result
 from fuzzfarm.reports.bench.bugs_verdict import judging
-from fuzzfarm.reports.bench.historic_bugs import Bug, bugs
+from fuzzfarm.reports.bench.historic_bugs import LABEL, RULE, Bug, bugs
 from fuzzfarm.targets.discovery.registry import Registry, discover
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 
@@ -82,12 +81,15 @@ def command(
     output: pathlib.Path | None,
     home: pathlib.Path | None,
 ) -> int:
-    """Measure how fast known bugs in released packages are rediscovered.
+    """Measure how fast a regression set of real bugs is rediscovered.
+
+    These bugs were known when the generators were written, which contain values from them such as
+    325, R/0 and Asia/Hebron. The results do not predict how many unknown bugs are found.
 
     Each bug is fuzzed with `fuzz run TARGET@PACKAGE==VULNERABLE`, one worker and default settings.
-    It counts as found if a crash's minimized input fails on the vulnerable version and passes on
-    the fixed one. The baselines get the same checks, seed inputs and CPU time. Exit with code 1 if
-    fuzzfarm misses a bug.
+    It counts as found if a crash's minimized input fails with the bug's own symptom on the
+    vulnerable version, and passes on the fixed one. The baselines get the same checks, seed inputs,
+    CPU time and symptoms. Exit with code 1 if fuzzfarm misses a bug.
     """
     if seconds < 3 or seeds < 1:
         raise FarmError("--seconds must be at least 3 and --seeds at least 1")
@@ -113,7 +115,7 @@ def command(
         click.echo(_line(rows[-1], width, rivals))
         # Save after each bug, so that an interrupted benchmark keeps its results.
         write_atomic(path, (json.dumps(_record(rows, seconds), indent=1) + "\n").encode())
-    for line in _summary(rows, rivals):
+    for line in (*_summary(rows, rivals), LABEL, RULE):
         click.echo(line)
     if rows:
         click.echo(f"results: {path}", err=True)
@@ -195,11 +197,15 @@ def _summary(rows: Sequence[Row], rivals: Sequence[str]) -> Iterator[str]:
 def _record(rows: Sequence[Row], seconds: float) -> dict[str, object]:
     return {
         "bench": "bugs",
+        "set": "regression",
+        "label": LABEL,
+        "rule": RULE,
         "seconds": seconds,
         "rows": [
             {
                 "bug": row.bug.id,
                 "selection": row.bug.selection,
+                "symptom": dataclasses.asdict(row.bug.symptom),
                 "sides": {
                     side: [{**dataclasses.asdict(item), "data": item.data.hex()} for item in items]
                     for side, items in row.sides.items()

@@ -1,4 +1,4 @@
-"""Real bugs in released packages, each with a vulnerable version and a later fixed version."""
+"""A regression set of real bugs, each with a vulnerable version and a later fixed version."""
 
 from __future__ import annotations
 
@@ -6,6 +6,18 @@ import dataclasses
 import json
 import pathlib
 from typing import Any
+
+from fuzzfarm.reports.bench.historic_bugs.symptom import Symptom
+
+LABEL = (
+    "This is a regression set. Its bugs were known when the generators were written, which contain "
+    "values from them such as 325, R/0 and Asia/Hebron. The results do not predict how many "
+    "unknown bugs are found."
+)
+RULE = (
+    "A crash counts only if it has the bug's own symptom in the vulnerable release, and its input "
+    "passes in the fixed release."
+)
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -25,6 +37,7 @@ class Bug:
     what: str
     """The class of the bug, such as a wrong exception, a hang or a wrong result."""
     oracle: str
+    symptom: Symptom
     input: str
     difficulty: int
     link: str
@@ -59,4 +72,5 @@ def _bug(record: dict[str, Any], series: str) -> Bug:
         for name, value in record.items()
         if name in names
     }
+    values["symptom"] = Symptom(**record["symptom"])
     return Bug(what=record["class"], series=series, **values)
