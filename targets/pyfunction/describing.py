@@ -15,7 +15,7 @@ from fuzzfarm.targets.pyfunction.names import Name
 from fuzzfarm.targets.pyfunction.naming import FOLDER, PACKAGE
 from fuzzfarm.targets.support import user_code
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.toolkit import injection
+from fuzzfarm.targets.toolkit import injection, vocabulary
 from fuzzfarm.targets.toolkit.kinds import Described, Inputs, Subject
 
 _HERE: Final = "fuzzfarm.targets.pyfunction"
@@ -32,6 +32,7 @@ def collect(subject: Subject) -> Iterator[bytes]:
     """Yield the seeds of the function's format, and those found in its package."""
     assert subject.described is not None, "`describe` made the subject"
     if subject.described.settings.get(METHODS):
+        yield from (vocabulary.SAMPLE + seed for seed in seeds.collect(subject))
         return
     if name := subject.described.settings["format"]:
         yield from formats.FORMATS[name].seed_inputs()

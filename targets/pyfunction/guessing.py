@@ -88,4 +88,6 @@ def of_optional(parameter: Parameter) -> st.SearchStrategy[Any] | None:
     is_word = is_open and isinstance(parameter.default, str | bytes) and parameter.default
     if not usable or is_word or is_hazardous(parameter):
         return None
-    return st.one_of(st.just(DEFAULT), *usable)
+    return st.integers(0, 3).flatmap(
+        lambda way: st.one_of(usable) if way == 3 else st.just(DEFAULT)
+    )

@@ -15,6 +15,10 @@ from fuzzfarm.targets.pyfunction.source_code import Code, Writer
 from fuzzfarm.targets.toolkit import custom_coverage, notes, remarks
 
 MISFITS: Final = "sequences ended at a type error after arguments without hints"
+NO_OBJECT: Final = (
+    "the constructor rejects all generated arguments: fuzz a small subclass whose constructor "
+    "builds valid ones"
+)
 
 
 def machine(subject: Prepared) -> type[RuleBasedStateMachine]:
@@ -30,6 +34,8 @@ def machine(subject: Prepared) -> type[RuleBasedStateMachine]:
 class _Calls(RuleBasedStateMachine):
     """The object under test. The engine takes the small values in its attributes as features."""
 
+    has_constructed = False
+    """Whether any test case of this process has got an object."""
     notes_its_steps = True
     """A request to the engine to show the notes instead of Hypothesis's account of the steps."""
 
@@ -49,6 +55,7 @@ class _Calls(RuleBasedStateMachine):
         try:
             if is_first:
                 self.instance = callee.make(arguments)
+                type(self).has_constructed = True
             else:
                 result = callee.call_on(self.instance, arguments)
                 custom_coverage.reach(callee.attribute, type(result).__name__)
@@ -61,6 +68,8 @@ class _Calls(RuleBasedStateMachine):
             elif not self.was_rejected:  # the summary counts inputs, not calls
                 remarks.reject(rejection)
             self.was_rejected = True
+            if not self.has_constructed:
+                remarks.untested(NO_OBJECT)
             if is_first or rejection is None:
                 reject()
             statement = self._suppressed(statement)

@@ -488,6 +488,11 @@ class Machine(_HypothesisCheck):
     """The maximum number of rules that run in one test case."""
     timeout_s: float = dataclasses.field(default=10.0, kw_only=True)
 
+    def inputs(self, subject: Subject) -> Inputs:
+        """Return the description of the inputs. A user's class also has collected seeds."""
+        collect = subject.inputs.collect if subject.described and subject.inputs else None
+        return dataclasses.replace(_HypothesisCheck.inputs(self, subject), collect=collect)
+
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Tests(_HypothesisCheck):

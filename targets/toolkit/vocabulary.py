@@ -7,6 +7,9 @@ from collections.abc import Callable, Iterable
 _words: tuple[bytes, ...] = ()
 _listeners: list[Callable[[], None]] = []
 
+SAMPLE = b"\xfe\xffsample:"
+"""The beginning of a seed for a Hypothesis test that is no test case, but one string to draw."""
+
 
 def words() -> tuple[bytes, ...]:
     """Return the constants that the subject compares or looks up, such as keywords or magic bytes.

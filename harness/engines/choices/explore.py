@@ -127,6 +127,8 @@ class Explorer:
         """The test. It may be replaced by the same test with other arguments."""
         self.fresh_share = FRESH
         """The share of the effort that goes into fully random test cases."""
+        self.samples: list[bytes] = []
+        """Valid inputs of the code under test, which are sometimes drawn as strings."""
         self.known = KnownFailures()
         self._repeated = False
         """Whether the latest execution ended in a known failure."""
@@ -212,8 +214,10 @@ class Explorer:
         """
         if leaks.watch is not None:
             leaks.watch.before_execution()
-        is_narrow = self._rng.random() < (NARROW if self._rules else NARROW_OTHERS)
-        bias = Bias(is_narrow, self._rules, self.known.avoided)
+        narrow = NARROW if self._rules else NARROW_OTHERS
+        # Varied values find shallow bugs sooner, so the first test cases are never narrow.
+        is_narrow = self.executions > EARLY // 2 and self._rng.random() < narrow
+        bias = Bias(is_narrow, self._rules, self.known.avoided, self.samples)
         data = self._data = ConjectureData(
             random=self._rng,
             provider=Guided,

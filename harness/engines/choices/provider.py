@@ -40,6 +40,8 @@ _VARIETIES: Final = (1, 1, 1, 1, 2, 3, 1 << 30)
 """The numbers of distinct values to which a narrow test case limits a strategy, one at random."""
 _STRAY: Final = 0.05
 """The probability that a draw of a narrow test case ignores its limit."""
+_SAMPLED: Final = 0.5
+"""The probability that a new string is one of the samples, if there are any."""
 _REDRAWS: Final = 3
 """The number of attempts to draw a value that no known failure needs."""
 
@@ -54,6 +56,8 @@ class Bias:
     """The number of rules of the state machine, or 0 for another test."""
     avoided: Mapping[Pick, float] = dataclasses.field(default_factory=dict)
     """The probability with which each of some values is drawn again."""
+    samples: Sequence[bytes] = ()
+    """The strings to draw in addition to random ones."""
     picks: list[Pick] = dataclasses.field(default_factory=list)
     """The values that the test case has drawn so far, except for the ends of sequences."""
 
@@ -193,6 +197,8 @@ class Guided(HypothesisProvider):
             self._rule_site = site
         if value is None:
             value = self._reused(site, earlier, kwargs)
+        if value is None and self._bias.samples and kind in (str, bytes):
+            value = self._sample(kind, kwargs)
         for _ in range(_REDRAWS):
             if value is not None and not self._avoids((site, value)):
                 break
@@ -206,6 +212,14 @@ class Guided(HypothesisProvider):
         if self._bias.is_narrow:
             self._of_site.setdefault(site, []).append(value)
         return value
+
+    def _sample(self, kind: type, constraints: Any) -> Any:
+        """Sometimes return one of the samples as text or bytes, and otherwise None."""
+        if self._random is None or self._random.random() >= _SAMPLED:
+            return None
+        data = self._random.choice(self._bias.samples)
+        value = data.decode(errors="replace") if kind is str else data
+        return value if choice_permitted(value, constraints) else None
 
     def _avoids(self, pick: Pick) -> bool:
         chance = self._bias.avoided.get(pick) if self._bias.avoided else None

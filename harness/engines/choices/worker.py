@@ -30,7 +30,7 @@ from fuzzfarm.harness.workers.corpus_backlog import Item
 from fuzzfarm.harness.workers.failure_recorder import Keeper, recent_inputs
 from fuzzfarm.harness.workers.loading import Loaded
 from fuzzfarm.harness.workers.watchdog import Watch
-from fuzzfarm.targets.toolkit import deviations, remarks
+from fuzzfarm.targets.toolkit import deviations, remarks, vocabulary
 
 REPORT_S: Final = 0.5
 """The wall-clock seconds between two progress messages."""
@@ -155,6 +155,9 @@ class Engine:
 
         Return None if it is not a valid test case.
         """
+        if data.startswith(vocabulary.SAMPLE):
+            self._search.explorer.samples.append(data.removeprefix(vocabulary.SAMPLE))
+            return None
         drawn = self._drawn
         choices = choices_from_bytes(data) if drawn is None else drawn.choices(data)
         return None if choices is None else self._search.replay(choices)
