@@ -19,6 +19,8 @@ SHOWN_WORDS: Final = 30
 _EXPECTED: Final = re.compile(r"\n  expected: (.*)")
 _ACTUAL: Final = re.compile(r"\n  actual:   (.*)")
 _ERROR: Final = re.compile(r"[\w.]*(?:Error|Exception)\(b?(['\"])(.*)\1\)")
+_SENTENCE: Final = re.compile(r"b?(['\"])((?:[A-Za-z]+[,:]? ){3,}[A-Za-z]+\.?)\1")
+"""A text of at least four words, which is a message of the subject rather than random data."""
 _ERROR_VALUE: Final = re.compile(r"(?<!\w)\\?(['\"`]).*?\1|-?\b\d[\d.,]*")
 _LEAF: Final = re.compile(
     r"""'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*"|-?\d[\d.]*|[\[\]{}]|\w+\b(?![('"])"""
@@ -59,6 +61,8 @@ def _error_facts(crash: Crash) -> Iterator[str]:
     expected, actual = map(_error_text, _values(failure))
     if actual:
         yield f'wrongly give the error "{actual}"'
+    elif found := _SENTENCE.fullmatch(_values(failure)[1]):
+        yield f'wrongly give the text "{found[2]}"'
     if expected:
         yield f'do not give the expected error "{expected}"'
 
@@ -74,7 +78,7 @@ def _patterns(crash: Crash) -> Iterator[tuple[tuple[str, ...], str]]:
     segments, clauses = key.split(": "), _CIRCUMSTANCE.split(key)
     texts = [": ".join([*segments[:1], "…", *segments[2:]])] if len(segments) > 2 else []
     texts += [": ".join(["…", *segments[1:]])] if len(segments) > 1 else []
-    texts += [", ".join(clauses[:end]).partition(": ")[2] for end in range(2, len(clauses) + 1)]
+    texts += [", ".join(clauses[:end]).partition(": ")[2] for end in range(1, len(clauses) + 1)]
     words = key.split()[:SHOWN_WORDS]
     texts += [" ".join([*words[:at], "…", *words[at + 1 :]]) for at in _variable(words)]
     places = tuple(word for word in words if re.search(r"\w[._]\w", word))
@@ -120,7 +124,8 @@ def _contrast(right: str, wrong: str) -> str:
 def _common_words(crashes: Sequence[Crash]) -> str:
     """Return the words that the messages have in common, with an ellipsis where they differ."""
     lines = (crash.example.failure.message.partition("\n")[0] for crash in crashes)
-    return " ".join(functools.reduce(_common, (line.split()[:SHOWN_WORDS] for line in lines)))
+    words: list[str] = functools.reduce(_common, (line.split()[:SHOWN_WORDS] for line in lines))
+    return " ".join(words)
 
 
 def _common(one: list[str], other: list[str]) -> list[str]:

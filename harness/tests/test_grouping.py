@@ -98,6 +98,12 @@ def test_a_command_joins_its_options_but_not_the_commands_that_it_observes(home)
     assert sizes(home, [*map(violation, keys)]) == [1, 3]
 
 
+def test_a_message_and_a_statement_with_other_circumstances(home):
+    texts = [violation(key, expected=key, actual="a line without its end") for key in ("a", "b")]
+    keys = [f"size: the digest is longer than its text, {how}" for how in ("as sent", "repeated")]
+    assert sizes(home, [*texts, *map(violation, keys)]) == [2, 2]
+
+
 def test_equal_and_minimized_inputs(home):
     assert sizes(home, [violation("one", b"*/0"), violation("other", b"*/0")]) == [2]
     found = [violation("one", b"*/7"), violation("other", b"*/12")]

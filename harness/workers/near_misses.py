@@ -16,7 +16,7 @@ _TOKEN: Final = re.compile(r"[A-Za-z_]+[ \t]*|\d+[ \t]*|.", re.DOTALL)
 _BYTES_TOKEN: Final = re.compile(_TOKEN.pattern.encode(), re.DOTALL)
 
 _Part = TypeVar("_Part")
-Variants = Generator[bytes, bool, object]
+Variants = Generator[bytes, bool, None]
 """A generator of variants, with the coarsest changes first.
 
 It receives whether each one still fails in the same way, and then keeps that change.

@@ -99,17 +99,6 @@ def test_a_subject_that_does_not_load_is_reported(farm):
     assert "cannot be traced" in done.line
 
 
-@pytest.mark.nightly
-def test_a_run_traces_its_crashes(tmp_path):
-    example = Example(SUBJECT, (*PASSING, *FAILING), CHECK.replace("|fragile", ""))
-    farm = Farm(tmp_path / "home", write_project(tmp_path / "project", {"sums": example}))
-    assert farm.fuzz("run", "sums", "--seconds", "45", "--jobs", "1").code == 1
-    home = Home(farm.home)
-    found = list(crashes(home))
-    assert all(traces.load(home, crash) for crash in found)
-    assert [len(group.members) for group in groups_of(home, found)] == [2, 1]
-
-
 def test_an_import_brings_the_newest_spectrum(tmp_path, capsys):
     homes = [open_home(tmp_path / name) for name in ("old", "new", "damaged", "merged")]
     for time_s, home in enumerate(homes[:3]):

@@ -1,0 +1,57 @@
+"""When a run traces its crashes. The clock is simulated, and the tracing process is real."""
+
+import dataclasses
+import types
+
+import pytest
+
+from fuzzfarm.harness.crashes import store
+from fuzzfarm.harness.grouping import traces
+from fuzzfarm.harness.home import open_home
+from fuzzfarm.harness.jobs import replay_cases
+from fuzzfarm.harness.jobs.plan import make_jobs
+from fuzzfarm.harness.runs.group_evidence import Collector
+from fuzzfarm.harness.tests.farm import pause
+from fuzzfarm.targets.discovery.registry import discover
+
+
+@pytest.fixture(scope="module")
+def found(tmp_path_factory):
+    """Return a state directory with two crashes of one injected bug, and their job."""
+    home = open_home(tmp_path_factory.mktemp("home"))
+    (job,), _ = make_jobs(["resp:parse@+one-null"], discover(names=["resp"]), home, (), 1)
+    crashes = []
+    with replay_cases.replaying(home, job) as replayer:
+        for data in (b"$-5\r\n", b"$-\r\n"):
+            seen = replay_cases.sighting(job, replayer.run(data).failure, data, "run", 1.0)
+            crashes.append(store.record(home, dataclasses.replace(seen, failed=1, tries=1))[0])
+    return home, job, crashes
+
+
+def collector_at(found, folder, budget_s, passed_s):
+    home, job, crashes = found
+    places = types.SimpleNamespace(
+        budget_s=budget_s,
+        passed_s=lambda: passed_s,
+        left_s=lambda: budget_s - passed_s,
+        jobs=[types.SimpleNamespace(job=job)],
+    )
+    collector = Collector(home, folder, places, {crash.id: job for crash in crashes})
+    collector.poll()
+    return collector
+
+
+@pytest.mark.parametrize(("budget_s", "passed_s"), [(60, 50), (60, 59), (10, 9), (3600, 100)])
+def test_most_of_a_run_is_left_to_fuzzing(found, tmp_path, budget_s, passed_s):
+    assert not collector_at(found, tmp_path, budget_s, passed_s).running
+
+
+def test_the_last_round_stores_spectra_once(found, tmp_path):
+    home, _, crashes = found
+    collector = collector_at(found, tmp_path / "first", 3600, 3571)
+    assert collector.running
+    while collector.running:
+        pause(0.05)
+        collector.poll()
+    assert all(traces.load(home, crash).spectrum.jumps for crash in crashes)
+    assert not collector_at(found, tmp_path / "second", 3600, 3571).running
