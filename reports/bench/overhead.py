@@ -6,7 +6,7 @@ neither depends on the clock or on memory addresses.
 The worker is measured twice. With grammars off, it uses libFuzzer's mutations as plain atheris
 does, so the ratio shows the cost of the engine. With grammars on, it runs as in `fuzz run`. That
 rate includes the time to generate inputs, and the time that the subject spends on inputs that are
-valid more often.
+larger or valid more often.
 
 The measured time is the process's CPU time between libFuzzer's `INITED` and `DONE` lines, because
 wall time would include other processes. On a shared machine, even the work done per CPU second
@@ -239,6 +239,10 @@ class _Running:
         if chunk is None:
             return
         if not chunk:
+            # A worker that also runs inputs of its own reaches the limit before libFuzzer does.
+            if self._began and self._child.wait(SILENCE_S) == 0:
+                self.rate = (self.case.executions - self._began) / (now_s - self._began_s)
+                return
             last = self._last_output.decode(errors="replace")
             raise RuntimeError(f"{self.case.name}: exited before finishing its executions: {last}")
         *lines, self._rest = (self._rest + chunk).split(b"\n")
