@@ -64,13 +64,13 @@ def check(case: tuple[Question, list[Call]], subject: Cron) -> None:
     with contextlib.suppress(Refused):
         if _first_wrong(adapter, question, calls) is None:
             return
-        calls = _simplest(adapter, question, calls)
+        calls = _simplest(adapter, question, _simplest(adapter, question, calls))
         if (wrong := _first_wrong(adapter, question, calls)) is None:
             return
         note("calls", calls)
-        # Only the method before the wrong one is named, so that one bug has few IDs.
+        # Only the wrong call and its option, or else the call before it, name the crash.
         *earlier, last = calls[: wrong[0] + 1]
-        after = f" after {earlier[-1].name}" if earlier else ""
+        after = f" after {earlier[-1].name}" if earlier and not last.option else ""
         raise Violation(
             f"calls: {last.name}{after} differs from a new iterator",
             f"{question.text!r} from {question.start!r}, {question.options!r}",
@@ -113,7 +113,8 @@ def _first_wrong(
             method(given, **known_to(method, {"force": True}))
             now = given
             continue
-        option = call.option if call.option in parameters_of(method.__func__) else ""
+        has_option = call.method != "__next__" and call.option in parameters_of(method)
+        option = call.option if has_option else ""
         origin = given if option == "start_time" else now
         if call.method == "get_current":
             expected = now
@@ -138,7 +139,7 @@ def _first_wrong(
 
 def _answer(method: Any, call: Call, named: dict[str, Any]) -> Any:
     if call.method == "__next__":
-        return method(**named)
+        return method()
     result = method(float if call.floats else datetime.datetime, **named)
     return next(result) if call.method.startswith("all_") else result
 

@@ -1,0 +1,31 @@
+"""The check `calls` passes on croniter, and finds state that leaks from one call to the next."""
+
+import datetime
+
+import pytest
+
+from fuzzfarm.targets.scheduler.cron import calls
+from fuzzfarm.targets.scheduler.cron.calls import Call
+from fuzzfarm.targets.scheduler.implementation import Question
+from fuzzfarm.targets.scheduler.subjects.croniter import subject
+from fuzzfarm.targets.toolkit.oracles import Violation
+
+croniter = pytest.importorskip("croniter").croniter
+QUESTION = Question("0 3 * * 1", datetime.datetime(2024, 5, 5))
+
+
+def test_any_two_calls_agree_with_a_new_iterator():
+    every = [Call(it, option, seconds=3600) for it in calls.METHODS for option in {*calls.OPTIONS}]
+    adapter = subject()
+    for first in every:
+        calls.check((QUESTION, [it for second in every for it in (first, second)]), adapter)
+
+
+def test_a_direction_that_sticks_is_named_by_the_calls_that_it_needs(monkeypatch):
+    def all_next(self, ret_type=None):
+        yield self._get_next(ret_type)
+
+    monkeypatch.setattr(croniter, "all_next", all_next)
+    sequence = [Call("get_next"), Call("get_prev", "start_time"), Call("get_current")]
+    with pytest.raises(Violation, match="calls: all_next after get_prev differs"):
+        calls.check((QUESTION, [*sequence, Call("all_next")]), subject())
