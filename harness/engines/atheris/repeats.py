@@ -24,8 +24,9 @@ from fuzzfarm.harness.failures.failure import Hang
 
 PREDICTED: Final = 0.05
 """The share of the effort for repeats that a rule has predicted."""
-NEIGHBOURS: Final = 0.04
-"""The share of the effort for repeats among the mutations of failing inputs."""
+NEIGHBOURS: Final = 0.06
+"""The share of the effort for mutations of failing inputs, which are often slow even if they pass.
+"""
 TOLERATED: Final = 0.03
 """The share of the effort that the other repeats of one failure may take without a new rule."""
 NEIGHBOUR_EVERY: Final = 8
@@ -138,6 +139,8 @@ class Repeats:
         return True
 
     def _conclude(self) -> None:
+        if self._is_neighbour:
+            self._neighbours.spent += self._effort.now() - self._began
         if not self._has_failed and self._made is not None:
             self._note_pass(self._made)
         self._made = None
@@ -185,7 +188,6 @@ class Repeats:
         now = self._effort.now()
         cost = now - self._began
         if self._is_neighbour:
-            self._neighbours.spent += cost
             return
         if len(self._parents) >= MOST_PARENTS:
             self._parents.clear()

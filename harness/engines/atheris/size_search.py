@@ -88,7 +88,7 @@ class SizeSearch:
                 self._resize(data, known, sizes.near_boundary(draw, low, high))
                 share.spent += (ended := now()) - began
                 began = ended
-                if low and not share.is_left(ended):
+                if not share.is_left(ended):
                     break
 
     def _parent(self, data: bytes) -> bytes:
@@ -112,8 +112,8 @@ class SizeSearch:
 
     def _resize(self, data: bytes, known: Sequence[records.Record], size: int) -> None:
         resize = size_mutations.resizer(self._draw, data, known)
-        if size > RANGES[1][0] * TRIAL and not self._effort.is_steady:
-            for smaller in (size // TRIAL**2, size // TRIAL):
+        if size > RANGES[0][1] and not self._effort.is_steady:
+            for smaller in (size // TRIAL**2, size // TRIAL)[size < RANGES[2][0] :]:
                 began_s = self._effort.now()
                 if not self._try(resize(smaller)):
                     return
