@@ -16,11 +16,9 @@ from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.worker import Worker
 from fuzzfarm.harness.protocol import spectra
-from fuzzfarm.harness.workers.spectra import LARGEST_BYTES
+from fuzzfarm.harness.workers.spectra import CORPUS_PORTION, CORPUS_PORTIONS, LARGEST_BYTES
 from fuzzfarm.targets.toolkit import input_sequences
 
-CORPUS: Final = 200
-"""The most corpus inputs that are traced for one subject."""
 ANSWER_S: Final = 0.5
 """The wall-clock seconds before its deadline at which the child stops and writes its answer."""
 _PROGRAM: Final = python_program("fuzzfarm.harness.workers.spectra")
@@ -146,4 +144,4 @@ def _sample(home: Home, jobs: Mapping[str, Job]) -> list[tuple[str, str]]:
         for folder in (job.seeds, home.corpus(job.selected.found.name, job.corpus))
     ]
     mixed = filter(None, itertools.chain.from_iterable(itertools.zip_longest(*listed)))
-    return list(itertools.islice(mixed, CORPUS))
+    return list(itertools.islice(mixed, CORPUS_PORTIONS * CORPUS_PORTION))

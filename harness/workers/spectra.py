@@ -13,7 +13,6 @@ import contextlib
 import dataclasses
 import functools
 import heapq
-import itertools
 import linecache
 import os
 import pathlib
@@ -37,14 +36,20 @@ from fuzzfarm.harness.workers.near_misses import variants_of
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import resource
 
-VARIANTS: Final = 39
+VARIANTS: Final = 40
 """The most variants that are tried for one crash."""
 PORTION: Final = 10
 """The number of variants that a crash gets before it is the next one's turn."""
+CORPUS_PORTIONS: Final = 4
+CORPUS_PORTION: Final = 50
+CORPUS_PORTION_S: Final = 1.0
+"""The CPU seconds after which a portion of the corpus ends early."""
 KEPT: Final = 120
 """The most jumps and words in a spectrum."""
 EXECUTION_S: Final = 0.5
 """The CPU seconds after which a traced execution is abandoned."""
+WAITING_S: Final = 10.0
+"""The wall-clock seconds after which an execution that waits is abandoned."""
 SAVE_S: Final = 1.0
 """The interval between two answers, in wall-clock seconds."""
 LARGEST_BYTES: Final = 1 << 16
@@ -79,6 +84,7 @@ class _Tracer:
         """
         self._steps, self._raised, error = {}, {}, None
         signal.setitimer(signal.ITIMER_VIRTUAL, EXECUTION_S)
+        signal.setitimer(signal.ITIMER_REAL, WAITING_S)
         sys.settrace(self._called)
         try:
             try:
@@ -86,6 +92,7 @@ class _Tracer:
             finally:
                 sys.settrace(None)
                 signal.setitimer(signal.ITIMER_VIRTUAL, 0)
+                signal.setitimer(signal.ITIMER_REAL, 0)
         except BaseException as raised:  # any exception is an outcome
             error = raised
         steps = list(self._steps)
@@ -146,8 +153,7 @@ class _Study:
         while tasks and time.monotonic() < request.until_s:
             crash, task = tasks.popleft()
             (self._folder / spectra.CURRENT).write_text(crash, encoding="ascii")
-            portion = PORTION if crash else 6 * PORTION
-            if len(list(itertools.islice(task, portion))) == portion:
+            if next(task, False):
                 tasks.append((crash, task))
             else:
                 self._complete.add(crash)
@@ -164,18 +170,22 @@ class _Study:
         self._tracer.own = loaded.own
         return loaded
 
-    def _corpus(self) -> Iterator[None]:
-        for check, path in self._request.corpus:
-            try:
-                data = pathlib.Path(path).read_bytes()
-            except OSError:  # a run has removed the input as redundant
-                continue
-            if len(data) <= LARGEST_BYTES:
-                self._execute(check, data)
-                yield
+    def _corpus(self) -> Iterator[bool]:
+        """Trace corpus inputs, and yield after each portion. Slow ones make a portion shorter."""
+        waiting = collections.deque(self._request.corpus)
+        for _ in range(CORPUS_PORTIONS):
+            until_s = time.process_time() + CORPUS_PORTION_S
+            for _ in range(min(len(waiting), CORPUS_PORTION)):
+                check, path = waiting.popleft()
+                with contextlib.suppress(OSError):  # a run may have removed it as redundant
+                    if len(data := pathlib.Path(path).read_bytes()) <= LARGEST_BYTES:
+                        self._execute(check, data)
+                if time.process_time() > until_s:
+                    break
+            yield True
 
-    def _examine(self, failing: Failing) -> Iterator[None]:
-        """Trace a crash's input and its variants, and go on from each smaller one that fails."""
+    def _examine(self, failing: Failing) -> Iterator[bool]:
+        """Trace a crash's input and its variants, and yield after each portion but the last."""
         data = pathlib.Path(failing.input).read_bytes()
         features, mark = self._execute(failing.check, data)
         self._needed[failing.crash] = features if mark == failing.fingerprint else {}
@@ -183,13 +193,14 @@ class _Study:
             return
         variants, is_same = variants_of(self._load(failing.check), data), None
         with contextlib.suppress(StopIteration):
-            for _ in range(VARIANTS):
+            for number in range(VARIANTS):
+                if number and not number % PORTION:
+                    yield True
                 variant = next(variants) if is_same is None else variants.send(is_same)
                 features, mark = self._execute(failing.check, variant)
                 if (is_same := mark == failing.fingerprint) and features:
                     needed = self._needed[failing.crash] or features
                     self._needed[failing.crash] = {it: None for it in needed if it in features}
-                yield
 
     def _execute(self, check: str, data: bytes) -> tuple[dict[Feature, None], str]:
         """Run an input, and return its features and its fingerprint, which is "" if it has none."""
@@ -241,6 +252,7 @@ def main(arguments: list[str]) -> int:
     request = spectra.read_request(pathlib.Path(spec.folder))
     resource.every = resource.NEVER  # measurements are slow, and some replace the trace function
     signal.signal(signal.SIGVTALRM, _abandon)
+    signal.signal(signal.SIGALRM, _abandon)
     confinement.begin_loading(spec)
     try:
         _Study(spec, request).run()

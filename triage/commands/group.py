@@ -43,6 +43,7 @@ def command(seconds: float, home: pathlib.Path | None) -> int:
     if not 1 <= seconds < float("inf"):
         raise FarmError(f"--seconds {seconds:g}: give a number of at least 1")
     store = open_home(home or default_root())
+    crashes.bring_up_to_date(store)  # a spectrum is stored in the folder with the current ID
     stored = list(crashes.crashes(store))
     known = [crash for crash in stored if isinstance(crash, Crash)]
     before = len(groups_of(store, known))
