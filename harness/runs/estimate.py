@@ -17,8 +17,8 @@ HORIZON: Final = 3
 """The further effort that the estimate is about, as a multiple of the effort so far."""
 LEAST_EXECUTIONS: Final = 200
 """The shortest search on which the estimate has been checked."""
-LOWEST, HIGHEST = 0.05, 0.95
-"""The limits of the estimate. A benchmark of a hundred pairs cannot support anything beyond."""
+HIGHEST: Final = 0.95
+"""The limit of the estimate, because a benchmark of a hundred pairs cannot support more."""
 NO_COVERAGE: Final = "the job has no branch coverage"
 TOO_FEW: Final = f"the job ran fewer than {LEAST_EXECUTIONS} executions"
 LOADING: Final = "most executions only loaded seeds and the corpus"
@@ -48,7 +48,7 @@ def weight_of(history: History, decay: float) -> float:
 def chance_of(weight: float, model: Model) -> float:
     """Return the probability of a new branch after discoveries with this weight."""
     expected = model.rate * (model.prior + weight)
-    return min(max(1.0 - math.exp(-expected), LOWEST), HIGHEST)
+    return min(1.0 - math.exp(-expected), HIGHEST)
 
 
 def predict(history: History) -> float:

@@ -46,6 +46,6 @@ def sentence(end: JobFinished, workers: int = 1) -> str:
 
 def plateau(plateau_s: float, has_branches: bool) -> str:
     """Return the reason why `--until-plateau` stopped a job."""
-    news = "branch or crash" if has_branches else "crash or behaviour"
+    news = "branch or crash" if has_branches else "crash"
     text = f"stopped at a plateau: no new {news} in {duration(plateau_s)} of fuzzing"
     return text if has_branches else f"{text} (it has no branch coverage)"
