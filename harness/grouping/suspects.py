@@ -25,6 +25,11 @@ In a group, it applies once for each member.
 """
 PRECISION: Final = 0.2
 """The least share of the failing ones among the inputs that execute the line of a clue."""
+MOST_CREDIT: Final = 6
+"""The most crashes that count for a line when it is compared with a crash's rarer lines.
+
+One bug may have any number of crash IDs, which would otherwise make a common line look precise.
+"""
 SHOWN: Final = 3
 """The most suspicious lines of a group."""
 
@@ -65,9 +70,11 @@ def same_suspects(spectra: Mapping[str, Spectrum]) -> Iterator[Clue]:
                 having[fact][crash] = _Need(passing, spectrum.passing, rarest)
     for fact, needs in having.items():
         passing, total, _ = max(needs.values())
-        crashes = {it for it in needs if _precision(len(needs), passing) >= _own(needs[it])}
-        least = max(2, math.ceil(passing * PRECISION / (1 - PRECISION)))
-        if len(crashes) >= least:
+        precision = _precision(min(len(needs), MOST_CREDIT), passing)
+        crashes = {it for it in needs if precision >= _own(needs[it])}
+        enough = math.ceil(passing * PRECISION / (1 - PRECISION))
+        least = max(2, math.ceil(enough / 2))  # rarer lines may claim the other crashes
+        if len(needs) >= enough and len(crashes) >= least:
             ochiai = math.sqrt(_precision(len(crashes), passing))  # as all of them have the feature
             rarity = f"only {passing}" if passing else "none"
             sentence = f"{fact}, like {rarity} of {total} passing inputs"

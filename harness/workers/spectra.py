@@ -44,6 +44,8 @@ CORPUS_PORTIONS: Final = 4
 CORPUS_PORTION: Final = 50
 CORPUS_PORTION_S: Final = 1.0
 """The CPU seconds after which a portion of the corpus ends early."""
+USUAL: Final = 0.5
+"""The share of a check's passing inputs above which a feature distinguishes nothing."""
 KEPT: Final = 120
 """The most jumps and words in a spectrum."""
 EXECUTION_S: Final = 0.5
@@ -137,6 +139,11 @@ class _Study:
         self._memory = last_input.create(self._folder, LARGEST_BYTES)
         self._passed: set[tuple[str, bytes]] = set()
         self._passing = collections.Counter[Feature]()
+        self._of_check: dict[str, collections.Counter[Feature]] = collections.defaultdict(
+            collections.Counter
+        )
+        """The same counts for each check alone. The feature "" counts all its passing inputs."""
+        self._checks = {failing.crash: failing.check for failing in request.failing}
         self._needed: dict[str, dict[Feature, None]] = {}
         """For each crash, the features of all its failing inputs, in the order of execution."""
         self._usable: set[str] = set()
@@ -217,6 +224,7 @@ class _Study:
         if error is None and features:
             self._passed.add((check, data))
             self._passing.update(features.keys())
+            self._of_check[check].update(("", *features))
         if error is None or isinstance(error, _AbandonedError):
             return {}, ""
         return features, fingerprint(servers.failure_of(error), loaded.own)
@@ -227,8 +235,10 @@ class _Study:
 
     def _spectrum(self, crash: str) -> Spectrum:
         """Return the rarest features of a crash. Of equally rare ones, the latest come first."""
-        passing = self._passing
-        rarest = heapq.nsmallest(KEPT, reversed(self._needed[crash]), key=passing.__getitem__)
+        passing, own = self._passing, self._of_check[self._checks[crash]]
+        # A line that a check nearly always executes may be rare among the inputs of all checks.
+        telling = [it for it in self._needed[crash] if own[it] <= max(USUAL * own[""], PORTION)]
+        rarest = heapq.nsmallest(KEPT, reversed(telling), key=passing.__getitem__)
         jumps = [_jump(step, passing[step]) for step in rarest if not isinstance(step, str)]
         words = [(word, passing[word]) for word in rarest if isinstance(word, str)]
         return Spectrum(len(self._passed), jumps, words, crash in self._complete)
