@@ -126,7 +126,7 @@ def _first_wrong(
                 )
             except Exception:  # the checks `next` and `prev` judge the errors of a new iterator
                 return None
-        named = {"start_time": {option: given}, "update_current": {option: False}}.get(option, {})
+        named = {option: given if option == "start_time" else False} if option else {}
         try:
             answer = _answer(method, call, named)
         except (adapter.given_up, StopIteration) as error:
