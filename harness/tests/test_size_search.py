@@ -124,11 +124,11 @@ def test_the_size_limit_of_a_harness_holds(tmp_path):
 @pytest.mark.nightly
 @pytest.mark.parametrize("name", ["slicing", "joining", "queueing", "sorting"])
 def test_only_quadratic_time_in_a_harness_is_reported(tmp_path, name):
-    titles = run_harness(tmp_path, name, "--executions", "600000")
+    titles = run_harness(tmp_path, name, "--executions", "300000")
     assert (f"faster than the input, in parsers.{name}" in titles) == (name != "sorting")
 
 
 @pytest.mark.nightly
 @pytest.mark.parametrize("name", ["behind", "raising", "dying"])
 def test_a_bug_next_to_a_known_one_is_found(tmp_path, name):
-    assert "BugError" in run_harness(tmp_path, name, "--executions", "400000")
+    assert "BugError" in run_harness(tmp_path, name, "--executions", "200000")

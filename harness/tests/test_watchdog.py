@@ -173,3 +173,15 @@ def test_many_quick_executions_are_no_hang(watch_in: WatchIn) -> None:
     while time.process_time() < end_s:
         watched.execute(lambda: None)
     assert watched.watch.slowest_s <= 0.1
+
+
+def test_a_known_hang_is_recognized_on_another_call_path(watch_in: WatchIn) -> None:
+    """A recursive parser reaches one loop at many depths, and each would take the whole limit."""
+
+    def nested(depth: int) -> None:
+        return nested(depth - 1) if depth else burn()
+
+    watched = watch_in(30.0, known={f"other-path {__name__}.burn"})
+    with pytest.raises(Hang, match="burn"):
+        watched.execute(lambda: nested(3))
+    assert watched.watch.slowest_s < 1
