@@ -70,7 +70,8 @@ def same_location(crashes: Sequence[Crash]) -> Iterator[Clue]:
         if site.message and site.type != "AssertionError":
             yield f'raise {site.type} "{site.message}" in {site.place}', 2.0
         if crash.kind == "exception" and site.type != "AssertionError":
-            yield f"begin in the function {site.place}", 1.0
+            # One function often has several bugs, so this only supports other evidence.
+            yield f"begin in the function {site.place}", 0.0
 
     located = [crash for crash in crashes if crash.id in sites]
     for (fact, weight), members in sharing(located, facts):

@@ -132,6 +132,10 @@ def test_errors_of_one_place(home):
     assert sizes(home, [raised(name, 9, kind="death") for name in ("SIGSEGV", "SIGBUS")]) == [2]
 
 
+def test_unrelated_errors_in_one_function_stay_apart(home):
+    assert sizes(home, [raised("ValueError", 6), raised("KeyError", 8)]) == [1, 1]
+
+
 def test_packages_states_and_security_bugs_stay_apart(home):
     fixed = tried(refusal("DEL"), Trial("2.0", 9.0, 0, 3))
     groups = groups_of(home, [fixed, refusal("GET"), refusal("SET", package="another")])
