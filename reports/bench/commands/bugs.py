@@ -101,7 +101,8 @@ def command(
     chosen = [bug for bug in bugs() if _is_selected(bug, only)]
     if not chosen:
         listed = ", ".join(bug.id for bug in bugs() if bug.series == "public")
-        raise FarmError(f"--only {only!r} matches no bug: choose from public, further, {listed}")
+        series = ", ".join(dict.fromkeys(bug.series for bug in bugs()))
+        raise FarmError(f"--only {only!r} matches no bug: choose from {series}, {listed}")
     path = output or store.root / "bench" / time.strftime("bugs-%Y%m%d-%H%M%S.json", time.gmtime())
     path.parent.mkdir(parents=True, exist_ok=True)
     rows: list[Row] = []

@@ -42,8 +42,7 @@ class Bug:
     difficulty: int
     link: str
     series: str
-    """`public` for the short benchmark list, or `further` for more bugs from the same
-    changelogs."""
+    """The name of the file that lists the bug. The README in this folder describes each one."""
     pins_vulnerable: tuple[str, ...] = ()
     pins_fixed: tuple[str, ...] = ()
 
