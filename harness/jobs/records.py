@@ -41,6 +41,7 @@ def to_json(job: Job) -> str:
         "asked_engine": job.asked_engine,
         "home": None if job.home is None else str(job.home),
         "uninstrumented": job.uninstrumented,
+        "users_package": job.users_package,
     }
     return json.dumps(record, default=str)
 
@@ -69,6 +70,7 @@ def from_json(text: str) -> Job:
             asked_engine=record["asked_engine"],
             home=None if record["home"] is None else pathlib.Path(record["home"]),
             uninstrumented=tuple(record["uninstrumented"]),
+            users_package=record.get("users_package", ""),
         )
     except (ValueError, KeyError, TypeError, AttributeError) as error:
         cause = f"{type(error).__name__}: {one_line(error)}"

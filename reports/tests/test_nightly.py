@@ -158,11 +158,12 @@ def test_a_wrong_table_is_told(project: pathlib.Path, text: str, said: str) -> N
         settings()
 
 
-def test_each_cluster_of_the_project_has_its_own_jobs(project: pathlib.Path) -> None:
-    with (project / "pyproject.toml").open("a", encoding="utf-8") as file:
-        file.write("\n[tool.fuzzfarm.clusters.store]\n")
-        file.write('command = ["redis-server"]\nclient = "resp://{address}:6379"\n')
-        file.write('promises = ["durable"]\n')
+def test_each_cluster_of_the_project_has_its_own_jobs(tmp_path, monkeypatch) -> None:
+    (tmp_path / "pyproject.toml").write_text(
+        '[tool.fuzzfarm.clusters.store]\ncommand = ["redis-server"]\n'
+        'client = "resp://{address}:6379"\npromises = ["durable"]\n'
+    )
+    monkeypatch.chdir(tmp_path)
     jobs = {job.select: job.minutes for job in plan(discover(), Settings())}
     assert jobs["cluster@store",] == 5.0
     assert jobs["cluster:scenarios@cluster://store",] is None

@@ -34,6 +34,8 @@ OF_SEEDS: Final = 0.3
 MOST_SEEDS, SEED_BYTES = 256, 4096
 FIRST_STEP: Final = 128
 """The number of mutations before the first step. Those find new branches most often."""
+SHORT_RUN: Final = 20_000
+"""The number of executions below which a run times no large inputs, as one takes seconds."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -80,7 +82,7 @@ class SideSearch:
         limit = max_len if is_limited else max(max_len, check.max_resized_bytes)
         runner = Runner(effort, self._execute, _reached, self._keep)
         self._steps.append(SizeSearch(runner, loaded.own, limit, spec.seed).step)
-        if check.growth_share and not is_limited:
+        if check.growth_share and not is_limited and not 0 <= spec.executions < SHORT_RUN:
             failures = self._marks.__len__
             search = GrowthSearch(runner, worker.counters, failures, check.growth_share, spec.seed)
             self._steps.append(search.step)
