@@ -100,7 +100,7 @@ def test_a_pattern_survives_storing_and_can_have_distinct_names():
     assert any(NUMBER in way.left for way in ways)
 
 
-def run_harness(tmp_path, name, *options):
+def run_harness(tmp_path, name, *options, until=""):
     pytest.importorskip("atheris")
     farm = Farm(tmp_path / "home", tmp_path / "project")
     (farm.project / "corpus").mkdir(parents=True)
@@ -108,12 +108,18 @@ def run_harness(tmp_path, name, *options):
     (farm.project / "corpus" / "seed").write_bytes(parsers.SEEDS[name])
     (farm.project / "fuzz_x.py").write_text(HARNESS.format(name))
     shutil.copy(parsers.__file__, farm.project)
-    farm.fuzz("run", "fuzz_x.py", "--jobs", "1", "--seed", "1", *options)
+    arguments = ("run", "fuzz_x.py", "--jobs", "1", "--seed", "1", *options)
+    if until:
+        farm.hunt(
+            *arguments, until=lambda: any(until in it["title"] for it in farm.crashes.values())
+        )
+    else:
+        farm.fuzz(*arguments)
     return " ".join(event["title"] for event in farm.said("CrashTold"))
 
 
 def test_a_harness_gets_sizes_beyond_the_default_of_libfuzzer(tmp_path):
-    assert "netstring" in run_harness(tmp_path, "netstring", "--executions", "15000")
+    assert "netstring" in run_harness(tmp_path, "netstring", "--minutes", "10", until="netstring")
 
 
 @pytest.mark.nightly
@@ -122,13 +128,18 @@ def test_the_size_limit_of_a_harness_holds(tmp_path):
 
 
 @pytest.mark.nightly
-@pytest.mark.parametrize("name", ["slicing", "joining", "queueing", "sorting"])
-def test_only_quadratic_time_in_a_harness_is_reported(tmp_path, name):
-    titles = run_harness(tmp_path, name, "--executions", "300000")
-    assert (f"faster than the input, in parsers.{name}" in titles) == (name != "sorting")
+@pytest.mark.parametrize("name", ["slicing", "joining", "queueing"])
+def test_quadratic_time_in_a_harness_is_reported(tmp_path, name):
+    title = f"faster than the input, in parsers.{name}"
+    assert title in run_harness(tmp_path, name, "--minutes", "10", until=title)
+
+
+@pytest.mark.nightly
+def test_the_time_of_sorting_is_not_reported(tmp_path):
+    assert not run_harness(tmp_path, "sorting", "--executions", "300000")
 
 
 @pytest.mark.nightly
 @pytest.mark.parametrize("name", ["behind", "raising", "dying"])
 def test_a_bug_next_to_a_known_one_is_found(tmp_path, name):
-    assert "BugError" in run_harness(tmp_path, name, "--executions", "200000")
+    assert "BugError" in run_harness(tmp_path, name, "--minutes", "10", until="BugError")

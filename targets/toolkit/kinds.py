@@ -307,7 +307,8 @@ class Fuzz(Check):
     """Whether libFuzzer's byte-level mutations apply to one in eight inputs instead of half of
     them.
 
-    Set this for a slow check with a grammar whose bugs need inputs that parse.
+    Set this for a slow check with a grammar whose bugs need inputs that parse. It also turns off
+    the searches for sizes and lengths.
     """
 
     def inputs(self, subject: Subject) -> Inputs:

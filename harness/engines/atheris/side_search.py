@@ -81,7 +81,8 @@ class SideSearch:
         is_limited = spec.steady or bool(flags.get("max_len"))
         limit = max_len if is_limited else max(max_len, check.max_resized_bytes)
         runner = Runner(effort, self._execute, _reached, self._keep)
-        self._steps.append(SizeSearch(runner, loaded.own, limit, spec.seed).step)
+        if not check.rarely_blurred:  # resizing would take time from the inputs that parse
+            self._steps.append(SizeSearch(runner, loaded.own, limit, spec.seed).step)
         if check.growth_share and not is_limited and not 0 <= spec.executions < SHORT_RUN:
             failures = self._marks.__len__
             search = GrowthSearch(runner, worker.counters, failures, check.growth_share, spec.seed)
