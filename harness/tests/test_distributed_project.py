@@ -163,9 +163,9 @@ def test_secrets_are_withheld_and_named_in_one_line(project, monkeypatch):
 
 
 def test_include_and_exclude(project):
-    write(project, {".gitignore": "*.dat\n", "a/b.dat": "", "docs/x": "", "../shared/y": ""})
-    configure(project, 'include = ["**/*.dat", "../shared"]\nexclude = ["docs/", ".*"]')
-    assert sent()[0] == USUAL | {"a/b.dat", "../shared/y"}
+    write(project, {".gitignore": "*.dat\n", "a/b.dat": "", "docs/x": "", "../common/y": ""})
+    configure(project, 'include = ["**/*.dat", "../common"]\nexclude = ["docs/", ".*"]')
+    assert sent()[0] == USUAL | {"a/b.dat", "../common/y"}
 
 
 @pytest.mark.parametrize(

@@ -7,7 +7,7 @@ import (
 )
 
 func FuzzBook(f *testing.F) {
-	for _, file := range []string{"testdata/greeting.txt", "../shared.txt"} {
+	for _, file := range []string{"testdata/greeting.txt", "../common.txt"} {
 		text, err := os.ReadFile(file)
 		if err != nil {
 			f.Fatal(err)
