@@ -7,7 +7,7 @@ import (
 )
 
 func FuzzBook(f *testing.F) {
-	for _, file := range []string{"testdata/greeting.txt", "../common.txt"} {
+	for _, file := range []string{"testdata/greeting.txt", "../shared.txt"} {
 		text, err := os.ReadFile(file)
 		if err != nil {
 			f.Fatal(err)
