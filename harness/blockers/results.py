@@ -31,7 +31,7 @@ class Blocker:
     guarded: int
     """The statements behind the outcome that never ran and that no earlier blocker counts."""
     reachable: int
-    """The same number, including the statements that earlier blockers count."""
+    """The statements guarded by the outcome that never ran, even if another blocker counts them."""
     calls: tuple[str, ...]
     """The largest functions among the guarded code."""
 
@@ -46,7 +46,7 @@ class Uncalled:
     line: int
     statements: int
     reachable: int
-    """Its own statements, and those of the functions that it reaches and that were never called."""
+    """The statements of this function and of the uncalled functions that it can reach."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -93,6 +93,7 @@ def _secured(address: Address, request: RunRequest) -> tuple[Address, Security]:
         with extras.needed("cluster", "--cluster"):
             from distributed import Security
 
+        # dask has no type annotations for this call.
         security: Any = Security(**given)  # type: ignore[no-untyped-call]
     except (ValueError, TypeError) as error:
         raise FarmError(f"dask's configuration is invalid: {one_line(error)}") from error
@@ -126,6 +127,7 @@ def _diagnosis(address: Address, security: Security) -> str:
     is_tls = address.scheme == "tls"
     try:
         if is_tls:
+            # dask has no type annotations for this call.
             arguments = security.get_connection_args("client")  # type: ignore[no-untyped-call]
             link = arguments["ssl_context"].wrap_socket(link)
         greeting = link.recv(1)  # a scheduler speaks first, once it has accepted the certificate

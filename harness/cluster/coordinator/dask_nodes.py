@@ -52,6 +52,7 @@ class _Client(Client):
     """A client that ignores the pickles which dask passes on from nodes."""
 
     def _handle_task_erred(self, key: Any = None, *_pickles: Any, **_named: Any) -> None:
+        # dask has no type annotations for this call.
         super()._handle_task_erred(key, "the task failed", None)  # type: ignore[no-untyped-call]
 
     def subscribe_topic(self, topic: str, handler: Any) -> None:
@@ -108,6 +109,7 @@ class DaskNodes:
             self._loop.close()
 
     async def _open(self, address: str, security: Security) -> None:
+        # dask has no type annotations for this call.
         self._client = _Client(  # type: ignore[no-untyped-call]
             address,
             security=security,

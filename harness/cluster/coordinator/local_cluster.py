@@ -48,6 +48,7 @@ def started(count: int, program: Sequence[str] = _KEEPER) -> Iterator[tuple[Addr
         if "address" not in record:
             cause = record.get("error", "it ended" if is_ready else f"it took over {START_S:g} s")
             raise MissingError(f"cannot start the local cluster: {cause}")
+        # dask has no type annotations for this call.
         security = Security(**record["security"])  # type: ignore[no-untyped-call]
         yield parse(record["address"]), security
     finally:

@@ -71,6 +71,7 @@ def _start(count: int, nodes_per_process: int, folder: pathlib.Path) -> None:
     from distributed import Scheduler, Security, Worker
 
     dask.config.set(_CONFIGURATION)
+    # dask has no type annotations for this call.
     security = Security.temporary()  # type: ignore[no-untyped-call]
     fields = ("require_encryption", "tls_ca_file", "tls_client_cert", "tls_client_key")
     credentials = {name: getattr(security, name) for name in fields}
@@ -84,6 +85,7 @@ def _start(count: int, nodes_per_process: int, folder: pathlib.Path) -> None:
         while len(scheduler.workers) < count:
             await asyncio.sleep(0.02)
         _print({"address": scheduler.address, "security": credentials})
+        # dask has no type annotations for this call.
         await scheduler.finished()  # type: ignore[no-untyped-call]
 
     _fork(schedule)

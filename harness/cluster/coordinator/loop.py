@@ -64,7 +64,7 @@ ABSENCE_S: Final = 30.0
 INTERRUPTED_S: Final = SLICE_S + 4.0
 """The time after a signal in which nodes can still send their last findings."""
 ENDING_S: Final = SLICE_S + 2 * GRACE_S
-"""The same time at the regular end of a run."""
+"""The time after the regular end of a run in which nodes can send their last findings."""
 SPREAD_S: Final = 2 * SLICE_S
 """The least time between a job's last find and its stop at a plateau.
 

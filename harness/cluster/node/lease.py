@@ -13,4 +13,4 @@ EXPIRE_S: Final = 15.0
 SHUTDOWN_S: Final = 10.0
 """The time that a supervisor has to stop gracefully after the last order, before it is killed."""
 ABANDON_S: Final = 3.0
-"""The same limit for a supervisor whose lease has ended."""
+"""The time that a supervisor has to stop gracefully after its lease has ended."""

@@ -20,7 +20,7 @@ READ_S: Final = 0.05
 LAST_REPLAYS_S: Final = 3.0
 """The time after the end of the budget in which crashes may still be reproduced."""
 INTERRUPTED_REPLAYS_S: Final = 1.0
-"""The same time for a run that ends early."""
+"""The time after an interruption in which crashes may still be reproduced."""
 MAX_PAUSED: Final = 4
 """The number of suspended workers for each core that keep their heaps. Older ones are ended."""
 RESTART_S: Final = 5.0

@@ -281,7 +281,7 @@ def _is_as_good(entry: Entry | None, data: bytes) -> bool:
 
 
 def _for_nodes(crash: Crash) -> Crash:
-    """Return a crash without its history, so that a node can tell its own occurrences apart."""
+    """Return a crash without its history, so that a node can recognize its own occurrences."""
     seen = Seen(crash.count, crash.first_s, crash.last_s, crash.versions)
     return dataclasses.replace(crash, runs={ELSEWHERE: seen}, issues={}, bisections={})
 
