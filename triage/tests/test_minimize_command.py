@@ -146,10 +146,8 @@ def test_ctrl_c_keeps_what_was_reached(home: Home, project: pathlib.Path) -> Non
         [
             sys.executable,
             "-c",
-            "import signal, sys; from fuzzfarm.harness import exit_status as outcome;"
+            "import sys; from fuzzfarm.harness import exit_status as outcome;"
             "from fuzzfarm.triage.commands.minimize import command;"
-            # Background jobs of a shell, these tests maybe among them, are born deaf to it.
-            "signal.signal(signal.SIGINT, signal.default_int_handler);"
             "sys.exit(outcome.run(command))",
             crash.id,
         ],
