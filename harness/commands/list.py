@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+import fnmatch
 import json
+import pathlib
+import re
 import shlex
-from collections.abc import Callable
+from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
 import click
@@ -27,8 +30,8 @@ def command(selections: tuple[str, ...], as_json: bool) -> None:
     test, shown as @SUBJECT).
 
     Each SELECTION is TARGET[:CHECK][@SUBJECT] and may contain globs, for example resp, 'resp:*' or
-    '*@hiredis'. The default is to list everything, including the harnesses and functions of your
-    project.
+    '*@hiredis'. The default is to list everything, including the harnesses, functions, Hypothesis
+    tests, servers and clusters of your project.
     """
     from fuzzfarm.targets.discovery import registry
 
@@ -37,16 +40,26 @@ def command(selections: tuple[str, ...], as_json: bool) -> None:
     code, others = _own_code(selections, broken)
     shown = _shown(others, known) if others or not selections else []
     targets = [_record(found, names) for found, names in shown]
-    servers = [] if selections else _servers(known, broken)
-    clusters = [] if selections else _clusters(known, broken)
+    tests = _tests(selections, broken)
+    # A target that is named without a subject is listed with the project's entries for it.
+    bare = {text.partition(":")[0].casefold() for text in others if "@" not in text}
+    if any(found.runs_named_code and found.name in bare for found, _ in shown):
+        code += _of_targets(_own_code((), broken)[0], bare)
+    if selections and "pytest" in bare:
+        tests += _tests((), broken)
+    servers, clusters = _servers(known, broken), _clusters(known, broken)
+    if selections:
+        servers, clusters = _of_targets(servers, bare), _of_targets(clusters, bare)
     if as_json:
-        record = {"targets": targets, "project": [*code, *servers, *clusters], "broken": broken}
+        project = [*code, *tests, *servers, *clusters]
+        record = {"targets": targets, "project": project, "broken": broken}
         click.echo(json.dumps(record, indent=2, ensure_ascii=False))
         return
     own = [
         "\n".join([heading, *(f"  {it['kind']:8}  {it['command']}" for it in records)])
         for heading, records in (
             ("your harnesses and functions", code),
+            ("your Hypothesis tests", tests),
             ("your servers", servers),
             ("your clusters", clusters),
         )
@@ -57,11 +70,34 @@ def command(selections: tuple[str, ...], as_json: bool) -> None:
         click.echo(f"broken: {item['name']}: {item['error']}", err=True)
 
 
+def _of_targets(records: list[dict[str, Any]], names: set[str]) -> list[dict[str, Any]]:
+    return [it for it in records if re.split("[:@]", it["selections"][0])[0] in names]
+
+
+def _tests(selections: tuple[str, ...], broken: list[dict[str, str]]) -> list[dict[str, Any]]:
+    """Return the records of the selected Hypothesis tests, or without selections the project's."""
+    from fuzzfarm.targets.discovery.own_code import suite_of
+    from fuzzfarm.targets.discovery.project_targets import own_tests
+
+    texts = [*filter(_is_suite, selections)] if selections else _configured(own_tests, broken)
+    return [_entry(text, "tests", suite_of(text), text) for text in texts]
+
+
+def _is_suite(text: str) -> bool:
+    """Return whether an argument is a file with Hypothesis tests, or a folder that holds one."""
+    from fuzzfarm.targets.discovery.hypothesis_files import has_tests
+    from fuzzfarm.targets.discovery.own_code import selections_of, suite_of
+
+    path = pathlib.Path(text.partition("::")[0])
+    return suite_of(text) in selections_of(text) and (path.is_file() or has_tests(path))
+
+
 def _servers(known: Registry, broken: list[dict[str, str]]) -> list[dict[str, Any]]:
     """Return the records of the project's servers with a command. Add an error to `broken`."""
     from fuzzfarm.targets.discovery.server_subjects import own_selections
 
-    return _configured("server", lambda: own_selections(known.found), broken)
+    texts = _configured(lambda: own_selections(known.found), broken)
+    return [_entry(text.partition("@")[2], "server", text, text) for text in texts]
 
 
 def _clusters(known: Registry, broken: list[dict[str, str]]) -> list[dict[str, Any]]:
@@ -69,27 +105,22 @@ def _clusters(known: Registry, broken: list[dict[str, str]]) -> list[dict[str, A
     from fuzzfarm.targets.cluster.describing import own_selections
 
     is_available = "cluster" in known.found and known.found["cluster"].built_in
-    return _configured("cluster", own_selections, broken) if is_available else []
+    texts = _configured(own_selections, broken) if is_available else ()
+    return [_entry(text.partition("@")[2], "cluster", text, text) for text in texts]
 
 
-def _configured(
-    kind: str, selections: Callable[[], tuple[str, ...]], broken: list[dict[str, str]]
-) -> list[dict[str, Any]]:
+def _configured(read: Callable[[], Sequence[str]], broken: list[dict[str, str]]) -> Sequence[str]:
     try:
-        texts = selections()
+        return read()
     except FarmError as error:
         if all(str(error) != item["error"] for item in broken):
             broken.append({"name": "pyproject.toml", "error": str(error)})
         return []
-    return [
-        {
-            "name": text.partition("@")[2],
-            "kind": kind,
-            "selections": [text],
-            "command": shlex.join(["fuzz", "run", text]),
-        }
-        for text in texts
-    ]
+
+
+def _entry(name: str, kind: str, selection: str, argument: str) -> dict[str, Any]:
+    command = shlex.join(["fuzz", "run", argument])
+    return {"name": name, "kind": kind, "selections": [selection], "command": command}
 
 
 def _own_code(
@@ -116,7 +147,7 @@ def _own_code(
         }
         for own in code
     ]
-    return records, tuple(text for text in selections if not found[text])
+    return records, tuple(text for text in selections if not found[text] and not _is_suite(text))
 
 
 def _shown(selections: tuple[str, ...], known: Registry) -> list[tuple[Found, set[str] | None]]:
@@ -128,10 +159,36 @@ def _shown(selections: tuple[str, ...], known: Registry) -> list[tuple[Found, se
     # A selection without a subject lists all subjects, not only the default one.
     texts = [text if "@" in text or not text else f"{text}@*" for text in selections]
     shown: dict[str, set[str]] = {}
-    for item in selection.select(texts, known, suites=True):
-        names = shown.setdefault(item.found.name, set())
-        names.update((f":{item.check_name}", f"@{item.subject_name.partition('://')[0]}"))
+    for text in texts:
+        matches = list(_awaiting_argument(text, known))
+        try:
+            jobs = selection.select([text], known, suites=True)
+        except FarmError:
+            if not matches:
+                raise
+            jobs = []
+        runnable = ((it.found.name, it.check_name, it.subject_name) for it in jobs)
+        for target, check, subject in (*runnable, *matches):
+            shown.setdefault(target, set()).update((f":{check}", f"@{subject.partition('://')[0]}"))
     return [(known.found[name], names) for name, names in shown.items()]
+
+
+def _awaiting_argument(text: str, known: Registry) -> Iterator[tuple[str, str, str]]:
+    """Yield the target, check and subject of each match that needs an argument to become a job."""
+    from fuzzfarm.targets.discovery.patterns import parse
+    from fuzzfarm.targets.discovery.selection import applicable
+
+    pattern = parse(text)
+    if pattern.argument or pattern.version or pattern.fault:
+        return
+    globs = [(it or "*").casefold() for it in (pattern.target, pattern.check, pattern.subject)]
+    for found in known.found.values():
+        for check_name, check in found.target.checks.items():
+            for name in applicable(found, check):
+                names = (found.name, check_name, name)
+                is_match = all(map(fnmatch.fnmatchcase, names, globs))
+                if is_match and found.target.subjects[name].argument:
+                    yield names
 
 
 def _record(found: Found, shown: set[str] | None) -> dict[str, Any]:
