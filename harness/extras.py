@@ -7,7 +7,6 @@ from collections.abc import Iterator
 
 from fuzzfarm.targets.discovery.registry import FARM
 from fuzzfarm.targets.support.errors import MissingError
-from fuzzfarm.targets.support.farm_packages import command_for
 
 
 @contextlib.contextmanager
@@ -22,4 +21,6 @@ def needed(extra: str, what: str) -> Iterator[None]:
         name = (error.name or "").partition(".")[0]
         if name == FARM:
             raise  # a missing module of fuzzfarm is an internal bug
-        raise MissingError(f"{what} needs {name}: {command_for(extra)}") from error
+        from fuzzfarm.targets.support import install_advice
+
+        raise MissingError(f"{what} needs {name}: {install_advice.for_extra(extra)}") from error

@@ -1,4 +1,4 @@
-"""`fuzz doctor`: checks the prerequisites on this machine and suggests fixes."""
+"""`fuzz doctor`: checks what the project needs on this machine, and suggests fixes."""
 
 from __future__ import annotations
 
@@ -11,27 +11,40 @@ from fuzzfarm.harness.commands import help_texts
 
 
 @click.command("doctor")
+@click.option(
+    "--all",
+    "everything",
+    is_flag=True,
+    help="Also list what this project does not use: all toolchains, the subjects of the built-in "
+    "targets, and the flags that build a server with coverage.",
+)
 @click.option("--home", type=pathlib.Path, metavar="DIR", help=help_texts.HOME)
-@click.option("--json", "as_json", is_flag=True, help=help_texts.JSON_ARRAY)
+@click.option("--json", "as_json", is_flag=True, help=f"{help_texts.JSON_ARRAY} Implies --all.")
 @click.pass_context
-def command(context: click.Context, home: pathlib.Path | None, as_json: bool) -> None:
-    """Check that this machine has everything a run needs.
+def command(
+    context: click.Context, everything: bool, home: pathlib.Path | None, as_json: bool
+) -> None:
+    """Check that this machine has everything that this project needs.
 
-    The checks cover Python, atheris, uv, cores, memory, the state directory, the sandbox, the
-    toolchains for C, Rust and Go, the requirements of each subject, and whether the project's
-    servers are instrumented. The last lines are the flags that build a server with coverage.
+    The checks cover Python, atheris, uv, cores, memory, the state directory and the sandbox, and
+    then the project: its settings, the imports of its targets, harnesses, functions and Hypothesis
+    tests, the toolchains of its native targets, and the commands of its servers and clusters.
 
-    Exits with code 3 if something is missing that the built-in targets need for their default
-    subjects. With FUZZ_REQUIRE=all, exits with code 3 if anything is missing.
+    Exits with code 3 if something that the project needs is missing or broken. FUZZ_REQUIRE=all
+    implies --all, and exits with code 3 if anything is missing.
     """
     import dataclasses
     import os
 
-    from fuzzfarm.harness import doctor
+    from fuzzfarm.harness.doctor.examination import examine
     from fuzzfarm.harness.home import default_root
     from fuzzfarm.targets.discovery import registry, requirements
+    from fuzzfarm.targets.support.escaping import for_terminal
 
-    findings = doctor.examine(home or default_root(), registry.discover())
+    is_strict = os.environ.get(requirements.EVERYTHING) == "all"
+    everything = everything or as_json or is_strict
+    findings = examine(home or default_root(), registry.discover(), everything=everything)
+    lacking = [item for item in findings if item.state != "ok" and (item.required or is_strict)]
     if as_json:
         click.echo(json.dumps([dataclasses.asdict(item) for item in findings], indent=2))
     else:
@@ -39,7 +52,10 @@ def command(context: click.Context, home: pathlib.Path | None, as_json: bool) ->
         for item in findings:
             remedy = f": {item.remedy}" if item.remedy else ""
             line = f"{item.state:7}  {item.what:{width}}  {item.detail}{remedy}"
-            click.echo(line.rstrip())
-    everything = os.environ.get(requirements.EVERYTHING) == "all"
-    if any(item.state != "ok" and (item.required or everything) for item in findings):
+            click.echo(for_terminal(line.rstrip()))
+    if not everything:
+        names = ", ".join(dict.fromkeys(item.what for item in lacking))
+        verdict = f"Fix before a run: {names}." if names else "This project has all that it needs."
+        click.echo(f"\n{for_terminal(verdict)} `fuzz doctor --all` lists the rest.")
+    if lacking:
         context.exit(3)

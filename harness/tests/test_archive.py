@@ -326,7 +326,8 @@ def test_a_missing_package_is_named(
         monkeypatch.setenv(name, "any")
     assert exit_status.run(fuzz, ["corpus", "push", "s3://bucket", "--home", str(home.root)]) == 3
     (line,) = capsys.readouterr().err.splitlines()
-    assert "pip install 'fuzzfarm[s3]'" in line
+    assert "pip install" in line
+    assert "[s3]" in line
 
 
 @pytest.mark.parametrize(

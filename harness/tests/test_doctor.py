@@ -10,9 +10,10 @@ import types
 import pytest
 from click.testing import CliRunner
 
-from fuzzfarm.harness import doctor
 from fuzzfarm.harness.commands.doctor import command
+from fuzzfarm.harness.doctor import examination, machine, toolchains
 from fuzzfarm.targets.discovery.registry import Broken, Found, Registry
+from fuzzfarm.targets.support import install_advice
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit.kinds import Fuzz, Subject, Target
 
@@ -43,14 +44,14 @@ def test_this_machine_is_examined(tmp_path: pathlib.Path, monkeypatch: pytest.Mo
     lacking = [item for item in findings if item["required"] and item["state"] != "ok"]
     assert result.exit_code == (3 if lacking else 0)
     assert not (tmp_path / "home").exists()
-    text = CliRunner().invoke(command, [])
+    text = CliRunner().invoke(command, ["--all"])
     assert len(text.stdout.splitlines()) == len(findings)
     assert text.stdout.startswith("ok       python")
 
 
 def test_missing_toolchains_are_reported_but_not_required(tmp_path, monkeypatch) -> None:
     monkeypatch.setenv("PATH", str(tmp_path))
-    findings = doctor.of_toolchains()
+    findings = toolchains.of_toolchains()
     assert [item.what for item in findings] == ["clang", "symbolizer", "rust", "go"]
     assert all(item.state == "missing" and item.remedy and not item.required for item in findings)
 
@@ -58,44 +59,42 @@ def test_missing_toolchains_are_reported_but_not_required(tmp_path, monkeypatch)
 def test_a_broken_target_fails_where_everything_is_required(
     tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """A user's broken target is shown; it fails only with FUZZ_REQUIRE=all."""
     (tmp_path / "pyproject.toml").write_text('[tool.fuzzfarm]\ntargets = ["absent_q"]\n', "utf-8")
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("FUZZ_REQUIRE", "all")
     result = CliRunner().invoke(command, [])
     assert result.exit_code == 3
+    assert "canary@reference" in result.stdout
     assert any(line.split()[:2] == ["broken", "absent_q"] for line in result.stdout.splitlines())
 
 
-def test_what_a_default_subject_lacks_is_required() -> None:
-    """Of the farm's own targets; another subject, or a user's target, is not."""
-    first, second = doctor.of_subjects(known("fuzzfarm.targets.some"))
-    assert (first.what, first.state, first.required) == ("some@first", "missing", True)
+def test_the_subjects_of_built_in_targets_are_not_required() -> None:
+    first, second = examination.of_subjects(known("fuzzfarm.targets.some"))
+    assert (first.what, first.state, first.required) == ("some@first", "missing", False)
     assert first.detail == (
         "subject first of some needs nosuch-q>=1, program x-q: "
-        "pip install 'nosuch-q>=1', and put x-q on PATH"
+        f"{install_advice.for_farm(['nosuch-q>=1'])}, and put x-q on PATH"
     )
     assert (second.state, second.required) == ("ok", False)
     assert second.detail.startswith("packaging ")
-    assert not any(item.required for item in doctor.of_subjects(known("mine.some")))
 
 
 def test_a_home_that_cannot_be_written_is_told(tmp_path: pathlib.Path) -> None:
     """It need not exist, but its nearest folder that does must be writable."""
-    fine, disk = doctor.of_home(tmp_path / "not" / "yet")
+    fine, disk = machine.of_home(tmp_path / "not" / "yet")
     assert (fine.state, fine.required) == ("ok", True)
     assert disk.detail.endswith(" GiB free")
     (tmp_path / "file").write_text("", encoding="utf-8")
-    wrong, _ = doctor.of_home(tmp_path / "file" / "home")
+    wrong, _ = machine.of_home(tmp_path / "file" / "home")
     assert wrong.state == "missing"
     assert "--home or FUZZ_HOME" in wrong.remedy
 
 
 def test_a_containers_limit_is_the_memory(tmp_path: pathlib.Path) -> None:
     """A limit below the machine's memory counts; no limit, or none that can be read, does not."""
-    machine = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
+    whole = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
     file = tmp_path / "memory.max"
-    assert doctor.memory_bytes(file) == machine
-    for text, expected in (("max\n", machine), ("1048576\n", 1 << 20), (f"{1 << 60}\n", machine)):
+    assert machine.memory_bytes(file) == whole
+    for text, expected in (("max\n", whole), ("1048576\n", 1 << 20), (f"{1 << 60}\n", whole)):
         file.write_text(text, encoding="ascii")
-        assert doctor.memory_bytes(file) == expected
+        assert machine.memory_bytes(file) == expected

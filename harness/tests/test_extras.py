@@ -11,6 +11,7 @@ from fuzzfarm.harness.crashes.store import record
 from fuzzfarm.harness.home import open_home
 from fuzzfarm.harness.tests.farm import ROOT
 from fuzzfarm.harness.tests.test_crashes import seen
+from fuzzfarm.targets.support import install_advice
 
 WITHOUT = """
 import sys
@@ -51,7 +52,7 @@ def test_a_missing_extra_is_named(
         room, *(crash.id if item == "CRASH" else item for item in arguments), home=tmp_path
     )
     assert (done.returncode, done.stderr.count("\n")) == (3, 1), done.stderr
-    assert f"pip install 'fuzzfarm[{extra}]'" in done.stderr
+    assert install_advice.for_extra(extra) in done.stderr
 
 
 def test_what_needs_no_extra_works_without(tmp_path: Path) -> None:

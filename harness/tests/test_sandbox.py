@@ -235,10 +235,10 @@ def test_hypothesis_tests_are_confined_only_on_request(tmp_path, opted_in):
     ],
 )
 def test_doctor_shows_the_active_protection(monkeypatch, mode, expected):
-    from fuzzfarm.harness import doctor
+    from fuzzfarm.harness.doctor import machine
 
     monkeypatch.setenv("FUZZ_SANDBOX", mode)
-    assert expected in doctor.of_sandbox()[0].detail
+    assert expected in machine.of_sandbox()[0].detail
 
 
 def test_without_mounts_a_folder_with_a_protected_one_is_split(tmp_path):

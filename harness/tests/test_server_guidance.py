@@ -8,7 +8,7 @@ import json
 
 import pytest
 
-from fuzzfarm.harness import doctor
+from fuzzfarm.harness.doctor import servers as doctor
 from fuzzfarm.harness.tests.projects import write_project
 from fuzzfarm.targets.toolkit.servers.coverage.tests import servers
 
@@ -105,8 +105,14 @@ def test_the_doctor_reports_which_servers_are_instrumented(project, programs, mo
     with (project.folder / "pyproject.toml").open("a") as file:
         file.write('[tool.fuzzfarm.servers.lost]\ntarget = "mine"\ncommand = ["./lost"]\n')
     monkeypatch.chdir(project.folder)
-    clang, _, none, lost, *flags = doctor.of_servers()
+    clang, _, none, lost = doctor.of_servers()
     assert clang.detail == f"{programs['clang']} is instrumented (SanitizerCoverage)"
     assert "is not instrumented" in none.detail
     assert (none.state, lost.state) == ("ok", "missing")
-    assert [it.what.split()[-1] for it in flags] == ["clang", "GCC", "AFL++", "Rust", "Go"]
+    assert [it.what.split()[-1] for it in doctor.of_flags()] == [
+        "clang",
+        "GCC",
+        "AFL++",
+        "Rust",
+        "Go",
+    ]

@@ -147,9 +147,11 @@ def _adapter(subject: Subject, argument: str, where: str) -> Any:
     except FarmError:
         raise
     except ModuleNotFoundError as error:
+        from fuzzfarm.targets.support import install_advice
+
+        command = install_advice.for_project([subject.package or str(error.name)])
         raise MissingError(
-            f"{where} needs module {error.name}, which is not installed: "
-            f"pip install {subject.package or error.name}"
+            f"{where} needs module {error.name}, which is not installed: {command}"
         ) from error
     except Exception as error:  # the user needs one line, not a traceback
         raise FarmError(

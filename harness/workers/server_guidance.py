@@ -22,10 +22,10 @@ if TYPE_CHECKING:
 
 BY_ADDRESS: Final = (
     "a server at an address offers no coverage: give it a `command`, and build it with the flags "
-    "that `fuzz doctor` prints"
+    "that `fuzz doctor --all` prints"
 )
 NOT_INSTRUMENTED: Final = (
-    "its program is not instrumented: build it with the flags that `fuzz doctor` prints"
+    "its program is not instrumented: build it with the flags that `fuzz doctor --all` prints"
 )
 SLOW_S: Final = 0.1
 SLOW_FACTOR: Final = 10

@@ -6,8 +6,8 @@ import dataclasses
 
 from fuzzfarm.targets.api import SCHEMATHESIS, TARGET, documents, transport
 from fuzzfarm.targets.discovery import patterns, requirements, server_subjects
+from fuzzfarm.targets.support import install_advice
 from fuzzfarm.targets.support.errors import MissingError
-from fuzzfarm.targets.support.farm_packages import command_for
 from fuzzfarm.targets.toolkit.kinds import Inputs, Subject
 
 
@@ -19,7 +19,7 @@ def describe(name: str) -> Subject:
     documents.check_settings(entry)
     transport.check_settings(entry)
     if not requirements.is_met(SCHEMATHESIS):
-        raise MissingError(f"target api needs {SCHEMATHESIS}: {command_for('api')}")
+        raise MissingError(f"target api needs {SCHEMATHESIS}: {install_advice.for_extra('api')}")
     check = TARGET.checks["requests"].inputs(TARGET.subjects["reference"])
     inputs = Inputs(name, None, check.strategy, check.tokens, f"seeds-{name}", None)
     subject = server_subjects.described(TARGET.subjects["server"], name)

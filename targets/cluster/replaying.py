@@ -15,7 +15,7 @@ from fuzzfarm.targets.cluster.trials import run_trial
 from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.toolkit.oracles import Violation
 
-NO_NAMESPACES: Final = "this machine does not allow network namespaces (see `fuzz doctor`)"
+NO_NAMESPACES: Final = "this machine does not allow network namespaces (see `fuzz doctor --all`)"
 DEATH: Final = "a node fails"
 LOG_CHARACTERS: Final = 45_000
 """The size of all logs of a crash. With the rest of the evidence, it fits a failure's text."""

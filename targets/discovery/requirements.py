@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import shutil
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable, Sequence
 from typing import TYPE_CHECKING
 
 from fuzzfarm.targets.discovery.selection import Selected
@@ -19,6 +19,8 @@ DEBIAN = {"mariadbd": "mariadb-server", "haproxy": "haproxy"}
 """The Debian and Ubuntu package that provides each program."""
 EVERYTHING = "FUZZ_REQUIRE"
 """The environment variable that, if set to `all`, makes every missing requirement an error."""
+Install = Callable[[Sequence[str]], str]
+"""A function that returns the command that installs some packages."""
 
 
 def check_requirements(subject: Subject, pinned: bool = False) -> list[str]:
@@ -85,27 +87,41 @@ def has_engine(item: Selected) -> bool:
 
     The engine always comes from the farm's environment, even if the subject's version is pinned.
     """
-    return item.check.engine_requires is None or is_met(item.check.engine_requires[0])
+    return item.check.engine_requires is None or is_met(item.check.engine_requires)
 
 
 def complaint(item: Selected, pinned: bool = False) -> str | None:
     """Return one line with a job's missing requirements and the fix, or None if it can run."""
-    if item.check.engine_requires and not has_engine(item):
-        requirement, command = item.check.engine_requires
-        return f"check {item.check_name} of {item.found.name} needs {requirement}: {command}"
+    if not has_engine(item):
+        return engine_line(item)
     missing = check_requirements(item.subject, pinned=pinned or item.version is not None)
     if not missing:
         return None
-    return line_of(item.subject_name, item.found.name, missing)
+    return line_of(item.subject_name, item.found.name, missing, installer(item.is_users))
 
 
-def line_of(subject_name: str, target_name: str, missing: list[str]) -> str:
-    """Return a line like `subject redis-py of resp needs redis>=5: pip install 'redis>=5'`."""
+def installer(is_users: bool) -> Install:
+    """Return the advice for the packages of the user's code, or for those of a built-in target."""
+    from fuzzfarm.targets.support import install_advice  # few commands need it
+
+    return install_advice.for_project if is_users else install_advice.for_farm
+
+
+def engine_line(item: Selected, install: Install | None = None) -> str:
+    """Return the line for a check whose engine is not installed."""
+    requirement = item.check.engine_requires or ""
+    command = (install or installer(is_users=False))([requirement])
+    return f"check {item.check_name} of {item.found.name} needs {requirement}: {command}"
+
+
+def line_of(
+    subject_name: str, target_name: str, missing: list[str], install: Install | None = None
+) -> str:
+    """Return a line like `subject redis-py of resp needs redis>=5: COMMAND`."""
     programs = [entry.removeprefix(PROGRAM) for entry in missing if entry.startswith(PROGRAM)]
     packages = [entry for entry in missing if not entry.startswith(PROGRAM)]
     needs = ", ".join([*packages, *(f"program {name}" for name in programs)])
-    quoted = " ".join(f"'{entry}'" for entry in packages)
-    remedies = [f"pip install {quoted}"] if packages else []
+    remedies = [(install or installer(is_users=False))(packages)] if packages else []
     remedies += [f"put {' and '.join(programs)} on PATH"] if programs else []
     if debian := [DEBIAN[name] for name in programs if name in DEBIAN]:
         remedies[-1] += f" (apt install {' '.join(debian)})"

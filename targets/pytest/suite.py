@@ -255,7 +255,10 @@ def suite(argument: str) -> TestSuite:
     try:
         import pytest  # noqa: F401 - only tests whether pytest is installed
     except ModuleNotFoundError as error:
-        raise MissingError("fuzzing a test suite needs pytest: pip install pytest") from error
+        from fuzzfarm.targets.support import install_advice
+
+        command = install_advice.for_project(["pytest"])
+        raise MissingError(f"fuzzing a test suite needs pytest: {command}") from error
     return TestSuite([*map(relocated, shlex.split(argument))])
 
 

@@ -43,13 +43,6 @@ def folders() -> list[str]:
     return found if prefix == sys.prefix else []
 
 
-def command_for(extra: str) -> str:
-    """Return how to install an extra of the farm into the environment that the farm is in."""
-    if folders():
-        return f"install the tool again as 'fuzzfarm[{extra}]'"
-    return f"pip install 'fuzzfarm[{extra}]'"
-
-
 def lend() -> None:
     """Let this process fall back on the farm's packages."""
     if found := folders():

@@ -17,5 +17,6 @@ def find_uv() -> str:
         if (found := shutil.which("uv")) is not None:
             return found
         raise MissingError(
-            "this command needs uv, which is not installed: pip install uv"
+            "this command needs uv, which is not installed: install it from "
+            "https://docs.astral.sh/uv/, or install fuzzfarm again"
         ) from error

@@ -12,6 +12,7 @@ import pytest
 
 from fuzzfarm.targets.discovery import registry
 from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.support.install_advice import for_project
 from fuzzfarm.targets.support.project import find_project
 from fuzzfarm.targets.toolkit import references
 
@@ -296,7 +297,8 @@ def test_missing_and_broken_modules_are_told_apart(
     with pytest.raises(MissingError) as missing:
         references.load("mine.absent:x", "subject s of t")
     assert str(missing.value) == (
-        "subject s of t needs nosuchmodule_q, which is not installed: pip install nosuchmodule_q"
+        "subject s of t needs nosuchmodule_q, which is not installed: "
+        + for_project(["nosuchmodule_q"])
     )
     with pytest.raises(FarmError) as inner:
         references.load("mine.inner:x")

@@ -12,6 +12,7 @@ from fuzzfarm.targets.discovery import patterns, selection
 from fuzzfarm.targets.discovery.registry import Broken, Found, Registry, discover
 from fuzzfarm.targets.discovery.requirements import check_requirements, installed, line_of, require
 from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.support.install_advice import for_farm, for_project
 from fuzzfarm.targets.toolkit.kinds import Fault, Fuzz, Subject, Target
 
 
@@ -197,17 +198,17 @@ def test_missing_requirements_are_named_as_written() -> None:
     assert check_requirements(lacking, pinned=True) == ["program:x-q"]
     assert installed("nosuch-q") is None
     assert line_of("redis-py", "resp", ["redis>=5"]) == (
-        "subject redis-py of resp needs redis>=5: pip install 'redis>=5'"
+        "subject redis-py of resp needs redis>=5: " + for_farm(["redis>=5"])
     )
     assert line_of("a", "b", ["program:x-q", "c"]) == (
-        "subject a of b needs c, program x-q: pip install 'c', and put x-q on PATH"
+        f"subject a of b needs c, program x-q: {for_farm(['c'])}, and put x-q on PATH"
     )
 
 
 def test_jobs_that_cannot_run_are_named_not_lost(monkeypatch: pytest.MonkeyPatch) -> None:
     """Through a glob they are passed over by name; written out, alone, or in CI they fail."""
     monkeypatch.delenv("FUZZ_REQUIRE", raising=False)
-    line = "subject mine of cron needs nosuchpackage-q>=2: pip install 'nosuchpackage-q>=2'"
+    line = "subject mine of cron needs nosuchpackage-q>=2: " + for_project(["nosuchpackage-q>=2"])
     some = selection.select(["*:parse"], KNOWN)
     runnable, lines = require(some)
     assert [item.name for item in runnable] == ["resp:parse@reference"]

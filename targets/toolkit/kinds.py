@@ -19,8 +19,6 @@ from fuzzfarm.targets.toolkit.references import load
 
 BOOFUZZ: Final = "boofuzz>=0.4.2,<0.5"
 """The requirement that every `Wire` check has in addition to those of its subject."""
-BOOFUZZ_EXTRA: Final = "pip install 'fuzzfarm[wire]'"
-"""The command that installs boofuzz."""
 Reference = str
 """A `"package.module:object"` string. The module is imported only when the object is needed."""
 
@@ -228,8 +226,8 @@ class Check:
             """One line that states the property that the check tests."""
 
     @property
-    def engine_requires(self) -> tuple[str, str] | None:
-        """An extra requirement of the engine, and the command that installs it."""
+    def engine_requires(self) -> str | None:
+        """An additional requirement of the engine."""
         return None
 
     def __post_init__(self) -> None:
@@ -431,9 +429,9 @@ class Wire(Check):
     timeout_s: float = dataclasses.field(default=20.0, kw_only=True)
 
     @property
-    def engine_requires(self) -> tuple[str, str] | None:
-        """The requirement for boofuzz and the command that installs it, if there is a graph."""
-        return (BOOFUZZ, BOOFUZZ_EXTRA) if self.graph else None
+    def engine_requires(self) -> str | None:
+        """The requirement for boofuzz, if there is a graph."""
+        return BOOFUZZ if self.graph else None
 
     def inputs(self, subject: Subject) -> Inputs:
         """Return the subject's own description of the inputs, or else that of the check."""

@@ -51,8 +51,10 @@ def import_module(module: str, what: str, reference: str = "") -> types.ModuleTy
         top = missing.partition(".")[0]
         if not top or top in sys.modules or importlib.util.find_spec(top) is not None:
             raise FarmError(_raised(what, module, error)) from error
+        from fuzzfarm.targets.support import install_advice
+
         raise MissingError(
-            f"{what} needs {top}, which is not installed: pip install {top}"
+            f"{what} needs {top}, which is not installed: {install_advice.for_project([top])}"
         ) from error
     except (Exception, SystemExit) as error:
         # Report any failure of a user's module in one line. Even `sys.exit` must not end the farm.

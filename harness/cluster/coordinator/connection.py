@@ -57,7 +57,7 @@ def connect(request: RunRequest) -> Iterator[Nodes]:
             if time.monotonic() > until_s:
                 raise MissingError(
                     f"the cluster at {address} has no nodes: start one with `dask worker {address}`"
-                    " in an environment that has fuzzfarm[cluster]"
+                    " in an environment that has fuzzfarm with its extra `cluster`"
                 )
             time.sleep(0.1)
         yield nodes

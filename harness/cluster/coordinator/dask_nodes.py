@@ -43,7 +43,8 @@ def run(handler, message):
     except BaseException as error:
         text = f"{type(error).__name__}: {error}"
         if isinstance(error, ImportError):
-            text = f"fuzzfarm is missing or too old ({error}): install fuzzfarm[cluster] there"
+            fix = "install it there from the same source as here, with its extra `cluster`"
+            text = f"fuzzfarm is missing or too old ({error}): {fix}"
         return json.dumps({"header": {"error": text}, "sizes": []}).encode() + b"\\n"
 """
 

@@ -64,9 +64,11 @@ class Matcher:
         item = self._jobs[name].selected
         lacking = [text for text in self._required[name] if text in unmet]
         engine = item.check.engine_requires
-        if engine and engine[0] in lacking:
-            return f"check {item.check_name} of {item.found.name} needs {engine[0]}: {engine[1]}"
-        return requirements.line_of(item.subject_name, item.found.name, lacking) if lacking else ""
+        if engine and engine in lacking:
+            return requirements.engine_line(item, _on_node)
+        if not lacking:
+            return ""
+        return requirements.line_of(item.subject_name, item.found.name, lacking, _on_node)
 
     def _other_version(self, name: str, versions: Mapping[str, Any]) -> str:
         """Keep a job on one version: the user's, or else that of the first node that has one."""
@@ -87,11 +89,16 @@ class Matcher:
         )
 
 
+def _on_node(packages: Sequence[str]) -> str:
+    """Return an install command that names no path of the user's machine."""
+    return " ".join(["pip install", *(f"'{package}'" for package in packages)])
+
+
 def _required(job: Job, needs: Needs) -> list[str]:
     item = job.selected
     is_pinned = bool(item.version or job.with_)  # a pinned environment brings its own packages
     packages = [it for it in item.subject.requires if not is_pinned and not it.startswith(PROGRAM)]
-    engine = item.check.engine_requires[:1] if item.check.engine_requires else ()
+    engine = (item.check.engine_requires,) if item.check.engine_requires else ()
     return [*dict.fromkeys((*engine, *packages, *(PROGRAM + it for it in needs.programs)))]
 
 

@@ -11,6 +11,7 @@ import click
 
 from fuzzfarm.harness.durations import SECONDS
 from fuzzfarm.reports.bench.estimate import chains, checks, fitting, pairs, table
+from fuzzfarm.targets.support import install_advice
 from fuzzfarm.targets.support.errors import FarmError, MissingError, one_line
 
 
@@ -54,7 +55,8 @@ def command(
     records = _loaded(load, only) if load else list(_measured(chosen, seed, seconds, save))
     found = list((pairs.cut_pairs if fit else pairs.real_pairs)(records))
     if not found:
-        raise MissingError("no run was continued: install fuzzfarm's extras, or use another --only")
+        command = install_advice.for_extra("subjects")
+        raise MissingError(f"no run was continued: run `{command}`, or use another --only")
     if fit:
         click.echo(f"{fitting.fit(found)} from {len(found)} pairs")
         return 0

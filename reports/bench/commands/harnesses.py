@@ -20,6 +20,7 @@ from fuzzfarm.harness.home import default_root, open_home
 from fuzzfarm.reports.bench.harnesses import results, summary, table, trials
 from fuzzfarm.reports.bench.harnesses.results import Settings, Trial
 from fuzzfarm.targets.pyharness.naming import harnesses_in
+from fuzzfarm.targets.support import install_advice
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 
 
@@ -124,7 +125,7 @@ def _atheris_version() -> str:
     except importlib.metadata.PackageNotFoundError:
         raise MissingError(
             "this benchmark needs atheris in the same environment as the code under test: "
-            "run `pip install atheris`"
+            f"run `{install_advice.for_project(['atheris'])}`"
         ) from None
 
 

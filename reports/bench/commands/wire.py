@@ -11,8 +11,9 @@ import click
 from fuzzfarm.harness.durations import SECONDS
 from fuzzfarm.reports.bench import wire
 from fuzzfarm.targets.discovery.requirements import is_met
+from fuzzfarm.targets.support import install_advice
 from fuzzfarm.targets.support.errors import FarmError, MissingError
-from fuzzfarm.targets.toolkit.kinds import BOOFUZZ, BOOFUZZ_EXTRA
+from fuzzfarm.targets.toolkit.kinds import BOOFUZZ
 
 
 @click.command("wire")
@@ -38,7 +39,7 @@ def command(rounds: int, seconds: float) -> int:
     if rounds < 1 or seconds < 1:
         raise FarmError("--rounds and --seconds must be at least 1")
     if not is_met(BOOFUZZ):
-        raise MissingError(f"this benchmark needs {BOOFUZZ}: {BOOFUZZ_EXTRA}")
+        raise MissingError(f"this benchmark needs {BOOFUZZ}: {install_advice.for_extra('wire')}")
     with tempfile.TemporaryDirectory(prefix="wire-") as name:
         measured = wire.measure(rounds, seconds, pathlib.Path(name))
     for line in wire.table(measured):

@@ -19,6 +19,7 @@ from fuzzfarm.reports.bench.fingerprints.labelled import LABELS, Sighting, save
 from fuzzfarm.reports.bench.fingerprints.planted import Bug, Package
 from fuzzfarm.reports.bench.fingerprints.scene import LAYOUTS, Plan, make, read_routes
 from fuzzfarm.targets.support.errors import MissingError
+from fuzzfarm.targets.support.uv_program import find_uv
 
 TOOLS = ("pytest==8.4.2", "hypothesis==6.140.3")
 """Test tools that some driver scripts need."""
@@ -109,10 +110,7 @@ def install(requirements: Sequence[str], folder: pathlib.Path) -> None:
     if stamp.exists() and stamp.read_text(encoding="utf-8") == wanted:
         return
     shutil.rmtree(folder, ignore_errors=True)
-    uv = shutil.which("uv") or shutil.which("uv", path=str(pathlib.Path(sys.executable).parent))
-    if uv is None:
-        raise MissingError("this benchmark needs uv to install its packages: pip install uv")
-    command = [uv, "pip", "install", "--quiet", "--python", sys.executable, "--target"]
+    command = [find_uv(), "pip", "install", "--quiet", "--python", sys.executable, "--target"]
     done = subprocess.run(
         [*command, str(folder), "--", *requirements], capture_output=True, text=True, check=False
     )

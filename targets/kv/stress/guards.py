@@ -30,7 +30,9 @@ def compression(start: Configured, scale: float) -> str:
     told = []
     for way, library in LIBRARIES.items():
         if importlib.util.find_spec(library) is None:
-            told.append(f"{way} left out: pip install {library}")
+            from fuzzfarm.targets.support import install_advice
+
+            told.append(f"{way} left out: {install_advice.for_farm([library])}")
             continue
         server = start({"memory": "0", "compression": way, "compress_from_bytes": 64})
         values = list(_values(max(10, int(VALUES * scale))))

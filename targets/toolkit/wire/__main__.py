@@ -19,9 +19,8 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import BinaryIO, Final
 from unittest import mock
 
-from fuzzfarm.targets.support import old_names
+from fuzzfarm.targets.support import install_advice, old_names
 from fuzzfarm.targets.support.errors import FarmError, MissingError
-from fuzzfarm.targets.toolkit.kinds import BOOFUZZ_EXTRA
 from fuzzfarm.targets.toolkit.references import load
 from fuzzfarm.targets.toolkit.wire.deliveries import delivered, one_by_one
 from fuzzfarm.targets.toolkit.wire.dialogs import Message, write
@@ -51,8 +50,9 @@ def serve(reference: str, seed: int, most_bytes: int, out: BinaryIO) -> None:
         with mock.patch.object(resource, "setrlimit"):
             from fuzzfarm.targets.toolkit.wire.graphs import Walk
     except ModuleNotFoundError as error:
+        command = install_advice.for_extra("wire")
         raise MissingError(
-            f"wire checks need {error.name}, which is not installed: {BOOFUZZ_EXTRA}"
+            f"wire checks need {error.name}, which is not installed: {command}"
         ) from None
     finally:
         for name in WEB:

@@ -1,4 +1,4 @@
-"""The shell commands that build a server with coverage, which `fuzz doctor` prints."""
+"""The shell commands that build a server with coverage, which `fuzz doctor --all` prints."""
 
 from __future__ import annotations
 

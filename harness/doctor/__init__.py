@@ -1,0 +1,1 @@
+"""Checks the prerequisites of a run, for the project or for everything that the farm can do."""

@@ -1,0 +1,186 @@
+"""Checks the project's settings, and everything that a run without a selection would fuzz."""
+
+from __future__ import annotations
+
+import concurrent.futures
+import contextlib
+import os
+import pathlib
+import sys
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from fuzzfarm.harness.doctor import servers, toolchains
+from fuzzfarm.harness.doctor.finding import Finding, of_error
+from fuzzfarm.harness.jobs import single_task
+from fuzzfarm.harness.jobs.interpreter import Environment
+from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.targets.cluster import describing as clusters
+from fuzzfarm.targets.discovery import attached_servers, cluster_tables, project_code, requirements
+from fuzzfarm.targets.discovery.own_code import short_form, suite_of
+from fuzzfarm.targets.discovery.project_targets import own_tests
+from fuzzfarm.targets.discovery.registry import Registry
+from fuzzfarm.targets.discovery.selection import Selected, select
+from fuzzfarm.targets.support import install_advice
+from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.support.project import find_project
+from fuzzfarm.targets.support.temporary_folders import temporary_folder
+from fuzzfarm.targets.support.user_code import project_root
+from fuzzfarm.targets.toolkit.references import load
+
+LOAD_LIMIT_S: Final = 60.0
+LISTED_CHARACTERS: Final = 36
+"""The room for names in a line that sums up several targets."""
+_OTHER_TABLES: Final = {
+    "nightly": "fuzzfarm.reports.nightly.jobs:settings",
+    "distributed": "fuzzfarm.harness.cluster.settings:settings",
+}
+"""The functions that read the tables which a plain run ignores."""
+_NATIVE: Final = ("libfuzzer", "gofuzz")
+
+
+def of_project(registry: Registry) -> list[Finding]:
+    """Check all that the project around the working directory needs."""
+    found = [Finding(it.name, "broken", str(it.error), required=True) for it in registry.broken]
+    found += _of_tables()
+    groups = _own_selections(registry, found)
+    native = []
+    for kind, texts in groups.items():
+        jobs = _selected(texts, registry, found)
+        found += _of_jobs(kind, jobs)
+        native += [job for job in jobs if job.found.name in _NATIVE]
+    found += toolchains.needed_by(native)
+    found += _of_servers(registry)
+    with _reporting("clusters", found):
+        found += _of_clusters()
+    # Each reader of a broken pyproject.toml reports the same error.
+    first = {item.detail: item for item in reversed(found) if item.state != "ok"}
+    return [item for item in found if first.get(item.detail, item) is item]
+
+
+def of_cluster_extra(*, required: bool = False) -> Finding:
+    """Report whether the extra `cluster` is installed, without the slow import of dask."""
+    if version := requirements.installed("distributed"):
+        return Finding("--cluster", "ok", f"dask.distributed {version}", required=required)
+    detail = "not found; runs on many machines need dask"
+    return Finding("--cluster", "missing", detail, install_advice.for_extra("cluster"), required)
+
+
+@contextlib.contextmanager
+def _reporting(what: str, found: list[Finding]) -> Iterator[None]:
+    """Add the user's mistake in this block to `found`, so that the other checks still run."""
+    try:
+        yield
+    except FarmError as error:
+        found.append(of_error(what, error))
+
+
+def _of_tables() -> list[Finding]:
+    found: list[Finding] = []
+    with _reporting("pyproject.toml", found):
+        _, table = find_project(pathlib.Path.cwd()) or (None, {})
+        for name in (name for name in _OTHER_TABLES if name in table):
+            with _reporting(name, found):
+                load(_OTHER_TABLES[name])()
+        found += [of_cluster_extra(required=True)] if "distributed" in table else []
+    return found
+
+
+def _own_selections(registry: Registry, found: list[Finding]) -> dict[str, list[str]]:
+    """Return the selections of each kind of the project's code, and add mistakes to `found`."""
+
+    def left_out(line: str) -> None:
+        found.append(of_error("harnesses", FarmError(line.removeprefix("left out: "))))
+
+    own = [it for it in registry.found.values() if not it.built_in]
+    # A subject that takes an argument is checked through the entry of its server.
+    plain = [it for it in own if not all(one.argument for one in it.target.subjects.values())]
+    groups = {"targets": [it.name for it in plain]}
+    with _reporting("harnesses", found):
+        harnesses = project_code.own_harnesses(left_out)
+        groups["harnesses"] = [text for it in harnesses for text in it.selections]
+    with _reporting("functions", found):
+        groups["functions"] = [
+            text for it in project_code.own_functions() for text in it.selections
+        ]
+    with _reporting("tests", found):
+        groups["tests"] = [*map(suite_of, own_tests())]
+    return groups
+
+
+def _selected(texts: Sequence[str], registry: Registry, found: list[Finding]) -> list[Selected]:
+    jobs: list[Selected] = []
+    for text in texts:
+        with _reporting(short_form(text), found):
+            jobs += select([text], registry, suites=True)
+    return jobs
+
+
+def _of_jobs(kind: str, jobs: Sequence[Selected]) -> list[Finding]:
+    """Return one finding for all targets of a kind that are ready, and one for each other."""
+    with concurrent.futures.ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
+        errors = list(pool.map(_obstacle, map(_job, jobs)))
+    failed = {_name(job): error for job, error in zip(jobs, errors, strict=True) if error}
+    ready = [name for name in dict.fromkeys(map(_name, jobs)) if name not in failed]
+    summary = [Finding(kind, "ok", _listed(ready), required=True)] if ready else []
+    return [*summary, *(of_error(name, error) for name, error in failed.items())]
+
+
+def _job(item: Selected) -> Job:
+    job = Job(item, Environment(pathlib.Path(sys.executable), None))
+    with contextlib.suppress(FarmError):  # `_obstacle` reports it
+        job.sandbox()  # the first call sets up what all sandboxes share, which is not thread-safe
+    return job
+
+
+def _obstacle(job: Job) -> FarmError | None:
+    """Import a job's Python code in a sandboxed process, and return the error if that fails."""
+    item = job.selected
+    if line := requirements.complaint(item):
+        return MissingError(line)
+    # Building a native target or installing a pinned release would take minutes.
+    if item.version or job.usual_engine.forking is None or item.check.needs_full_name:
+        return None
+    try:
+        with temporary_folder("fuzzfarm-doctor-") as scratch:
+            answer = single_task.run(job, ["load_check"], [], scratch, LOAD_LIMIT_S)
+    except FarmError as error:
+        return error
+    if answer is None:
+        return FarmError(f"its import crashes, or takes more than {LOAD_LIMIT_S:.0f} s: fix that")
+    return None
+
+
+def _name(item: Selected) -> str:
+    if not item.found.built_in:
+        return item.found.name
+    return short_form(item.name).removeprefix(suite_of("")).partition(" -")[0]
+
+
+def _listed(names: Sequence[str]) -> str:
+    """Return as many names as fit into a line, and the number of the others."""
+    count = len(names)
+    while count > 1 and len(", ".join(names[:count])) > LISTED_CHARACTERS:
+        count -= 1
+    return ", ".join(names[:count]) + (f" and {len(names) - count} more" if names[count:] else "")
+
+
+def _of_servers(registry: Registry) -> list[Finding]:
+    """Check each server's command, and the settings and packages that its target needs."""
+    found = servers.of_servers()
+    if any(item.remedy == servers.NOT_INSTRUMENTED for item in found):
+        found += servers.of_flags(project_root())
+    with _reporting("servers", found):
+        for entry in attached_servers.entries().values():
+            selection = f"{entry.target}@{entry.name}"
+            with _reporting(selection, found):
+                requirements.require(select([selection], registry, suites=True), everything=False)
+    return found
+
+
+def _of_clusters() -> list[Finding]:
+    found: list[Finding] = []
+    for name in cluster_tables.tables()[1]:
+        with _reporting(f"cluster {name}", found):
+            found.append(servers.of_cluster(clusters.entry_named(name)))
+    return [*found, servers.of_partitions()] if found else []

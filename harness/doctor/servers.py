@@ -1,0 +1,112 @@
+"""Checks the commands that start the project's servers and clusters, without running them."""
+
+from __future__ import annotations
+
+import os
+import pathlib
+import shutil
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Final
+
+from fuzzfarm.harness.doctor.finding import Finding, of_error
+from fuzzfarm.targets.cluster.settings import ClusterSettings
+from fuzzfarm.targets.discovery import attached_servers
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit.servers.coverage import build_flags, programs
+from fuzzfarm.targets.toolkit.servers.settings import ServerSettings, filled
+
+NOT_INSTRUMENTED: Final = "`fuzz doctor --all` prints the flags that add coverage"
+_BUILD_FILES: Final = {
+    "clang": ("Makefile", "CMakeLists.txt", "configure", "meson.build", "*.c", "*.cc", "*.cpp"),
+    "Rust": ("Cargo.toml",),
+    "Go": ("go.mod",),
+}
+"""The files that show which toolchain builds a project."""
+
+
+def of_servers() -> list[Finding]:
+    """Report whether each of the project's servers can start, and whether it offers coverage."""
+    try:
+        return [_server(entry) for entry in attached_servers.entries().values()]
+    except FarmError as error:
+        return [of_error("servers", error)]
+
+
+def of_flags(project: pathlib.Path | None = None) -> list[Finding]:
+    """List the flags that build a server with coverage, for a project's toolchains or for all."""
+    return [
+        Finding(f"server flags for {name}", "ok", command)
+        for name, command in build_flags.COMMANDS.items()
+        if project is None or any(any(project.glob(it)) for it in _BUILD_FILES.get(name, ()))
+    ]
+
+
+def of_cluster(entry: ClusterSettings) -> Finding:
+    """Report whether the programs of all commands of a cluster exist."""
+    what = f"cluster {entry.name}"
+    commands = (entry.command, entry.sidecar, entry.setup, entry.admit, entry.join, entry.leave)
+    absent = _absent(what, (*commands, entry.members, entry.leader), entry)
+    detail = f"{entry.nodes} nodes of {entry.command[0]}"
+    return absent or Finding(what, "ok", detail, required=True)
+
+
+def of_partitions() -> Finding:
+    """Report whether the nodes of a cluster get network namespaces, which partitions need."""
+    from fuzzfarm.targets.toolkit.world import lans
+
+    if obstacle := lans.obstacle():
+        detail = f"not available, because {obstacle}; clusters get process faults only"
+        return Finding("partitions", "ok", detail, "see docs/clusters/network.md")
+    return Finding("partitions", "ok", "available; each node of a cluster gets a network namespace")
+
+
+def _server(entry: ServerSettings) -> Finding:
+    what = f"server {entry.name}"
+    try:
+        entry.secret()
+    except FarmError as error:
+        return of_error(what, error)
+    if not entry.command:
+        return Finding(what, "ok", "unguided at its address", "give it a `command` for coverage")
+    if absent := _absent(what, (entry.command, entry.backend), entry):
+        return absent
+    found = [_program(word, entry) for word in entry.command]
+    libraries = _variable("LD_LIBRARY_PATH", entry.environment, entry.project)
+    # A wrapper such as `env` has the real program among its arguments.
+    for path in filter(None, found):
+        if file := programs.instrumented_with_libraries(path, libraries):
+            return Finding(what, "ok", f"{file.path} is instrumented ({file.kind})", required=True)
+    detail = f"{found[0] or entry.command[0]} is not instrumented (a program that it starts may be)"
+    return Finding(what, "ok", detail, NOT_INSTRUMENTED, required=True)
+
+
+def _absent(
+    what: str, commands: Sequence[Sequence[str]], entry: ServerSettings | ClusterSettings
+) -> Finding | None:
+    """Return the finding for the programs and scripts that are not there, if there are any."""
+    names = dict.fromkeys(name for words in commands if words for name in _lacking(words, entry))
+    if not names:
+        return None
+    fix = "build or install it, make it executable, or correct the command"
+    return Finding(what, "missing", f"{', '.join(names)} was not found", fix, required=True)
+
+
+def _lacking(words: Sequence[str], entry: ServerSettings | ClusterSettings) -> Iterator[str]:
+    """Yield the program if it is missing, and the script that an interpreter would not find."""
+    program, script, *_ = (filled(word, {"project": entry.project}) for word in (*words, ""))
+    # A path with another placeholder, such as {dir}, exists only during a run.
+    if "{" not in program and _program(program, entry) is None:
+        yield program
+    is_script = script.endswith((".py", ".js", ".mjs", ".rb", ".sh")) and script[0] != "-"
+    if is_script and "{" not in script and not pathlib.Path(entry.project, script).exists():
+        yield script
+
+
+def _program(word: str, entry: ServerSettings | ClusterSettings) -> str | None:
+    word = filled(word, {"project": entry.project})
+    path = _variable("PATH", entry.environment, entry.project)
+    return shutil.which(pathlib.Path(entry.project, word) if "/" in word else word, path=path)
+
+
+def _variable(name: str, environment: Mapping[str, object], project: str) -> str:
+    return filled(str(environment.get(name, os.environ.get(name, ""))), {"project": project})

@@ -1,0 +1,114 @@
+"""Checks the tools that build native fuzz targets and symbolize their reports."""
+
+from __future__ import annotations
+
+import dataclasses
+import os
+import re
+import shutil
+import subprocess
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from fuzzfarm.harness.doctor.finding import Finding
+from fuzzfarm.targets.discovery.selection import Selected
+
+VERSION_TIMEOUT_S: Final = 60.0
+_OTHER_COMPILER: Final = re.compile(r"clang(\+\+)?-\d|/clang|\b(cargo|zig|bazel|docker|afl-)")
+"""The signs of a build command that does not use the `clang` on PATH."""
+
+
+def of_toolchains() -> list[Finding]:
+    """Report all toolchains, whether or not the project uses them."""
+    return [_clang(), _symbolizer(), _rust(), _go()]
+
+
+def needed_by(jobs: Sequence[Selected]) -> Iterator[Finding]:
+    """Report the toolchains of these jobs. A run also works without the symbolizer."""
+    binaries = [it for it in jobs if it.name.startswith("libfuzzer:")]
+    settings = [it.subject.described.settings for it in binaries if it.subject.described]
+    if commands := [it["build_command"] for it in settings if "build_command" in it]:
+        compilers = " ".join(os.environ.get(name, "") for name in ("CC", "CXX"))
+        uses_clang = not all(_OTHER_COMPILER.search(f"{it} {compilers}") for it in commands)
+        yield dataclasses.replace(_clang(), required=uses_clang)
+        yield from _build_tools(commands)
+    if binaries:
+        yield _symbolizer()
+    if any("cargo_folder" in it for it in settings):
+        yield dataclasses.replace(_rust(), required=True)
+        if not (shutil.which("c++") or os.environ.keys() & {"CXX", "CUSTOM_LIBFUZZER_PATH"}):
+            detail = "not found; libfuzzer-sys compiles libFuzzer with it"
+            yield Finding("c++", "missing", detail, "apt install g++", required=True)
+    if any(it.name.startswith("gofuzz:") for it in jobs):
+        yield dataclasses.replace(_go(), required=True)
+
+
+def _build_tools(commands: Sequence[str]) -> Iterator[Finding]:
+    """Report the well-known build tools that the commands start, and that are not on PATH."""
+    tools = r"(?:^|[;&\n])\s*(make|cmake|ninja|meson|bazel|cargo|zig|clang(?:\+\+)?-\d+)(?!\S)"
+    for name in dict.fromkeys(it for command in commands for it in re.findall(tools, command)):
+        if not shutil.which(name):
+            detail = "not found; a command in [[tool.fuzzfarm.builds]] starts it"
+            yield Finding(name, "missing", detail, "install it, or add it to PATH", required=True)
+
+
+def _symbolizer() -> Finding:
+    names = ("llvm-symbolizer", *(f"llvm-symbolizer-{it}" for it in range(30, 10, -1)))
+    path = next(filter(None, map(shutil.which, names)), None)
+    return _tool("symbolizer", path, "native stack traces need it", "apt install llvm")
+
+
+def _go() -> Finding:
+    version = _output("go", "version").removeprefix("go version ")
+    return _tool("go", version, "Go packages need it", "install Go, and add it to PATH")
+
+
+def _tool(what: str, detail: str | None, purpose: str, remedy: str) -> Finding:
+    if detail:
+        return Finding(what, "ok", detail)
+    return Finding(what, "missing", f"not found; {purpose}", remedy)
+
+
+def _clang() -> Finding:
+    version = _output("clang", "--version").partition("\n")[0]
+    # The driver names the libraries that it would link, without checking that they exist.
+    link = _output("clang", "-###", "-fsanitize=fuzzer,address", "-x", "c", os.devnull)
+    libraries = [word.strip('"') for word in link.split() if word.endswith('.a"')]
+    if not all(map(os.path.exists, libraries)):
+        detail = f"{version}, without libFuzzer and the sanitizers"
+        return Finding("clang", "missing", detail, "apt install libclang-rt-dev")
+    purpose = "building C and C++ targets needs it"
+    return _tool("clang", version, purpose, "apt install clang libclang-rt-dev")
+
+
+def _rust() -> Finding:
+    from fuzzfarm.targets.libfuzzer import cargo_toolchain
+
+    if not _output("cargo", "--version"):
+        return _tool("rust", None, "cargo-fuzz folders need cargo", cargo_toolchain.INSTALL)
+    toolchain = cargo_toolchain.examined(_output)
+    sanitizer = "with" if toolchain.has_address_sanitizer else "without"
+    builder = "cargo-fuzz" if cargo_toolchain.has_cargo_fuzz() else "plain cargo"
+    detail = (
+        f"rustc {toolchain.release}, {sanitizer} AddressSanitizer; {builder} builds the targets"
+    )
+    return _tool("rust", toolchain.release and detail, "cargo needs rustc", cargo_toolchain.INSTALL)
+
+
+def _output(*command: str) -> str:
+    """Return a program's stdout, or else its stderr. Return "" if it is missing or fails."""
+    try:
+        done = subprocess.run(
+            command,
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            text=True,
+            errors="replace",
+            # A look at the versions must not download the toolchain that a project asks for.
+            env={**os.environ, "GOTOOLCHAIN": "local", "RUSTUP_AUTO_INSTALL": "0"},
+            timeout=VERSION_TIMEOUT_S,
+            check=True,
+        )
+    except (OSError, subprocess.SubprocessError):
+        return ""
+    return (done.stdout or done.stderr).strip()

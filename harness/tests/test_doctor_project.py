@@ -1,0 +1,204 @@
+"""`fuzz doctor` and `fuzz list` answer for the project in the working directory."""
+
+import json
+import os
+import sys
+
+import pytest
+from click.testing import CliRunner
+
+from fuzzfarm.harness.commands import doctor
+from fuzzfarm.harness.commands import list as listing
+from fuzzfarm.targets.discovery import requirements
+from fuzzfarm.targets.support import install_advice
+
+HARNESS = "import sys, atheris, {}\natheris.Setup(sys.argv, print)\natheris.Fuzz()\n"
+TEST = """
+import {}
+from hypothesis import given, strategies
+
+@given(strategies.text())
+def test_text(text):
+    pass
+"""
+GO = 'package a\nimport "testing"\nfunc FuzzA(f *testing.F) { f.Fuzz(nil) }\n'
+CARGO = """
+[package]
+name = "a-fuzz"
+[package.metadata]
+cargo-fuzz = true
+[dependencies]
+libfuzzer-sys = "0.4"
+[[bin]]
+name = "a"
+path = "fuzz_targets/a.rs"
+"""
+FUNCTION = '[[tool.fuzzfarm.functions]]\nname = "fields_q:split"\n'
+SERVER = '[tool.fuzzfarm.servers.mine]\ntarget = "wire"\ncommand = {}\n'
+CLUSTER = """
+[tool.fuzzfarm.clusters.ring]
+command = ["/bin/sh"]
+members = [{!r}]
+promises = ["membership"]
+"""
+BUILD = '[[tool.fuzzfarm.builds]]\ncommand = "cmake --build b"\nbinaries = ["b/fuzz_a"]\n'
+API = """
+[tool.fuzzfarm.servers.shop]
+target = "api"
+command = ["/bin/sh", "{port}"]
+schema = "openapi.json"
+"""
+
+
+@pytest.fixture
+def project(tmp_path, monkeypatch):
+    """Return a function that writes the settings and files of a project, and enters it."""
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.delenv("FUZZ_REQUIRE", raising=False)
+    monkeypatch.delenv("FUZZ_HOME", raising=False)
+    monkeypatch.setattr(sys, "path", sys.path.copy())
+
+    def write(settings="", files=()):
+        for name, text in {"pyproject.toml": settings, **dict(files)}.items():
+            (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+            (tmp_path / name).write_text(text, encoding="utf-8")
+
+    return write
+
+
+def examined():
+    """Return the exit code, and the lines that follow those about the machine."""
+    result = CliRunner().invoke(doctor.command, [], catch_exceptions=False)
+    lines = result.stdout.splitlines()
+    assert len(lines) < 24
+    start = max(at for at, line in enumerate(lines) if line.split()[1:2] == ["sandbox"]) + 1
+    return result.exit_code, [" ".join(line.split()) for line in lines[start:-2]]
+
+
+def python_files(module):
+    return {
+        "fields_q.py": f"import {module}\ndef split(text: str):\n    return text.split()\n",
+        "fuzz/fuzz_a.py": HARNESS.format(module),
+        "test_a.py": TEST.format(module),
+    }
+
+
+def test_a_python_project_needs_no_toolchain_and_is_left_as_it_is(project, tmp_path, monkeypatch):
+    monkeypatch.setenv("PATH", str(tmp_path))
+    project(FUNCTION, python_files("json"))
+    before = set(os.listdir())  # noqa: PTH208
+    assert examined() == (
+        0,
+        ["ok harnesses fuzz/fuzz_a.py", "ok functions fields_q:split", "ok tests test_a.py"],
+    )
+    assert set(os.listdir()) - {"__pycache__"} == before  # noqa: PTH208
+
+
+def test_each_kind_of_python_code_reports_its_missing_import(project):
+    target = (
+        "from fuzzfarm import Fuzz, Subject, Target\n"
+        'TARGET = Target({"a": Subject("fields_q:split", "s")}, {"b": Fuzz("builtins:print", "s")})'
+    )
+    settings = f'[tool.fuzzfarm]\ntargets = ["rows_q"]\n{FUNCTION}'
+    project(settings, {**python_files("absent_q"), "rows_q/__init__.py": target})
+    code, lines = examined()
+    assert code == 3
+    names = ["rows_q", "fuzz/fuzz_a.py", "fields_q:split", "test_a.py"]
+    assert [line.split()[1] for line in lines] == names
+    assert all("absent_q" in line and not line.startswith("ok") for line in lines)
+
+
+@pytest.mark.parametrize(
+    ("settings", "files", "expected"),
+    [
+        ("", {"go.mod": "module a\n", "a_test.go": GO}, {"go"}),
+        ("", {"fuzz/Cargo.toml": CARGO, "fuzz/fuzz_targets/a.rs": ""}, {"rust", "c++"}),
+        (BUILD, {}, {"clang", "cmake"}),
+    ],
+)
+def test_a_native_target_needs_only_its_own_toolchain(
+    project, tmp_path, monkeypatch, settings, files, expected
+):
+    monkeypatch.setenv("PATH", str(tmp_path))
+    for name in ("CC", "CXX"):
+        monkeypatch.delenv(name, raising=False)
+    project(settings, files)
+    code, lines = examined()
+    missing = {line.split()[1] for line in lines if not line.startswith("ok")}
+    assert (code, missing - {"symbolizer"}) == (3, expected)
+
+
+@pytest.mark.parametrize(
+    ("settings", "code", "line"),
+    [
+        (SERVER.format('["/bin/sh", "{port}"]'), 0, "ok server mine /bin/sh is not instrumented"),
+        (SERVER.format('["./lost", "{port}"]'), 3, "missing server mine ./lost was not found"),
+        (SERVER.format('["/bin/sh", "a.sh"]'), 3, "missing server mine a.sh was not found"),
+        (SERVER.format('["/bin/sh"]\nbackend = ["db-q"]'), 3, "missing server mine db-q was not"),
+        (SERVER.format('["/bin/sh"]').replace('"wire"', '"wir"'), 3, "did you mean wire"),
+        (CLUSTER.format("/bin/sh"), 0, "ok cluster ring 3 nodes of /bin/sh"),
+        (CLUSTER.format("ask-q"), 3, "missing cluster ring ask-q was not found"),
+        ("[tool.fuzzfarm.clusters.ring]\nnodez = 3\n", 3, "nodez"),
+        ("[tool.fuzzfarm]\nharnesses = ['gone']\n", 3, "gone does not exist"),
+        ("[tool.fuzzfarm]\ntests = 1\n", 3, "must be a list"),
+        ("[tool.fuzzfarm.nightly]\nminutes = 0\n", 3, "give a number above 0"),
+        ("[tool.fuzzfarm.distributed]\nmax-mib = 0\n", 3, "is too small"),
+        ("[tool.fuzzfarm]\ntargetz = []\n", 3, "has no setting 'targetz'"),
+    ],
+)
+def test_settings_and_start_commands_are_checked(project, settings, code, line):
+    project(settings)
+    found, lines = examined()
+    assert (found, sum(line in it for it in lines)) == (code, 1), lines
+
+
+def test_an_unreadable_file_is_reported_once(project):
+    project("[tool")
+    result = CliRunner().invoke(doctor.command, [])
+    assert (result.exit_code, result.stdout.count("cannot be read")) == (3, 1)
+
+
+def test_only_the_flags_of_the_projects_toolchain_are_shown(project):
+    project(SERVER.format('["/bin/sh", "{port}"]'), {"go.mod": "module a\n"})
+    assert [line.split()[4] for line in examined()[1] if " flags for " in line] == ["Go"]
+
+
+def test_an_api_needs_its_extra(project, monkeypatch):
+    project(API, {"openapi.json": "{}"})
+    monkeypatch.setattr(requirements, "installed", lambda _: None)
+    code, lines = examined()
+    assert code == 3
+    assert lines[-1].startswith("missing api@shop target api needs schemathesis")
+    assert lines[-1].endswith(install_advice.for_extra("api"))
+
+
+def listed(*selections):
+    result = CliRunner().invoke(listing.command, [*selections, "--json"], catch_exceptions=False)
+    return json.loads(result.stdout)
+
+
+@pytest.mark.parametrize(
+    "name", ["cluster", "wire", "api", "libfuzzer", "gofuzz", "pyfunction", "pyharness", "pytest"]
+)
+def test_each_way_in_is_described_without_settings(project, name):
+    project()
+    assert listed(name)["targets"] == [it for it in listed()["targets"] if it["name"] == name]
+
+
+@pytest.mark.parametrize(
+    ("selection", "command"),
+    [
+        ("cluster", "cluster@ring"),
+        ("cluster:faults", "cluster@ring"),
+        ("wire", "wire@mine"),
+        ("api", "api@shop"),
+        ("pyfunction", "fields_q:split"),
+        ("pyharness", "fuzz/fuzz_a.py"),
+        ("pytest", "test_a.py"),
+        ("test_a.py", "test_a.py"),
+    ],
+)
+def test_a_way_in_is_listed_with_the_projects_entries(project, selection, command):
+    settings = FUNCTION + SERVER.format('["/bin/sh"]') + CLUSTER.format("/bin/sh") + API
+    project(settings, python_files("json"))
+    assert [it["command"] for it in listed(selection)["project"]] == [f"fuzz run {command}"]

@@ -1,0 +1,32 @@
+"""Loads a job as a worker would, and exits without running an input.
+
+The argument is a specification file. `fuzz doctor` finds missing imports this way.
+"""
+
+from __future__ import annotations
+
+import os
+import pathlib
+
+from fuzzfarm.harness.protocol import answers
+from fuzzfarm.harness.protocol.spec import read
+from fuzzfarm.harness.workers import confinement, limits
+from fuzzfarm.harness.workers.loading import load_job
+from fuzzfarm.targets.support.errors import FarmError
+
+
+def main(arguments: list[str]) -> int:
+    """Answer with an empty result, or with the reason why the job cannot be loaded."""
+    limits.die_with_parent()
+    limits.no_core_file()
+    spec = read(pathlib.Path(arguments[0]))
+    os.environ.setdefault("HYPOTHESIS_STORAGE_DIRECTORY", spec.folder)  # and not in the project
+    confinement.begin_loading(spec)
+    result: dict[str, object] | FarmError = {}
+    try:
+        load_job(spec, instrumented=False)
+    except FarmError as error:
+        result = error
+    answers.write(pathlib.Path(spec.folder), result)
+    # A thread that the import has started must not keep this process alive.
+    os._exit(0)
