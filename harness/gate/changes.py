@@ -60,11 +60,22 @@ def changes(start: pathlib.Path, base: str | None, variables: Mapping[str, str])
         return Changes(root, name, unknown=_absent(name, shallow))
     differ = _git(root, "diff", "--name-only", "--no-renames", "--no-ext-diff", "-z", left, "--")
     added = _git(root, "ls-files", "--others", "--exclude-standard", "-z")
+    new = [name for name in added.split("\0") if not _is_from_cargo(root, pathlib.Path(name))]
     names = sorted(
         # Bytecode only mirrors its source, and not every project has it in .gitignore.
-        {name for name in (differ + added).split("\0") if name and "__pycache__" not in name}
+        {name for name in (*differ.split("\0"), *new) if name and "__pycache__" not in name}
     )
     return Changes(root, f"{name} ({left[:12]})", tuple(root / name for name in names))
+
+
+def _is_from_cargo(root: pathlib.Path, untracked: pathlib.Path) -> bool:
+    """Return whether a build wrote the file. cargo-fuzz's .gitignore omits the lock file."""
+    if untracked.name == "Cargo.lock":
+        return (root / untracked).with_name("Cargo.toml").exists()
+    folders = (root / it for it in untracked.parents if it.name == "target")
+    return any(
+        (it / "CACHEDIR.TAG").exists() or (it.parent / "Cargo.toml").exists() for it in folders
+    )
 
 
 def _base(

@@ -158,7 +158,7 @@ def write(root: pathlib.Path, targets: tuple[str, ...] = TARGETS) -> pathlib.Pat
     }
     manifest = PACKAGE.format("server-fuzz") + FUZZ_TABLES + "".join(map(BIN.format, targets))
     files = {
-        ".gitignore": "target\nCargo.lock\n",
+        ".gitignore": "target\n",
         "Cargo.toml": PACKAGE.format("server"),
         "src/lib.rs": LIBRARY,
         "src/range.rs": RANGE,
