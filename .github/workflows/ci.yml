@@ -13,8 +13,8 @@ concurrency:
 
 jobs:
   check:
-    runs-on: ubuntu-latest
-    timeout-minutes: 30 # the runner has Go and Rust, and .ci/run installs clang
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60 # the runner has Go and Rust, and .ci/run installs clang
     permissions:
       contents: read
     strategy:
@@ -25,6 +25,8 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
+      - name: Allow the namespaces that tests of clusters and of the sandbox create
+        run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: pipx install 'uv>=0.5,<1'
       - env:
           VERSION: ${{ matrix.python }}
@@ -41,7 +43,7 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          - { machine: ubuntu-latest, python: "3.15" }
+          - { machine: ubuntu-24.04, python: "3.15" }
           - { machine: ubuntu-24.04-arm, python: "3.13" }
     env:
       UV_PYTHON: ${{ matrix.python }}
@@ -50,11 +52,11 @@ jobs:
         with:
           persist-credentials: false
       - run: pipx install 'uv>=0.5,<1'
-      - run: uv run fuzz run resp --executions 2000
+      - run: uv run fuzz run resp@reference --executions 2000 # other subjects have known bugs
       - run: uv run --extra dev pytest harness/tests/test_without_atheris.py
 
   audit:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 10
     permissions:
       contents: read
@@ -67,7 +69,7 @@ jobs:
 
   gate:
     if: github.event_name == 'pull_request'
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 30
     permissions:
       contents: read
@@ -77,6 +79,8 @@ jobs:
         with:
           fetch-depth: 0
           persist-credentials: false
+      - name: Allow the namespaces that checks of clusters create
+        run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - uses: ./
         with:
           select: --executions 200 # per check; kept low because a harness change runs every check

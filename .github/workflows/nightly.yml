@@ -15,7 +15,7 @@ concurrency: nightly
 
 jobs:
   plan:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 10
     permissions:
       contents: read
@@ -29,12 +29,14 @@ jobs:
       - id: plan
         env:
           SCALE: ${{ inputs.scale || '1' }}
-        run: echo "jobs=$(uv run fuzz matrix --json --scale "$SCALE")" >>"$GITHUB_OUTPUT"
+        run: |
+          jobs=$(uv run fuzz matrix --json --scale "$SCALE")
+          echo "jobs=$jobs" >>"$GITHUB_OUTPUT"
 
   job:
     name: job (${{ matrix.name }})
     needs: plan
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: ${{ matrix.timeout_minutes }}
     permissions:
       contents: read
@@ -46,6 +48,8 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
+      - name: Allow the namespaces that checks of clusters create
+        run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: |
           sudo systemctl mask serf # otherwise its service would listen on all interfaces
           sudo apt-get update -qq
@@ -75,7 +79,7 @@ jobs:
   merge:
     needs: job
     if: always()
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 30
     permissions:
       contents: read
@@ -92,7 +96,7 @@ jobs:
   publish:
     needs: merge
     if: always()
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 15
     permissions:
       contents: read

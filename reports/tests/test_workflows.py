@@ -7,6 +7,7 @@ import pathlib
 import re
 import subprocess
 import sys
+import tomllib
 
 import pytest
 import yaml
@@ -57,3 +58,20 @@ def test_their_scripts_are_sound(path: pathlib.Path) -> None:
 
 def test_the_scripts_in_files_are_sound() -> None:
     run("shellcheck", ROOT / ".ci" / "run", ROOT / "reports" / "action" / "start.sh")
+
+
+def test_the_pieces_of_the_nightly_tests_leave_none_out() -> None:
+    """Each folder with tests runs whole, or as one expression and its negation."""
+    workflow = yaml.safe_load((ROOT / ".github/workflows/slow-tests.yml").read_bytes())
+    pieces = workflow["jobs"]["test"]["strategy"]["matrix"]["include"]
+    settings = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))
+    for folder in settings["tool"]["pytest"]["ini_options"]["testpaths"]:
+        first, *others = (piece["only"] for piece in pieces if piece["folder"] == folder)
+        assert others == ([f"not {first}"] if first else [])
+
+
+@pytest.mark.parametrize("path", WORKFLOWS, ids=lambda path: path.name)
+def test_a_job_that_runs_the_tests_allows_namespaces(path: pathlib.Path) -> None:
+    for job in yaml.safe_load(path.read_bytes())["jobs"].values():
+        before, found, _ = "".join(it.get("run", "") for it in job["steps"]).partition(".ci/run")
+        assert not found or "apparmor_restrict_unprivileged_userns=0" in before
