@@ -58,6 +58,22 @@ outputs:
 runs:
   using: composite
   steps:
+    # GitHub rejects commas in cache keys, and further characters in the names of artifacts. The checksum keeps `a/b` and `a-b` apart.
+    - name: Derive the names of the cache entries and the artifact
+      id: names
+      shell: bash
+      env:
+        NAME: ${{ inputs.name }}
+      run: |
+        without() {
+          safe=$(printf %s "$2" | tr "$1" '[-*]')
+          [ "$safe" = "$2" ] || safe="$safe-$(printf %s "$2" | cksum | cut -d ' ' -f 1)"
+          printf %s "$safe"
+        }
+        job=$(without ',\r\n' "${NAME:-all}")
+        echo "job=$job" >>"$GITHUB_OUTPUT"
+        echo "artifact=fuzzfarm-$(without '/\\:"<>*?' "$job")" >>"$GITHUB_OUTPUT"
+
     # A name cannot contain `|`, so the first prefix matches only this job. The second matches entries of earlier versions of this action, and the next step discards those of other jobs.
     - name: Restore the corpus and crashes from the cache
       id: cache
@@ -65,18 +81,18 @@ runs:
       uses: actions/cache/restore@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
       with:
         path: ${{ runner.temp }}/fuzzfarm/kept
-        key: fuzzfarm|${{ inputs.name }}|${{ github.run_id }}-${{ github.run_attempt }}
+        key: fuzzfarm|${{ steps.names.outputs.job }}|${{ github.run_id }}-${{ github.run_attempt }}
         restore-keys: |
-          fuzzfarm|${{ inputs.name }}|
-          fuzzfarm-${{ inputs.name }}-
+          fuzzfarm|${{ steps.names.outputs.job }}|
+          fuzzfarm-${{ steps.names.outputs.job }}-
 
     - name: Restore the issue numbers from the cache
       if: inputs.mode == 'publish'
       uses: actions/cache/restore@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
       with:
         path: ${{ runner.temp }}/fuzzfarm/kept/issues
-        key: fuzzfarm.issues|${{ inputs.name }}|${{ github.run_id }}-${{ github.run_attempt }}
-        restore-keys: fuzzfarm.issues|${{ inputs.name }}|
+        key: fuzzfarm.issues|${{ steps.names.outputs.job }}|${{ github.run_id }}-${{ github.run_attempt }}
+        restore-keys: fuzzfarm.issues|${{ steps.names.outputs.job }}|
 
     - name: Install fuzzfarm, and look up the repository and earlier artifacts
       id: lookup
@@ -85,7 +101,9 @@ runs:
       env:
         FUZZFARM_MODE: ${{ inputs.mode }}
         FUZZFARM_CORPUS: ${{ inputs.corpus }}
-        FUZZFARM_NAME: ${{ inputs.name }}
+        FUZZFARM_NAME: ${{ steps.names.outputs.job }}
+        FUZZFARM_ARTIFACT: ${{ steps.names.outputs.artifact }}
+        FUZZFARM_SELECT: ${{ inputs.select }}
         FUZZFARM_CACHE_KEY: ${{ steps.cache.outputs.cache-matched-key }}
         FUZZFARM_PUBLIC_KEY: ${{ inputs.public-key }}
         FUZZFARM_REPOSITORY_PRIVATE: ${{ github.event.repository.private }}
@@ -98,7 +116,7 @@ runs:
       continue-on-error: true
       uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
       with:
-        name: fuzzfarm-${{ inputs.name }}
+        name: ${{ steps.names.outputs.artifact }}
         run-id: ${{ steps.lookup.outputs.run-id }}
         github-token: ${{ github.token }}
         path: ${{ runner.temp }}/fuzzfarm
@@ -109,6 +127,14 @@ runs:
       with:
         pattern: fuzzfarm-*
         path: ${{ runner.temp }}/fuzzfarm/arrived
+
+    - name: Restore the results of cargo and go from the cache
+      id: builds
+      if: steps.lookup.outputs.builds-key
+      uses: actions/cache/restore@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
+      with:
+        path: ${{ runner.temp }}/fuzzfarm/build-cache
+        key: ${{ steps.lookup.outputs.builds-key }}
 
     - name: Run fuzzfarm
       id: farm
@@ -123,7 +149,8 @@ runs:
         FUZZFARM_PYTHON_VERSION: ${{ inputs.python-version }}
         FUZZFARM_INSTALL: ${{ inputs.install }}
         FUZZFARM_CORPUS: ${{ inputs.corpus }}
-        FUZZFARM_NAME: ${{ inputs.name }}
+        FUZZFARM_NAME: ${{ steps.names.outputs.job }}
+        FUZZFARM_ARTIFACT: ${{ steps.names.outputs.artifact }}
         FUZZFARM_MAX_ISSUES: ${{ inputs.max-issues }}
         FUZZFARM_EARLIER: ${{ steps.lookup.outputs.earlier }}
         FUZZFARM_PUBLIC_KEY: ${{ inputs.public-key }}
@@ -138,7 +165,7 @@ runs:
       env:
         FUZZFARM_MODE: publish
         FUZZFARM_MAX_ISSUES: ${{ inputs.max-issues }}
-        FUZZFARM_NAME: ${{ inputs.name }}
+        FUZZFARM_NAME: ${{ steps.names.outputs.job }}
         FUZZFARM_PUBLIC_KEY: ${{ inputs.public-key }}
         FUZZFARM_REPOSITORY_PRIVATE: ${{ steps.lookup.outputs.private }}
         GITHUB_TOKEN: ${{ github.token }}
@@ -150,14 +177,14 @@ runs:
       uses: actions/cache/save@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
       with:
         path: ${{ runner.temp }}/fuzzfarm/kept
-        key: fuzzfarm|${{ inputs.name }}|${{ github.run_id }}-${{ github.run_attempt }}
+        key: fuzzfarm|${{ steps.names.outputs.job }}|${{ github.run_id }}-${{ github.run_attempt }}
 
     - name: Save the issue numbers to the cache
       if: always() && inputs.mode == 'publish' && steps.farm.outputs.changed == 'true'
       uses: actions/cache/save@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
       with:
         path: ${{ runner.temp }}/fuzzfarm/kept/issues
-        key: fuzzfarm.issues|${{ inputs.name }}|${{ github.run_id }}-${{ github.run_attempt }}
+        key: fuzzfarm.issues|${{ steps.names.outputs.job }}|${{ github.run_id }}-${{ github.run_attempt }}
 
     # If the step failed early, the restored files have not been screened for private crashes.
     - name: Upload the corpus, crashes and reports
@@ -165,12 +192,20 @@ runs:
       continue-on-error: true
       uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
       with:
-        name: fuzzfarm-${{ inputs.name }}
+        name: ${{ steps.names.outputs.artifact }}
         path: |
           ${{ runner.temp }}/fuzzfarm/kept
           ${{ runner.temp }}/fuzzfarm/reports
         if-no-files-found: ignore
         overwrite: true
+
+    # An entry cannot be replaced, so a build that failed halfway is not saved.
+    - name: Save the results of cargo and go to the cache
+      if: steps.lookup.outputs.builds-key && !steps.builds.outputs.cache-matched-key && steps.farm.outputs.mode == 'hunt' && (steps.farm.outputs.code == '0' || steps.farm.outputs.code == '1')
+      uses: actions/cache/save@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
+      with:
+        path: ${{ runner.temp }}/fuzzfarm/build-cache
+        key: ${{ steps.lookup.outputs.builds-key }}
 
     - name: Fail the job if fuzzfarm failed
       if: always()

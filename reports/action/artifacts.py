@@ -40,7 +40,14 @@ def arrived(asked: Asked) -> dict[str, pathlib.Path]:
     if (single := asked.arrived / NAME).is_file():
         return {single.read_text(encoding="utf-8"): asked.arrived}
     folders = sorted(asked.arrived.glob(f"{ARTIFACT}*"))
-    return {folder.name.removeprefix(ARTIFACT): folder for folder in folders}
+    return {_job_of(folder): folder for folder in folders}
+
+
+def _job_of(artifact: pathlib.Path) -> str:
+    """Return the name of an artifact's job, which may have characters that the folder's lacks."""
+    if (file := artifact / NAME).is_file():
+        return file.read_text(encoding="utf-8")
+    return artifact.name.removeprefix(ARTIFACT)
 
 
 def crashes(artifact: pathlib.Path) -> list[Crash]:

@@ -50,6 +50,18 @@ class Asked:
     """The most issues to create in this run, or None for the default of `triage file`."""
     coverage: bool = False
     """Whether to measure line coverage after a fuzzing run."""
+    safe_artifact: str = ""
+    """The artifact's name without the characters that GitHub rejects, if `action.yml` gave it."""
+
+    @property
+    def artifact(self) -> str:
+        """The name of the job's artifact."""
+        return self.safe_artifact or f"fuzzfarm-{self.name}"
+
+    @property
+    def build_cache(self) -> pathlib.Path:
+        """Folder with the results of cargo and go, which has a cache entry of its own."""
+        return self.folder / "build-cache"
 
     @property
     def home(self) -> pathlib.Path:
@@ -112,14 +124,19 @@ def read(environment: Mapping[str, str]) -> Asked:
         requirements=tuple(given("WITH").split()),
         max_issues=_max_issues(given("MAX_ISSUES")),
         coverage=given("COVERAGE").lower() == "true",
+        safe_artifact=given("ARTIFACT"),
     )
 
 
 def within_job_limit(
-    asked: Asked, environment: Mapping[str, str], warn: Callable[[str], None]
+    asked: Asked,
+    environment: Mapping[str, str],
+    warn: Callable[[str], None],
+    *,
+    builds: bool = False,
 ) -> Asked:
     """Shorten a budget with which GitHub would end the job before it has saved its results."""
-    longest = longest_minutes(environment)
+    longest = longest_minutes(environment, builds=builds)
     if asked.mode != "hunt" or asked.minutes is None or asked.minutes <= longest:
         return asked
     warn(

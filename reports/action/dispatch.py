@@ -10,7 +10,7 @@ from typing import Final, NoReturn
 
 from fuzzfarm.harness.project_python import checkout, entry, switch
 from fuzzfarm.harness.project_python.interpreter import probe
-from fuzzfarm.reports.action import artifacts, github, lookup, say, step, subjects
+from fuzzfarm.reports.action import artifacts, github, lookup, native, say, step, subjects
 from fuzzfarm.reports.action.asked import Asked, read, within_job_limit
 from fuzzfarm.reports.action.merge import merge
 from fuzzfarm.reports.action.project import environment
@@ -52,7 +52,9 @@ def _run(asked: Asked, arguments: list[str]) -> None:
         if os.environ.get(step.EARLIER):  # the downloaded artifact holds the reports of its run
             shutil.rmtree(asked.shown, ignore_errors=True)
         artifacts.write_name(asked)
-        project = environment.prepare(asked, os.environ)
+        selected = native.contents(asked)
+        project = environment.prepare(asked, os.environ, selected)
+        os.environ.update(native.use_cache(asked, selected, os.environ))
         subjects.install(asked, os.environ)
         _continue_in(project, arguments)
     elif asked.mode == "merge":
@@ -60,7 +62,8 @@ def _run(asked: Asked, arguments: list[str]) -> None:
         _set_outputs({"code": str(code), "upload": "true"})
         say.write(os.environ, "GITHUB_STEP_SUMMARY", page)
     else:
-        _fuzz(within_job_limit(asked, os.environ, github.warn))
+        builds = bool(native.contents(asked).native)
+        _fuzz(within_job_limit(asked, os.environ, github.warn, builds=builds))
 
 
 def _fuzz(asked: Asked) -> None:

@@ -7,15 +7,16 @@ import shutil
 import sys
 from collections.abc import Mapping
 
-from fuzzfarm.reports.action import github
-from fuzzfarm.reports.action.artifacts import ARTIFACT
+from fuzzfarm.reports.action import github, native
 from fuzzfarm.reports.action.asked import Asked
 
 
 def outputs(asked: Asked, environment: Mapping[str, str]) -> dict[str, str]:
-    """Return the repository's visibility and, without a cache entry, the artifact to restore."""
+    """Return the repository's visibility, the build cache's key, and any artifact to restore."""
     private, branch = github.repository(environment)
     found = {"private": private}
+    if asked.mode in ("hunt", "gate") and (builds := native.cache_key(asked, environment)):
+        found["builds-key"] = builds
     key = environment.get("FUZZFARM_CACHE_KEY", "")
     if asked.mode in ("merge", "publish") or is_own_key(key, asked.name):
         return found
@@ -23,7 +24,7 @@ def outputs(asked: Asked, environment: Mapping[str, str]) -> dict[str, str]:
         sys.stderr.write(f"ignored the cache entry {key}, which belongs to another job\n")
         shutil.rmtree(asked.kept, ignore_errors=True)
     try:
-        return found | github.spare(environment, f"{ARTIFACT}{asked.name}", branch)
+        return found | github.spare(environment, asked.artifact, branch)
     except github.RequestError as error:
         github.warn(
             f"cannot look for the artifact of an earlier run ({error}), so a saved corpus may be "

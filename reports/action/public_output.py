@@ -58,7 +58,7 @@ def advice(asked: Asked, log: PublicLog, environment: Mapping[str, str]) -> Iter
         accepted = ", accepted" if found[crash].accepted else ""
         yield f"{crash} in {job} is private{accepted}: it may be a security bug."
         if (asked.kept / archive).exists():
-            yield f"  Download the artifact fuzzfarm-{asked.name}, and run:"
+            yield f"  Download the artifact {asked.artifact}, and run:"
             yield f"  age -d -i KEY-FILE -o {crash}.tar kept/{archive}"
             yield f"  triage import {crash}.tar"
         else:
@@ -67,7 +67,7 @@ def advice(asked: Asked, log: PublicLog, environment: Mapping[str, str]) -> Iter
         commit = environment.get("GITHUB_SHA") or "the same commit"
         yield f"The details were not saved. To repeat the run, check out {commit} and run:"
         if (asked.kept / "corpus").is_dir():
-            yield f"  fuzz corpus pull kept/corpus  # from the artifact fuzzfarm-{asked.name}"
+            yield f"  fuzz corpus pull kept/corpus  # from the artifact {asked.artifact}"
         yield f"  {shlex.join(_command(asked, log))}"
         if not environment.get("FUZZFARM_PUBLIC_KEY", "").strip():
             yield "Set the input public-key to get private crashes in encrypted form."

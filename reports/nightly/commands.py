@@ -122,15 +122,16 @@ def matrix(as_json: bool, scale: float) -> None:
 
 def _within_limit(jobs: Sequence[Job]) -> list[Job]:
     """Shorten the budgets with which GitHub would end a job before it has saved its results."""
-    longest = longest_minutes(os.environ)
-    long = [job for job in jobs if job.minutes is not None and job.minutes > longest]
+    longest = {job: longest_minutes(os.environ, builds=job.builds) for job in jobs}
+    long = [job for job in jobs if job.minutes is not None and job.minutes > longest[job]]
     if long:
+        limits = " or ".join(f"{it:g}" for it in sorted({longest[job] for job in long}))
         click.echo(
-            f"the budgets are cut to {longest:g} minutes, because GitHub ends a hosted job after "
+            f"the budgets are cut to {limits} minutes, because GitHub ends a hosted job after "
             "6 hours: set RUNNER_ENVIRONMENT=self-hosted if the jobs run on your own machines",
             err=True,
         )
-    return [dataclasses.replace(job, minutes=longest) if job in long else job for job in jobs]
+    return [dataclasses.replace(job, minutes=longest[job]) if job in long else job for job in jobs]
 
 
 def record(job: Job) -> dict[str, Any]:

@@ -17,11 +17,11 @@ import sys
 from collections.abc import Iterable, Sequence
 from typing import Final
 
-from fuzzfarm.reports.nightly.limits import MARGIN_MINUTES
+from fuzzfarm.reports.nightly.limits import is_native, margin_minutes
 from fuzzfarm.targets.cluster import describing as clusters
 from fuzzfarm.targets.discovery.own_code import selections_of, suite_of
 from fuzzfarm.targets.discovery.patterns import parse
-from fuzzfarm.targets.discovery.project_code import named, own_code
+from fuzzfarm.targets.discovery.project_code import Own, named, own_code
 from fuzzfarm.targets.discovery.project_targets import own_targets, own_tests
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.discovery.selection import Selected, select
@@ -49,6 +49,8 @@ class Job:
     """Requirements of the job's subjects, such as `redis>=5` or `program:redis-server`."""
     thresholds: tuple[tuple[str, str], ...] = ()
     """Pairs of a scenario's name and the threshold that it must meet."""
+    builds: bool = False
+    """Whether the job compiles its target, which is not part of its budget."""
 
     @property
     def text(self) -> str:
@@ -58,7 +60,9 @@ class Job:
     @property
     def timeout_minutes(self) -> int:
         """The CI timeout of the job in minutes, which leaves time for set-up."""
-        return 60 if self.minutes is None else int(self.minutes) + MARGIN_MINUTES
+        return (
+            60 if self.minutes is None else int(self.minutes) + margin_minutes(builds=self.builds)
+        )
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -109,9 +113,13 @@ def plan(registry: Registry, config: Settings, scale: float = 1.0) -> list[Job]:
         )
     minutes = config.minutes * scale
     jobs = [job for text in texts for job in _of_text(text, registry, minutes)]
-    jobs += (Job(_named(own.name), (own.name,), minutes) for own in code)
+    jobs += (_of_own(own, minutes) for own in code)
     jobs += [Job("tests", tests, minutes)] if tests else []
     return _unique(jobs)
+
+
+def _of_own(own: Own, minutes: float) -> Job:
+    return Job(_named(own.name), (own.name,), minutes, builds=any(map(is_native, own.selections)))
 
 
 def _unique(jobs: Iterable[Job]) -> list[Job]:
@@ -128,7 +136,7 @@ def _unique(jobs: Iterable[Job]) -> list[Job]:
 
 def _of_text(text: str, registry: Registry, minutes: float) -> Iterable[Job]:
     if code := named(text):
-        yield from (Job(_named(own.name), (own.name,), minutes) for own in code)
+        yield from (_of_own(own, minutes) for own in code)
         if suite_of(text) in selections_of(text):  # the folder holds Hypothesis tests, too
             yield Job(_named(text), (suite_of(text),), minutes)
         return

@@ -276,6 +276,8 @@ class Machine:
 
     def _upload_artifact(self, given: dict) -> None:
         """Upload files relative to the paths' common folder, without hidden or empty entries."""
+        if re.search(r'["<>|*?:/\\\r\n]', given["name"]):
+            raise ActionError(f"The artifact name is not valid: {given['name']}")
         if given["name"].endswith(self.hub.lost or ("\0",)):
             return
         paths = [pathlib.Path(path) for path in given["path"].split()]

@@ -14,6 +14,7 @@ from fuzzfarm.harness.project_python.installer import Installer
 from fuzzfarm.harness.project_python.layout import Layout, read
 from fuzzfarm.reports.action.asked import Asked
 from fuzzfarm.reports.action.github import warn
+from fuzzfarm.reports.action.native import Contents
 from fuzzfarm.reports.action.project import earlier, versions
 from fuzzfarm.targets.support.errors import FarmError
 
@@ -33,11 +34,25 @@ class Project:
     """The folders to put on `PYTHONPATH`, if the project is not installed as a package."""
 
 
-def prepare(asked: Asked, environment: Mapping[str, str]) -> Project:
-    """Return the environment of an earlier step, or else a new one with the project installed.
+def prepare(asked: Asked, environment: Mapping[str, str], selected: Contents) -> Project:
+    """Return the project's environment, or the farm's own if the selection has no Python code.
 
     Raise FarmError if the project cannot be installed, or needs a Python that is too old.
     """
+    project = Project(sys.executable, ())
+    if selected.has_python or asked.install or asked.requirements or asked.python:
+        project = _installed(asked, environment)
+    elif selected.has_commands:
+        try:
+            project = _installed(asked, environment)
+        except FarmError as error:
+            warn(f"continuing without the project's Python environment: {error}")
+    (asked.folder / RECORD).write_text(json.dumps(dataclasses.astuple(project)), encoding="utf-8")
+    return project
+
+
+def _installed(asked: Asked, environment: Mapping[str, str]) -> Project:
+    """Return the environment of an earlier step, or else a new one with the project installed."""
     layout = read(pathlib.Path.cwd())
     versions.specifier(asked.python)
     found = earlier.find(layout, asked.python, environment)
@@ -59,9 +74,7 @@ def prepare(asked: Asked, environment: Mapping[str, str]) -> Project:
     if asked.requirements:
         installer.add(asked.requirements, "see the log above, and correct the input `with`")
     is_automatic = found is None and not asked.install
-    project = Project(python, _sources(installer, is_automatic))
-    (asked.folder / RECORD).write_text(json.dumps(dataclasses.astuple(project)), encoding="utf-8")
-    return project
+    return Project(python, _sources(installer, is_automatic))
 
 
 def prepared(asked: Asked) -> Project:

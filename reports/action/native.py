@@ -1,0 +1,119 @@
+"""Recognizes a selection of native targets, before the project is installed or imported.
+
+Such a job needs no Python environment, and its builds are worth a cache entry.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import datetime
+import hashlib
+import os
+import pathlib
+from collections.abc import Mapping, Sequence
+from typing import Any, Final
+
+import click
+
+from fuzzfarm.harness.commands import gate, run
+from fuzzfarm.reports.action.asked import Asked
+from fuzzfarm.reports.nightly.limits import is_native
+from fuzzfarm.targets.discovery import attached_servers, project_code
+from fuzzfarm.targets.discovery.hypothesis_files import has_tests, is_foreign
+from fuzzfarm.targets.discovery.own_code import recognized
+from fuzzfarm.targets.discovery.project_targets import own_tests
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.project import find_project
+from fuzzfarm.targets.support.user_code import project_root
+
+_PYTHON_TABLES: Final = frozenset(("targets", "functions", "apps"))
+_COMMAND_TABLES: Final = frozenset(("builds", "servers", "clusters"))
+_MANIFESTS: Final = frozenset(
+    ("Cargo.toml", "Cargo.lock", "rust-toolchain", "rust-toolchain.toml", "go.mod", "go.sum")
+)
+_COMPILED: Final = ("libfuzzer:fuzz@cargo:", "gofuzz:")
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Contents:
+    """The kinds of code in a selection."""
+
+    native: tuple[str, ...] = ()
+    """The selections of its C, C++, Rust and Go targets."""
+    has_python: bool = True
+    """Whether it has Python code, or anything that could not be recognized."""
+    has_commands: bool = False
+    """Whether the project has build or start commands, which may use its Python environment."""
+
+
+def contents(asked: Asked) -> Contents:
+    """Return what the job will run. The run itself reports any mistake in the selection."""
+    try:
+        _, table = find_project(pathlib.Path.cwd()) or (None, {})
+        parser = gate.command if asked.mode == "gate" else run.command
+        given = parser.make_context(None, list(asked.select), resilient_parsing=True).params
+        words, has_other = given["selections"] or (), bool(given.get("pytest"))
+        if words or has_other:
+            texts = [text for word in words for text in _selections(word, table)]
+        else:
+            texts = _harnesses(table)
+            has_other = bool(table.keys() & _PYTHON_TABLES or own_tests())
+    except (FarmError, click.ClickException):
+        return Contents()
+    native, has_commands = tuple(filter(is_native, texts)), bool(table.keys() & _COMMAND_TABLES)
+    has_python = has_other or len(native) < len(texts) or not (native or has_commands)
+    return Contents(native, has_python, has_commands)
+
+
+def _selections(word: str, table: Mapping[str, Any]) -> Sequence[str]:
+    """Return the selections for an argument; none for a corpus folder, a server or a cluster."""
+    target, _, name = word.partition("@")
+    if "targets" not in table:
+        server = attached_servers.entries().get(name)
+        if (server and not server.graph) or target.partition(":")[0] == "cluster":
+            return ()
+    path = pathlib.Path(word.partition(":")[0].removesuffix("..."))
+    if not path.exists() or path.suffix == ".py":
+        return (word,)
+    if path.is_dir() and has_tests(path):
+        return (*recognized(word), word)
+    return recognized(word) or (() if path.is_dir() and not any(path.rglob("*.py")) else (word,))
+
+
+def _harnesses(table: Mapping[str, Any]) -> list[str]:
+    if "harnesses" in table:
+        return [text for own in project_code.own_harnesses(print) for text in own.selections]
+    paths = project_code.harnesses_below(project_root())
+    return [text for path in paths for text in recognized(str(path))]
+
+
+def cache_key(asked: Asked, environment: Mapping[str, str]) -> str:
+    """Return the key for the build cache, or "" if the job builds nothing with cargo or go.
+
+    Neither tool removes old results, so the key changes with the dependencies and each week.
+    """
+    if not any(text.startswith(_COMPILED) for text in contents(asked).native):
+        return ""
+    digest = hashlib.sha256()
+    for name, folders, files in os.walk("."):
+        folders[:] = sorted(it for it in folders if not is_foreign(pathlib.Path(name, it)))
+        for file in (pathlib.Path(name, it) for it in sorted(_MANIFESTS.intersection(files))):
+            digest.update(file.read_bytes() if file.is_file() else b"")
+    week = datetime.datetime.now(datetime.UTC).strftime("%G-%V")
+    machine = environment.get("RUNNER_ARCH", "")
+    return f"fuzzfarm.builds|{asked.name}|{machine}|{week}|{digest.hexdigest()[:16]}"
+
+
+def use_cache(asked: Asked, found: Contents, environment: Mapping[str, str]) -> dict[str, str]:
+    """Return the variables that lead cargo and go to the cache, unless the job has set them."""
+    if not any(text.startswith(_COMPILED) for text in found.native):
+        return {}
+    cargo = asked.build_cache / "cargo"
+    # cargo compares times, and another job may have built an older commit after this checkout.
+    for file in cargo.rglob("*"):
+        os.utime(file, (1, 1), follow_symlinks=False)
+    folders = {"GOCACHE": asked.build_cache / "go"}
+    # The user's own commands may expect their results in `target`.
+    if not found.has_commands and "CARGO_BUILD_TARGET_DIR" not in environment:
+        folders["CARGO_TARGET_DIR"] = cargo
+    return {name: str(folder) for name, folder in folders.items() if not environment.get(name)}
