@@ -30,9 +30,10 @@ from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.toolkit.kinds import spelled
 from fuzzfarm.triage import damaged_folders
 from fuzzfarm.triage.github import body, sensitive
-from fuzzfarm.triage.github.actions import Candidate, Rules
+from fuzzfarm.triage.github.actions import Action, Candidate, Rules
 from fuzzfarm.triage.github.body import Told
 from fuzzfarm.triage.github.decisions import plan
+from fuzzfarm.triage.github.drafts import Draft, Drafter
 from fuzzfarm.triage.github.lines import Done, describe
 from fuzzfarm.triage.github.lock import alone
 from fuzzfarm.triage.github.threads import View
@@ -55,6 +56,7 @@ class Request:
     all_new: bool
     repo: str
     yes: bool
+    show: bool
     separately: bool
     limit: int | None
     cap: int | None
@@ -88,6 +90,12 @@ class Request:
     "--yes",
     is_flag=True,
     help="Make the changes. Without this option, only print what would be done.",
+)
+@click.option(
+    "--show",
+    is_flag=True,
+    help="Print the title, labels and body of each issue, and each comment, that a dry run would "
+    "send.",
 )
 @click.option(
     "--limit",
@@ -167,6 +175,8 @@ def command(**given: Any) -> int:
         )
     if bool(request.crash_ids) == request.all_new:
         raise FarmError("give either crash IDs (see `triage list`) or --all-new, but not both")
+    if request.show and request.yes:
+        raise FarmError("--show is for a dry run: run with --show first, and then with --yes")
     token = _token()
     hide = _hider(token)
     root = request.home or default_root()
@@ -204,10 +214,18 @@ def _results(
     home, registry, candidates = known
     cap = max(MAX_ISSUES, request.limit or 0) if request.cap is None else request.cap
     rules = Rules(time.time(), cap, request.close_after, request.limit)
+    details = _details_of(registry, home)
+
+    def planned(action: Action) -> Done:
+        if not (request.show or request.as_json):
+            return describe(action)
+        draft = Drafter(details, hide, rules.close_after).draft(action)
+        return dataclasses.replace(describe(action), draft=None if draft == Draft() else draft)
+
     if not token:
         unseen = [_noted(one, request.repo) for one in _with_privacy(candidates, registry, False)]
         yield from map(
-            describe, plan(_with_groups(unseen, request, home), View(request.repo), rules)
+            planned, plan(_with_groups(unseen, request, home), View(request.repo), rules)
         )
         return
     # Importing the GitHub client takes half a second, which other subcommands must not pay.
@@ -222,8 +240,6 @@ def _results(
     access = Access(request.api, token, timeout_s, request.pace)
     tracker = Tracker(access, request.repo, patience)
 
-    details = _details_of(registry, home)
-
     def filing() -> tuple[Filing, list[Candidate]]:
         name, private = tracker.open()
         marked = _with_privacy(candidates, registry, private and request.private_ok)
@@ -234,7 +250,7 @@ def _results(
 
     if not request.yes:
         work, marked = filing()
-        yield from map(describe, work.planned(marked))
+        yield from map(planned, work.planned(marked))
         return
     with alone(f"{request.api} {request.repo}".casefold(), patience.left_s):
         work, marked = filing()
@@ -368,6 +384,8 @@ class _Output:
             more = f"and {counted(len(done.others), 'more crash', 'es')}" if done.others else ""
             rest = "  ".join(filter(None, (more, number, safe(done.why), safe(done.url))))
             click.echo(self._hide(f"{done.what:<8}  {done.crash.id}  {rest}"))
+            if done.draft is not None:
+                click.echo(f"{done.draft.as_text()}\n")
 
     def end(self, at_end: bool) -> None:
         """Print the JSON and the summary. Omit the summary if an error came before any action."""
@@ -382,6 +400,7 @@ class _Output:
                     "issue": done.number,
                     "url": done.url or None,
                     "why": done.why,
+                    "content": dataclasses.asdict(done.draft) if done.draft and not at else None,
                 }
                 for done in self._done
                 for at, crash in enumerate((done.crash, *done.others))
@@ -392,6 +411,8 @@ class _Output:
             return
         summary = ", ".join(f"{count} {what}" for what, count in counts.items()) or "nothing to do"
         dry = "" if self._request.yes else "dry run, nothing was changed (add --yes to apply): "
+        if dry and not self._request.show and counts.keys() - {"skip", "postpone", "private"}:
+            click.echo("add --show to see the text that would be sent", err=True)
         click.echo(f"{dry}{summary}", err=True)
         if later := [done for done in self._done if done.postponed_by]:
             names = ", ".join(done.crash.id for done in later[:8])

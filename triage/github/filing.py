@@ -14,7 +14,7 @@ from fuzzfarm.harness.crashes.crash import Crash, Issue
 from fuzzfarm.harness.crashes.store import change
 from fuzzfarm.harness.home import Home
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.triage.github import body, markers, roster, sensitive
+from fuzzfarm.triage.github import body, markers, sensitive
 from fuzzfarm.triage.github.actions import (
     Action,
     Adopt,
@@ -30,7 +30,8 @@ from fuzzfarm.triage.github.actions import (
 )
 from fuzzfarm.triage.github.body import Told
 from fuzzfarm.triage.github.closing import last_step
-from fuzzfarm.triage.github.decisions import adopted, news, plan
+from fuzzfarm.triage.github.decisions import news, plan
+from fuzzfarm.triage.github.drafts import Draft, Drafter
 from fuzzfarm.triage.github.lines import Done, describe
 from fuzzfarm.triage.github.retries import Refused
 from fuzzfarm.triage.github.threads import LABEL, Thread, View, listing, matching, place
@@ -110,10 +111,10 @@ class Filing:
         thread = self.view.threads.get(thread.number, thread) if thread else None
         if thread is not None:
             match action:
-                case Adopt(crash=crash):
-                    thread = self.tracker.edit(thread, text=adopted(crash, thread).body)
-                case Heal(crash=crash, keeper=keeper):
-                    text = markers.disowned(thread.body, crash.id, keeper)
+                case Adopt():
+                    thread = self.tracker.edit(thread, text=self._draft(action, thread).body)
+                case Heal():
+                    text = self._draft(action, thread).body
                     thread = self.tracker.edit(
                         thread, text=text, state="closed", reason="duplicate"
                     )
@@ -121,29 +122,28 @@ class Filing:
                     thread = self._update(action, thread)
                 case Relist():
                     thread = self._relist(action, thread)
-                case Close(crash=crash, passed=passed, count=count):
+                case Close(crash=crash):
                     if thread.is_open:
                         thread = self.tracker.edit(thread, state="closed", reason="completed")
-                    thread = self._post_step(crash, thread, body.closed(crash, passed, count))
-                case Reopen(crash=crash, failed=failed, is_new=is_new):
+                    thread = self._post_step(crash, thread, self._draft(action, thread).comment)
+                case Reopen(crash=crash):
                     if not thread.is_open:
                         thread = self.tracker.edit(thread, state="open", reason="reopened")
-                    is_listed = bool(roster.read(thread.body))
-                    text = body.reopened(crash, failed, is_new=is_new, is_listed=is_listed)
-                    thread = self._post_step(crash, thread, text)
+                    thread = self._post_step(crash, thread, self._draft(action, thread).comment)
             self.view = self.view.having(thread)
         return describe(action)
+
+    def _draft(self, action: Action, thread: Thread | None = None) -> Draft:
+        return Drafter(self.told, self.hide, self.rules.close_after).draft(action, thread)
 
     def _relist(self, action: Relist, thread: Thread) -> Thread:
         """Write the list of crashes, and announce the new ones unless another machine has."""
         thread = self._refreshed(thread)  # someone may have edited the body in the meantime
-        change = roster.updated(thread.body, action.listed, self.rules.close_after)
-        if change.body != thread.body:
-            thread = self.tracker.edit(thread, text=self.hide(change.body))
-        new = [crash for crash in action.crashes if action.is_joining and crash in change.added]
-        if not new:
+        draft = self._draft(action, thread)
+        if draft.body:
+            thread = self.tracker.edit(thread, text=draft.body)
+        if not (text := draft.comment):
             return thread
-        text = self.hide(body.joined(new, thread.number))
         target = thread if action.target.number == thread.number else action.target
         target = self.tracker.say(target, text, lambda one: one.body.strip() == text.strip())
         return target if target.number == thread.number else thread
@@ -161,7 +161,7 @@ class Filing:
         for _ in range(MAX_ROUNDS):
             if update is None:
                 break
-            text = self.hide(body.sightings(crash, update.total))
+            text = self._draft(update).comment
             if update.comment is None:
                 thread = self.tracker.say(
                     thread,
@@ -185,7 +185,7 @@ class Filing:
         before = {comment.id for comment in thread.comments or ()}
         thread = self.tracker.say(
             thread,
-            self.hide(text),
+            text,
             lambda one: self.view.is_own(one) and markers.read_step(one.body) == step,
         )
         own = (thread.comments or ())[-1]
@@ -210,14 +210,13 @@ class Filing:
         if self._found(action):
             yield from self._follow(action)
             return
-        text = self.hide(body.issue(crash, self.told(crash), action.others, action.group))
-        title = self.hide(body.title(crash))
+        draft = self._draft(action)
 
         def created() -> Thread | None:
             self._found(action)
             return next(iter(matching(crash, self.view)), None)
 
-        thread = self.tracker.create(title, text, body.labels(crash), created)
+        thread = self.tracker.create(draft.title, draft.body, draft.labels, created)
         self.view = self.view.having(thread)
         for member in action.crashes:
             self._note(member, thread)

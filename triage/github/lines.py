@@ -18,6 +18,7 @@ from fuzzfarm.triage.github.actions import (
     Skip,
     Update,
 )
+from fuzzfarm.triage.github.drafts import Draft
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -35,6 +36,8 @@ class Done:
     others: tuple[Crash, ...] = ()
     """The other crashes of the group that the action applies to."""
     postponed_by: str = ""
+    draft: Draft | None = None
+    """The content that a dry run would send, if it is to be shown."""
 
 
 def describe(action: Action) -> Done:

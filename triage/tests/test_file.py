@@ -91,6 +91,30 @@ def test_a_dry_run_changes_nothing_anywhere(desk: Desk, monkeypatch: pytest.Monk
     )
 
 
+def test_a_dry_run_shows_the_issue_and_the_comment_that_are_then_sent(
+    desk: Desk, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    desk.seen(1)
+    assert "add --show" in desk.file(yes=False)[2]
+    (planned,) = json.loads(desk.file("--json", yes=False)[1])["actions"]
+    with monkeypatch.context() as offline:
+        offline.delenv("GITHUB_TOKEN")
+        asked = len(desk.hub.requests)
+        shown = desk.file("--show", yes=False)[1]
+        assert len(desk.hub.requests) == asked
+    assert (desk.file("--show")[0], desk.ours) == (2, [])
+    desk.file()
+    issue = desk.hub.issues[1]
+    labels = [label["name"] for label in issue["labels"]]
+    sent = {"title": issue["title"], "labels": labels, "body": issue["body"], "comment": ""}
+    assert planned["content"] == sent
+    assert f"title: {issue['title']}\nlabels: {', '.join(labels)}\nbody:\n{issue['body']}" in shown
+    desk.seen(1, run="night-2")
+    shown = desk.file("--show", yes=False)[1]
+    desk.file()
+    assert f"comment:\n{desk.hub.comments_of(1)[0]['body']}" in shown
+
+
 def _files(desk: Desk) -> list[Path]:
     return [path for path in desk.home.root.rglob("*") if path.is_file()]
 

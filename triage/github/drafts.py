@@ -1,0 +1,91 @@
+"""The texts that filing sends to GitHub, which a dry run can show."""
+
+from __future__ import annotations
+
+import dataclasses
+from collections.abc import Callable
+
+from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.triage.github import body, markers, roster
+from fuzzfarm.triage.github.actions import (
+    Action,
+    Adopt,
+    Close,
+    Create,
+    Heal,
+    Relist,
+    Reopen,
+    Update,
+)
+from fuzzfarm.triage.github.body import Told
+from fuzzfarm.triage.github.decisions import adopted
+from fuzzfarm.triage.github.threads import Thread
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Draft:
+    """The content of one action. Each part that the action does not send is empty."""
+
+    title: str = ""
+    labels: tuple[str, ...] = ()
+    body: str = ""
+    """The body of a new issue, or the text that replaces the body of an existing one."""
+    comment: str = ""
+
+    def as_text(self) -> str:
+        """Return the parts for a terminal, each under its name."""
+        lines = [f"title: {self.title}", f"labels: {', '.join(self.labels)}"] if self.title else []
+        for name, text in (("body", self.body), ("comment", self.comment)):
+            lines += [f"{name}:", text.rstrip("\n")] if text else []
+        return "\n".join(lines)
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Drafter:
+    """The writer of drafts.
+
+    `told` returns a crash's check summaries and test, and `hide` removes the token from a text.
+    """
+
+    told: Callable[[Crash], Told]
+    hide: Callable[[str], str]
+    close_after: int
+
+    def draft(self, action: Action, thread: Thread | None = None) -> Draft:
+        """Return what an action sends. `thread` is its issue, if that has changed since the plan.
+
+        The draft of a private crash is empty, because its report is never sent.
+        """
+        draft, hide = self._unhidden(action, thread), self.hide
+        return Draft(hide(draft.title), draft.labels, hide(draft.body), hide(draft.comment))
+
+    def _unhidden(self, action: Action, thread: Thread | None) -> Draft:
+        crash, text, comment = action.crash, "", ""
+        match action:
+            case Create():
+                text = body.issue(crash, self.told(crash), action.others, action.group)
+                return Draft(body.title(crash), body.labels(crash), text)
+            case Adopt():
+                text = adopted(crash, thread or action.thread).body
+            case Heal():
+                text = markers.disowned((thread or action.thread).body, crash.id, action.keeper)
+            case Update():
+                comment = body.sightings(crash, action.total)
+            case Close():
+                comment = body.closed(crash, action.passed, action.count)
+            case Reopen():
+                is_listed = bool(roster.read((thread or action.thread).body))
+                comment = body.reopened(
+                    crash, action.failed, is_new=action.is_new, is_listed=is_listed
+                )
+            case Relist():
+                return self._relisted(action, thread or action.thread)
+        return Draft(body=text, comment=comment)
+
+    def _relisted(self, action: Relist, thread: Thread) -> Draft:
+        change = roster.updated(thread.body, action.listed, self.close_after)
+        new = [crash for crash in action.crashes if action.is_joining and crash in change.added]
+        return Draft(
+            body="" if change.body == thread.body else change.body,
+            comment=body.joined(new, thread.number) if new else "",
+        )
