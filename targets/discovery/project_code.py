@@ -17,7 +17,7 @@ from fuzzfarm.targets.discovery.own_code import (
     suite_of,
 )
 from fuzzfarm.targets.discovery.patterns import names_in, parse
-from fuzzfarm.targets.discovery.project_functions import TABLE, entries_in
+from fuzzfarm.targets.discovery.project_functions import TABLE, as_settings, entries_in
 from fuzzfarm.targets.discovery.registry import BUILT_IN, discover
 from fuzzfarm.targets.discovery.selection import Selected, select
 from fuzzfarm.targets.support.errors import FarmError
@@ -78,16 +78,28 @@ def own_functions(options: Options | None = None, only: str | None = None) -> li
         if only not in (None, name, entry.name):
             continue
         given = {key: values for key, values in (options or {}).items() if values}
-        roots = [portable(pathlib.Path(root)) for root in own.get("root", ())]
+        kept = {key: values for key, values in own.items() if key not in given}
         try:
-            selections = recognized(name, {**own, "root": roots, **given})
-            if not selections:
-                raise FarmError("it is no function: write MODULE:FUNCTION or FILE.py:FUNCTION")
+            selections = _function(name, kept)
         except FarmError as error:
-            raise type(error)(f"{file}: {entry.name} in [[{TABLE}]]: {error}") from None
+            message = as_settings(str(error), kept)
+            raise type(error)(f"{file}: {entry.name} in [[{TABLE}]]: {message}") from None
+        try:
+            selections = _function(name, kept, given) if given else selections
+        except FarmError as error:  # the settings alone are valid, so an option is the cause
+            raise type(error)(as_settings(str(error), kept, " in the settings")) from None
         words = (word for key, values in own.items() for it in values for word in (f"--{key}", it))
         found.append(Own(name, "function", selections, (name, *words)))
     return found
+
+
+def _function(name: str, settings: Options, given: Options | None = None) -> tuple[str, ...]:
+    """Return the selections for a function in the settings. Raise FarmError if it is unusable."""
+    roots = [portable(pathlib.Path(root)) for root in settings.get("root", ())]
+    selections = recognized(name, {**settings, "root": roots, **(given or {})})
+    if not selections:
+        raise FarmError("it is no function: write MODULE:FUNCTION or FILE.py:FUNCTION")
+    return selections
 
 
 def with_settings(text: str, options: Options | None = None) -> tuple[str, ...]:

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import dataclasses
 import pathlib
-from collections.abc import Mapping
+import re
+from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
 from fuzzfarm.targets.support.errors import FarmError
@@ -45,6 +46,17 @@ class Entry:
             if is_file or key == "root":
                 table[key] = [str(folder / value) for value in values]
         return table.pop("name")[0], table
+
+
+def as_settings(message: str, keys: Iterable[str], suffix: str = "") -> str:
+    """Return a message with these options of `fuzz run` written as keys of the settings.
+
+    >>> as_settings("--format x: no such grammar; drop --root", ["format"])
+    'format x: no such grammar; drop --root'
+    """
+    for key in keys:
+        message = re.sub(rf"(?<!\S)--{key}(?![\w-])", key + suffix, message)
+    return message
 
 
 def entries_in(file: pathlib.Path, settings: Mapping[str, Any]) -> list[Entry]:

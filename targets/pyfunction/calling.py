@@ -17,6 +17,7 @@ from fuzzfarm.targets.pyfunction.contents import Content
 from fuzzfarm.targets.pyfunction.function import Function
 from fuzzfarm.targets.pyfunction.layout import FIELD
 from fuzzfarm.targets.pyfunction.names import Name, resolve
+from fuzzfarm.targets.pyfunction.option_errors import blamed, blaming
 from fuzzfarm.targets.pyfunction.round_trip import RoundTrip
 from fuzzfarm.targets.pyfunction.scaling import COMPARED_BYTES, LARGE_BYTES, Scaling
 from fuzzfarm.targets.pyfunction.source_code import Code, Writer
@@ -47,14 +48,25 @@ class Prepared:
         """Whether the subject is meant for the check `methods`."""
         self.intercept_step: Callable[[Method, Arguments], None] | None = None
         """A function that receives the calls of the check `methods` instead of the class."""
-        self.round_trip = RoundTrip(self.function, settings) if settings.get("inverse") else None
-        self.agreement = Agreement(settings) if settings.get("same-as") else None
+        self.round_trip: RoundTrip | None = None
+        self.agreement: Agreement | None = None
+        if settings.get("inverse") or settings.get("same-as"):
+            self._prepare_oracles(self.function)
         self.scaling = Scaling()
         self._is_compiled = not hasattr(inspect.unwrap(resolve(self.name)[1]), "__code__")
         self.intercept: Callable[[Arguments, bool], None] | None = None
         """A function that receives the arguments instead of the function under test, and whether
         they are for a measurement of time.
         """
+
+    def _prepare_oracles(self, function: Function) -> None:
+        settings = self._settings
+        if inverse := settings.get("inverse"):
+            with blaming("inverse", inverse, self.name.qualname):
+                self.round_trip = RoundTrip(function, settings)
+        if other := settings.get("same-as"):
+            with blaming("same-as", other, self.name.qualname):
+                self.agreement = Agreement(settings)
 
     @functools.cached_property
     def function(self) -> Function:
@@ -83,7 +95,11 @@ class Prepared:
         if self._is_compiled:  # it has no branches to count, so its outcomes guide the search
             custom_coverage.reach(*(outcome.rejection or [type(outcome.value).__name__])[:2])
         if self.agreement is not None:
-            self.agreement.check(_copied(arguments), outcome)
+            try:
+                self.agreement.check(_copied(arguments), outcome)
+            except FarmError as error:
+                other = self._settings["same-as"]
+                raise blamed(error, "same-as", other, self.name.qualname) from None
         if self.round_trip is not None and outcome.rejection is None:
             self.round_trip.check(arguments, outcome.value)
 

@@ -15,6 +15,7 @@ from fuzzfarm.targets.pyfunction.definitions import Sources
 from fuzzfarm.targets.pyfunction.names import Name
 from fuzzfarm.targets.support import user_code
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit import injection
 from fuzzfarm.targets.toolkit.references import is_dotted
 
 FOLDER: Final = "in"
@@ -37,6 +38,7 @@ def recognize(text: str, options: Options) -> list[str]:
     folders: list[str] = []
     name = _located(name, folders)
     kept = {key: list(options.get(key, ())) for key in ("root", "no-detect")}
+    injection.limits_of(kept)  # here, the caller still knows where a wrong value comes from
     kept |= {key: _exceptions(key, options.get(key, ())) for key in ("allow", "only-allow")}
     kept["format"] = [formats.named(it) for it in options.get("format", ())]
     for key in ("inverse", "same-as"):

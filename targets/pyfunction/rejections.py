@@ -20,6 +20,7 @@ from typing import Any, Final, TypeGuard
 
 from fuzzfarm.targets.pyfunction.callee import Callee
 from fuzzfarm.targets.pyfunction.names import did_you_mean
+from fuzzfarm.targets.pyfunction.option_errors import blaming
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import remarks
 from fuzzfarm.targets.toolkit.oracles import Violation
@@ -56,7 +57,12 @@ class Rejections:
         self.packages = tuple(sorted(packages | {f"_{name}" for name in packages}))
         """The modules whose code counts as the package's, including their C accelerators."""
         self._prefixes = tuple(f"{name}." for name in self.packages)
-        self.allowed = tuple(self._class_named(it, callee) for it in (*allow, *only_allow))
+        allowed = []
+        for key, texts in (("allow", allow), ("only-allow", only_allow)):
+            for text in texts:
+                with blaming(key, text, callee.name.qualname):
+                    allowed.append(self._class_named(text, callee))
+        self.allowed = tuple(allowed)
         self.is_exclusive = bool(only_allow)
         self.documented = _documented(callee)
         """The words in the docstrings that may be names of exception classes."""
