@@ -7,6 +7,7 @@ import pathlib
 import shlex
 
 from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.targets.discovery import harness_arguments
 from fuzzfarm.targets.discovery.own_code import named_in
 from fuzzfarm.targets.support.user_code import located
 from fuzzfarm.targets.toolkit import injection, input_sequences
@@ -22,7 +23,10 @@ def command(crash: Crash, file: pathlib.Path, folder: pathlib.Path) -> str:
         return ""
     if injection.detector_of(example.failure.about) or input_sequences.split(crash.data)[1:]:
         return ""
-    harness = os.path.relpath(located(named_in(example.selection)[0]), folder)
+    name, options = named_in(example.selection)
+    harness = os.path.relpath(located(name), folder)
     limit = ["-timeout=25"] if crash.kind == "hang" else []  # the default is 20 minutes
     shown = file.relative_to(folder) if file.is_relative_to(folder) else file
-    return shlex.join(["python", harness, *limit, str(shown)])
+    return shlex.join(
+        ["python", harness, *options.get(harness_arguments.OPTION, ()), *limit, str(shown)]
+    )

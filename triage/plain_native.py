@@ -7,6 +7,7 @@ import pathlib
 import shlex
 
 from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.targets.discovery import harness_arguments
 from fuzzfarm.targets.discovery.patterns import parse
 from fuzzfarm.targets.support.user_code import located, split_options
 
@@ -28,10 +29,14 @@ def command(crash: Crash, file: pathlib.Path, folder: pathlib.Path) -> str:
     limits = {"timeout": "25"} if crash.kind == "hang" else {}  # the default is 20 minutes
     limits |= {flag: options[flag][-1] for flag in _FLAGS if flag in options}
     flags = [f"-{flag}={value}" for flag, value in limits.items()]
+    own = options.get(harness_arguments.OPTION, [])
+    own = [harness_arguments.END_OF_FLAGS, *own] if own else []
     if pattern.subject != "cargo":
-        return shlex.join([path if "/" in path else f"./{path}", *flags, shown])
+        return shlex.join([path if "/" in path else f"./{path}", *flags, shown, *own])
     where = [] if path == "fuzz" else ["--fuzz-dir", path]
     words = ["cargo", "fuzz", "run", *where, *options.get("bin", ()), shown]
+    if own:  # cargo-fuzz appends its input, which would then be ignored
+        return shlex.join([*words, "--", *flags, shown, *own])
     return shlex.join([*words, "--", *flags] if flags else words)
 
 

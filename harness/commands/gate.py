@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, Final
 import click
 
 from fuzzfarm.harness import completion
-from fuzzfarm.harness.commands import help_texts
+from fuzzfarm.harness.commands import help_texts, libfuzzer_flags
 from fuzzfarm.harness.commands.interrupted import summarized
 from fuzzfarm.harness.commands.output import sinks
 from fuzzfarm.harness.commands.sandbox_option import no_sandbox
@@ -28,6 +28,7 @@ from fuzzfarm.harness.runs.listeners import Sink
 from fuzzfarm.harness.runs.options import Options
 from fuzzfarm.harness.runs.planning import Plan, optional, selected
 from fuzzfarm.harness.subcommands import python_option
+from fuzzfarm.targets.discovery import harness_arguments
 from fuzzfarm.targets.discovery.registry import Registry, discover
 from fuzzfarm.targets.support.errors import FarmError
 
@@ -59,6 +60,7 @@ class _Arguments:
     """The command-line arguments of `fuzz gate`."""
 
     selections: tuple[str, ...]
+    arguments: tuple[str, ...]
     base: str | None
     executions: int
     minutes: float | None
@@ -72,10 +74,11 @@ def _sinks(as_json: bool, junit: pathlib.Path | None) -> list[Callable[[], Sink]
     return sinks(as_json, junit, _console)
 
 
-@click.command("gate")
+@click.command("gate", cls=libfuzzer_flags.WithoutFlags)
 @click.argument(
     "selections", nargs=-1, metavar="[SELECTION...]", shell_complete=completion.selections
 )
+@libfuzzer_flags.arguments_option
 @click.option("--base", metavar="REV", help=BASE)
 @click.option(
     "--executions", type=int, metavar="N", default=EXECUTIONS, show_default=True, help=COUNT
@@ -104,7 +107,7 @@ def command(**given: Any) -> int:
     limit_s = _limit_s(arguments)
     change = changes(pathlib.Path.cwd(), arguments.base, os.environ)
     registry = discover()
-    texts = _selections(arguments.selections, registry, change)
+    texts = _selections(arguments, registry, change)
     with working_home(open_home(arguments.home or default_root())) as store:
         jobs, missing = make_jobs(texts, registry, store, (), 1)
         for line in (*missing, *(f"{one.name}: {one.error}" for one in registry.broken)):
@@ -143,8 +146,9 @@ def _limit_s(arguments: _Arguments) -> float:
     return limit_s
 
 
-def _selections(given: tuple[str, ...], registry: Registry, change: Changes) -> tuple[str, ...]:
+def _selections(arguments: _Arguments, registry: Registry, change: Changes) -> tuple[str, ...]:
     """Return the given selections, or else all targets of the project."""
+    given = arguments.selections
     if not given and not any(not found.built_in for found in registry.found.values()):
         own = [
             found.name
@@ -154,7 +158,9 @@ def _selections(given: tuple[str, ...], registry: Registry, change: Changes) -> 
             and not all(subject.argument for subject in found.target.subjects.values())
         ]
         given = tuple(own)
-    return selected(given, ())
+    texts = selected(given, (), {harness_arguments.OPTION: arguments.arguments})
+    harness_arguments.require_use(arguments.arguments, texts)
+    return texts
 
 
 def _is_own(job: Job) -> bool:

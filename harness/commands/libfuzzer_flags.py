@@ -1,20 +1,21 @@
-"""Translates libFuzzer's flags on the command line of `fuzz run` into the farm's options."""
+"""Translates libFuzzer's flags, and a harness's arguments after `--`, into the farm's options."""
 
 from __future__ import annotations
 
 import difflib
+import os
 import re
 from collections.abc import Callable, Collection, Sequence
 from typing import Final
 
 import click
 
+from fuzzfarm.targets.discovery.harness_arguments import END_OF_FLAGS
 from fuzzfarm.targets.support.errors import FarmError
 
 _FLAG: Final = re.compile(r"-([a-z_]{2,})=(.*)", re.DOTALL)
+_RUNS: Final = ("runs", "atheris_runs")
 _SAME: Final = {
-    "runs": "--executions",
-    "atheris_runs": "--executions",
     "max_total_time": "--seconds",
     "seed": "--seed",
     **dict.fromkeys(("jobs", "workers", "fork"), "--jobs"),
@@ -41,32 +42,116 @@ _COMMANDS: Final = {
     "help": "use --help",
 }
 """The flags that make libFuzzer do something other than fuzzing, each with our equivalent."""
+_UNSUPPORTED: Final = frozenset(
+    """analyze_dict collect_data_flow data_flow_trace dump_coverage exit_on_item exit_on_src_pos
+    features_dir focus_function fork_corpus_groups merge_control_file mutation_graph_file
+    print_corpus_stats print_full_coverage purge_allocator_interval reduce_depth stop_file
+    trace_malloc""".split()  # noqa: SIM905 - shorter
+)
+"""libFuzzer's other flags, which must not be taken for arguments of a harness."""
 
 
 class Command(click.Command):
-    """A command that also accepts libFuzzer's flags, such as `-max_len=100`."""
+    """A command that also accepts libFuzzer's flags, and the arguments of a harness after `--`."""
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         """Translate the flags, and parse the result."""
         options = (it for it in self.params if isinstance(it, click.Option) and not it.is_flag)
         with_value = {name for option in options for name in option.opts}
         if not ctx.resilient_parsing:
-            args = translated(args, with_value, lambda line: click.echo(line, err=True))
+            args = self.translated(args, with_value)
         return super().parse_args(ctx, args)
+
+    def translated(self, arguments: Sequence[str], with_value: Collection[str]) -> list[str]:
+        """Return the arguments as click has to see them."""
+        return translated(arguments, with_value, lambda line: click.echo(line, err=True))
+
+
+class WithoutFlags(Command):
+    """A command that accepts the arguments of a harness after `--`, but no flags of libFuzzer."""
+
+    def translated(self, arguments: Sequence[str], with_value: Collection[str]) -> list[str]:
+        """Return the arguments as click has to see them."""
+        before, after = _split(arguments, with_value)
+        return [*before, *_after_dashes(after, _has_positional(before, with_value), None)]
+
+
+arguments_option = click.option(
+    "--arg",
+    "arguments",
+    multiple=True,
+    metavar="WORD",
+    help="Pass this argument to the harness. Can be repeated. The words after -- are passed too.",
+)
 
 
 def translated(
     arguments: Sequence[str], with_value: Collection[str], warn: Callable[[str], None]
 ) -> list[str]:
-    """Return the arguments with options in place of flags. `with_value` names those with a value.
+    """Return the arguments with options in place of flags and of the words after `--`.
 
-    Raise FarmError for a flag that has no equivalent in a run.
+    `with_value` names the options with a value. Raise FarmError for a flag that has no equivalent
+    in a run.
+
+    >>> translated(["x.py", "--", "-seed=1", "--mode", "a"], (), print)
+    ['x.py', '--seed', '1', '--arg=--mode', '--arg=a']
     """
+    before, after = _split(arguments, with_value)
     result: list[str] = []
-    for previous, argument in zip(("", *arguments), arguments, strict=False):
+    for previous, argument in zip(("", *before), before, strict=False):
         flag = None if previous in with_value else _FLAG.fullmatch(argument)
         result += _options_for(flag[1], flag[2], warn) if flag else [argument]
-    return result
+    return [*result, *_after_dashes(after, _has_positional(before, with_value), warn)]
+
+
+def _split(
+    arguments: Sequence[str], with_value: Collection[str]
+) -> tuple[Sequence[str], Sequence[str]]:
+    """Return the words before and after the first `--` that is not the value of an option."""
+    for at, (previous, word) in enumerate(zip(("", *arguments), arguments, strict=False)):
+        if word == "--" and previous not in with_value:
+            return arguments[:at], arguments[at + 1 :]
+    return arguments, ()
+
+
+def _has_positional(words: Sequence[str], with_value: Collection[str]) -> bool:
+    pairs = zip(("", *words), words, strict=False)
+    return any(previous not in with_value and word[:1] != "-" for previous, word in pairs)
+
+
+def _after_dashes(
+    words: Sequence[str], has_selection: bool, warn: Callable[[str], None] | None
+) -> list[str]:
+    """Return the options and positional arguments for the words after `--`.
+
+    libFuzzer's flags keep their meaning unless `warn` is None. So do folders that precede the
+    harness's first argument. All words after a second `--` belong to the harness.
+    """
+    options: list[str] = []
+    positional: list[str] = []
+    own: list[str] = []
+    for at, word in enumerate(words):
+        flag = _FLAG.fullmatch(word)
+        if word in ("--", END_OF_FLAGS):
+            own += words[at + 1 :]
+            break
+        is_selection = not has_selection and (word[:1] != "-" or os.path.lexists(word))
+        if flag and warn and _is_of_libfuzzer(flag[1]):
+            options += _options_for(flag[1], flag[2], warn)
+        elif not own and (is_selection or os.path.isdir(word)):  # noqa: PTH112 - never raises
+            positional.append(word)
+        else:
+            own.append(word)
+    return [*options, *(f"--arg={it}" for it in own), *(["--", *positional] if positional else ())]
+
+
+def _is_of_libfuzzer(name: str) -> bool:
+    """Return whether a name is that of a libFuzzer flag, or a likely misspelling of one."""
+    from fuzzfarm.targets.toolkit.companions import FLAGS
+
+    names = (*FLAGS, *_SAME, *_RUNS, *_ALWAYS, *_IGNORED, *_COMMANDS, *_UNSUPPORTED)
+    is_near = bool(difflib.get_close_matches(name, names, n=1, cutoff=0.85))
+    return is_near or name.startswith(("handle_", "entropic_"))
 
 
 def _options_for(name: str, value: str, warn: Callable[[str], None]) -> list[str]:
@@ -74,16 +159,18 @@ def _options_for(name: str, value: str, warn: Callable[[str], None]) -> list[str
 
     if name in FLAGS:
         return [f"--libfuzzer={name}={value}"]
-    if name.endswith("runs") and value == "0":
-        raise FarmError(f"-{name}=0 only runs the corpus: use `fuzz coverage` or `fuzz gate`")
+    if name in _RUNS:
+        return [f"--libfuzzer=runs={value}"]
     if name in _SAME:
+        if _SAME[name] == "--jobs" and not re.fullmatch(r"-1|\d+", value):
+            raise FarmError(f"-{name}={value} is invalid: give a whole number of 0 or more")
         return [] if value in ("0", "-1") else [_SAME[name], value]
     if name in _IGNORED:
         warn(f"-{name} is ignored: {_IGNORED[name]}")
     elif name in _COMMANDS and value != "0":
         raise FarmError(f"-{name}={value} is not part of a run: {_COMMANDS[name]}")
     elif name not in (*_ALWAYS, *_COMMANDS) and not name.startswith("handle_"):
-        near = difflib.get_close_matches(name, (*FLAGS, *_SAME), n=1)
+        near = difflib.get_close_matches(name, (*FLAGS, *_SAME, *_RUNS), n=1)
         fix = f"did you mean -{near[0]}?" if near else "leave it out"
         raise FarmError(f"-{name}={value}: the farm does not support this libFuzzer flag: {fix}")
     return []

@@ -1,38 +1,51 @@
-"""`fuzz replay`: runs a stored crash or an input file again in a clean process."""
+"""`fuzz replay`: runs a stored crash or input files again in clean processes."""
 
 from __future__ import annotations
 
 import dataclasses
 import json
+import os
 import pathlib
 from collections.abc import Sequence
+from typing import Any
 
 import click
 
 from fuzzfarm.harness import completion
-from fuzzfarm.harness.commands import help_texts
+from fuzzfarm.harness.commands import help_texts, libfuzzer_flags, replay_arguments
 from fuzzfarm.harness.commands.sandbox_option import no_sandbox
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.failures.fingerprint import title
 from fuzzfarm.harness.failures.masked import Scope, line_of, masked
 from fuzzfarm.harness.home import Home, default_root, open_home
-from fuzzfarm.harness.jobs import replay_cases
+from fuzzfarm.harness.jobs import input_files, replay_cases
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Outcome
-from fuzzfarm.harness.jobs.replay_cases import LARGEST_BYTES, Case
+from fuzzfarm.harness.jobs.replay_cases import Case
 from fuzzfarm.harness.subcommands import python_option
 from fuzzfarm.targets.cluster import evidence
 from fuzzfarm.targets.discovery.own_code import selection_of, short_form
 from fuzzfarm.targets.discovery.registry import Registry, discover
-from fuzzfarm.targets.pyharness.source import is_harness
-from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.errors import FarmError, MissingError
 
 TIMES = "Replay N times, each time in a new process."
 
 
-@click.command("replay")
-@click.argument("what", metavar="CRASH-ID|FILE", shell_complete=completion.crashes)
-@click.argument("selection", required=False, shell_complete=completion.selections)
+def _complete(ctx: click.Context, parameter: click.Parameter, incomplete: str) -> Any:
+    """Complete a crash ID as the first argument, and a selection after it."""
+    complete = completion.selections if ctx.params.get("words") else completion.crashes
+    return complete(ctx, parameter, incomplete)
+
+
+@click.command("replay", cls=libfuzzer_flags.WithoutFlags)
+@click.argument(
+    "words",
+    nargs=-1,
+    required=True,
+    metavar="CRASH-ID|PATH... [SELECTION]",
+    shell_complete=_complete,
+)
+@libfuzzer_flags.arguments_option
 @click.option("--times", type=int, default=1, show_default=True, metavar="N", help=TIMES)
 @click.option("--with", "with_", multiple=True, metavar="REQUIREMENT", help=help_texts.WITH)
 @click.option("--home", type=pathlib.Path, metavar="DIR", help=help_texts.HOME)
@@ -40,26 +53,38 @@ TIMES = "Replay N times, each time in a new process."
 @python_option
 @no_sandbox
 def command(
-    what: str,
-    selection: str | None,
+    words: tuple[str, ...],
+    arguments: tuple[str, ...],
     times: int,
     with_: tuple[str, ...],
     home: pathlib.Path | None,
     as_json: bool,
 ) -> int:
-    """Replay a stored crash or an input file in a clean process.
+    """Replay a stored crash, input files or folders of inputs in clean processes.
 
-    CRASH-ID names a stored crash, which runs on the subject and version that it was found on. FILE
-    contains one input. SELECTION is TARGET[:CHECK][@SUBJECT[==VERSION]], a harness or a function.
-    It is required for a FILE, and overrides the selection of a stored crash.
+    CRASH-ID names a stored crash, which runs on the subject and version that it was found on. Each
+    PATH is a file with one input, or a folder that is searched recursively. SELECTION is
+    TARGET[:CHECK][@SUBJECT[==VERSION]], a harness or a function. It is required for a PATH, and
+    overrides the selection of a stored crash. It may also come first, as with libFuzzer.
 
-    If the input fails, prints the stack trace and exits with code 1. Otherwise exits with code 0.
+    Prints the stack trace of each distinct failure, and exits with code 1 if an input fails. Exits
+    with code 0 if all inputs pass. Nothing is stored.
     """
     if times < 1:
         raise FarmError(f"--times {times}: give a number of 1 or more")
     store = open_home(home or default_root())
     registry = discover()
-    case = _case(store, what, selection, registry)
+    inputs, selection = replay_arguments.divided(words)
+    if (files := _files(inputs, selection)) is not None:
+        from fuzzfarm.harness.commands import replay_many
+
+        assigned = replay_arguments.assigned(files, selection or "", arguments, registry)
+        work = [
+            (replay_cases.job_of(Case(b"", text, with_), registry, store), own)
+            for text, own in assigned.items()
+        ]
+        return replay_many.replay(store, work, times, as_json=as_json)
+    case = _case(store, inputs[0], selection, registry, arguments)
     if with_:
         case = dataclasses.replace(case, requirements=with_)
     job = replay_cases.job_of(case, registry, store)
@@ -96,38 +121,47 @@ def _record(job: Job, case: Case, outcomes: Sequence[Outcome]) -> dict[str, obje
     }
 
 
-def _case(store: Home, what: str, selection: str | None, registry: Registry) -> Case:
-    if (
-        what.endswith(".py")
-        and selection
-        and _is_input(selection)
-        and is_harness(pathlib.Path(what))
-    ):
-        what, selection = selection, what  # the order of `python fuzz_x.py FILE`
-    file = pathlib.Path(what)
-    if file.is_file():
-        if selection is None:
+def _files(inputs: Sequence[str], selection: str | None) -> list[pathlib.Path] | None:
+    """Return the files of a folder or of several paths, or None for a crash ID or a single file.
+
+    Raise FarmError if a path is missing, and MissingError if the folders are empty.
+    """
+    first = inputs[0]
+    if len(inputs) == 1 and not (replay_arguments.is_input(first) and pathlib.Path(first).is_dir()):
+        return None
+    if selection is None:
+        raise _needs_selection(first, "folder")
+    for text in inputs:
+        if not os.path.lexists(text):
             raise FarmError(
-                f"{what} is a file, so it needs a selection to run on, e.g. fuzz replay {what} "
-                "resp:parse"
+                f"{text} does not exist: name files or folders of inputs, or a single crash ID"
             )
-        try:
-            if (size := file.stat().st_size) > LARGEST_BYTES:
-                raise FarmError(
-                    f"{what} has {size:,} bytes, but the limit for an input is "
-                    f"{LARGEST_BYTES >> 20} MiB: check the file name, or shorten the file with "
-                    "head -c"
-                )
-            return Case(file.read_bytes(), selection_of(selection))
-        except OSError as error:
-            raise FarmError(
-                f"{what}: {error.strerror}; name a crash ID or a readable file"
-            ) from error
-    return replay_cases.of_crash(crashes.load(store, what), registry, selection)
+    if files := input_files.files_in(map(pathlib.Path, inputs)):
+        return files
+    raise MissingError(
+        f"there is no input in {', '.join(inputs)}, so nothing was tested: name a folder with files"
+    )
 
 
-def _is_input(text: str) -> bool:
-    return pathlib.Path(text).is_file() and not is_harness(pathlib.Path(text))
+def _case(
+    store: Home, what: str, selection: str | None, registry: Registry, arguments: Sequence[str]
+) -> Case:
+    if not os.path.isfile(what):  # noqa: PTH113 - pathlib raises an error for a very long text
+        if selection and not replay_arguments.may_be_crash(what):
+            raise FarmError(f"{what} is no file, folder or crash ID: correct the name")
+        return replay_cases.of_crash(crashes.load(store, what), registry, selection, arguments)
+    if selection is None:
+        raise _needs_selection(what, "file")
+    item = input_files.read(pathlib.Path(what))
+    if item.problem:
+        raise FarmError(f"{what}: {item.problem}; name a crash ID or another file")
+    return Case(item.data, selection_of(selection, arguments=arguments))
+
+
+def _needs_selection(path: str, kind: str) -> FarmError:
+    return FarmError(
+        f"{path} is a {kind}, so it needs a selection to run on, e.g. fuzz replay {path} resp:parse"
+    )
 
 
 def _print_outcome(job: Job, case: Case, outcome: Outcome) -> None:

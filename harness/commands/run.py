@@ -81,6 +81,7 @@ METRICS = "Serve Prometheus metrics on 127.0.0.1:PORT during the run."
 @click.option("--with", "pins", multiple=True, metavar="REQUIREMENT", help=help_texts.WITH)
 @click.option("--seeds", multiple=True, type=pathlib.Path, metavar="DIR", help=SEEDS)
 @click.option("--libfuzzer", multiple=True, metavar="NAME=VALUE", help=LIBFUZZER)
+@libfuzzer_flags.arguments_option
 @click.option("--allow", multiple=True, metavar="EXCEPTION", help=ALLOW)
 @click.option("--only-allow", multiple=True, metavar="EXCEPTION", help=ONLY_ALLOW)
 @click.option("--inverse", metavar="MODULE:FUNCTION", help=INVERSE)
@@ -114,6 +115,9 @@ def command(
     atheris harness (followed by corpus folders, as for libFuzzer), a folder of harnesses, a
     function as MODULE:FUNCTION, or a file of Hypothesis tests. The default is all targets,
     harnesses, saved functions and Hypothesis tests of the project.
+
+    With -runs=0, each input of the folders, the seeds and the corpus runs once, and nothing is
+    mutated. Files after a harness run alone. A harness receives the arguments after --.
 
     The run continues after a crash and ends with a summary. It exits with code 1 if it found a new
     or regressed crash (see --fail-on).

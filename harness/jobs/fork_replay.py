@@ -154,11 +154,13 @@ class ForkReplayer(Replayer):
                 self._busy = False
                 if self._pid is None:  # the child cannot load the check, and is about to exit
                     self.close()
+                    return dataclasses.replace(self._outcome, is_unloadable=True)
                 return self._final_outcome(self._outcome)
         if code is not None:
             self._busy = False
             log = worker.folder / "log.txt"
-            return Outcome(refused=f"the replay process ended ({cause_of(code)}); see {log}")
+            text = f"the replay process ended ({cause_of(code)}); see {log}"
+            return Outcome(refused=text, is_unloadable=self._pid is None)
         self._enforce_limits(worker)
         return None
 

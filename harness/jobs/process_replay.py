@@ -6,6 +6,7 @@ import dataclasses
 import pathlib
 import shutil
 import time
+from collections.abc import Sequence
 
 from fuzzfarm.harness.exit_status import Broke as BrokeError
 from fuzzfarm.harness.failures.exit_cause import cause_of
@@ -16,6 +17,7 @@ from fuzzfarm.harness.jobs.replay import GRACE_S, START_LIMIT_S, Outcome, Replay
 from fuzzfarm.harness.jobs.worker import NUDGE_S, Worker, starved_s
 from fuzzfarm.harness.protocol.messages import Begun, Broke, Progress, Refused
 from fuzzfarm.harness.protocol.outlines import Outline
+from fuzzfarm.harness.protocol.spec import PASSED, UNLOADABLE
 
 
 class ProcessReplayer(Replayer):
@@ -33,13 +35,18 @@ class ProcessReplayer(Replayer):
 
     def submit(self, data: bytes) -> None:
         """Start a process that runs `data`."""
+        self.submit_any([data])
+
+    def submit_any(self, inputs: Sequence[bytes]) -> None:
+        """Start a process for the inputs. Most programs run only the first."""
         self.close()
         shutil.rmtree(self._folder, ignore_errors=True)
         self._folder.mkdir(parents=True)
-        path = self._folder / "input"
-        path.write_bytes(data)
+        paths = [self._folder / f"input{number or ''}" for number in range(len(inputs))]
+        for path, data in zip(paths, inputs, strict=True):
+            path.write_bytes(data)
         job = self._job
-        spec = dataclasses.replace(job.spec(self._folder), inputs=(str(path),))
+        spec = dataclasses.replace(job.spec(self._folder), inputs=tuple(map(str, paths)))
         self._worker = Worker(job.usual_engine.replay(job.setting), spec)
         self._deadline_s = time.monotonic() + START_LIMIT_S
         self._busy, self._is_late, self._refusal = True, False, None
@@ -63,7 +70,10 @@ class ProcessReplayer(Replayer):
             return None
         outcome = self._refusal or self._outcome(worker, code)
         self.close()
-        return outcome
+        passed = self._folder / PASSED
+        count = int(passed.read_text(encoding="ascii")) if passed.is_file() else 0
+        is_unloadable = (self._folder / UNLOADABLE).exists()
+        return dataclasses.replace(outcome, passed_before=count, is_unloadable=is_unloadable)
 
     def outline(self, data: bytes, *, spare: bool) -> Outline:
         """Return an empty outline, because the inputs are not Hypothesis test cases."""

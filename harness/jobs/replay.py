@@ -6,6 +6,7 @@ import abc
 import dataclasses
 import pathlib
 import select
+from collections.abc import Sequence
 
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.jobs.plan import Job
@@ -33,6 +34,10 @@ class Outcome:
     exit_code: int = 0
     smaller: bytes = b""
     """A smaller input with the same failure, if the process found one."""
+    passed_before: int = 0
+    """The number of inputs of `submit_any` that passed before the one with this outcome."""
+    is_unloadable: bool = False
+    """Whether the subject cannot be started, so that every input would be refused."""
 
 
 class Replayer(abc.ABC):
@@ -65,6 +70,10 @@ class Replayer(abc.ABC):
     def submit(self, data: bytes) -> None:
         """Begin to run `data`. The replayer must not be busy."""
 
+    def submit_any(self, inputs: Sequence[bytes]) -> None:
+        """Begin to run the first input, or several if that is faster and all but the last pass."""
+        self.submit(inputs[0])
+
     @abc.abstractmethod
     def poll(self) -> Outcome | None:
         """Return the outcome once there is one, without blocking."""
@@ -80,14 +89,24 @@ class Replayer(abc.ABC):
 
     def wait(self) -> Outcome:
         """Wait for the outcome. Raise FarmError or MissingError if the input cannot be run."""
-        while (outcome := self.poll()) is None:
-            select.select(self.fds, [], [], 0.02)
+        while (outcome := self.poll_briefly()) is None:
+            pass
         if outcome.refused is not None:
-            kind = MissingError if outcome.exit_code == MissingError.exit_code else FarmError
-            is_given = self._job.selected.subject.argument
-            looked = f"; the working directory was {pathlib.Path.cwd()}" if is_given else ""
-            raise kind(f"{outcome.refused}{looked}")
+            raise self.error_of(outcome)
         return outcome
+
+    def poll_briefly(self) -> Outcome | None:
+        """Return the outcome, or else wait a moment for the process and return None."""
+        if (outcome := self.poll()) is None:
+            select.select(self.fds, [], [], 0.02)
+        return outcome
+
+    def error_of(self, outcome: Outcome) -> FarmError:
+        """Return the error for an input that could not be run."""
+        kind = MissingError if outcome.exit_code == MissingError.exit_code else FarmError
+        is_given = self._job.selected.subject.argument
+        looked = f"; the working directory was {pathlib.Path.cwd()}" if is_given else ""
+        return kind(f"{outcome.refused}{looked}")
 
     def close(self) -> None:
         """End the child and whatever it runs. A submitted input gets no outcome."""

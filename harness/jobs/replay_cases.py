@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 from fuzzfarm.harness.crashes.crash import Crash, Sighting, exact_fingerprint
 from fuzzfarm.harness.crashes.lifecycle import is_local
@@ -21,9 +21,6 @@ from fuzzfarm.targets.discovery.requirements import installed
 from fuzzfarm.targets.discovery.selection import select
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
-
-LARGEST_BYTES = 64 << 20
-"""The maximum size of a file that is accepted as an input."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -52,7 +49,9 @@ class Case:
         return self.fingerprint in (outcome.fingerprint, *older)
 
 
-def of_crash(crash: Crash, registry: Registry, selection: str | None = None) -> Case:
+def of_crash(
+    crash: Crash, registry: Registry, selection: str | None = None, arguments: Sequence[str] = ()
+) -> Case:
     """Return the replay case for a stored crash. It runs on the version on which the crash was
     found, unless `selection` is given.
 
@@ -61,7 +60,14 @@ def of_crash(crash: Crash, registry: Registry, selection: str | None = None) -> 
     """
     target_of(crash, registry)
     example = crash.example
-    chosen = selection_of(selection, example.selection) if selection else example.selection
+    if arguments and selection is None:
+        raise FarmError(
+            f"{crash.id} runs with the arguments that it was found with: name the harness before "
+            "-- to give others"
+        )
+    chosen = example.selection
+    if selection:
+        chosen = selection_of(selection, example.selection, arguments)
     here = is_local(example.source) or _is_installed(chosen, registry)
     line = exact_fingerprint(crash)
     sanitized = PYTHON_STACK in example.failure.text

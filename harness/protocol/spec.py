@@ -9,6 +9,13 @@ from typing import Any
 
 NO_DATABASE = "FUZZ_NO_HYPOTHESIS_DATABASE"
 """The environment variable that keeps failing test cases out of a test's Hypothesis database."""
+PASSED = "passed"
+"""The file in which a replay program writes how many of `Spec.inputs` it skipped as passing.
+
+Its result is that of the next input. Without the file, that is the first one.
+"""
+UNLOADABLE = "unloadable"
+"""The file that a replay program creates if it cannot run any input."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from typing import Final
 
 from fuzzfarm.harness.runs.request import RunRequest
+from fuzzfarm.targets.discovery import harness_arguments
 from fuzzfarm.targets.support import user_code
 from fuzzfarm.targets.support.errors import FarmError
 
@@ -25,6 +26,7 @@ def options_of(request: RunRequest) -> dict[str, Sequence[str]]:
         "only-allow": request.only_allow,
         "root": [user_code.portable(pathlib.Path(root)) for root in request.roots],
         "no-detect": request.no_detect,
+        harness_arguments.OPTION: request.arguments,
     }
     return {name: values for name, values in options.items() if values}
 
@@ -35,7 +37,10 @@ def require_use(request: RunRequest, selections: Sequence[str]) -> None:
     A selection that the user wrote out in full has its own options, so it does not count.
     """
     targets = {text.partition(":")[0] for text in selections if text not in request.selections}
+    harness_arguments.require_use(request.arguments, selections)
     for name in options_of(request):
+        if name == harness_arguments.OPTION:
+            continue
         if "pyfunction" in targets or (name not in _OF_FUNCTIONS and "pyharness" in targets):
             continue
         kinds = "a function" if name in _OF_FUNCTIONS else "a function or a harness"

@@ -109,7 +109,9 @@ class Console:
         self._names = shortened(started.jobs)
         self._jobs = tuple(self._names.values())
         how_long = "until they end" if len(started.jobs) > 1 else "until it ends"
-        if started.executions is not None:
+        if started.executions == 0:
+            how_long = "to run each input once"
+        elif started.executions is not None:
             how_long = f"for {started.executions:,} executions each"
         elif self._end_s is not None:
             how_long = f"for {started.budget_s:g} s"

@@ -292,7 +292,10 @@ class JobFinished(NamedTuple):
     rejections: tuple[dict[str, Any], ...] = ()
     """The errors with which a function rejected input on purpose, with their counts."""
     unit: str = "execution"
-    """The name of one execution: `schedule` for a cluster, whose `note` then has its counts."""
+    """The name of one execution: `schedule` for a cluster, or `input` if the run only replayed.
+
+    `note` then has the counts.
+    """
     chance_new_branch: float | None = None
     """The probability that `horizon_s` more seconds of fuzzing reach a new branch, if known."""
     horizon_s: float = 0.0
@@ -313,6 +316,7 @@ class RunFinished(NamedTuple):
 
     - `budget`: the time budget was used up.
     - `executions`: each job completed the requested number of executions.
+    - `replayed`: the run was only to replay the existing inputs, and has done so.
     - `plateau`: `--until-plateau` stopped the jobs that did not end by themselves.
     - `interrupted`: a signal or the caller stopped the run.
     - `late`: a gate reached its time limit before it had a result.

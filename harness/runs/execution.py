@@ -36,6 +36,11 @@ def execute(
 
     The events in `opening` directly follow `RunStarted`.
     """
+    if plan.options.executions == 0:
+        from fuzzfarm.harness.runs.corpus_replay import CorpusReplay
+
+        replay = CorpusReplay(plan.home, plan.jobs, plan.options, plan.files)
+        return execute_elsewhere(plan, replay.events, sinks, opening)
 
     def supervise(stop: Stop) -> int:
         places = Places(plan.home, plan.jobs, plan.options, is_steered=steering is not None)
@@ -58,7 +63,7 @@ def execute_elsewhere(
     sinks: Sequence[Callable[[], Sink]],
     opening: Sequence[Event] = (),
 ) -> int:
-    """Do the same as `execute` for a run whose events come from other machines."""
+    """Do the same as `execute` for a run without a supervisor, such as one on other machines."""
 
     def relay(stop: Stop) -> int:
         _require_known(plan, lambda: None)

@@ -5,9 +5,9 @@ from __future__ import annotations
 import hashlib
 import os
 import pathlib
-import shlex
+import re
 from collections.abc import Sequence
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from fuzzfarm.harness.home import Home, write_atomic
 from fuzzfarm.harness.jobs.plan import Job
@@ -15,35 +15,30 @@ from fuzzfarm.targets.discovery.own_code import selections_of, suite_of
 from fuzzfarm.targets.support import user_code
 from fuzzfarm.targets.support.errors import FarmError
 
+RUNS: Final = "runs"
+
 
 class Arguments(NamedTuple):
-    """The positional arguments of a run, divided into selections and corpus folders."""
+    """The positional arguments of a run, divided into selections and paths of inputs."""
 
     selections: tuple[str, ...]
-    folders: tuple[pathlib.Path, ...]
+    paths: tuple[pathlib.Path, ...]
+    """The corpus folders and the input files."""
 
 
 def divided(arguments: Sequence[str]) -> Arguments:
-    """Separate the corpus folders, which follow a fuzz target's file and hold no code to run.
-
-    Raise FarmError if an input file follows the target, which makes libFuzzer run just that file.
-    """
+    """Separate the corpus folders and input files, which follow a fuzz target and are no code."""
     first, *rest = arguments or [""]
     if not any(map(os.path.lexists, rest)) or not _is_one_target(first):
         return Arguments(tuple(arguments), ())
-    selections, folders = [first], []
+    selections, paths = [first], []
     for text in rest:
         path = pathlib.Path(text)
         if not os.path.lexists(text) or not _is_other(text) or _has_tests(path):
             selections.append(text)
-        elif path.is_dir():
-            folders.append(path)
         else:
-            replay = shlex.join(["fuzz", "replay", text, first])
-            raise FarmError(
-                f"{text} is an input, not a corpus folder: to run it once, use {replay}"
-            )
-    return Arguments(tuple(selections), tuple(folders))
+            paths.append(path)
+    return Arguments(tuple(selections), tuple(paths))
 
 
 def _is_one_target(text: str) -> bool:
@@ -64,18 +59,46 @@ def _has_tests(path: pathlib.Path) -> bool:
     return any(next(path.rglob(name), None) for name in ("test_*.py", "*_test.py"))
 
 
+def runs_of(flags: Sequence[str]) -> int | None:
+    """Return the last value of `-runs`, or None if there is no limit.
+
+    Raise FarmError if it is invalid.
+    """
+    runs = None
+    for name, value in map(_parts, flags):
+        if name == RUNS and not re.fullmatch(r"-1|[0-9]{1,18}", value):
+            raise FarmError(
+                f"-runs={value} is invalid: give a number of executions, 0 to run only the corpus, "
+                "or -1 for no limit"
+            )
+        if name == RUNS:
+            runs = None if value == "-1" else int(value)
+    return runs
+
+
+def _parts(flag: str) -> tuple[str, str]:
+    name, _, value = flag.lstrip("-").partition("=")
+    return name, value
+
+
+def _of_harnesses(flags: Sequence[str]) -> list[str]:
+    """Return the flags that belong to a harness, and not to the run."""
+    return [flag for flag in flags if _parts(flag)[0] != RUNS]
+
+
 def options_of(flags: Sequence[str]) -> dict[str, list[str]]:
     """Return the values of `--libfuzzer` by flag. Raise FarmError if one is invalid."""
-    if not flags:
+    if not (flags := _of_harnesses(flags)):
         return {}
     from fuzzfarm.targets.toolkit import companions
 
     options = {}
     for text in flags:
-        name, _, value = text.lstrip("-").partition("=")
+        name, value = _parts(text)
         if name not in companions.FLAGS:
             raise FarmError(
-                f"--libfuzzer {text}: give NAME=VALUE for one of {', '.join(companions.FLAGS)}"
+                f"--libfuzzer {text}: give NAME=VALUE for one of {RUNS}, "
+                f"{', '.join(companions.FLAGS)}"
             )
         if name != "dict":
             companions.number(name, value, "command line")
@@ -89,6 +112,7 @@ def options_of(flags: Sequence[str]) -> dict[str, list[str]]:
 
 def require_use(flags: Sequence[str], jobs: Sequence[Job]) -> None:
     """Raise FarmError if there are flags, but no job to which they apply."""
+    flags = _of_harnesses(flags)
     subjects = (job.selected.subject.described for job in jobs)
     if flags and not any(it is not None and "flags" in it.settings for it in subjects):
         raise FarmError(

@@ -47,7 +47,10 @@ class Options:
     scale: float = 1.0
     """The size of suite scenarios, relative to their default size."""
     executions: int | None = None
-    """The number of executions after which each job stops, or None if only time limits it."""
+    """The number of executions after which each job stops, or None if only time limits it.
+
+    With 0, the run only replays the existing inputs.
+    """
     plateau_s: float | None = None
     """The fuzzing time without a new branch or crash after which a job stops, or None."""
     steady: bool = False

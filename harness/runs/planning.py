@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import dataclasses
 import hashlib
 import os
 import pathlib
@@ -18,7 +19,7 @@ from fuzzfarm.harness.jobs.plan import Job, make_jobs, make_remote_jobs
 from fuzzfarm.harness.runs import assignment, code_options, libfuzzer_arguments
 from fuzzfarm.harness.runs.corpora import is_traced
 from fuzzfarm.harness.runs.options import ENDLESS_S, Options, new_name
-from fuzzfarm.harness.runs.request import RunRequest
+from fuzzfarm.harness.runs.request import CRASH_KINDS, USUAL_KINDS, RunRequest
 from fuzzfarm.targets.cluster import describing as clusters
 from fuzzfarm.targets.discovery import attached_servers
 from fuzzfarm.targets.discovery.own_code import Options as CodeOptions
@@ -48,6 +49,8 @@ class Plan(NamedTuple):
     options: Options
     corpus_folder: pathlib.Path | None = None
     """The user's folder that receives the first job's corpus after the run, as with libFuzzer."""
+    files: tuple[pathlib.Path, ...] = ()
+    """The input files that a run with 0 executions runs instead of the seeds and the corpus."""
 
 
 @contextlib.contextmanager
@@ -66,8 +69,13 @@ def planned(
 
 def _plan(request: RunRequest, command: str, warn: Callable[[str], None], make: MakeJobs) -> Plan:
     assigned, for_nodes = assignment.current(), make is make_remote_jobs
-    named, folders = libfuzzer_arguments.divided(assigned.runnable(request.selections))
+    named, paths = libfuzzer_arguments.divided(assigned.runnable(request.selections))
+    folders = tuple(path for path in paths if path.is_dir())
+    files = tuple(path for path in paths if not path.is_dir())
     flags = libfuzzer_arguments.options_of(request.libfuzzer)
+    runs = 0 if files else libfuzzer_arguments.runs_of(request.libfuzzer)
+    if runs == 0 and for_nodes:
+        raise FarmError("-runs=0 and input files are replayed on this machine: remove --cluster")
     given = {**flags, **code_options.options_of(request)}
     selections = selected(named, tuple(map(str, request.pytest)), given, warn, for_nodes)
     code_options.require_use(request, selections)
@@ -83,7 +91,7 @@ def _plan(request: RunRequest, command: str, warn: Callable[[str], None], make: 
         selections = tuple(with_fault(text, request.fault) for text in selections)
     registry = discover(names=names_in(selections))
     # Several workers on one check would split a fixed number of executions unpredictably.
-    lanes = parallel if request.executions is None else 1
+    lanes = parallel if request.executions is None and runs is None else 1
     jobs, missing = make(selections, registry, home, request.pins, lanes, request.engine)
     jobs = assigned.applied(jobs)
     for line in (*missing, *(f"{broken.name}: {broken.error}" for broken in registry.broken)):
@@ -93,9 +101,12 @@ def _plan(request: RunRequest, command: str, warn: Callable[[str], None], make: 
         if any(map(is_traced, jobs)):
             warn(f"running without atheris: coverage comes from {MECHANISM}, which is slower")
         _require_consent(jobs, request.consent, warn)
+    executions = request.executions if runs is None else runs
+    if runs and not for_nodes:
+        executions = _with_whole_corpus(runs, home, jobs, seeds)
     is_default = not (request.selections or request.pytest)
     suites_only = all(job.engine.capabilities.is_finite for job in jobs)
-    ends_by_itself = bool(request.executions or request.until_plateau or suites_only)
+    ends_by_itself = bool(executions or request.until_plateau or suites_only)
     options = Options(
         run=new_name(),
         selections=selections,
@@ -106,12 +117,38 @@ def _plan(request: RunRequest, command: str, warn: Callable[[str], None], make: 
         seeds=seeds,
         elsewhere=request.home is not None,
         scale=float(request.scale),
-        executions=request.executions,
+        executions=executions,
         plateau_s=request.until_plateau and float(request.until_plateau),
         optional=optional(jobs) if is_default else assigned.optional_among(jobs),
         fail_on=tuple(request.fail_on),
     )
+    if executions == 0:
+        return Plan(home, jobs, _for_replay(options), files=files)
     return Plan(home, jobs, options, next(iter(folders), None))
+
+
+def _with_whole_corpus(
+    runs: int, home: Home, jobs: Sequence[Job], seeds: Sequence[pathlib.Path]
+) -> int:
+    """Return the executions for `-runs=N`, which always runs the whole corpus.
+
+    They are 0, which means a replay, if the inputs leave no execution for mutations.
+    """
+    from fuzzfarm.harness.runs import existing_inputs
+
+    counts = [existing_inputs.count(home, job, seeds) for job in jobs]
+    return 0 if all(runs <= count for count in counts) else max(runs, *counts)
+
+
+def _for_replay(options: Options) -> Options:
+    """Return the options of a run that mutates nothing.
+
+    Like libFuzzer, it ignores the time limit. It is a regression test, so known crashes fail it.
+    """
+    fail_on = CRASH_KINDS if options.fail_on == USUAL_KINDS else options.fail_on
+    return dataclasses.replace(
+        options, budget_s=ENDLESS_S, parallel=1, plateau_s=None, fail_on=fail_on
+    )
 
 
 def selected(

@@ -14,6 +14,8 @@ from typing import Any, Final
 from fuzzfarm.targets.support.errors import FarmError, one_line
 
 CRASH_KINDS: Final = ("new", "regressed", "known")
+USUAL_KINDS: Final = ("new", "regressed")
+"""The kinds of crashes that fail a run by default."""
 LARGEST_SCALE: Final = 100
 """The maximum size of suite scenarios, relative to their default size."""
 LEAST_S: Final = 3.0
@@ -52,7 +54,9 @@ class RunRequest:
     seeds: Sequence[str | os.PathLike[str]] = ()
     """Folders of additional seed inputs."""
     libfuzzer: Sequence[str] = ()
-    """libFuzzer flags for the harnesses, each as `NAME=VALUE`."""
+    """libFuzzer flags for the harnesses, each as `NAME=VALUE`. `runs=0` only replays inputs."""
+    arguments: Sequence[str] = ()
+    """The command-line arguments of the harnesses."""
     allow: Sequence[str] = ()
     """Exception classes that count as a function's rejections, in addition to the usual ones."""
     only_allow: Sequence[str] = ()
@@ -71,7 +75,7 @@ class RunRequest:
     """The state directory. The default is `$FUZZ_HOME`, or else `.fuzz`."""
     consent: bool = False
     """Whether the run may write to a server that the user started, as with `--yes`."""
-    fail_on: Sequence[str] = ("new", "regressed")
+    fail_on: Sequence[str] = USUAL_KINDS
     """Kinds of crashes that result in exit code 1. It may be empty."""
     sandbox: bool = True
     """Whether the sandbox applies. If it does, `$FUZZ_SANDBOX` chooses its mode."""
@@ -210,6 +214,7 @@ _FIELDS: Final[dict[str, tuple[str, tuple[type, ...], str]]] = {
     "pins": ("--with", (str,), "a list of strings"),
     "seeds": ("--seeds", _PATH, "a list of paths"),
     "libfuzzer": ("--libfuzzer", (str,), "a list of strings"),
+    "arguments": ("--arg", (str,), "a list of strings"),
     "allow": ("--allow", (str,), "a list of strings"),
     "only_allow": ("--only-allow", (str,), "a list of strings"),
     "inverse": ("--inverse", (str,), "a string"),

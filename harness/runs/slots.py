@@ -26,6 +26,8 @@ from fuzzfarm.harness.workers.scheduler import SLICE_S
 
 USEFUL_S = 0.5
 """The minimum fuzzing time, in seconds, for which it is worth starting a job."""
+LONGEST_NAME = 240
+"""The length at which the name of a job's folder is cut. File systems allow 255 bytes."""
 MARGIN = 1.5
 """The factor by which the next subject's import may be slower than the slowest one so far."""
 
@@ -70,7 +72,10 @@ class Places:
     def add(self, job: Job, seed_offset: int) -> int:
         """Add a job to the run without starting it, and return its index."""
         options = self._options
-        folder = self._folder / re.sub(r"[^A-Za-z0-9_.=-]+", "-", job.name)
+        name = re.sub(r"[^A-Za-z0-9_.=-]+", "-", job.name)
+        if len(name) > LONGEST_NAME:  # the name includes the arguments of a harness
+            name = f"{name[:LONGEST_NAME]}-{len(self.jobs)}"
+        folder = self._folder / name
         self.jobs.append(
             Running(job, folder, self._corpus_of(job), options.seed + seed_offset, options)
         )

@@ -349,6 +349,8 @@ def _reason(reason: str) -> str:
             return "each job had reached a plateau or its end"
         case "executions":
             return "the execution limit was reached"
+        case "replayed":
+            return "the replay of the inputs was complete"
         case "interrupted":
             return "the run was interrupted"
         case "late":

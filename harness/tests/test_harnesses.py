@@ -243,11 +243,9 @@ def test_a_folder_runs_its_harnesses_although_one_is_broken(farm):
         ("raise KeyError(1)", (), 2, "fuzz_x.py:2 raises KeyError"),
         ("feed = len", ("-merge=1",), 2, "fuzz corpus prune"),
         ("feed = len", ("-max_lne=1",), 2, "did you mean -max_len?"),
-        ("feed = len", ("shelf.txt",), 2, "fuzz replay shelf.txt fuzz/fuzz_x.py"),
     ],
 )
 def test_a_mistake_gets_one_line(farm, code, arguments, exit_code, message):
-    (farm.project / "shelf.txt").write_text("x")
     done = farm.fuzz("run", harness(farm, code), *arguments, *QUICK, "10")
     assert done.code == exit_code
     assert message in done.stdout + done.stderr

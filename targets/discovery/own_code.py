@@ -12,6 +12,7 @@ import shlex
 from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 
+from fuzzfarm.targets.discovery import harness_arguments
 from fuzzfarm.targets.discovery.hypothesis_files import has_tests
 from fuzzfarm.targets.discovery.patterns import is_path
 from fuzzfarm.targets.discovery.registry import BUILT_IN, discover
@@ -66,14 +67,18 @@ def suite_of(text: str) -> str:
     return f"pytest:tests@suite://{text}"
 
 
-def selection_of(text: str, like: str = "") -> str:
+def selection_of(text: str, like: str = "", arguments: Sequence[str] = ()) -> str:
     """Return the one selection that an argument stands for. Raise FarmError if there are several.
 
     A harness or function gets the options of the selection `like`, such as its oracles.
+    `arguments` replace those of a harness.
     """
     options = named_in(like)[1]
     options.pop("package", None)  # it belongs to the version, which `text` gives anew
+    if arguments:
+        options[harness_arguments.OPTION] = list(arguments)
     first, *others = selections_of(text, options)
+    harness_arguments.require_use(arguments, [first])
     if others:
         names = ", ".join(map(short_form, (first, *others[:7])))
         raise FarmError(f"{text} matches {names}{' and more' * bool(others[7:])}: name one of them")
@@ -112,10 +117,12 @@ def short_form(selection: str) -> str:
     package = "".join(f"@{it}" for it in options.pop("package", ()))
     options.pop("in", None)  # the folder of a function follows from the path that was typed
     options.pop("methods", None)  # naming a class selects its methods
+    arguments = options.pop(harness_arguments.OPTION, [])
     words = [shlex.quote(name + (package + found[2] if package and found[2] else ""))]
     for key, values in options.items():
         for value in map(shlex.quote, values):
             words.append(f"-{key}={value}" if key in FLAGS else f"--{key} {value}")
+    words += ["--", shlex.join(arguments)] if arguments else []
     version = f"(version {found[2][2:]})" if found[2] and not package else ""
     return " ".join(filter(None, (*words, version, found[3])))
 

@@ -7,6 +7,7 @@ import pathlib
 import re
 from typing import Final
 
+from fuzzfarm.targets.discovery import harness_arguments
 from fuzzfarm.targets.discovery.own_code import Options
 from fuzzfarm.targets.libfuzzer import cargo_folders
 from fuzzfarm.targets.libfuzzer.cargo_folders import MANIFEST, Binary, Folder
@@ -24,7 +25,14 @@ def recognize(text: str, options: Options) -> list[str]:
     flags = {name: options[name] for name in companions.FLAGS if options.get(name)}
     found = _at(pathlib.Path(text)) if os.path.lexists(text) else _named(text)
     arguments = (
-        user_code.with_options(user_code.portable(folder.path), {**flags, "bin": [binary.name]})
+        user_code.with_options(
+            user_code.portable(folder.path),
+            {
+                **flags,
+                **harness_arguments.options_for(binary.source, options),
+                "bin": [binary.name],
+            },
+        )
         for folder, binary in found
     )
     return [f"libfuzzer:fuzz@cargo://{argument}" for argument in arguments]
@@ -60,6 +68,7 @@ def describe(argument: str) -> Subject:
                 "build": "fuzzfarm.targets.libfuzzer.cargo_build:prepare",
                 "cargo_folder": str(folder.path),
                 "bin": binary.name,
+                "arguments": options.get(harness_arguments.OPTION, []),
                 **found.settings(),
             },
             limits=found.limits(),

@@ -6,6 +6,7 @@ import configparser
 import pathlib
 from typing import Final
 
+from fuzzfarm.targets.discovery import harness_arguments
 from fuzzfarm.targets.libfuzzer import build_settings
 from fuzzfarm.targets.support import user_code
 from fuzzfarm.targets.support.text_encoding import text_of
@@ -26,6 +27,7 @@ def describe(argument: str) -> Subject:
         given["dict"] = str(user_code.located(given["dict"]))
     found = companions.of(path, given)
     settings = {"binary": str(path), "environment": _sanitizer_options(path), **found.settings()}
+    settings["arguments"] = options.get(harness_arguments.OPTION, [])
     settings |= build_settings.settings_of(path)
     return Subject(
         adapter="fuzzfarm.targets.libfuzzer.elf:read",

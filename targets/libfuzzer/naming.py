@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import pathlib
 
+from fuzzfarm.targets.discovery.harness_arguments import options_for
 from fuzzfarm.targets.discovery.hypothesis_files import is_foreign
 from fuzzfarm.targets.discovery.own_code import Options
 from fuzzfarm.targets.libfuzzer import build_settings
@@ -35,7 +36,8 @@ def recognize(text: str, options: Options) -> list[str]:
     else:  # it may be an input for a parser of executables
         return []
     own = {name: options[name] for name in companions.FLAGS if options.get(name)}
-    return [f"libfuzzer:fuzz@file://{with_options(portable(it), own)}" for it in files]
+    named = (with_options(portable(it), own | options_for(it, options)) for it in files)
+    return [f"libfuzzer:fuzz@file://{argument}" for argument in named]
 
 
 def binaries_in(folder: pathlib.Path) -> list[pathlib.Path]:

@@ -8,13 +8,12 @@ import importlib
 import pathlib
 import sys
 import time
-import traceback
 import types
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, Final
 
-from fuzzfarm.targets.pyharness import provided_values, source, suspending
-from fuzzfarm.targets.support.errors import FarmError, MissingError, one_line
+from fuzzfarm.targets.pyharness import provided_values, source, start_errors, suspending
+from fuzzfarm.targets.support.errors import MissingError, one_line
 from fuzzfarm.targets.toolkit import companions, large_growth
 from fuzzfarm.targets.toolkit.callbacks import Callback
 
@@ -35,9 +34,9 @@ def load(settings: Mapping[str, Any]) -> Callback:
     recorder = _Recorder(settings["flags"])
     # The harness's classes must stay importable from `__main__`, for example for pickle.
     recorder.kept.append(sys.modules["__main__"])
-    sys.modules["__main__"], sys.argv = module, [str(path)]
+    sys.modules["__main__"], sys.argv = module, [str(path), *settings.get("arguments", ())]
     try:
-        with recorder.replacing(atheris):
+        with start_errors.recording() as printed, recorder.replacing(atheris):
             suspending.execute(tree, str(path), vars(module))
     except suspending.Suspended as stop:
         recorder.kept.append(stop)  # its frames hold the local variables of `main`
@@ -48,12 +47,9 @@ def load(settings: Mapping[str, Any]) -> Callback:
         ) from error
     except (Exception, SystemExit) as error:  # the user needs one line, not a traceback
         if not recorder.is_fuzzing:
-            raise FarmError(_failed(path, error)) from error
+            raise start_errors.failed(path, error, printed) from error
     if recorder.callback is None or not recorder.is_fuzzing:
-        raise FarmError(
-            f"{path.name} ended without calling atheris.Setup and then atheris.Fuzz: call both "
-            "when the file is run"
-        )
+        raise start_errors.ended(path, printed)
     _rename(module, settings["module"])
     provided_values.show_in_replays(atheris)
     _recorders.append(recorder)
@@ -168,10 +164,3 @@ def _atheris(path: pathlib.Path) -> Any:
             f"{path.name} needs atheris, which cannot be imported ({one_line(error)}): install it, "
             "or choose a Python that it supports with --python"
         ) from error
-
-
-def _failed(path: pathlib.Path, error: BaseException) -> str:
-    frames = traceback.extract_tb(error.__traceback__)
-    line = next((f":{it.lineno}" for it in reversed(frames) if it.filename == str(path)), "")
-    cause = f"{type(error).__name__}: {one_line(error)}"
-    return f"{path.name}{line} raises {cause} before it starts fuzzing: fix the harness"

@@ -9,6 +9,7 @@ import re
 import sys
 from typing import Final
 
+from fuzzfarm.targets.discovery import harness_arguments
 from fuzzfarm.targets.pyharness import source
 from fuzzfarm.targets.support import user_code
 from fuzzfarm.targets.support.errors import FarmError
@@ -72,7 +73,13 @@ def _described(argument: str, root: pathlib.Path) -> Subject:
         ),
         described=Described(
             project=main,
-            settings={"path": str(path), "module": module, **found.settings(), **_reading(sources)},
+            settings={
+                "path": str(path),
+                "module": module,
+                "arguments": options.get(harness_arguments.OPTION, []),
+                **found.settings(),
+                **_reading(sources),
+            },
             limits=found.limits() | injection.limits_of(options),
             folders=folders,
             files=tuple(map(str, files)),

@@ -16,11 +16,11 @@ from fuzzfarm.targets.toolkit import large_growth
 _kept: list[object] = []
 
 
-def load_harness(name: str, test_file: str) -> Callable[[bytes], object]:
+def load_harness(name: str, test_file: str, *arguments: str) -> Callable[[bytes], object]:
     """Run a harness up to `atheris.Fuzz()`, and return its callback. Nothing is instrumented.
 
     `name` is relative to the project, which is searched for above the test and the working
-    directory.
+    directory. `arguments` are the command line of the harness.
     """
     import atheris
 
@@ -50,7 +50,7 @@ def load_harness(name: str, test_file: str) -> Callable[[bytes], object]:
     module = types.ModuleType("__main__")
     module.__file__ = str(path)
     _kept.append(sys.modules["__main__"])
-    sys.modules["__main__"], sys.argv = module, [str(path)]
+    sys.modules["__main__"], sys.argv = module, [str(path), *arguments]
     sys.path[:] = [str(path.parent), *sys.path, str(root), str(root / "src")]
     try:
         execute(ast.parse(path.read_bytes(), str(path)), str(path), vars(module))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import pathlib
+import shlex
 
 import click
 
@@ -11,8 +12,11 @@ from fuzzfarm.harness.crashes import regressions
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.home import default_root, find_home
 from fuzzfarm.harness.jobs.replay_cases import target_of
+from fuzzfarm.targets.discovery import harness_arguments
+from fuzzfarm.targets.discovery.own_code import named_in
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.user_code import located
 from fuzzfarm.triage.text import safe
 
 
@@ -46,3 +50,11 @@ def command(crash_ids: tuple[str, ...], home: pathlib.Path | None) -> None:
             found, regressions.folder_for(crash, registry), crash.id, crash.data
         )
         click.echo(f"{crash.id}  {len(crash.data)} bytes written to {safe(str(path))}")
+        name, options = named_in(crash.example.selection)
+        needed = options.get(harness_arguments.OPTION)
+        if needed and needed != harness_arguments.in_settings(located(name)):
+            click.echo(
+                f"{crash.id} was found with the arguments {safe(shlex.join(needed))}, which are "
+                f"not kept with the input: put them into [{harness_arguments.TABLE}] for the gate",
+                err=True,
+            )

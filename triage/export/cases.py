@@ -9,7 +9,7 @@ from typing import cast
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.engines.registry import engine_of
 from fuzzfarm.harness.home import Home, default_root, open_home
-from fuzzfarm.targets.discovery import server_subjects
+from fuzzfarm.targets.discovery import harness_arguments, server_subjects
 from fuzzfarm.targets.discovery.own_code import named_in
 from fuzzfarm.targets.discovery.patterns import Pattern, parse
 from fuzzfarm.targets.discovery.registry import Found, Registry
@@ -46,6 +46,11 @@ class Case:
     def starts_server(self) -> bool:
         """Whether the test starts a server. It then imports the launcher from fuzzfarm."""
         return self.server is not None and bool(self.server.command)
+
+    @property
+    def arguments(self) -> list[str]:
+        """The command-line arguments of the harness."""
+        return named_in(self.crash.example.selection)[1].get(harness_arguments.OPTION, [])
 
     @property
     def is_isolated(self) -> bool:

@@ -175,7 +175,8 @@ def _calls(case: Case, *, flat: bool, metered: bool) -> isolated.Calls:
     if case.server:
         made = f"{adapter}(SERVER)"
     if case.harness:
-        made = f"{adapter}({case.harness!r}, __file__)"
+        arguments = "".join(f", {word!r}" for word in case.arguments)
+        made = f"{adapter}({case.harness!r}, __file__{arguments})"
     calls = isolated.Calls((), made, check, behind=case.is_row)
     if case.starts_server:  # the subject has to outlive the check, for a delayed failure
         run = calls.run("subject")

@@ -8,7 +8,7 @@ import os
 import pathlib
 import stat
 
-from fuzzfarm.harness.jobs.replay_cases import LARGEST_BYTES
+from fuzzfarm.harness.jobs.input_files import LARGEST_BYTES
 
 FILE_BYTES = LARGEST_BYTES
 """The size limit of one file; a larger file is rejected."""

@@ -183,7 +183,7 @@ def _portable(request: RunRequest, plan: Plan) -> RunRequest:
         selections=[job.selected.name for job in plan.jobs],
         minutes=request.minutes,
         seconds=request.seconds,
-        executions=request.executions,
+        executions=plan.options.executions,
         scale=request.scale,
         jobs=request.jobs,
         engine=request.engine,

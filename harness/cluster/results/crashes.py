@@ -22,8 +22,8 @@ from fuzzfarm.harness.crashes.crash import Crash, Seen, Sighting, Trial, merge, 
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.masking_note import Masking
 from fuzzfarm.harness.home import write_atomic
+from fuzzfarm.harness.jobs.input_files import LARGEST_BYTES
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.jobs.replay_cases import LARGEST_BYTES
 from fuzzfarm.harness.runs import rechecks
 from fuzzfarm.harness.runs.planning import Plan
 from fuzzfarm.targets.support.errors import FarmError

@@ -10,7 +10,7 @@ from typing import Any, Final
 from fuzzfarm.harness.archive.pack import MOST_BYTES
 from fuzzfarm.harness.cluster.messages import NodeError, decode, encode
 from fuzzfarm.harness.crashes.crash import Crash, Trial, to_json
-from fuzzfarm.harness.jobs.replay_cases import LARGEST_BYTES
+from fuzzfarm.harness.jobs.input_files import LARGEST_BYTES
 
 MAX_BYTES: Final = MOST_BYTES + 2 * LARGEST_BYTES
 """The size limit of a parcel, which has room for the largest pack and the largest crash."""

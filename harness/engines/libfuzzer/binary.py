@@ -6,6 +6,7 @@ import os
 from collections.abc import Mapping
 from typing import Any, Final
 
+from fuzzfarm.targets.discovery.harness_arguments import END_OF_FLAGS
 from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.toolkit.binaries import elf
 from fuzzfarm.targets.toolkit.kinds import Check
@@ -63,12 +64,14 @@ class Binary:
 
     def command(self, folder: str, *arguments: str) -> list[str]:
         """Return the command line with the memory limits. libFuzzer saves failures in `folder`."""
+        own = self.settings.get("arguments", ())
         return [
             self.path,
             f"-rss_limit_mb={self.check.memory_mib}",
             f"-malloc_limit_mb={self.malloc_limit_mib}",
             f"-artifact_prefix={folder}/",
             *arguments,
+            *((END_OF_FLAGS, *own) if own else ()),
         ]
 
     def environment(self, *, leaks: bool, asan: str = "") -> dict[str, str]:

@@ -16,6 +16,7 @@ from fuzzfarm.harness.engines.libfuzzer.process import Process, Stopwatch
 from fuzzfarm.harness.engines.libfuzzer.reports import Reports, last_words
 from fuzzfarm.harness.failures.exit_cause import cause_of
 from fuzzfarm.harness.failures.failure import Failure
+from fuzzfarm.targets.discovery.harness_arguments import HOW_TO_PASS
 from fuzzfarm.targets.support.errors import FarmError
 
 START_LIMIT_S: Final = 60.0
@@ -35,7 +36,7 @@ class DoesNotStart(FarmError):
     def __init__(self, binary: Binary, code: int, output: str) -> None:
         super().__init__(
             f"{binary.path} ends before it runs an input ({cause_of(code)}: {last_words(output)}); "
-            "run it by itself to see why"
+            f"run it by itself to see why; if it needs arguments, {HOW_TO_PASS}"
         )
 
 

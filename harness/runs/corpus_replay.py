@@ -1,0 +1,153 @@
+"""A run that executes existing inputs once and mutates nothing, like libFuzzer with `-runs=0`.
+
+It has no workers. Each input is replayed in a clean process, so a failure is already confirmed.
+"""
+
+from __future__ import annotations
+
+import os
+import pathlib
+import time
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from fuzzfarm.harness.exit_status import BROKEN, INTERRUPTED
+from fuzzfarm.harness.home import Home, home_option
+from fuzzfarm.harness.jobs import input_files, replay_cases
+from fuzzfarm.harness.jobs.input_files import Input
+from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.jobs.replay import Outcome
+from fuzzfarm.harness.runs import existing_inputs
+from fuzzfarm.harness.runs.events import (
+    Event,
+    JobFinished,
+    JobNotTested,
+    JobRefused,
+    JobStarted,
+    Noticed,
+    Progress,
+    Said,
+)
+from fuzzfarm.harness.runs.findings import Findings
+from fuzzfarm.harness.runs.options import Options, Stop
+from fuzzfarm.harness.runs.reproduction import Suspect, Trials, Verdict
+from fuzzfarm.harness.runs.results import run_started
+from fuzzfarm.harness.runs.run_status import cause_of, sorted_crashes
+from fuzzfarm.harness.runs.summary import counted
+from fuzzfarm.targets.support.errors import FarmError, MissingError
+
+REPORT_S: Final = 5.0
+"""The interval between two progress events."""
+
+
+class CorpusReplay:
+    """The replay of the jobs' inputs, one job after another. `files` replace all other inputs."""
+
+    def __init__(
+        self, home: Home, jobs: Sequence[Job], options: Options, files: Sequence[pathlib.Path]
+    ) -> None:
+        self._home, self._jobs, self._options, self._files = home, jobs, options, files
+        self._folder = home.run(options.run)
+        suffix = home_option(home.root) if options.elsewhere else ""
+        self._findings = Findings(home, options.run, Trials(self._folder / "trials", 1), suffix)
+        self._began_s = time.monotonic()
+        self._code = 0
+        """The exit code for the jobs and inputs that could not be run."""
+
+    def events(self, stop: Stop) -> Iterator[Said]:
+        """Replay the inputs and yield all events, from `RunStarted` to `RunFinished`."""
+        yield self._envelope(run_started(self._options, self._jobs))
+        error: Exception | None = None
+        try:
+            for job in self._jobs:
+                if not stop.requested:
+                    yield from (self._envelope(event, job) for event in self._replay(job, stop))
+        except Exception as raised:  # any error must leave a summary; it is raised below
+            error = raised
+        self._findings.flush()
+        yield from (self._envelope(told, job) for job, told in self._findings.told())
+        crashes = sorted_crashes(self._findings.found, self._options)
+        reason, code = ("interrupted", INTERRUPTED) if stop.requested else ("replayed", self._code)
+        if crashes.failing(self._options, ()):
+            code = 1
+        if error := error or stop.error or self._findings.error:
+            reason, error = cause_of(error, self._folder)
+            code = BROKEN if reason.startswith("broke") else FarmError.exit_code
+        yield self._envelope(crashes.finished(reason, code, time.monotonic() - self._began_s, ()))
+        if error is not None:
+            raise error
+
+    def _replay(self, job: Job, stop: Stop) -> Iterator[Event]:
+        began_s, executions, failed, left_out = time.monotonic(), 0, 0, 0
+        inputs = existing_inputs.of(self._home, job, self._options.seeds, self._files)
+        reported_s = began_s
+        yield JobStarted(os.getpid(), 0, job.subject_version, job.is_reference)
+        try:
+            with replay_cases.replaying(self._home, job) as replayer:
+                results = input_files.replayed(
+                    job, replayer, inputs, lambda: stop.requested or stop.error is not None
+                )
+                for item, outcome in results:
+                    executions += outcome.refused is None
+                    failed += outcome.failure is not None
+                    left_out += outcome.refused is not None and self._is_named(item)
+                    yield from self._judge(job, item, outcome)
+                    if time.monotonic() - reported_s >= REPORT_S:
+                        reported_s = time.monotonic()
+                        yield self._progress(job, executions, reported_s - began_s)
+        except FarmError as error:
+            if job.name not in self._options.optional or len(self._jobs) == 1:
+                self._code = max(self._code, error.exit_code)
+            yield JobRefused(str(error), error.exit_code)
+            return
+        note = f"{failed:,} of {counted(executions, 'input')} failed; nothing was mutated"
+        yield self._finished(job, executions, time.monotonic() - began_s, note)
+        if left_out or not (executions or stop.requested):
+            self._code = max(self._code, MissingError.exit_code)
+            yield (
+                JobNotTested("undecided", f"{counted(left_out, 'input')} could not be run", "")
+                if left_out
+                else JobNotTested("idle", "it has no input to run", "name a folder of inputs")
+            )
+
+    def _is_named(self, item: Input) -> bool:
+        """Return whether the user named the input or its folder, so that it has to run."""
+        path = pathlib.Path(item.name)
+        return any(map(path.is_relative_to, (*self._files, *self._options.seeds)))
+
+    def _judge(self, job: Job, item: Input, outcome: Outcome) -> Iterator[Event]:
+        if outcome.refused is not None:
+            yield Noticed(f"{item.name} was not run: {outcome.refused}")
+        if outcome.failure is None:
+            return
+        mark = outcome.fingerprint or ""
+        suspect = Suspect(job, mark, outcome.failure, outcome.smaller or item.data)
+        events = [*self._findings.judge([Verdict(suspect, outcome.failure, mark, 1, 1)])]
+        yield Noticed(f"{item.name} fails")
+        yield from (event for _, event in events)
+
+    def _progress(self, job: Job, executions: int, active_s: float) -> Progress:
+        rate, crashes = round(executions / active_s, 1), self._findings.crashes_of(job)
+        return Progress(executions, rate, 0, 0, executions, crashes, 0.0, round(active_s, 3))
+
+    def _finished(self, job: Job, executions: int, active_s: float, note: str) -> JobFinished:
+        corpus = self._home.corpus(job.selected.found.name, job.corpus)
+        return JobFinished(
+            executions=executions,
+            edges=0,
+            features=0,
+            corpus=sum(1 for _ in corpus.glob("?" * 64)),
+            crashes=self._findings.crashes_of(job),
+            active_s=round(active_s, 3),
+            share=round(1 / len(self._jobs), 4),
+            slowest_s=0.0,
+            chance_next_hour=None,
+            features_seen_once=0,
+            sampled_executions=0,
+            note=note,
+            unit="input",
+            no_estimate="the run only replayed inputs",
+        )
+
+    def _envelope(self, event: Event, job: Job | None = None) -> Said:
+        return Said(self._options.run, time.time(), job.name if job else None, event)
