@@ -48,7 +48,8 @@ def command(
     if as_json:
         click.echo(json.dumps([dataclasses.asdict(item) for item in findings], indent=2))
     else:
-        width = max(len(item.what) for item in findings)
+        # The long name of a broken harness must not push all other lines off the screen.
+        width = max(len(item.what) for item in findings if everything or item.state == "ok")
         for item in findings:
             remedy = f": {item.remedy}" if item.remedy else ""
             line = f"{item.state:7}  {item.what:{width}}  {item.detail}{remedy}"

@@ -6,6 +6,7 @@ import concurrent.futures
 import contextlib
 import os
 import pathlib
+import shlex
 import sys
 from collections.abc import Iterator, Sequence
 from typing import Final
@@ -146,8 +147,11 @@ def _obstacle(job: Job) -> FarmError | None:
             answer = single_task.run(job, ["load_check"], [], scratch, LOAD_LIMIT_S)
     except FarmError as error:
         return error
+    except RuntimeError:  # the code under test can also end its process as a bug of ours would
+        answer = None
     if answer is None:
-        return FarmError(f"its import crashes, or takes more than {LOAD_LIMIT_S:.0f} s: fix that")
+        problem = f"its import crashes, or takes more than {LOAD_LIMIT_S:.0f} s"
+        return FarmError(f"{problem}: `fuzz run {shlex.quote(_name(item))}` shows the details")
     return None
 
 

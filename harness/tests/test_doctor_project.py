@@ -109,6 +109,19 @@ def test_each_kind_of_python_code_reports_its_missing_import(project):
 
 
 @pytest.mark.parametrize(
+    ("statement", "state"),
+    [
+        ("subprocess.Popen(['sleep', '100'])", "ok"),  # it keeps the pipes open until it is ended
+        ("os.abort()", "broken"),
+        ("raise KeyboardInterrupt", "broken"),
+    ],
+)
+def test_an_import_cannot_stall_or_end_the_doctor(project, statement, state):
+    project("", {"fuzz_a.py": HARNESS.format(f"os, subprocess\n{statement}")})
+    assert [line.split()[0] for line in examined()[1]] == [state]
+
+
+@pytest.mark.parametrize(
     ("settings", "files", "expected"),
     [
         ("", {"go.mod": "module a\n", "a_test.go": GO}, {"go"}),

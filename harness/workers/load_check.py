@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import os
 import pathlib
+import signal
 
 from fuzzfarm.harness.protocol import answers
 from fuzzfarm.harness.protocol.spec import read
@@ -28,5 +29,6 @@ def main(arguments: list[str]) -> int:
     except FarmError as error:
         result = error
     answers.write(pathlib.Path(spec.folder), result)
-    # A thread that the import has started must not keep this process alive.
-    os._exit(0)
+    # Threads and processes that the import or the adapter has started must end too.
+    os.killpg(os.getpid(), signal.SIGKILL)
+    return 0
