@@ -51,6 +51,7 @@ class CorpusReplay:
         suffix = home_option(home.root) if options.elsewhere else ""
         self._findings = Findings(home, options.run, Trials(self._folder / "trials", 1), suffix)
         self._began_s = time.monotonic()
+        self._has_run = False
         self._code = 0
         """The exit code for the jobs and inputs that could not be run."""
 
@@ -67,7 +68,9 @@ class CorpusReplay:
         self._findings.flush()
         yield from (self._envelope(told, job) for job, told in self._findings.told())
         crashes = sorted_crashes(self._findings.found, self._options)
-        reason, code = ("interrupted", INTERRUPTED) if stop.requested else ("replayed", self._code)
+        reason, code = "replayed" if self._has_run else "nothing-left", self._code
+        if stop.requested:
+            reason, code = "interrupted", INTERRUPTED
         if crashes.failing(self._options, ()):
             code = 1
         if error := error or stop.error or self._findings.error:
@@ -100,6 +103,7 @@ class CorpusReplay:
                 self._code = max(self._code, error.exit_code)
             yield JobRefused(str(error), error.exit_code)
             return
+        self._has_run = True
         note = f"{failed:,} of {counted(executions, 'input')} failed; nothing was mutated"
         yield self._finished(job, executions, time.monotonic() - began_s, note)
         if left_out or not (executions or stop.requested):

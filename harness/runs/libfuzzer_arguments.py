@@ -26,10 +26,13 @@ class Arguments(NamedTuple):
     """The corpus folders and the input files."""
 
 
-def divided(arguments: Sequence[str]) -> Arguments:
-    """Separate the corpus folders and input files, which follow a fuzz target and are no code."""
+def divided(arguments: Sequence[str], *, is_replay: bool = False) -> Arguments:
+    """Separate the corpus folders and input files, which follow a fuzz target and are no code.
+
+    With `is_replay`, they may follow any selection, such as a function.
+    """
     first, *rest = arguments or [""]
-    if not any(map(os.path.lexists, rest)) or not _is_one_target(first):
+    if not any(map(os.path.lexists, rest)) or not (is_replay or _is_one_target(first)):
         return Arguments(tuple(arguments), ())
     selections, paths = [first], []
     for text in rest:

@@ -69,11 +69,13 @@ def planned(
 
 def _plan(request: RunRequest, command: str, warn: Callable[[str], None], make: MakeJobs) -> Plan:
     assigned, for_nodes = assignment.current(), make is make_remote_jobs
-    named, paths = libfuzzer_arguments.divided(assigned.runnable(request.selections))
+    runs = libfuzzer_arguments.runs_of(request.libfuzzer)
+    texts = assigned.runnable(request.selections)
+    named, paths = libfuzzer_arguments.divided(texts, is_replay=runs == 0)
     folders = tuple(path for path in paths if path.is_dir())
     files = tuple(path for path in paths if not path.is_dir())
     flags = libfuzzer_arguments.options_of(request.libfuzzer)
-    runs = 0 if files else libfuzzer_arguments.runs_of(request.libfuzzer)
+    runs = 0 if files else runs
     if runs == 0 and for_nodes:
         raise FarmError("-runs=0 and input files are replayed on this machine: remove --cluster")
     given = {**flags, **code_options.options_of(request)}

@@ -137,6 +137,11 @@ def test_zero_runs_store_the_failures_and_fail_until_the_bug_is_fixed(farm):
     assert len(files_in([farm.project / "old"])) == len(INPUTS)
 
 
+def test_zero_runs_take_a_folder_after_a_function(farm):
+    assert farm.fuzz("run", "scale:weigh", "old/deep", "-runs=0").code == 1
+    assert len(farm.said("RunStarted")[0]["jobs"]) == 1
+
+
 def test_few_runs_cover_the_whole_corpus_and_files_run_alone(farm):
     assert farm.fuzz("run", "fuzz_scale.py", "old/a", "old/e").code == 0
     assert farm.said("JobFinished")[0]["executions"] == 2
