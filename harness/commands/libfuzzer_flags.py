@@ -73,7 +73,7 @@ class WithoutFlags(Command):
     def translated(self, arguments: Sequence[str], with_value: Collection[str]) -> list[str]:
         """Return the arguments as click has to see them."""
         before, after = _split(arguments, with_value)
-        return [*before, *_after_dashes(after, _has_positional(before, with_value), None)]
+        return [*before, *_after_dashes(after, _positional(before, with_value), None)]
 
 
 arguments_option = click.option(
@@ -101,7 +101,7 @@ def translated(
     for previous, argument in zip(("", *before), before, strict=False):
         flag = None if previous in with_value else _FLAG.fullmatch(argument)
         result += _options_for(flag[1], flag[2], warn) if flag else [argument]
-    return [*result, *_after_dashes(after, _has_positional(before, with_value), warn)]
+    return [*result, *_after_dashes(after, _positional(before, with_value), warn)]
 
 
 def _split(
@@ -114,18 +114,35 @@ def _split(
     return arguments, ()
 
 
-def _has_positional(words: Sequence[str], with_value: Collection[str]) -> bool:
+def _positional(words: Sequence[str], with_value: Collection[str]) -> list[str]:
     pairs = zip(("", *words), words, strict=False)
-    return any(previous not in with_value and word[:1] != "-" for previous, word in pairs)
+    return [word for previous, word in pairs if previous not in with_value and word[:1] != "-"]
+
+
+def _is_positional(word: str, earlier: Sequence[str]) -> bool:
+    """Return whether a word after `--` is a selection or a corpus folder."""
+    if word[:1] == "-":
+        return os.path.lexists(word)
+    is_folder = os.path.isdir(word)  # noqa: PTH112 - pathlib raises an error for a very long text
+    return is_folder or not any(map(_takes_arguments, earlier)) or _takes_arguments(word)
+
+
+def _takes_arguments(word: str) -> bool:
+    from fuzzfarm.targets.discovery.own_code import selections_of
+
+    try:
+        return selections_of(word)[0].startswith(("pyharness:", "libfuzzer:"))
+    except FarmError:  # the command reports this if the word is used as a selection
+        return False
 
 
 def _after_dashes(
-    words: Sequence[str], has_selection: bool, warn: Callable[[str], None] | None
+    words: Sequence[str], earlier: Sequence[str], warn: Callable[[str], None] | None
 ) -> list[str]:
     """Return the options and positional arguments for the words after `--`.
 
-    libFuzzer's flags keep their meaning unless `warn` is None. So do folders that precede the
-    harness's first argument. All words after a second `--` belong to the harness.
+    libFuzzer's flags keep their meaning unless `warn` is None. So do the selections and folders
+    that precede the harness's first argument. All words after a second `--` belong to the harness.
     """
     options: list[str] = []
     positional: list[str] = []
@@ -135,10 +152,9 @@ def _after_dashes(
         if word in ("--", END_OF_FLAGS):
             own += words[at + 1 :]
             break
-        is_selection = not has_selection and (word[:1] != "-" or os.path.lexists(word))
         if flag and warn and _is_of_libfuzzer(flag[1]):
             options += _options_for(flag[1], flag[2], warn)
-        elif not own and (is_selection or os.path.isdir(word)):  # noqa: PTH112 - never raises
+        elif not own and _is_positional(word, earlier):
             positional.append(word)
         else:
             own.append(word)

@@ -169,10 +169,13 @@ def test_zero_runs_include_the_seeds_and_the_stored_corpus(farm):
         ("x -- -seed=1 . -unit=g .", "x --seed 1 +-unit=g +. -- ."),
         ("x -- -- -runs=0 .", "x +-runs=0 +."),
         ("x -- -ignore_remaining_args=1 -jobs=2", "x +-jobs=2"),
+        ("resp -- sql", "resp -- sql"),
+        ("fuzz_unit.py -- fuzz_scale.py sql", "fuzz_unit.py +sql -- fuzz_scale.py"),
         ("--jobs 1 -- x y", "--jobs 1 -- x y"),
     ],
 )
-def test_words_after_dashes_go_to_libfuzzer_or_to_the_harness(line, expected):
+def test_words_after_dashes_go_to_libfuzzer_or_to_the_harness(farm, monkeypatch, line, expected):
+    monkeypatch.chdir(farm.project)
     assert translated(line.split(), ["--jobs"], print) == expected.replace("+", "--arg=").split()
 
 
