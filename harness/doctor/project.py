@@ -6,7 +6,6 @@ import concurrent.futures
 import contextlib
 import os
 import pathlib
-import shlex
 import sys
 from collections.abc import Iterator, Sequence
 from typing import Final
@@ -32,6 +31,8 @@ from fuzzfarm.targets.toolkit.references import load
 LOAD_LIMIT_S: Final = 60.0
 LISTED_CHARACTERS: Final = 36
 """The room for names in a line that sums up several targets."""
+SEPARATE_TESTS: Final = 8
+"""The most test files that get a process each. More are collected together, to save minutes."""
 _OTHER_TABLES: Final = {
     "nightly": "fuzzfarm.reports.nightly.jobs:settings",
     "distributed": "fuzzfarm.harness.cluster.settings:settings",
@@ -105,7 +106,9 @@ def _own_selections(registry: Registry, found: list[Finding]) -> dict[str, list[
             text for it in project_code.own_functions() for text in it.selections
         ]
     with _reporting("tests", found):
-        groups["tests"] = [*map(suite_of, own_tests())]
+        tests = own_tests()
+        is_large = len(tests) > SEPARATE_TESTS and not any(" " in text for text in tests)
+        groups["tests"] = [*map(suite_of, [" ".join(tests)] if is_large else tests)]
     return groups
 
 
@@ -146,19 +149,22 @@ def _obstacle(job: Job) -> FarmError | None:
         with temporary_folder("fuzzfarm-doctor-") as scratch:
             answer = single_task.run(job, ["load_check"], [], scratch, LOAD_LIMIT_S)
     except FarmError as error:
-        return error
+        arguments = item.subject_name.partition("://")[2]
+        is_long = len(arguments.split()) > SEPARATE_TESTS
+        return type(error)(str(error).replace(f" {arguments}:", ":")) if is_long else error
     except RuntimeError:  # the code under test can also end its process as a bug of ours would
         answer = None
     if answer is None:
         problem = f"its import crashes, or takes more than {LOAD_LIMIT_S:.0f} s"
-        return FarmError(f"{problem}: `fuzz run {shlex.quote(_name(item))}` shows the details")
+        return FarmError(f"{problem}: a run of it shows the details")
     return None
 
 
 def _name(item: Selected) -> str:
     if not item.found.built_in:
         return item.found.name
-    return short_form(item.name).removeprefix(suite_of("")).partition(" -")[0]
+    name = short_form(item.name).removeprefix(suite_of("")).partition(" -")[0]
+    return f"{len(name.split())} test files" if len(name.split()) > SEPARATE_TESTS else name
 
 
 def _listed(names: Sequence[str]) -> str:

@@ -108,6 +108,15 @@ def test_each_kind_of_python_code_reports_its_missing_import(project):
     assert all("absent_q" in line and not line.startswith("ok") for line in lines)
 
 
+def test_many_test_files_are_collected_together(project):
+    project("", {f"test_{number}.py": TEST.format("json") for number in range(9)})
+    assert examined() == (0, ["ok tests 9 test files"])
+    project("", {"test_5.py": TEST.format("absent_q")})
+    code, (line,) = examined()
+    assert code == 3
+    assert line.startswith("broken 9 test files pytest: test_5.py: ModuleNotFoundError")
+
+
 @pytest.mark.parametrize(
     ("statement", "state"),
     [
