@@ -23,7 +23,6 @@ from fuzzfarm.harness.jobs import single_task
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.runs.rechecks import names_of
 from fuzzfarm.harness.workers import arc_log, failing_inputs, line_tracer
-from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 
 if TYPE_CHECKING:
@@ -136,19 +135,18 @@ def trace_crashes(
     return sum(done for done, _ in results), sum(lost for _, lost in results)
 
 
-def trace(job: Job, inputs: Sequence[pathlib.Path], folder: pathlib.Path) -> tuple[int, int]:
+def trace(
+    job: Job, inputs: Sequence[pathlib.Path], folder: pathlib.Path, *, always_loads: bool = False
+) -> tuple[int, int]:
     """Run `inputs` under coverage.py, and write its data files to `folder`.
 
     Return the number of inputs that ran and the number of batches that were lost. Raise FarmError
-    or MissingError if the job cannot run at all.
+    or MissingError if the job cannot run at all. With `always_loads`, the subject's files are
+    recorded even if there is no input.
     """
-    if job.engine.forking is None:
-        raise FarmError(
-            f"{job.name}: coverage can only be measured for Python code; select another check"
-        )
     folder.mkdir(parents=True, exist_ok=True)
     batches = _batches(inputs)
-    if job.engine.capabilities.tests_project:
+    if job.engine.capabilities.tests_project or (always_loads and not inputs):
         batches.insert(0, ())  # an empty batch runs the test's explicit examples
     return _trace_batches(job, batches, folder, 0.0)
 

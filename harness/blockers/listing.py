@@ -12,7 +12,13 @@ _INDENT: Final = " " * 9
 
 
 def lines(result: Measurement, most: int | None) -> Iterator[str]:
-    """Yield both lists, with at most `most` entries in each."""
+    """Yield both lists, with at most `most` entries in each. Native code has no blockers."""
+    if result.has_python:
+        yield from _blockers(result, most)
+    yield from _uncalled(result, most)
+
+
+def _blockers(result: Measurement, most: int | None) -> Iterator[str]:
     yield ""
     if result.blockers:
         yield "Conditions that were reached but never passed, by the statements that they guard:"
@@ -26,8 +32,14 @@ def lines(result: Measurement, most: int | None) -> Iterator[str]:
         if blocker.calls:
             yield f"{_INDENT}leads to {', '.join(blocker.calls)}"
     yield from _rest(len(result.blockers), most)
+
+
+def _uncalled(result: Measurement, most: int | None) -> Iterator[str]:
     yield ""
-    if result.uncalled:
+    if not result.has_python:
+        heading = "Functions that were never called, by their lines:"
+        yield heading if result.uncalled else "No function was left uncalled."
+    elif result.uncalled:
         yield "Public functions that were never called, by the statements that they reach:"
     else:
         yield "No public function was left uncalled."

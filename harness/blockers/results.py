@@ -6,6 +6,7 @@ import dataclasses
 import hashlib
 import json
 import pathlib
+from dataclasses import MISSING
 from typing import Any, Final, TypeVar
 
 from fuzzfarm.harness.home import Home, write_atomic
@@ -14,7 +15,7 @@ FORMAT: Final = 1
 """The version of the stored format. Fields may be added without changing it."""
 STORED: Final = 32
 """The number of entries of each list that are stored."""
-_TYPES: Final = {"str": str, "int": int}
+_TYPES: Final = {"str": str, "int": int, "bool": bool}
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -64,6 +65,10 @@ class Measurement:
     all_blockers: int
     uncalled: tuple[Uncalled, ...]
     all_uncalled: int
+    has_python: bool = True
+    """Whether Python code was measured. Only that is searched for blockers."""
+    notes: tuple[str, ...] = ()
+    """The limits of the measurement, such as lines that were derived from basic blocks."""
 
 
 _Record = TypeVar("_Record", Blocker, Uncalled, Measurement)
@@ -101,7 +106,8 @@ def read(path: pathlib.Path) -> Measurement | str:
 
 
 def _decoded(kind: type[_Record], record: Any) -> _Record:
-    fields = dataclasses.fields(kind)
+    # An older file lacks the fields that have a default.
+    fields = [it for it in dataclasses.fields(kind) if it.default is MISSING or it.name in record]
     return kind(**{it.name: _checked(str(it.type), record[it.name]) for it in fields})
 
 

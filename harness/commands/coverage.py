@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import dataclasses
 import json
+import os
 import pathlib
 import re
 import shlex
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Any
 
 import click
@@ -20,11 +21,16 @@ from fuzzfarm.harness.blockers.results import Measurement
 from fuzzfarm.harness.blockers.source import short_path
 from fuzzfarm.harness.commands import help_texts
 from fuzzfarm.harness.commands.sandbox_option import no_sandbox
+from fuzzfarm.harness.crashes import regressions
 from fuzzfarm.harness.crashes import store as crash_store
+from fuzzfarm.harness.engines import hit_counts
+from fuzzfarm.harness.engines.hit_counts import FileHits
 from fuzzfarm.harness.engines.registry import engine_of
 from fuzzfarm.harness.home import Home, default_root, open_home
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
 from fuzzfarm.harness.line_coverage import Part, Report
+from fuzzfarm.harness.native_coverage import measuring
+from fuzzfarm.harness.native_coverage import pages as native_pages
 from fuzzfarm.harness.runs.planning import selected
 from fuzzfarm.harness.subcommands import python_option
 from fuzzfarm.targets.discovery.own_code import short_form
@@ -42,8 +48,6 @@ TRACER = "coverage>=7.4"
 _WORKER = re.compile(r"#\d+$")
 """The suffix of a job's name that numbers its worker."""
 _PARAMETRIZED = re.compile(r"[^\s@']+\.py::[\w:]+\[.*\]")
-_NATIVE_TOOLS = {"cargo": "`cargo fuzz coverage`", "package": "`go test -cover`"}
-"""The coverage tools for the subjects of native targets."""
 MAX_FOLDER_NAME = 120
 """The maximum length of the name of an HTML report's folder."""
 
@@ -66,17 +70,19 @@ def command(
     """Report the coverage of the corpus, and where the search is stuck.
 
     Each SELECTION is TARGET[:CHECK][@SUBJECT[==VERSION]], a path or a function, as for `fuzz run`.
-    The seeds, stored inputs and crashes of the selected checks run once under coverage.py. Use
-    `fuzz run` first, or only the seeds are measured.
+    The seeds, stored inputs and crashes of the selected checks run once under coverage.py, or
+    under the coverage tools of C, C++, Rust or Go. Use `fuzz run` first, or only the seeds are
+    measured.
 
-    The report lists the coverage of each file, the conditions that were reached but never passed,
-    and the public functions that were never called. The page of `reports build` shows both lists.
+    The report lists the coverage of each file, the functions that were never called, and for
+    Python the conditions that were reached but never passed. The page of `reports build` shows
+    both lists.
 
     Hypothesis tests also run their explicit examples. The test code itself is not measured.
     """
     selections = tuple(dict.fromkeys(selected(tuple(map(_as_selection, selections)), suites)))
     store = open_home(home or default_root())
-    selections = _without_native(selections, store)
+    selections = _coverable(selections)
     jobs = _jobs(selections, store)
     name = short_form(selections[0]) if len(selections) == 1 else "selections"
     pages = (output["html"] or store.coverage / _folder(name)).absolute()
@@ -115,6 +121,73 @@ def _require_writable(pages: pathlib.Path, lcov: pathlib.Path | None) -> None:
             ) from error
 
 
+@dataclasses.dataclass(slots=True)
+class _Collected:
+    """The results of the jobs that have been measured so far."""
+
+    traces: list[pathlib.Path] = dataclasses.field(default_factory=list)
+    """The folders with the data of coverage.py."""
+    native: list[FileHits] = dataclasses.field(default_factory=list)
+    notes: list[str] = dataclasses.field(default_factory=list)
+    crash_ids: set[str] = dataclasses.field(default_factory=set)
+    inputs: int = 0
+    lost: int = 0
+
+
+def _collect(jobs: list[Job], store: Home, scratch: pathlib.Path) -> _Collected:
+    """Run the inputs of all jobs, each with its engine's tool or else with coverage.py."""
+    stored = [it for it in crash_store.crashes(store) if isinstance(it, crash_store.Crash)]
+    found = _Collected()
+    for number, job in enumerate(jobs):
+        paths, crashes = line_coverage.inputs_of(job, store), line_coverage.crashes_of(job, stored)
+        if job.usual_engine.cover is None:
+            found.traces.append(folder := scratch / str(number))
+            done, died = line_coverage.trace(job, paths, folder, always_loads=True)
+            failing, more_died = line_coverage.trace_crashes(job, store, crashes, folder)
+            inputs, notes = done + failing, tuple[str, ...]()
+            found.lost += died + more_died
+        else:
+            kept = (data for _, data in regressions.of(job.selected))
+            data = (*measuring.contents(paths), *kept, *(it.data for it in crashes))
+            hits = measuring.measure(job, data, store.root, scratch)
+            inputs, failing, notes = hits.inputs, hits.failing, hits.notes
+            found.native += hits.files
+        # A failing input of this job may belong to a crash whose example another job found.
+        subject = job.selected.found.name, job.package
+        related = (it for it in stored if (it.target, it.package) == subject)
+        found.crash_ids.update(crash.id for crash in (*crashes, *related))
+        found.inputs += inputs
+        name, of_crashes = short_form(job.name), f", {failing:,} of them failing" if failing else ""
+        click.echo(f"{name}: {inputs:,} input{'s' * (inputs != 1)}{of_crashes}", err=True)
+        for note in notes:
+            found.notes.append(f"{name}: {note}")
+            click.echo(found.notes[-1], err=True)
+    return found
+
+
+def _report(
+    found: _Collected, scratch: pathlib.Path, pages: pathlib.Path, lcov: pathlib.Path | None
+) -> Report:
+    """Write the HTML view and the LCOV file. Python code alone gets the pages of coverage.py."""
+    if not found.native:
+        return line_coverage.report(found.traces, pages, lcov)
+    traced = scratch / "python.lcov"
+    python = line_coverage.report(found.traces, None, traced)
+    text = traced.read_text(encoding="utf-8") if python.files else ""
+    files = hit_counts.merged([*hit_counts.from_lcov(text), *found.native])
+    native_pages.write(files, found.notes, pages)
+    if lcov is not None:
+        lcov.write_bytes(os.fsencode(hit_counts.to_lcov(files)))
+    parts = tuple(_part(it.path, [it]) for it in files)
+    return Report(parts, _part("total", files), python.details)
+
+
+def _part(name: str, files: Sequence[FileHits]) -> Part:
+    lines = [count > 0 for it in files for count in it.lines.values()]
+    branches = [count > 0 for it in files for count in it.branches.values()]
+    return Part(name, sum(lines), len(lines), sum(branches), len(branches))
+
+
 def _measure(
     selections: tuple[str, ...],
     jobs: list[Job],
@@ -122,50 +195,41 @@ def _measure(
     pages: pathlib.Path,
     lcov: pathlib.Path | None,
 ) -> tuple[Report, Measurement]:
-    """Run the inputs of all jobs, write the reports of coverage.py, and find the blockers."""
-    stored = [it for it in crash_store.crashes(store) if isinstance(it, crash_store.Crash)]
-    crash_ids: set[str] = set()
-    inputs = lost = 0
+    """Run the inputs of all jobs, write the reports, and find the blockers."""
     with temporary_folder("fuzzfarm-coverage-") as scratch:
-        folders = [scratch / str(number) for number in range(len(jobs))]
-        for job, folder in zip(jobs, folders, strict=True):
-            done, died = line_coverage.trace(job, line_coverage.inputs_of(job, store), folder)
-            crashes = line_coverage.crashes_of(job, stored)
-            failing, more_died = line_coverage.trace_crashes(job, store, crashes, folder)
-            # A failing input of this job may belong to a crash whose example another job found.
-            subject = job.selected.found.name, job.package
-            related = (it for it in stored if (it.target, it.package) == subject)
-            crash_ids.update(crash.id for crash in (*crashes, *related))
-            inputs, lost = inputs + done + failing, lost + died + more_died
-            of_crashes = f", {failing:,} of them failing" if failing else ""
-            click.echo(f"{short_form(job.name)}: {done + failing:,} inputs{of_crashes}", err=True)
-        report = line_coverage.report(folders, pages, lcov)
-    if not inputs:
+        found = _collect(jobs, store, scratch)
+        report = _report(found, scratch, pages, lcov)
+    if not found.inputs:
         click.echo("no stored inputs were run: `fuzz run` collects them", err=True)
-    if lost:
+    if found.lost:
         click.echo(
-            f"{lost} batches of inputs crashed or timed out, so their coverage is missing and "
-            "their paths may be listed as blocked",
+            f"{found.lost} batches of inputs crashed or timed out, so their coverage is missing "
+            "and their paths may be listed as blocked",
             err=True,
         )
     if not report.files:
         raise FarmError(
-            f"{inputs} inputs covered no line of {', '.join(selections)}: only Python code can be "
-            "measured"
+            f"{found.inputs} inputs covered no line of {', '.join(selections)}: the code under "
+            "test must run in the process of the check"
         )
     packages = [name for job in jobs for name in job.selected.subject.instrument]
     blockers, uncalled = analyze(report.details, packages, set(_harnesses(jobs)))
+    if found.native:
+        uncalled += measuring.uncalled(hit_counts.merged(found.native))
+        uncalled.sort(key=lambda it: -it.reachable)
     return report, Measurement(
         selections=tuple(mask(short_form(text)) for text in selections),
         time_s=int(time.time()),
-        inputs=inputs,
+        inputs=found.inputs,
         lines=report.total.lines,
         all_lines=report.total.all_lines,
-        crashes=tuple(sorted(crash_ids)),
+        crashes=tuple(sorted(found.crash_ids)),
         blockers=tuple(blockers),
         all_blockers=len(blockers),
         uncalled=tuple(uncalled),
         all_uncalled=len(uncalled),
+        has_python=bool(report.details),
+        notes=tuple(map(mask, found.notes)),
     )
 
 
@@ -184,22 +248,24 @@ def _as_selection(text: str) -> str:
     return _WORKER.sub("", text)
 
 
-def _without_native(selections: tuple[str, ...], store: Home) -> tuple[str, ...]:
-    """Return the selections of Python code. Raise FarmError if there are only native targets."""
+def _coverable(selections: tuple[str, ...]) -> tuple[str, ...]:
+    """Return the selections that can be measured. Raise FarmError if there are none."""
     registry = discover()
-    reasons = {
-        text: f"{short_form(text)} is native code, and only Python code can be measured: run "
-        f"{_NATIVE_TOOLS.get(parse(text).subject or '', 'a build for llvm-cov')} on the inputs in "
-        f"{store.corpus(item.found.name, item.corpus)}"
-        for text in selections
-        for item in select([text], registry)
-        if engine_of(item.check).prepare is not None
-    }
-    if len(reasons) == len(selections):
-        raise FarmError(reasons[selections[0]])
-    for reason in reasons.values():
+    kept, reasons = list[str](), list[str]()
+    for text in selections:
+        why = {it.name: engine_of(it.check).not_coverable(it) for it in select([text], registry)}
+        if not any(why.values()):
+            kept.append(text)
+        elif all(why.values()):
+            reasons.append(f"{short_form(text)} cannot be measured: {next(iter(why.values()))}")
+        else:
+            kept += (name for name in why if not why[name])
+            reasons += (f"{short_form(it)} cannot be measured: {why[it]}" for it in why if why[it])
+    if reasons and not kept:
+        raise FarmError(reasons[0])
+    for reason in reasons:
         click.echo(f"left out: {reason}", err=True)
-    return tuple(text for text in selections if text not in reasons)
+    return tuple(kept)
 
 
 def _jobs(selections: tuple[str, ...], store: Home) -> list[Job]:
@@ -217,7 +283,7 @@ def _jobs(selections: tuple[str, ...], store: Home) -> list[Job]:
 
 def _folder(selection: str) -> str:
     name = "".join(char if char.isalnum() or char in "-_.=" else "-" for char in selection)
-    return name[-MAX_FOLDER_NAME:]
+    return name[-MAX_FOLDER_NAME:].lstrip(".-") or "selections"
 
 
 def _record(
@@ -231,6 +297,7 @@ def _record(
         "inputs": result.inputs,
         "blockers": [dataclasses.asdict(it) for it in result.blockers],
         "uncalled": [dataclasses.asdict(it) for it in result.uncalled],
+        "notes": list(result.notes),
     }
 
 

@@ -7,13 +7,14 @@ and never test which kind of check they have.
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Callable, Iterable, Mapping
-from typing import TYPE_CHECKING, Final, Literal, NamedTuple, Protocol
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from typing import TYPE_CHECKING, Any, Final, Literal, NamedTuple, Protocol
 
 if TYPE_CHECKING:
     import pathlib
     import signal
 
+    from fuzzfarm.harness.engines.hit_counts import Hits
     from fuzzfarm.harness.failures.failure import Failure
     from fuzzfarm.harness.protocol.messages import Message
     from fuzzfarm.harness.protocol.spec import Spec
@@ -73,6 +74,25 @@ class Setting(NamedTuple):
 
 
 MakeProgram = Callable[[Setting], Program]
+
+
+class CoverageTask(NamedTuple):
+    """The inputs whose coverage an engine measures, and the means for it."""
+
+    selected: Selected
+    """The selection as `Engine.prepare` has returned it."""
+    home: pathlib.Path
+    inputs: Sequence[pathlib.Path]
+    scratch: pathlib.Path
+    """An empty folder, and the only one outside the sandbox's own that `run` can write to."""
+    shared: pathlib.Path
+    """A temporary folder for the builds that all tasks of a command share."""
+    run: Callable[[Selected, Sequence[str]], Mapping[str, Any]]
+    """A function that runs a module's `main` in the sandbox, and returns its answer.
+
+    It takes the module's name and further arguments. `main` receives a specification file with the
+    selection and the inputs before those, and answers with `protocol.answers.write`.
+    """
 
 
 class InputFormat(NamedTuple):
@@ -176,6 +196,16 @@ class Engine:
 
     It returns the selection with the results, such as a binary's path, in the subject's settings.
     It raises FarmError or MissingError if the build fails.
+    """
+    cover: Callable[[CoverageTask], Hits] | None = None
+    """A function that measures which source lines some inputs reach, for `fuzz coverage`.
+
+    If it is None, the check is Python code, which runs under coverage.py.
+    """
+    not_coverable: Callable[[Selected], str] = lambda _: "its engine has no coverage tool"
+    """A function that returns why `fuzz coverage` cannot measure a selection, or "" if it can.
+
+    It builds and starts nothing.
     """
     rejects: Callable[[Selected], str] | None = None
     """A function that returns why this engine cannot fuzz another engine's check, or "" if it can.

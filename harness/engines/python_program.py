@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 from fuzzfarm.harness.early_start import CODE, variables
 from fuzzfarm.harness.engines.interface import Command, MakeProgram
 from fuzzfarm.harness.protocol import last_input
+from fuzzfarm.targets.toolkit.kinds import OBJECT
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.failures.failure import Failure
@@ -84,6 +85,22 @@ def subject_digest(selected: Selected) -> str:
     return (
         code + source_digest.of_files([*map(pathlib.Path, subject.described.files)]) if code else ""
     )
+
+
+def outside_python(selected: Selected) -> str:
+    """Return why coverage.py cannot measure a subject, or "" if its code runs in the worker."""
+    from fuzzfarm.targets.cluster import describing as clusters
+    from fuzzfarm.targets.discovery import server_subjects
+
+    subject = selected.subject
+    if clusters.entry_of(subject):
+        return "the nodes of a cluster are separate programs; use their language's coverage tool"
+    if subject.instrument or subject.measured or subject.argument == OBJECT:
+        return ""
+    is_server = server_subjects.entry_of(subject) or subject.argument == server_subjects.ADDRESS
+    if selected.is_users and not is_server:
+        return ""
+    return "the code under test is a separate program; use its language's coverage tool"
 
 
 def project_digest(_selected: Selected) -> str:

@@ -107,6 +107,7 @@ class Console:
             self._end_s = time.monotonic() + started.budget_s
         self._nodes = NodeCounts() if started.distributed else None
         self._names = shortened(started.jobs)
+        self._heard.full_names = {short: full for full, short in self._names.items()}
         self._jobs = tuple(self._names.values())
         how_long = "until they end" if len(started.jobs) > 1 else "until it ends"
         if started.executions == 0:

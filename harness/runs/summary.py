@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import dataclasses
+import re
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
+from fuzzfarm.harness.engines.registry import engine_of
 from fuzzfarm.harness.runs import blocked, outlook, rejections
 from fuzzfarm.harness.runs.crash_description import lines
 from fuzzfarm.harness.runs.events import (
@@ -25,6 +27,9 @@ from fuzzfarm.harness.runs.events import (
     SuiteTestFinished,
 )
 from fuzzfarm.harness.runs.omissions import Omissions
+from fuzzfarm.targets.discovery.registry import discover
+from fuzzfarm.targets.discovery.selection import select
+from fuzzfarm.targets.support.errors import FarmError
 
 WHOLE: Final = 5
 """The number of groups that are shown with location and input. Further ones get one line each."""
@@ -53,6 +58,8 @@ class Heard:
     omissions: Omissions = dataclasses.field(default_factory=Omissions)
     not_tested: dict[str, JobNotTested] = dataclasses.field(default_factory=dict)
     has_lost_guidance: bool = False
+    full_names: dict[str, str] = dataclasses.field(default_factory=dict)
+    """The full name of each job that is recorded under a shorter one."""
 
     def note(self, job: str, event: Event) -> None:
         """Record an event if the summary needs it."""
@@ -114,7 +121,8 @@ def summary(
             f"implementation, where no bug is expected; `fuzz list {target}` shows the packages "
             "that you can test"
         )
-    if any(end.edges and _is_python(job) for job, end in heard.finished.items()):
+    guided = (heard.full_names.get(job, job) for job, end in heard.finished.items() if end.edges)
+    if any(map(_is_coverable, guided)):
         yield "`fuzz coverage` with the same selection shows where the search is stuck"
     yield _last(run)
 
@@ -145,10 +153,13 @@ def _lane(heard: Heard, job: str, lanes: list[str]) -> Iterator[str]:
         yield from rejections.lines(*_rejections(heard, job))
 
 
-def _is_python(job: str) -> bool:
-    """Return whether a job's coverage comes from Python code in the worker."""
-    is_server = "@server://" in job or "@tcp://" in job
-    return not is_server and not job.startswith(("libfuzzer:", "gofuzz:"))
+def _is_coverable(job: str) -> bool:
+    """Return whether `fuzz coverage` accepts a job."""
+    try:
+        found = select([re.sub(r"#\d+$", "", job)], discover(names=[job.partition(":")[0]]))
+        return not all(engine_of(it.check).not_coverable(it) for it in found)
+    except FarmError:
+        return False
 
 
 def _rejections(heard: Heard, job: str) -> tuple[list[dict[str, Any]], int]:

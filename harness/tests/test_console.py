@@ -34,7 +34,7 @@ from fuzzfarm.harness.runs.events import (
 )
 from fuzzfarm.harness.tests.farm import ROOT
 
-JOB = "kv:key"
+JOB = "resp:parse"
 """Followed by a colon it would be a picture of a key, if the console drew any."""
 STARTED = RunStarted(("kv",), (JOB, "kv:other"), 60.0, 7, 1, "fuzz run kv")
 PROGRESS = Progress(12345, 678.9, 41, 99, 17, 2, 0.06, 3.0)

@@ -64,11 +64,11 @@ def main(arguments: list[str]) -> int:
     spec = read(pathlib.Path(arguments[0]))
     sys.path.extend(path for path in spec.sys_path if path not in sys.path)
     open_target(spec.package)  # it reports a target that cannot be imported
-    is_suite = spec.tests_project
+    is_suite, subject = spec.tests_project, check_and_subject(spec)[1]
     tracer = coverage.Coverage(
         data_file=None if is_suite else arguments[1],
         branch=True,
-        source_pkgs=list(check_and_subject(spec)[1].instrument),
+        source_pkgs=list(subject.instrument or subject.measured),
         config_file=False,
         messages=False,
     )

@@ -9,15 +9,17 @@ import os
 import pathlib
 import re
 import sys
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
-from fuzzfarm.targets.discovery.selection import Selected
 from fuzzfarm.targets.libfuzzer import cargo_folders, cargo_toolchain
 from fuzzfarm.targets.libfuzzer.build_settings import with_settings
 from fuzzfarm.targets.libfuzzer.cargo_folders import MANIFEST, Binary, Folder
 from fuzzfarm.targets.libfuzzer.cargo_toolchain import ENCODED, INSTALL, SEPARATOR, Toolchain
-from fuzzfarm.targets.support.user_code import portable
+from fuzzfarm.targets.support.user_code import corpus_name, portable
 from fuzzfarm.targets.toolkit import builds
+
+if TYPE_CHECKING:
+    from fuzzfarm.targets.discovery.selection import Selected
 
 _COVERAGE: Final = ("level=4", "inline-8bit-counters", "pc-table", "trace-compares", "stack-depth")
 _FLAGS: Final = (
@@ -48,6 +50,8 @@ class _Plan:
     flags: tuple[str, ...]
     """The compiler flags in addition to those of cargo-fuzz."""
     uses_cargo_fuzz: bool
+    target_folder: pathlib.Path | None = None
+    """The folder for cargo's output, if it is not the usual one."""
 
 
 def prepare(selected: Selected, home: pathlib.Path) -> Selected:
@@ -55,14 +59,37 @@ def prepare(selected: Selected, home: pathlib.Path) -> Selected:
 
     Raise MissingError if Rust is not installed, and BuildError if the build fails.
     """
+    folder, binary = _target(selected)
+    path = _executable(_plan(folder, home), binary)
+    return with_settings(selected, binary=str(path), environment=_OPTIONS, compiled=_sources(path))
+
+
+def toolchain_of(selected: Selected, home: pathlib.Path) -> Toolchain:
+    """Return the toolchain that builds a cargo-fuzz target."""
+    return _plan(_target(selected)[0], home).toolchain
+
+
+def for_coverage(selected: Selected, home: pathlib.Path) -> pathlib.Path:
+    """Build a target with source-based coverage in the state directory, and return the binary."""
+    folder, binary = _target(selected)
+    plan, name = _plan(folder, home), corpus_name(folder.package, str(folder.path))
+    plan = dataclasses.replace(
+        plan,
+        flags=(*plan.flags, "-Cinstrument-coverage"),
+        uses_cargo_fuzz=False,
+        target_folder=home.absolute() / builds.FOLDER / "cargo-coverage" / name,
+    )
+    return _build(plan, binary)[binary.name]
+
+
+def _target(selected: Selected) -> tuple[Folder, Binary]:
     assert selected.subject.described is not None, "a cargo-fuzz target is described"
     settings = selected.subject.described.settings
     folder = cargo_folders.read(pathlib.Path(settings["cargo_folder"]))
     binary = folder.binary(settings["bin"]) if folder else None
     if folder is None or binary is None:
         raise builds.BuildError(f"{settings['cargo_folder']} changed meanwhile: try again")
-    path = _executable(_plan(folder, home), binary)
-    return with_settings(selected, binary=str(path), environment=_OPTIONS, compiled=_sources(path))
+    return folder, binary
 
 
 @functools.cache
@@ -175,6 +202,8 @@ def _variables(plan: _Plan) -> dict[str, str]:
     for name in ("CARGO_TARGET_DIR", "CARGO_BUILD_TARGET_DIR"):
         if os.environ.get(name):  # it is relative to the user's working directory
             variables[name] = str(pathlib.Path(os.environ[name]).absolute())
+    if plan.target_folder is not None:
+        variables["CARGO_TARGET_DIR"] = str(plan.target_folder)
     if plan.uses_cargo_fuzz:
         return {**variables, "RUSTFLAGS": " ".join(plan.flags)}
     return {**variables, ENCODED: SEPARATOR.join((*_FLAGS, *sanitizer, *plan.flags))}

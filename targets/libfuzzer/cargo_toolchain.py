@@ -27,6 +27,13 @@ class Toolchain:
     host: str
     """The target triple of this machine."""
     sysroot: pathlib.Path
+    llvm: str = ""
+    """The major version of the compiler's LLVM."""
+
+    @property
+    def tools(self) -> pathlib.Path:
+        """The folder of the rustup component `llvm-tools`."""
+        return self.sysroot / "lib" / "rustlib" / self.host / "bin"
 
     @property
     def version(self) -> tuple[int, ...]:
@@ -57,7 +64,8 @@ def examined(output: Callable[..., str]) -> Toolchain:
     rustc = os.environ.get("RUSTC") or "rustc"
     facts = dict(re.findall(r"^([\w ]+): (.+)$", output(rustc, "-vV"), re.MULTILINE))
     sysroot = pathlib.Path(output(rustc, "--print", "sysroot").strip())
-    return Toolchain(facts.get("release", ""), facts.get("host", ""), sysroot)
+    llvm = facts.get("LLVM version", "").partition(".")[0]
+    return Toolchain(facts.get("release", ""), facts.get("host", ""), sysroot, llvm)
 
 
 def has_cargo_fuzz() -> bool:

@@ -63,6 +63,7 @@ TARGET = Target(
             package="sqlglot",
             # Nothing is instrumented. The grammars guide generation better than coverage does, and
             # dozens of modules are slow to instrument and then slow to run.
+            measured=("sqlglot",),
             requires=("sqlglot>=10",),
             inputs=DIALECTS,
         ),

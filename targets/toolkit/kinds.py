@@ -154,6 +154,8 @@ class Subject:
     """
     described: Described | None = None
     """The facts that `describe` has found about the user's code."""
+    measured: tuple[str, ...] = ()
+    """The modules that `fuzz coverage` measures if `instrument` is empty."""
 
 
 class Running:

@@ -7,6 +7,7 @@ from fuzzfarm.harness.engines.interface import Engine, Forking
 from fuzzfarm.harness.engines.python_program import (
     MINIMIZE,
     REPLAY,
+    outside_python,
     python_program,
     subject_digest,
 )
@@ -20,6 +21,7 @@ ENGINE = Engine(
     minimize=MINIMIZE,
     measure=python_program("fuzzfarm.harness.engines.atheris.measure"),
     digest=subject_digest,
+    not_coverable=outside_python,
     forking=Forking(WORKER),
     not_exportable="",
 )

@@ -8,6 +8,7 @@ from fuzzfarm.harness.engines.interface import Capabilities, Engine, Forking, In
 from fuzzfarm.harness.engines.python_program import (
     MINIMIZE,
     REPLAY,
+    outside_python,
     project_digest,
     python_program,
     subject_digest,
@@ -41,6 +42,7 @@ ENGINE = Engine(
     replay=REPLAY,
     minimize=MINIMIZE,
     digest=subject_digest,
+    not_coverable=outside_python,
     inputs=InputFormat("choices"),
     capabilities=Capabilities(execution_cost=COST, shrinks_failures=True),
     forking=Forking(WORKER, f"{_PACKAGE}.loaders:load_test"),
@@ -54,6 +56,7 @@ STRATEGY = Engine(
     replay=REPLAY,
     minimize=MINIMIZE,
     digest=subject_digest,
+    not_coverable=outside_python,
     capabilities=Capabilities(execution_cost=COST, shrinks_failures=True),
     forking=Forking(WORKER),
     not_exportable="",
@@ -65,6 +68,7 @@ PYTEST = Engine(
     replay=REPLAY,
     minimize=MINIMIZE,
     digest=project_digest,
+    not_coverable=lambda _: "",
     inputs=InputFormat("choices", _test_name),
     capabilities=Capabilities(
         tests_project=True, execution_cost=COST, shrinks_failures=True, stop_s=TEAR_DOWN_S

@@ -47,11 +47,22 @@ def prepare(selected: Selected, home: pathlib.Path) -> Selected:
     return dataclasses.replace(selected, subject=subject)
 
 
-def _build(package: pathlib.Path, home: pathlib.Path) -> dict[str, Any]:
+def for_coverage(package: pathlib.Path, home: pathlib.Path, module: str) -> dict[str, Any]:
+    """Build a test binary that counts the statements of a module, and return its settings."""
+    flags = ("-cover", "-covermode=atomic", f"-coverpkg={module}/...")
+    return _build(package, home.absolute(), flags, "coverage")
+
+
+def _build(
+    package: pathlib.Path,
+    home: pathlib.Path,
+    flags: tuple[str, ...] = ("-fuzz=.",),
+    subfolder: str = "",
+) -> dict[str, Any]:
     name = f"the Go package {portable(package)}"
     folder = home / builds.FOLDER / "go" / corpus_name(package.name, str(package))
-    output = folder / "latest"
-    command = ["go", "test", "-c", "-fuzz=.", "-vet=off", "-o", str(output)]
+    output = folder / subfolder / "latest"
+    command = ["go", "test", "-c", *flags, "-vet=off", "-o", str(output)]
     plain = builds.Build(name, [*command, "."], package, install=_INSTALL)
     hooked = None if os.environ.get(NO_HOOKS) else _with_hooks(plain, home)
     if hooked is not None:
@@ -61,7 +72,7 @@ def _build(package: pathlib.Path, home: pathlib.Path) -> dict[str, Any]:
             hooked = None  # if the user's code is at fault, the plain build reports that
     if hooked is None:
         builds.run(plain, home)
-        if not os.environ.get(NO_HOOKS):
+        if not os.environ.get(NO_HOOKS) and not subfolder:
             print(
                 f"{name}: fuzzfarm's hooks do not fit this version of Go, so the fuzzer is "
                 "restarted after each failure",

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from fuzzfarm.harness.engines.go import building, programs
+from fuzzfarm.harness.engines.go import building, covering, programs
 from fuzzfarm.harness.engines.interface import Capabilities, Engine, InputFormat
 from fuzzfarm.harness.engines.python_program import python_program
 from fuzzfarm.targets.discovery.selection import Selected
@@ -22,6 +22,8 @@ ENGINE = Engine(
     measure=programs.Measure,
     prepare=building.prepare,
     digest=digest,
+    cover=covering.cover,
+    not_coverable=lambda _: "",
     inputs=InputFormat("go"),
     capabilities=Capabilities(rereads_corpus=False, memory_limit="resident"),
     not_exportable="an input for a Go function, which `triage keep` turns into a test",

@@ -20,7 +20,8 @@ from fuzzfarm.targets.toolkit.binaries import elf
 from fuzzfarm.targets.toolkit.references import load
 
 if TYPE_CHECKING:
-    from fuzzfarm.harness.engines.interface import MakeProgram
+    from fuzzfarm.harness.engines.hit_counts import Hits
+    from fuzzfarm.harness.engines.interface import CoverageTask, MakeProgram
     from fuzzfarm.harness.failures.failure import Failure
     from fuzzfarm.harness.protocol.spec import Spec
     from fuzzfarm.targets.discovery.selection import Selected
@@ -108,6 +109,21 @@ def _file_digest(path: pathlib.Path) -> bytes:
     return _digests[version]
 
 
+def _cover(task: CoverageTask) -> Hits:
+    from fuzzfarm.harness.engines.libfuzzer import covering  # a run does not need its imports
+
+    return covering.cover(task)
+
+
+def _not_coverable(selected: Selected) -> str:
+    settings = _settings(selected)
+    found = None if "build" in settings else elf.read(settings.get("binary", ""))
+    sections = (".debug_line", ".gnu_debuglink", "__llvm_covmap")
+    if found is None or any(map(found.addresses, sections)):
+        return ""
+    return "the binary has no debug information; build it with -g, and do not strip it"
+
+
 ENGINE = Engine(
     name="libfuzzer",
     fuzz=_driver("worker"),
@@ -116,6 +132,8 @@ ENGINE = Engine(
     measure=_driver("measure"),
     prepare=prepare,
     digest=digest,
+    cover=_cover,
+    not_coverable=_not_coverable,
     capabilities=Capabilities(memory_limit="engine"),
     not_exportable="an input for a libFuzzer binary",
 )

@@ -6,6 +6,7 @@ from fuzzfarm.harness.engines.interface import Capabilities, Engine, Forking
 from fuzzfarm.harness.engines.python_program import (
     MINIMIZE,
     REPLAY,
+    outside_python,
     python_program,
     subject_digest,
 )
@@ -18,6 +19,7 @@ ENGINE = Engine(
     replay=REPLAY,
     minimize=MINIMIZE,
     digest=subject_digest,
+    not_coverable=outside_python,
     # Scenarios measure real time, and each of them runs once.
     capabilities=Capabilities(can_pause=False, runs_in_parallel=False, is_finite=True),
     forking=Forking(WORKER),

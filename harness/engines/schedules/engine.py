@@ -3,7 +3,12 @@
 from __future__ import annotations
 
 from fuzzfarm.harness.engines.interface import Capabilities, Engine, Forking, InputFormat
-from fuzzfarm.harness.engines.python_program import REPLAY, python_program, subject_digest
+from fuzzfarm.harness.engines.python_program import (
+    REPLAY,
+    outside_python,
+    python_program,
+    subject_digest,
+)
 
 WORKER = "fuzzfarm.harness.engines.schedules.worker"
 
@@ -12,6 +17,7 @@ ENGINE = Engine(
     fuzz=python_program(WORKER),
     replay=REPLAY,
     digest=subject_digest,
+    not_coverable=outside_python,
     inputs=InputFormat("schedules"),
     # The nodes run in real time, and one worker runs several trials at once.
     capabilities=Capabilities(

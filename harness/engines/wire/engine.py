@@ -6,6 +6,7 @@ from fuzzfarm.harness.engines.interface import Engine, Forking, InputFormat
 from fuzzfarm.harness.engines.python_program import (
     MINIMIZE,
     REPLAY,
+    outside_python,
     python_program,
     subject_digest,
 )
@@ -18,6 +19,7 @@ ENGINE = Engine(
     replay=REPLAY,
     minimize=MINIMIZE,
     digest=subject_digest,
+    not_coverable=outside_python,
     inputs=InputFormat("messages"),
     forking=Forking(WORKER, waits_for_server=True),
     not_exportable="",

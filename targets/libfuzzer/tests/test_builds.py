@@ -110,14 +110,24 @@ def test_the_gate_fuzzes_a_binary_if_its_sources_may_have_changed(farm, sources,
     assert choice.runs == runs
 
 
-@pytest.mark.parametrize(
-    "arguments",
-    [("coverage", "out/parse"), ("coverage",)],
-)
-def test_coverage_names_the_tool_for_native_code(farm, arguments):
-    done = farm.fuzz(*arguments)
-    assert done.code == 2
-    assert "out/parse is native code" in done.line
+def test_coverage_builds_a_copy_and_leaves_the_binary_alone(farm):
+    require("clang", "llvm-cov")
+    done = farm.fuzz("coverage", "--json")
+    assert done.code == 0, done.stderr
+    record = json.loads(done.stdout)
+    (file,) = record["files"]
+    assert file["name"] == str(farm.project / "src/parse.c")
+    assert (file["branches"], file["all_branches"], record["notes"]) == (1, 2, [])
+    assert b"__llvm_covmap" not in (farm.project / "out/parse").read_bytes()
+
+
+def test_coverage_does_not_repeat_a_build_that_names_the_project(farm):
+    require("clang", "llvm-cov")
+    edit(farm.project / "pyproject.toml", "-o out/", f"-o {farm.project}/out/")
+    done = farm.fuzz("coverage", "out/parse")
+    assert done.code == 0, done.stderr
+    assert "derived from basic blocks" in done.stderr
+    assert b"__llvm_covmap" not in (farm.project / "out/parse").read_bytes()
 
 
 def test_bisect_skips_a_broken_revision_and_leaves_the_working_tree_alone(farm):

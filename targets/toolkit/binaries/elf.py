@@ -89,6 +89,21 @@ class Elf:
         return {*fixed, *(address for place, address in relocations if place in table)}
 
     @functools.cached_property
+    def blocks(self) -> list[int]:
+        """The address of the basic block of each coverage counter, in the counters' order."""
+        relocated = dict(_RELOCATION.iter_unpack(self.section(".rela.dyn")))
+        places = self.addresses("__sancov_pcs")[:: _PAIR.size]
+        entries = zip(places, _PAIR.iter_unpack(self.section("__sancov_pcs")), strict=True)
+        exported = self._exported_at()
+        return [relocated.get(at) or exported.get(at, address) for at, (address, _) in entries]
+
+    def _exported_at(self) -> dict[int, int]:
+        """Return the address of the exported symbol that each relocation refers to."""
+        symbols = [row[3] for row in _SYMBOL.iter_unpack(self.section(".dynsym"))]
+        rows = struct.iter_unpack("<Q4xI8x", self.section(".rela.dyn"))
+        return {place: symbols[index] for place, index in rows if 0 < index < len(symbols)}
+
+    @functools.cached_property
     def unnamed_functions(self) -> list[Symbol]:
         """The instrumented functions of a stripped file, named by their addresses.
 

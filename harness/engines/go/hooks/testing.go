@@ -34,7 +34,8 @@ var (
 	farmMemory  = farmNumber("FUZZFARM_MEMORY_MIB") << 20
 	farmKnown   = strings.Fields(os.Getenv("FUZZFARM_KNOWN_HANGS"))
 
-	farmStart sync.Once
+	farmStart  sync.Once
+	farmSaving sync.Once
 	// The counter is odd while an execution runs.
 	farmExecution atomic.Int64
 	farmHasFailed atomic.Bool
@@ -89,6 +90,7 @@ func farmFail(c *common) {
 	}
 	stack := string(debug.Stack())
 	if strings.Contains(stack, "\ntesting.tRunner.func") { // a panic, which has its own stack
+		farmSaveCoverage()
 		return
 	}
 	text := "fuzzfarm: failed\n" + stack + "\n"
@@ -105,6 +107,14 @@ func farmFail(c *common) {
 func farmExiting() {
 	if farmExecution.Load()%2 == 1 {
 		os.Stderr.WriteString("\nfuzzfarm: exit\n" + string(debug.Stack()) + "\n")
+		farmSaveCoverage()
+	}
+}
+
+// farmSaveCoverage writes the profile of -test.coverprofile, which Go omits after a crash.
+func farmSaveCoverage() {
+	if CoverMode() != "" && *coverProfile != "" {
+		farmSaving.Do(coverReport)
 	}
 }
 
@@ -281,5 +291,6 @@ func farmReport(heading string, calls []string) {
 		text += calls[at] + "\n"
 	}
 	os.Stderr.WriteString(text + "\n")
+	farmSaveCoverage()
 	syscall.Exit(farmExitCode)
 }

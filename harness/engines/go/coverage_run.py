@@ -1,0 +1,141 @@
+"""The sandboxed process that runs inputs in a Go test binary for `fuzz coverage`."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import itertools
+import os
+import pathlib
+import re
+from collections.abc import Collection, Mapping, Sequence
+from typing import Any, Final
+
+from fuzzfarm.harness.engines.go import launching, reports, scratch
+from fuzzfarm.harness.engines.libfuzzer.process import Process, Stopwatch
+from fuzzfarm.harness.protocol import answers
+from fuzzfarm.harness.protocol.spec import read
+from fuzzfarm.harness.protocol.subjects import check_and_subject
+from fuzzfarm.harness.workers import confinement, limits
+from fuzzfarm.targets.gofuzz import values
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit.kinds import Check
+
+BATCH: Final = 500
+"""The number of inputs for each process. Go reads all of them again after each crash."""
+SET_UP_S: Final = 60.0
+"""The time that the binary has to start, and that the hooks have in addition to their limit."""
+_EVENT: Final = re.compile(
+    r"=== RUN +\w+/(?P<started>input\d+|seed#\d+)$|--- FAIL: \w+/(?P<failed>input\d+|seed#\d+) "
+    r'|"testdata/fuzz/\w+/(?P<unfit>input\d+)": |^(?P<verdict>PASS|FAIL)$|fuzzfarm: failed$',
+    re.MULTILINE,
+)
+
+
+@dataclasses.dataclass(slots=True)
+class _Output:
+    """The facts in the output of one process. Inputs are named as Go's subtests."""
+
+    started: list[str] = dataclasses.field(default_factory=list)
+    failed: set[str] = dataclasses.field(default_factory=set)
+    unfit: set[str] = dataclasses.field(default_factory=set)
+    verdict: str = ""
+    """`PASS` or `FAIL` if the test has reached its end."""
+    text: str = ""
+
+    def add(self, lines: str) -> None:
+        """Take in some complete lines."""
+        for found in _EVENT.finditer(lines):
+            if found["started"]:
+                self.started.append(found["started"])
+            elif found["unfit"]:
+                self.unfit.add(found["unfit"])
+            elif found["verdict"]:
+                self.verdict = found["verdict"]
+            else:  # Go names the failed inputs only at the end, which a crash prevents
+                self.failed.update([found["failed"]] if found["failed"] else self.started[-1:])
+
+
+class _Run:
+    """The processes that run the inputs of one Fuzz function in a mirror of its module."""
+
+    def __init__(self, settings: Mapping[str, Any], check: Check, folder: pathlib.Path) -> None:
+        self._settings, self._check, self._folder = settings, check, folder
+        self._testdata = scratch.mirror(settings, folder)
+        self._profiles = (folder / f"{number}.profile" for number in itertools.count())
+        self._ran, self._failed, self._lost = set[str](), set[str](), 0
+
+    def result(self, inputs: Sequence[bytes]) -> dict[str, int]:
+        """Run the seeds of `f.Add` and the inputs, and return the answer for the command."""
+        os.chdir(self._testdata.parents[2])
+        test, done = f"^{self._settings['function']}$", list[str]()
+        while names := self._attempt(
+            f"-test.run={test}", *([f"-test.skip={test}/^({'|'.join(done)})$"] if done else [])
+        ):
+            done += names
+        for start in range(0, len(inputs), BATCH):
+            for number, data in enumerate(inputs[start : start + BATCH], start):
+                (self._testdata / f"input{number}").write_bytes(data)
+            while names := self._attempt(f"-test.run={test}/^input"):
+                for name in names:
+                    (self._testdata / name).unlink()
+            for path in self._testdata.iterdir():
+                path.unlink()
+        return {"inputs": len(self._ran), "failing": len(self._failed), "lost": self._lost}
+
+    def _attempt(self, *flags: str) -> Collection[str]:
+        """Run one process. Return the inputs that the next one must leave out, if one is needed.
+
+        Raise FarmError if the function fails before its first input.
+        """
+        profile = next(self._profiles)
+        output = self._process([*flags, "-test.v", f"-test.coverprofile={profile}"])
+        if output.unfit:  # Go runs no input while one has the wrong arguments
+            return output.unfit
+        if not output.started and output.verdict != "PASS":
+            why = reports.reason_in(output.text) or "it ended without a message"
+            raise FarmError(f"{self._settings['function']} fails before it runs an input: {why}")
+        self._ran.update(output.started)
+        self._failed |= output.failed
+        is_saved = profile.exists() and profile.stat().st_size > 0
+        if not output.started or (output.verdict and is_saved):
+            return ()
+        self._failed.add(output.started[-1])
+        self._lost += not is_saved
+        return output.started if is_saved else output.started[-1:]
+
+    def _process(self, flags: Sequence[str]) -> _Output:
+        """Run the binary, and end it if the hooks do not enforce a limit."""
+        settings, check = self._settings, self._check
+        variables = os.environ | launching.variables(settings, check.timeout_s, self._folder)
+        command = [*launching.binary(settings), *flags]
+        output, rest, limit_s, code = _Output(), b"", SET_UP_S, None
+        with contextlib.closing(Process(command, variables)) as process:
+            watch = Stopwatch(process.pid)
+            while code is None and watch.read() < limit_s and watch.resident_mib < check.memory_mib:
+                code, count = process.wait(), len(output.started)
+                lines, _, rest = (rest[-4096:] + process.read()[0]).rpartition(b"\n")
+                output.add(lines.decode(errors="replace"))
+                if len(output.started) > count:
+                    watch = Stopwatch(process.pid)
+                    limit_s = check.timeout_s + (SET_UP_S if settings["has_hooks"] else 0)
+            output.text = process.text
+        return output
+
+
+def main(arguments: list[str]) -> int:
+    """Run the inputs of the specification file that is the only argument."""
+    limits.die_with_parent()
+    limits.no_core_file()
+    spec = read(pathlib.Path(arguments[0]))
+    check, subject = check_and_subject(spec)
+    folder = pathlib.Path(spec.folder)
+    run = _Run(subject.described.settings if subject.described else {}, check, folder)
+    inputs = [it for path in spec.inputs for it in values.readings(pathlib.Path(path).read_bytes())]
+    confinement.begin_loading(spec)
+    confinement.begin_executing(spec, folder)
+    try:
+        answers.write(folder, run.result([*dict.fromkeys(inputs)]))
+    except FarmError as error:
+        answers.write(folder, error)
+    return 0

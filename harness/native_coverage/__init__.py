@@ -1,0 +1,1 @@
+"""The coverage of native targets: measuring it with their engines, and reporting it."""
