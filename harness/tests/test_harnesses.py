@@ -180,6 +180,33 @@ def test_a_custom_mutator_makes_every_input(farm):
     assert titles(farm) == ["AssertionError in fuzz_x.feed: own"]
 
 
+def test_a_result_of_a_custom_crossover_is_truncated_to_the_size_limit(farm):
+    code = """
+    def feed(data):
+        assert data != b"long", "crossed"
+    """
+    options = "custom_mutator=lambda *_: b'a', custom_crossover=lambda *_: b'longer'"
+    end = f"atheris.Setup(sys.argv, feed, {options})\natheris.Fuzz()"
+    assert farm.fuzz("run", harness(farm, code, end=end), "-max_len=4", *QUICK, "300").code == 1
+    assert titles(farm) == ["AssertionError in fuzz_x.feed: crossed"]
+
+
+@pytest.mark.parametrize(
+    ("role", "result", "error"),
+    [
+        ("mutator", "1 / 0", "ZeroDivisionError"),
+        ("crossover", "1 / 0", "ZeroDivisionError"),
+        ("crossover", "None", "TypeError"),
+    ],
+)
+def test_a_broken_mutator_or_crossover_is_blamed_on_the_harness(farm, role, result, error):
+    end = f"atheris.Setup(sys.argv, feed, custom_{role}=lambda *_: {result})\natheris.Fuzz()"
+    done = farm.fuzz("run", harness(farm, "def feed(data): data == b'a'", end=end), *QUICK, "3000")
+    assert done.code == 2, done.stderr
+    assert f"the harness's custom {role} raised {error}" in done.stderr
+    assert "Traceback" not in done.stderr
+
+
 def test_seeds_dictionary_and_options_are_found_by_their_names(farm):
     seed, word = b"\xa7" * 5000, b"\x93\x17\xe2\x05\x61"
     code = f"""

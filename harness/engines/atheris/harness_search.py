@@ -67,7 +67,7 @@ class HarnessSearch:
     def mutator(self, usual: Seeded) -> Seeded:
         """Return the harness's mutator or else `usual`, at times applied to a rejected input."""
         own, stones = self._callback.mutator, self._stones
-        mutate = usual if own is None else _checked(own)
+        mutate = usual if own is None else _checked(own, "mutator")
 
         def choose(data: bytes, max_size: int, seed: int) -> bytes:
             # The low bits of the seed choose among the usual mutations.
@@ -81,17 +81,20 @@ class HarnessSearch:
     def setup_options(self) -> dict[str, Any]:
         """Return the further keyword arguments for `atheris.Setup`."""
         crossover = self._callback.crossover
-        return {} if crossover is None else {"custom_crossover": crossover}
+        return {} if crossover is None else {"custom_crossover": _checked(crossover, "crossover")}
 
 
-def _checked(mutator: Seeded) -> Seeded:
-    def mutate(data: bytes, max_size: int, seed: int) -> bytes:
+def _checked(make: Callable[..., bytes], role: str) -> Callable[..., bytes]:
+    """Wrap a harness's mutator or crossover to truncate its results and to report its errors."""
+
+    def checked(*arguments: Any) -> bytes:
+        *_inputs, max_size, _seed = arguments
         try:
-            return bytes(mutator(data, max_size, seed))[:max_size]
+            return bytes(make(*arguments))[:max_size]
         except Exception as error:  # the harness's author needs one line, not a traceback
             raise FarmError(
-                f"the harness's custom mutator raised {type(error).__name__}: {one_line(error)}; "
+                f"the harness's custom {role} raised {type(error).__name__}: {one_line(error)}; "
                 "make it return bytes for every input"
             ) from error
 
-    return mutate
+    return checked
