@@ -55,6 +55,9 @@ def surroundings(python: pathlib.Path) -> dict[str, str]:
     found.pop("CI", None)
     if python == pathlib.Path(sys.executable):
         found["PYTHONPATH"] = ROOT
+    else:
+        # HypoFuzz, which has an environment of its own, is a plugin of Hypothesis.
+        found.pop("HYPOTHESIS_NO_PLUGINS", None)
     return found
 
 
