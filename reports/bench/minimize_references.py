@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import dataclasses
 import itertools
+import math
 import time
 from collections.abc import Callable
 
@@ -117,4 +118,4 @@ def ddmin(data: bytes, test: Test) -> None:
 
 def hypothesis(data: bytes, test: Test) -> None:
     """Run Hypothesis's shrinker once on `binary()`, with the shrinker's built-in limits."""
-    minimize_choices(binary(max_size=SIZE_BYTES), test, (data,), rounds=1)
+    minimize_choices(binary(max_size=SIZE_BYTES), test, (data,), seconds=math.inf, rounds=1)

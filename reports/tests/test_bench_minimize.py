@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import math
 import pathlib
 
 import pytest
@@ -59,9 +60,10 @@ def test_ours_and_ddmin_reach_the_smallest_input(tmp_path: pathlib.Path) -> None
 
 @pytest.mark.nightly
 def test_hypothesis_reaches_it_too() -> None:
-    """The second reference really shrinks, within its time."""
-    result = run(hypothesis, "number", start("number"), 15.0)
+    """The second reference really shrinks, and ends by itself after some hundred tests."""
+    result = run(hypothesis, "number", start("number"), math.inf)
     assert result.data == b"size=70000"
+    assert result.tests < 1000
 
 
 def test_the_usual_way_is_run_and_its_slips_are_seen(tmp_path: pathlib.Path) -> None:
