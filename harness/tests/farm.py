@@ -35,6 +35,18 @@ def places_of_code() -> dict[str, str]:
     return {name: os.environ[name] for name in BYTECODE if name in os.environ}
 
 
+def download_settings() -> dict[str, str]:
+    """Return this machine's variables for package indexes, certificates and proxies.
+
+    A command that installs packages needs them, and `Farm` passes on only what it is given.
+    """
+    return {
+        name: value
+        for name, value in os.environ.items()
+        if name.startswith(("UV_", "SSL_")) or name.lower().endswith("_proxy")
+    }
+
+
 INIT = '''"""Target {name}: an example for tests."""
 
 from fuzzfarm.targets.toolkit.kinds import Fuzz, Subject, Target

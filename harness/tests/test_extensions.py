@@ -18,7 +18,7 @@ from fuzzfarm.harness.home import open_home
 from fuzzfarm.harness.instrumentation import elf, native_words
 from fuzzfarm.harness.jobs import extension_compiler, instrumented_packages
 from fuzzfarm.harness.tests.extension import SOURCE, require_clang, write_package
-from fuzzfarm.harness.tests.farm import Farm, git
+from fuzzfarm.harness.tests.farm import Farm, download_settings, git
 from fuzzfarm.harness.tests.lean import FEW_PLUGINS
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 
@@ -159,7 +159,8 @@ def test_a_crash_is_minimized_and_verified_after_a_rebuild(farm: Farm) -> None:
     assert farm.fuzz("replay", crash).code == 1
     fix(farm)
     assert farm.triage("verify", crash).code == 0
-    assert " fixed " in summaries(farm)[0]
+    # Minimizing has also stored the other crashes that its candidates triggered.
+    assert [line.split()[0] for line in summaries(farm) if " fixed " in line] == [crash]
     assert farm.fuzz("instrument", "--remove", "records").code == 0
     assert not list((farm.home / "instrumented").iterdir())
     (farm.project / "records.py").write_text("run = len\n", "utf-8")
@@ -278,20 +279,14 @@ def test_a_harness_keeps_its_own_crossover(farm: Farm) -> None:
     """libFuzzer calls it, although it was loaded before the harness."""
     options = ", custom_mutator=lambda *_: b'a', custom_crossover=lambda *_: b'NULLHERE'"
     name = harness(farm, "records.parse(data)", b"abcd", b"x", options=options)
-    done = farm.fuzz("run", name, "--executions", "200", *ONE_JOB)
+    done = farm.fuzz("run", name, "-len_control=0", "--executions", "200", *ONE_JOB)
     assert "SEGV in read_null" in done.stdout
 
 
 @pytest.mark.nightly
-def test_bisection_builds_each_revision_with_the_sanitizer(
-    farm: Farm, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_bisection_builds_each_revision_with_the_sanitizer(farm: Farm) -> None:
     """An ordinary build of the bad revision would pass. The builds download setuptools."""
-    for name in [
-        it for it in os.environ if it.startswith(("UV_", "SSL_")) or "proxy" in it.lower()
-    ]:
-        monkeypatch.setitem(FEW_PLUGINS, name, os.environ[name])
-    monkeypatch.setitem(FEW_PLUGINS, "UV_NO_BUILD_ISOLATION", "0")
+    farm.variables.update(download_settings(), UV_NO_BUILD_ISOLATION="0")
     library = farm.project / "lib"
     git(library, "init", "-q")
     fix(farm)

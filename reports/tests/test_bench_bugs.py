@@ -12,7 +12,7 @@ from packaging.version import Version
 
 from fuzzfarm.harness.failures.failure import Failure, Frame, from_exception
 from fuzzfarm.harness.home import open_home
-from fuzzfarm.harness.tests.farm import Farm
+from fuzzfarm.harness.tests.farm import Farm, download_settings
 from fuzzfarm.reports.bench import bugs_ours, bugs_rivals
 from fuzzfarm.reports.bench.bugs_verdict import judging
 from fuzzfarm.reports.bench.historic_bugs import LABEL, RULE, bugs
@@ -132,7 +132,7 @@ def test_only_what_the_fixed_version_passes_shows_a_bug(tmp_path: pathlib.Path) 
 @pytest.mark.nightly
 def test_the_farm_and_its_rivals_find_an_easy_bug(tmp_path: pathlib.Path) -> None:
     """All sides really run: a crash of hiredis that each of them can find in time."""
-    farm = Farm(home=tmp_path / "home", project=tmp_path)
+    farm = Farm(home=tmp_path / "home", project=tmp_path, variables=download_settings())
     output = tmp_path / "results.json"
     done = farm.fuzz(
         *("bench", "bugs", "--only", SEGV.id, "--seconds", "12", "--output", str(output)),
