@@ -19,6 +19,11 @@ HYPOFUZZ: Final = ("hypofuzz>=25.11,<25.12", "hypothesis[cli]>=6.140,<6.158", "p
 
 After shrinking, it needs an attribute that Hypothesis 6.158 removed.
 """
+_SIGNS_OF_CI: Final = (
+    *("CI", "GITHUB_ACTIONS", "GITLAB_CI", "TF_BUILD", "BUILDKITE", "CIRCLECI", "CIRRUS_CI"),
+    *("CODEBUILD_BUILD_ID", "HEROKU_TEST_RUN_ID", "TEAMCITY_VERSION", "bamboo.buildKey"),
+    "__TOX_ENVIRONMENT_VARIABLE_ORIGINAL_CI",
+)
 
 
 @contextlib.contextmanager
@@ -47,12 +52,18 @@ def running(
             child.wait()
 
 
+def outside_ci() -> dict[str, str]:
+    """Return the environment variables, without those by which Hypothesis recognizes CI.
+
+    In CI, Hypothesis ignores its seed and has no database, so HypoFuzz collects no tests.
+    """
+    return {name: value for name, value in os.environ.items() if name not in _SIGNS_OF_CI}
+
+
 def surroundings(python: pathlib.Path) -> dict[str, str]:
     """Return the environment variables for a subprocess that uses this interpreter."""
-    found = {**os.environ, "PYTHONHASHSEED": "0"}
+    found = {**outside_ci(), "PYTHONHASHSEED": "0"}
     found.pop("PYTHONPATH", None)
-    # With CI set, Hypothesis has no database, and HypoFuzz collects no tests.
-    found.pop("CI", None)
     if python == pathlib.Path(sys.executable):
         found["PYTHONPATH"] = ROOT
     else:

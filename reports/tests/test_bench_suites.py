@@ -56,14 +56,20 @@ def test_what_uses_too_much_is_ended(tmp_path: pathlib.Path) -> None:
 
 
 @pytest.mark.nightly
-def test_pytest_is_run_again_until_it_fails(tmp_path: pathlib.Path) -> None:
-    """With another seed each time, and within its CPU time."""
+def test_pytest_is_run_again_until_it_fails(
+    tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Each run has another seed, even in CI. A run draws two values, and the fourth one fails."""
+    monkeypatch.setenv("CI", "true")
+    monkeypatch.setenv("GITHUB_ACTIONS", "true")
     (tmp_path / "test_it.py").write_text(
+        "import os\n"
         "from hypothesis import given, settings, strategies as st\n"
         "@settings(max_examples=2, database=None)\n"
-        "@given(st.integers(0, 1000))\n"
-        "def test_it(number):\n"
-        "    assert number % 7 != 3\n",
+        "@given(st.uuids())\n"
+        "def test_it(value):\n"
+        "    os.makedirs(f'drawn/{value}', exist_ok=True)\n"
+        "    assert len(os.listdir('drawn')) <= 3\n",
         encoding="utf-8",
     )
     suite = Suite("none==1", "test_it.py")

@@ -25,6 +25,7 @@ from typing import Any, Final
 from packaging.requirements import Requirement
 
 from fuzzfarm.harness.jobs import environments
+from fuzzfarm.reports.bench import rivals
 from fuzzfarm.reports.bench.choices.race import Result, change
 from fuzzfarm.reports.bench.suites.cases import Case, Suite
 from fuzzfarm.reports.command import fuzz
@@ -191,7 +192,7 @@ class Session:
     """A process in its own session, so that the CPU time of all its descendants can be measured."""
 
     def __init__(self, command: list[str], suite: Suite, installed: Place) -> None:
-        found = {**os.environ, **dict(suite.environ)}
+        found = {**rivals.outside_ci(), **dict(suite.environ)}
         found.pop("PYTHONPATH", None)
         # Otherwise every run would compile all of its imports again.
         found.pop("PYTHONDONTWRITEBYTECODE", None)
