@@ -128,6 +128,21 @@ class Sighting(NamedTuple):
     input: str
 
 
+class Judging(NamedTuple):
+    """The input in the file `input` may have failed, and the worker needs time to find out.
+
+    `failure` is what is known so far, or None for a mere suspicion. If the worker ends before it
+    sends `Judged`, the supervisor replays the input instead.
+    """
+
+    input: str
+    failure: dict[str, Any] | None
+
+
+class Judged(NamedTuple):
+    """The worker has reported or dismissed each input that `Judging` announced."""
+
+
 class Reproduced(NamedTuple):
     """A `Sighting` that the worker itself repeats in clean processes: `failed` of `tries` failed.
 
@@ -245,6 +260,8 @@ Message = (
     | Progress
     | Coverage
     | Sighting
+    | Judging
+    | Judged
     | Reproduced
     | Blocked
     | Growing

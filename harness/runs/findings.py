@@ -68,12 +68,16 @@ class Findings:
         self._known: dict[tuple[str, str], _Known] = {}
         self._sightings: dict[str, Sighting] = {}
         self._provisional: dict[tuple[str, str], Verdict] = {}
+        self._unrepeated: set[tuple[str, str]] = set()
+        """The failures that their workers have reported, but not tried again yet."""
         self._jobs: dict[str, Job] = {}
         self._rulings: dict[str, Rulings] = {}
         self.found: dict[str, CrashFound] = {}
         """The event that was reported for each crash, by crash ID."""
         self.fixed: list[str] = []
         """The IDs of stored crashes that do not reproduce on the current code."""
+        self.unreplayed: list[tuple[Job, str]] = []
+        """The regression inputs that could not be replayed, with the IDs of their crashes."""
         self.error: OSError | None = None
         """The error that prevented a crash from being stored."""
         self.trusts_store = False
@@ -111,8 +115,9 @@ class Findings:
             known.improvements += 1
         corpus = self._home.corpus(job.selected.found.name, job.corpus)
         before = functools.partial(preceding_inputs.inputs, corpus, recent)
+        can_wait = known is not None
         self._trials.add(
-            Suspect(job, fingerprint, failure, data, earlier=before), can_wait=known is not None
+            Suspect(job, fingerprint, failure, data, earlier=before, can_wait=can_wait)
         )
 
     def _trust(self, job: Job, fingerprint: str, failure: Failure) -> None:
@@ -121,9 +126,7 @@ class Findings:
         if stored := rechecks.confirmed(self._home, job, crash):
             known = self._known[job.selected.name, fingerprint] = _Known(len(stored.data))
             suspect = Suspect(job, fingerprint, stored.example.failure, stored.data)
-            if event := self._store(
-                Verdict(suspect, suspect.failure, fingerprint, 0, 0), known, is_trusted=True
-            ):
+            if event := self._store(Verdict(suspect, suspect.failure, fingerprint, 0, 0), known):
                 self._trusted.append((job, event))
             known.settled = True
 
@@ -137,7 +140,9 @@ class Findings:
         is_first = key not in self._known
         known = self._known.setdefault(key, _Known(len(suspect.data)))
         self._provisional.pop(key, None)
-        if not is_first and not is_final:
+        is_repeated = key in self._unrepeated and verdict.tries > 0
+        (self._unrepeated.discard if is_final or verdict.tries else self._unrepeated.add)(key)
+        if not (is_first or is_final or is_repeated):
             self._provisional[key] = verdict
         elif event := self._store(verdict, known, replaces=verdict.tries > 0):
             yield event
@@ -152,14 +157,23 @@ class Findings:
 
         The input is dropped if a leak of the job is confirmed while it waits.
         """
-        suspect = Suspect(
-            job, "", UNSEEN, data, TRIED_OUT, is_needed=lambda: not self.has_leak(job)
-        )
-        self._trials.add(suspect, can_wait=True)
+        suspect = Suspect(job, "", UNSEEN, data, TRIED_OUT, can_wait=True)
+        self._trials.add(dataclasses.replace(suspect, is_needed=lambda: not self.has(job, "leak")))
 
-    def has_leak(self, job: Job) -> bool:
-        """Return whether a clean process confirmed a leak of this job."""
-        return any(self.found[crash].kind == "leak" for crash in self._crashes_of(job))
+    def resume(self, job: Job, data: bytes, failure: Failure | None) -> None:
+        """Queue an input that its worker could not finish judging. It is a crash if it fails.
+
+        If there is no time to replay it, `failure` is stored as unconfirmed.
+        """
+        self._trials.add(Suspect(job, "", failure or UNSEEN, data, TRIED_OUT))
+
+    def has(self, job: Job, kind: str) -> bool:
+        """Return whether the job has a crash of this kind, such as `leak`."""
+        return any(self.found[crash].kind == kind for crash in self._crashes_of(job))
+
+    def awaits_worker(self, job: Job) -> bool:
+        """Return whether the job's worker is still repeating a failure for the first time."""
+        return any(name == job.selected.name for name, _ in self._unrepeated)
 
     def unconfirmed(self, job: Job, counts: Mapping[str, int]) -> tuple[int, str]:
         """Return the count and title of the job's most frequent failure that never reproduced."""
@@ -242,11 +256,14 @@ class Findings:
             yield self._trusted.pop(0)
         for verdict in verdicts:
             suspect = verdict.suspect
-            if suspect.regression and not verdict.failed:
+            is_open = not verdict.tries and suspect.failure is not UNSEEN
+            if suspect.regression and not verdict.failed and not is_open:
                 if verdict.tries and (accepted := self._tolerated(suspect)):
                     yield suspect.job, Noticed(_no_more(suspect.job, accepted))
                 elif verdict.tries and suspect.stored:
                     yield from self._passed(suspect, verdict.tries)
+                elif not (verdict.tries or suspect.stored or suspect.regression == TRIED_OUT):
+                    self.unreplayed.append((suspect.job, suspect.regression))
                 continue
             key = (suspect.job.selected.name, suspect.fingerprint or verdict.fingerprint)
             known = self._known.setdefault(key, _Known(len(suspect.data)))
@@ -296,7 +313,7 @@ class Findings:
         self._notices.setdefault(text, False)
 
     def _store(
-        self, verdict: Verdict, known: _Known, *, replaces: bool = False, is_trusted: bool = False
+        self, verdict: Verdict, known: _Known, *, replaces: bool = False
     ) -> CrashFound | None:
         suspect = verdict.suspect
         if not verdict.failed and suspect.failure.type in EXTERNAL:
@@ -323,13 +340,10 @@ class Findings:
         before = self.found.get(crash.id)
         if before is not None and not replaces and not (verdict.failed and not before.failed_again):
             return None
-        if not verdict.tries and (is_trusted or job.engine.capabilities.repeats_trials):
-            # A known crash is not repeated, so its stored rate applies.
-            verdict = (
-                dataclasses.replace(verdict, failed=crash.example.failed, tries=crash.example.tries)
-                if crash.example.failed
-                else verdict
-            )
+        if not verdict.tries and crash.example.failed and crash.state != "fixed":
+            # An earlier run has judged this crash, so its stored rate applies.
+            example = crash.example
+            verdict = dataclasses.replace(verdict, failed=example.failed, tries=example.tries)
         event = CrashFound(
             crash=crash.id,
             new=accepted is None and (new if before is None else before.new),

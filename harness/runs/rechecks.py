@@ -29,7 +29,8 @@ def names_of(job: Job) -> list[str]:
 def due(stored: Sequence[Crash], job: Job) -> list[Crash]:
     """Return the crashes of the job's check and subject that were never replayed on this code.
 
-    Hangs are left to `triage verify`, because each one would take its whole time limit.
+    Hangs that were replayed before are left to `triage verify`, because each one would take its
+    whole time limit.
     """
     names = names_of(job)
     mine = [
@@ -37,8 +38,7 @@ def due(stored: Sequence[Crash], job: Job) -> list[Crash]:
         for crash in stored
         if crash.example.selection.partition("==")[0] in names
         and not crash.example.requirements
-        and crash.kind != "hang"
-        and crash.trials
+        and (crash.kind != "hang" or not crash.trials)
         and not any(_is_of(trial, job) for trial in crash.trials.values())
     ]
     return sorted(mine, key=lambda crash: (len(crash.data), crash.id))[:MOST]

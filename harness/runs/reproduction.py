@@ -5,7 +5,6 @@ from __future__ import annotations
 import collections
 import dataclasses
 import pathlib
-import time
 from collections.abc import Callable, Generator, Hashable, Iterator, Sequence
 
 from fuzzfarm.harness.engines.interface import PASSES_FOR_A_FIX
@@ -24,6 +23,8 @@ SURE = 5
 """The number of attempts that must all fail to confirm a crash in a deterministic run."""
 SURE_HANG = 3
 """The lower number of attempts for a hang, each of which takes the whole time limit."""
+MANY = 3
+"""The number of waiting replays above which it pays to import a subject in more processes."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -42,6 +43,8 @@ class Suspect:
     """A function that returns the inputs that ran earlier in the same process."""
     is_needed: Callable[[], bool] = lambda: True
     """A function that returns whether the replay is still needed when it is about to start."""
+    can_wait: bool = False
+    """Whether it runs after all others, which suits a smaller input of a known crash."""
 
     @property
     def most_tries(self) -> int:
@@ -122,12 +125,14 @@ class Trials:
         self._running: list[_Trial] = []
         self._replayers: dict[Hashable, Replayer] = {}
 
-    def add(self, suspect: Suspect, *, can_wait: bool = False) -> None:
-        """Append an unconfirmed crash to the queue.
+    def add(self, suspect: Suspect) -> None:
+        """Append an unconfirmed crash to the queue."""
+        (self._later if suspect.can_wait else self._waiting).append(suspect)
 
-        With `can_wait`, it runs after all others, which suits a smaller input of a known crash.
-        """
-        (self._later if can_wait else self._waiting).append(suspect)
+    def hurry(self, at_once: int) -> None:
+        """Replay new failures before earlier crashes, in up to `at_once` processes."""
+        self._at_once = max(self._at_once, at_once if len(self._waiting) > MANY else 0)
+        self._waiting = collections.deque(sorted(self._waiting, key=lambda it: it.stored))
 
     def expect(self, job: Job) -> None:
         """Import the job's subject now, so that its first replay does not have to wait for that."""
@@ -137,6 +142,11 @@ class Trials:
     def pending(self) -> int:
         """The number of unconfirmed crashes that have no verdict yet."""
         return len(self._waiting) + len(self._later) + len(self._running)
+
+    @property
+    def urgent(self) -> int:
+        """The number of pending inputs without those that can wait, which no result depends on."""
+        return len(self._waiting) + sum(not trial.suspect.can_wait for trial in self._running)
 
     @property
     def running(self) -> int:
@@ -226,14 +236,6 @@ class Trials:
             else:
                 sequence = dataclasses.replace(suspect, data=end.value)
                 yield Verdict(sequence, trial.shown.failure, trial.shown.fingerprint or "", 1, 1)
-
-    def finish(self, deadline_s: float) -> list[Verdict]:
-        """Collect verdicts until the monotonic deadline, and mark the rest as unconfirmed."""
-        verdicts: list[Verdict] = []
-        while self.pending and time.monotonic() < deadline_s:
-            verdicts += self.poll()
-            time.sleep(0.005)
-        return verdicts + self.abandon()
 
     def abandon(self) -> list[Verdict]:
         """Abort all replays, and return verdicts for the crashes that were not confirmed."""

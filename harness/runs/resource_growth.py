@@ -41,7 +41,7 @@ class Growth:
     def unexplained(self) -> Iterator[tuple[Job, str]]:
         """Yield a notice for each job whose workers were replaced without a confirmed leak."""
         for job, message in self._replaced.values():
-            if not self._findings.has_leak(job):
+            if not self._findings.has(job, "leak"):
                 rate = resource_usage.per_execution(message.resource, message.rate)
                 yield (
                     job,

@@ -167,5 +167,6 @@ def run_finished(
     # A check that fails before it calls the subject has not found a bug in the subject.
     broken = {job.selected.name for job, problem in unhealthy if problem.reason == health.UNREACHED}
     failing = crashes.failing(options, findings.only_of(broken))
-    code = exit_code(reason, failing, places.jobs, is_healthy=not unhealthy)
+    is_healthy = not (unhealthy or crashes.unjudged or findings.unreplayed)
+    code = exit_code(reason, failing, places.jobs, is_healthy=is_healthy)
     return crashes.finished(reason, code, places.passed_s(), findings.fixed)

@@ -45,6 +45,8 @@ class SortedCrashes(NamedTuple):
     unaccepted: tuple[str, ...]
     known: tuple[str, ...]
     flaky: tuple[str, ...]
+    unjudged: tuple[str, ...]
+    """The crashes that no run has replayed. A run that has one does not exit with code 0."""
 
     def failing(self, options: Options, excused: Collection[str]) -> list[str]:
         """Return the crashes that make the run fail."""
@@ -78,6 +80,11 @@ def sorted_crashes(found: Mapping[str, CrashFound], options: Options) -> SortedC
         unaccepted=tuple(crash for crash, event in certain.items() if not event.accepted),
         known=tuple(crash for crash, event in certain.items() if not event.new),
         flaky=tuple(crash for crash in found if crash not in certain),
+        unjudged=tuple(
+            crash
+            for crash, event in found.items()
+            if event.state == "unconfirmed" and not event.accepted and options.fail_on
+        ),
     )
 
 
@@ -99,7 +106,7 @@ def exit_code(
 
     After an internal or system error, it is the code of that error. Otherwise the first rule that
     applies decides: 1 if there are `crashes`; 3 if a gate timed out; the code of a job that cannot
-    run; 130 after an interruption; 3 if no job started or one failed the health check; and else 0.
+    run; 130 after an interruption; 3 if no job started or the run is not healthy; and else 0.
     Jobs that only replay regression inputs are not expected to start. An optional job that cannot
     be loaded counts only if there is no other.
     """
@@ -119,7 +126,5 @@ def exit_code(
         return max(refusals)
     if reason == "interrupted":
         return INTERRUPTED
-    if jobs and all(running.rests for running in jobs):
-        return 0
-    has_begun = any(running.started for running in jobs)
+    has_begun = any(it.started for it in jobs) or (jobs and all(it.rests for it in jobs))
     return 0 if is_healthy and has_begun else MissingError.exit_code

@@ -147,6 +147,11 @@ class Running:
         return self.ready and self.worker.executions() > 0
 
     @property
+    def exit_code(self) -> int | None:
+        """The exit code of the worker or its fork, or None if it is running or has been closed."""
+        return self._died[0] if self._died else self.worker.ended() if self.worker else None
+
+    @property
     def waited_s(self) -> float:
         """The wall-clock seconds since the worker was requested, or 0 once a worker was ready."""
         waits = self.started and self.start_s is None

@@ -7,7 +7,7 @@ A run has these phases:
    failures to `Findings` for reproduction in a clean process, adds new inputs to the corpus, and
    reports each job's progress once a second.
 3. The loop ends when the budget is used up, no work is left, or the user interrupts the run.
-4. `_wind_down` asks the workers to stop, waits for them, kills them, and replays the last failures.
+4. `_wind_down` stops the workers and confirms the last failures, if necessary after the budget.
 
 However the loop ends, no child process remains, and the last event is `RunFinished`.
 """
@@ -16,22 +16,20 @@ from __future__ import annotations
 
 import math
 import os
-import pathlib
 import select
 import shutil
 import time
 from collections.abc import Generator, Iterator
 
 from fuzzfarm.harness.exit_status import Broke
-from fuzzfarm.harness.failures.failure import Failure, from_record
 from fuzzfarm.harness.failures.fingerprint import fingerprint
 from fuzzfarm.harness.home import Home, home_option
 from fuzzfarm.harness.jobs import confinement
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.protocol import messages
 from fuzzfarm.harness.protocol.corpus_index import SPENT
-from fuzzfarm.harness.protocol.messages import Begun, Measured, Message, Ready, Sighting
-from fuzzfarm.harness.runs import blocked
+from fuzzfarm.harness.protocol.messages import Begun, Measured, Message, Ready
+from fuzzfarm.harness.runs import blocked, overtime
 from fuzzfarm.harness.runs.corpus_secrets import screened
 from fuzzfarm.harness.runs.diagnosis_queue import DiagnosingTrials
 from fuzzfarm.harness.runs.events import (
@@ -44,14 +42,13 @@ from fuzzfarm.harness.runs.events import (
     Said,
     WorkerDied,
 )
+from fuzzfarm.harness.runs.failure_intake import FailureIntake
 from fuzzfarm.harness.runs.findings import Findings
 from fuzzfarm.harness.runs.group_evidence import Collector
 from fuzzfarm.harness.runs.instrumentation_fallback import Remedies
 from fuzzfarm.harness.runs.omissions import Omissions
 from fuzzfarm.harness.runs.options import Options, Stop
 from fuzzfarm.harness.runs.plateau import Plateaus
-from fuzzfarm.harness.runs.reproduction import Suspect, Verdict
-from fuzzfarm.harness.runs.resource_growth import Growth
 from fuzzfarm.harness.runs.results import (
     final_events,
     newly_ended,
@@ -65,14 +62,7 @@ from fuzzfarm.harness.runs.running_job import Death, Running
 from fuzzfarm.harness.runs.searches import Searches
 from fuzzfarm.harness.runs.slots import Places
 from fuzzfarm.harness.runs.steering import Steering
-from fuzzfarm.harness.workers.failure_recorder import RECENT
 
-Sighted = tuple[Job, str, Failure, bytes, pathlib.Path | None]
-"""The arguments of `Findings.suspect`."""
-RESERVE_S = 1.0
-"""The time reserved at the end of the budget if crashes are waiting to be reproduced."""
-LATE_S = 0.3
-"""The grace period after the budget in which the last crashes may still be reproduced."""
 LAST_S = 1.0
 """The grace period after the deadline in which a starting job may reach its first execution."""
 LAST_SHARE = 0.2
@@ -107,12 +97,10 @@ class Supervisor:
         self._suffix = suffix
         self._findings = Findings(home, options.run, self._trials, suffix)
         self._findings.trusts_store = steering is not None
-        self._growth = Growth(self._findings)
+        self._intake = FailureIntake(self._findings, is_deterministic=options.steady)
         self._searches = Searches(places, is_stored=steering is None and not options.steady)
         self._plateaus = Plateaus(places, options.plateau_s, self._findings.crashes_of)
         self._collector = Collector(home, folder, places, self._findings.jobs)
-        self._held: list[Sighted] = []
-        """The failures of a deterministic run, which are reproduced after all jobs have ended."""
         self._reported_problems: set[str] = set()
         """The problems with inputs that have been reported."""
         self._omissions = Omissions()
@@ -141,12 +129,14 @@ class Supervisor:
             self._collector.close()
         for job, found in (*self._findings.settle(), *self._findings.judge(abandoned)):
             yield self._envelope(found, job)
+        for job, notice in overtime.unfinished(self._findings, self._suffix):
+            yield self._envelope(notice, job)
         yield from self._remedy(0.0)
         self._findings.flush()
         if broke is None and self._findings.error is not None:
             reason, broke = cause_of(self._findings.error, self._scratch.parent)
         yield from self._blocked()
-        for job, text in self._growth.unexplained():
+        for job, text in self._intake.growth.unexplained():
             yield self._envelope(Noticed(text), job)
         unhealthy = not_tested(self._places, self._findings, self._remedies, reason)
         yield from self._final_events(self._jobs, unhealthy)
@@ -241,7 +231,7 @@ class Supervisor:
     def _left_s(self) -> float:
         """Return the seconds until the workers have to stop."""
         # Reserve time for reproduction only while crashes are waiting for it.
-        return self._places.left_s(RESERVE_S if self._trials.pending else 0.0)
+        return self._places.left_s(overtime.RESERVE_S if self._trials.pending else 0.0)
 
     def _is_about_to_begin(self, late_s: float) -> bool:
         """Return whether to keep waiting for a job's first execution, `late_s` past the
@@ -279,8 +269,10 @@ class Supervisor:
         refused_before = running.refused is not None
         for message in running.hear():
             yield from self._take(running, message)
+        self._intake.unjudged.watch(running)
         if ended:
             self._places.turns.end(index, running.discovered)
+            self._intake.unjudged.hand_over(running, was_stopped=running.is_retiring)
         death = running.reap(ended)
         if death is not None:
             yield from self._handle_worker_crash(running, death)
@@ -302,16 +294,6 @@ class Supervisor:
                     running.said_ready = True
                     ready = JobReady(round(running.start_s or 0.0, 3))
                     yield self._envelope(ready, running.job, time.monotonic() - at_s)
-            case messages.Progress(counts=counts):
-                self._findings.count(running.job, counts)
-            case Sighting(fingerprint=mark, failure=record, input=name):
-                data = pathlib.Path(name).read_bytes()
-                recent = pathlib.Path(name).with_suffix(RECENT)
-                self._suspect((running.job, mark, from_record(record), data, recent))
-            case messages.Reproduced():
-                yield from self._take_reproduced(running.job, message)
-            case messages.Growing():
-                self._growth.hear(running.job, message)
             case messages.LeftOut(what=kind, names=names, reason=reason):
                 if event := self._omissions.add(kind, names, reason):
                     yield self._envelope(event, running.job)
@@ -321,43 +303,13 @@ class Supervisor:
                 self._remedies.judge(running, verdicts, damaged)
             case messages.Broke(text=text):
                 raise Broke(text)
-
-    def _take_reproduced(self, job: Job, message: messages.Reproduced) -> Iterator[Said]:
-        failure, mark = from_record(message.failure), message.fingerprint
-        suspect = Suspect(job, mark, failure, pathlib.Path(message.input).read_bytes())
-        verdict = Verdict(suspect, failure, mark, message.failed, message.tries)
-        for found in self._findings.take(verdict, is_final=message.is_final):
-            yield self._envelope(found, job)
-
-    def _suspect(self, sighted: Sighted) -> None:
-        """Queue a failure for reproduction.
-
-        A deterministic run postpones this, so that its result does not depend on whether a verdict
-        arrives before or after the next failure.
-        """
-        if self._options.steady:
-            self._held.append(sighted)
-        else:
-            self._findings.suspect(*sighted)
+            case _:
+                for found in self._intake.receive(running, message):
+                    yield self._envelope(found, running.job)
 
     def _try_held(self) -> Iterator[Said]:
-        """Reproduce the postponed failures one at a time, until the run's time limit.
-
-        For each failure, the smallest input is replayed first, and then larger ones until one fails
-        again.
-        """
-        order = {running.job.name: number for number, running in enumerate(self._jobs)}
-        first = {(job.name, mark): at for at, (job, mark, *_) in reversed([*enumerate(self._held)])}
-
-        def place(sighted: Sighted) -> tuple[int, int, int]:
-            job, mark, _, data, _ = sighted
-            return order[job.name], first[job.name, mark], len(data)
-
-        held, self._held = sorted(self._held, key=place), []
-        for sighted in held:
-            job, mark, _, data, _ = sighted
-            self._findings.allow(job, mark, len(data))
-            self._findings.suspect(*sighted)
+        """Reproduce the postponed failures one at a time, until the run's time limit."""
+        for _ in self._intake.release(self._jobs):
             while self._trials.pending and self._left_s() > 0 and not self._stop.requested:
                 yield from self._judge()
                 self._wait(POLL_S)
@@ -366,7 +318,7 @@ class Supervisor:
         sha256 = None
         if death.data is not None:
             mark = fingerprint(death.failure, running.job.selected.subject.instrument)
-            self._suspect((running.job, mark, death.failure, death.data, None))
+            self._intake.add((running.job, mark, death.failure, death.data, None))
             self._findings.count(running.job, {mark: 1})
             running.totals.failures[mark] += 1
             sha256 = running.avoid(death.data)
@@ -418,28 +370,49 @@ class Supervisor:
     # Shutdown
 
     def _wind_down(self) -> Iterator[Said]:
-        """Stop the workers, read their last messages, and reproduce the remaining failures."""
+        """Stop the workers, and confirm the remaining failures."""
         self._is_working = False
         self._places.stop()
-        workers = [running.worker for running in self._jobs if running.worker is not None]
-        for running in self._jobs:
+        is_bounded = self._steering is not None or self._options.steady
+        extra = overtime.Overtime(self._places.left_s() + self._places.stop_s, is_bounded)
+        repeating = [it for it in self._jobs if self._is_repeating(it)]
+        yield from self._stop_workers([it for it in self._jobs if it not in repeating])
+        yield from self._adopt(last=True)
+        yield from self._try_held()
+        self._trials.hurry(self._options.parallel)
+        while self._trials.pending or repeating:
+            urgent = self._trials.urgent + len(repeating)
+            if extra.is_over(urgent, is_interrupted=self._stop.requested):
+                break
+            yield from map(self._envelope, extra.notices(urgent))
+            self._wait(POLL_S if repeating else 0.005)
+            for running in repeating:
+                yield from self._read_worker(self._jobs.index(running), running)
+            yield from self._stop_workers([it for it in repeating if not self._is_repeating(it)])
+            repeating = [it for it in repeating if it.worker is not None]
+            yield from self._judge()
+        yield from self._stop_workers(repeating)
+
+    def _is_repeating(self, running: Running) -> bool:
+        """Return whether a worker is confirming a failure itself, which a stop would prevent."""
+        is_working = running.worker is not None and not running.is_retiring
+        return is_working and self._findings.awaits_worker(running.job)
+
+    def _stop_workers(self, jobs: list[Running]) -> Iterator[Said]:
+        """Ask these workers to stop, kill those that are late, and read their last messages."""
+        workers = [running.worker for running in jobs if running.worker is not None]
+        for running in jobs:
             if running.worker and not running.is_retiring:  # a second signal would skip teardown
                 running.worker.ask_to_stop()
         until_s = time.monotonic() + self._places.stop_s
         for worker in workers:
             if not worker.wait(until_s - time.monotonic()):
                 worker.kill()
-        for running in self._jobs:
+        for running in jobs:
             for message in running.hear():
                 yield from self._take(running, message)
+            self._intake.unjudged.hand_over(running, was_stopped=True)
             running.finish()
-        yield from self._adopt(last=True)
-        yield from self._try_held()
-        end_s = time.monotonic() + self._places.budget_s + LATE_S - self._places.passed_s()
-        if self._stop.requested:
-            end_s = min(end_s, time.monotonic() + RESERVE_S)
-        for job, found in self._findings.judge(self._trials.finish(end_s)):
-            yield self._envelope(found, job)
 
     def _envelope(self, event: Event, job: Job | None = None, ago_s: float = 0.0) -> Said:
         """Wrap an event that happened `ago_s` seconds ago in its envelope."""

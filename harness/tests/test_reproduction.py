@@ -1,14 +1,21 @@
 """The order in which suspects are tried, and which inputs of one crash are."""
 
-import math
-
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.home import open_home
 from fuzzfarm.harness.jobs.plan import make_jobs
 from fuzzfarm.harness.jobs.replay_cases import replaying
 from fuzzfarm.harness.runs.findings import Findings
 from fuzzfarm.harness.runs.reproduction import Suspect, Trials
+from fuzzfarm.harness.tests.farm import pause
 from fuzzfarm.targets.discovery.registry import discover
+
+
+def verdicts_of(trials):
+    verdicts = []
+    while trials.pending:
+        verdicts += trials.poll()
+        pause(0.005)
+    return verdicts + trials.abandon()
 
 
 def test_new_crashes_go_first_and_a_much_smaller_input_is_always_tried(tmp_path):
@@ -18,7 +25,7 @@ def test_new_crashes_go_first_and_a_much_smaller_input_is_always_tried(tmp_path)
     findings = Findings(home, "run", trials)
     for mark, size in zip("aaaaaab", (30, 29, 28, 27, 26, 5, 40), strict=True):
         findings.suspect(job, mark, Failure("exception", "Error"), b"EX".ljust(size))
-    assert [len(one.suspect.data) for one in trials.finish(math.inf)] == [30, 40, 29, 28, 27, 5]
+    assert [len(one.suspect.data) for one in verdicts_of(trials)] == [30, 40, 29, 28, 27, 5]
 
 
 def test_checks_of_one_subject_are_tried_by_one_process_each_with_its_own_verdict(tmp_path):
@@ -31,7 +38,7 @@ def test_checks_of_one_subject_are_tried_by_one_process_each_with_its_own_verdic
             alone.append(replays.run(data).fingerprint or "passed")
     for job in jobs * 2:
         trials.add(Suspect(job, "passed", Failure("exception", "Error"), data))
-    assert [one.fingerprint for one in trials.finish(math.inf)] == alone * 2
+    assert [one.fingerprint for one in verdicts_of(trials)] == alone * 2
     assert alone[0] != alone[1]
     assert len(list((tmp_path / "trials").iterdir())) == 1
 
@@ -44,5 +51,5 @@ def test_an_expected_suspect_is_tried_by_the_process_that_waited_for_it(tmp_path
     started_ns = spec.stat().st_mtime_ns
     assert trials.pending == 0
     trials.add(Suspect(job, "", Failure("exception", "Error"), b"EX"))
-    assert [one.state for one in trials.finish(math.inf)] == ["confirmed"]
+    assert [one.state for one in verdicts_of(trials)] == ["confirmed"]
     assert spec.stat().st_mtime_ns == started_ns

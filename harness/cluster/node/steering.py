@@ -17,7 +17,7 @@ from fuzzfarm.targets.support.errors import MissingError
 
 READ_S: Final = 0.05
 """The shortest interval between two readings of the course."""
-LAST_REPLAYS_S: Final = 3.0
+LAST_REPLAYS_S: Final = 7.0
 """The time after the end of the budget in which crashes may still be reproduced."""
 INTERRUPTED_REPLAYS_S: Final = 1.0
 """The time after an interruption in which crashes may still be reproduced."""

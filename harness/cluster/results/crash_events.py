@@ -59,6 +59,8 @@ class CrashEvents:
     ) -> Iterator[tuple[str, Event]]:
         """Yield an event for a crash unless one was reported that is at least as conclusive."""
         crash, (failed, tries) = entry.crash, attempts
+        if not tries and crash.example.failed and crash.state != "fixed":
+            failed, tries = crash.example.failed, crash.example.tries  # an earlier run judged it
         self.of_job[job].add(crash.id)
         before = self.found.get(crash.id)
         accepted = self._crashes.rulings[crash.target].acceptance(crash)

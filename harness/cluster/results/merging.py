@@ -166,7 +166,7 @@ class Merger:
         broken = [job for job, problem in unhealthy.items() if problem.reason == health.UNREACHED]
         kinds = run_status.sorted_crashes(crashes.found, self._options)
         failing = kinds.failing(self._options, crashes.only_of(broken))
-        is_healthy = not (unhealthy or missing)
+        is_healthy = not (unhealthy or missing or kinds.unjudged)
         code = run_status.exit_code(reason, failing, self._jobs.values(), is_healthy=is_healthy)
         wall_s = self._clock() - self._began_s
         return self._said([*merged, (None, kinds.finished(reason, code, wall_s, fixed))])

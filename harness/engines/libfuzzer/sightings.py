@@ -11,7 +11,7 @@ from collections.abc import Callable, Hashable
 from fuzzfarm.harness.failures.failure import Failure, to_record
 from fuzzfarm.harness.failures.fingerprint import fingerprint
 from fuzzfarm.harness.protocol.channel import Channel
-from fuzzfarm.harness.protocol.messages import Sighting
+from fuzzfarm.harness.protocol.messages import Judged, Judging, Sighting
 from fuzzfarm.harness.workers.failure_recorder import is_worth_it
 
 
@@ -30,18 +30,34 @@ class Sightings:
         self._smallest: dict[str, int] = {}
         self._numbers = itertools.count()
         self._counts = collections.Counter[str]()
+        self._announced = 0
+
+    def is_known(self, key: Hashable) -> bool:
+        """Return whether the failure with this key has been named."""
+        return key in self._named
+
+    def announce(self, data: bytes, failure: Failure | None) -> None:
+        """Have the supervisor replay an input if this worker ends before `add` has returned."""
+        path = self._folder / f"judging-{self._announced}"
+        path.write_bytes(data)
+        self._announced += 1
+        self._channel.say(Judging(str(path), failure and to_record(failure)))
 
     def add(self, key: Hashable, data: bytes, name: Callable[[], Failure | None]) -> bool:
         """Count a failure, and report it if it is new or its input is much smaller.
 
         `name` is called for an unknown key. Return False if it finds no failure.
         """
-        named = self._named.get(key)
-        if named is None:
-            failure = name()
-            if failure is None:
-                return False
-            named = self._named[key] = _Named(fingerprint(failure, ()), failure)
+        if key not in self._named and (failure := name()) is not None:
+            self._named[key] = _Named(fingerprint(failure, ()), failure)
+        if key in self._named:
+            self._count(self._named[key], data)
+        if self._announced:
+            self._announced = 0
+            self._channel.say(Judged())
+        return key in self._named
+
+    def _count(self, named: _Named, data: bytes) -> None:
         mark = named.fingerprint
         self._counts[mark] += 1
         if mark not in self._smallest or self._is_better(named, len(data)):
@@ -49,7 +65,6 @@ class Sightings:
             path = self._folder / f"failure-{next(self._numbers)}"
             path.write_bytes(data)
             self._channel.say(Sighting(mark, to_record(named.failure), str(path)))
-        return True
 
     def _is_better(self, named: _Named, size: int) -> bool:
         # Confirming another input of a hang would take the whole time limit again.

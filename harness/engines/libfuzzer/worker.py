@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import collections
 import contextlib
 import math
 import os
@@ -14,7 +15,7 @@ from typing import Final
 from fuzzfarm.harness.engines.libfuzzer import driver, measure, notes, words
 from fuzzfarm.harness.engines.libfuzzer.binary import Binary
 from fuzzfarm.harness.engines.libfuzzer.inputs import Inputs
-from fuzzfarm.harness.engines.libfuzzer.preload import GIVE_UP, Mode, Shared
+from fuzzfarm.harness.engines.libfuzzer.preload import GIVE_UP, Event, Mode, Shared
 from fuzzfarm.harness.engines.libfuzzer.process import Process
 from fuzzfarm.harness.engines.libfuzzer.reports import last_words
 from fuzzfarm.harness.engines.libfuzzer.runner import NO_PTRACE, DoesNotStart, Runner
@@ -39,12 +40,15 @@ REFRESH_S: Final = 30.0
 """The time after which a process with abandoned executions is replaced, in case it is damaged."""
 DEADLOCK_S: Final = 1.0
 """The sleep after which such a process is suspected of waiting for a lock that was left held."""
+SLOW_S: Final = 0.5
+"""The duration from which an execution that the end of the run interrupts may be a hang."""
 MAX_LOG_BYTES: Final = 1 << 20
 MAX_EMPTY_STARTS: Final = 3
 _NO_TRACE: Final = (
     "the binary crashed without saving the input ({}), as after a stack overflow: build it with "
     "AddressSanitizer"
 )
+_INTERRUPTED: Final = 72
 _NO_INPUTS: Final = "no interesting inputs were found"
 
 
@@ -66,6 +70,8 @@ class _Worker:
         self._shared = Shared(binary.check.max_size_bytes)
         self._dictionary = words.dictionary(spec, binary)
         self._session: Session | None = None
+        self._events = collections.deque[Event]()
+        """The failures that the fuzzing process has reported, and that are not judged yet."""
         self._earlier_executions = self._logged_bytes = self._empty_starts = 0
         self._reported_s = self._exchanged_s = 0.0
         self._load_s = self._credit_s = 0.0
@@ -101,7 +107,11 @@ class _Worker:
         session = self._session = self._start(is_whole=is_whole)
         try:
             with contextlib.closing(session.process):
-                code = self._follow(session, is_whole=is_whole)
+                try:
+                    code = self._follow(session, is_whole=is_whole)
+                finally:
+                    if self._is_stopping:
+                        self._hand_over(session)
         finally:
             self._session, self._earlier_executions = None, self._executions
             self._inputs.exchange()
@@ -205,10 +215,20 @@ class _Worker:
         for message in coverage:
             executions = self._earlier_executions + (message.executions or 0)
             self._channel.say(message._replace(executions=executions))
-        for event in events:
+        self._events += events
+        while self._events and not self._is_stopping:
+            event = self._events.popleft()
             if session.load_s is None or session.abandoned < 1000:
                 self._inputs.exclude(event.data)
             self._verdicts.judge_event(session, event, self._executions)
+
+    def _hand_over(self, session: Session) -> None:
+        """Leave the failures that came too late, and a slow execution, to the supervisor."""
+        self._verdicts.hand_over(session, [*self._events, *session.read()[2]])
+        data, code = session.last_input(self._folder), session.process.wait(0)
+        has_failed = code not in (None, _INTERRUPTED) and cause_of(code or 0) not in EXTERNAL
+        if data is not None and (has_failed or session.stalled_s()[0] > SLOW_S):
+            self._sightings.announce(data, None)
 
     def _explain_end(self, session: Session, code: int | None) -> None:
         """Handle the end of a process. Raise FarmError if another start would end the same way."""

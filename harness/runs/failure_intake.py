@@ -1,0 +1,83 @@
+"""Passes the failures that workers report on to reproduction, at once or after all jobs."""
+
+from __future__ import annotations
+
+import pathlib
+from collections.abc import Iterator, Sequence
+
+from fuzzfarm.harness.failures.failure import Failure, from_record
+from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.protocol import messages
+from fuzzfarm.harness.runs.events import CrashFound
+from fuzzfarm.harness.runs.findings import Findings
+from fuzzfarm.harness.runs.reproduction import Suspect, Verdict
+from fuzzfarm.harness.runs.resource_growth import Growth
+from fuzzfarm.harness.runs.running_job import Running
+from fuzzfarm.harness.runs.unjudged_inputs import UnjudgedInputs
+from fuzzfarm.harness.workers.failure_recorder import RECENT
+
+Occurrence = tuple[Job, str, Failure, bytes, pathlib.Path | None]
+"""The arguments of `Findings.suspect`."""
+
+
+class FailureIntake:
+    """The receiver of all messages about failures.
+
+    A deterministic run postpones reproduction, so that its result does not depend on whether a
+    verdict arrives before or after the next failure.
+    """
+
+    def __init__(self, findings: Findings, *, is_deterministic: bool) -> None:
+        self._findings, self._is_deterministic = findings, is_deterministic
+        self._postponed: list[Occurrence] = []
+        self.growth = Growth(findings)
+        self.unjudged = UnjudgedInputs(findings)
+
+    def receive(self, running: Running, message: messages.Message) -> Iterator[CrashFound]:
+        """Handle a message if it is about a failure, and yield any crash that it settles."""
+        job = running.job
+        match message:
+            case messages.Progress(counts=counts):
+                self._findings.count(job, counts)
+            case messages.Sighting(fingerprint=fingerprint, failure=record, input=name):
+                path = pathlib.Path(name)
+                recent = path.with_suffix(RECENT)
+                self.add((job, fingerprint, from_record(record), path.read_bytes(), recent))
+            case messages.Judging() | messages.Judged():
+                self.unjudged.receive(running, message)
+            case messages.Reproduced(fingerprint=fingerprint, failure=record, input=name):
+                failure = from_record(record)
+                suspect = Suspect(job, fingerprint, failure, pathlib.Path(name).read_bytes())
+                verdict = Verdict(suspect, failure, fingerprint, message.failed, message.tries)
+                yield from self._findings.take(verdict, is_final=message.is_final)
+            case messages.Growing():
+                self.growth.hear(job, message)
+
+    def add(self, occurrence: Occurrence) -> None:
+        """Queue a failure for reproduction, or postpone that."""
+        if self._is_deterministic:
+            self._postponed.append(occurrence)
+        else:
+            self._findings.suspect(*occurrence)
+
+    def release(self, jobs: Sequence[Running]) -> Iterator[None]:
+        """Queue one postponed failure at each step, in an order that does not depend on timing.
+
+        For each failure, the smallest input comes first, and then larger ones until one has failed
+        again. The caller must collect the verdict before the next step.
+        """
+        order = {running.job.name: number for number, running in enumerate(jobs)}
+        first: dict[tuple[str, str], int] = {}
+        for at, (job, fingerprint, *_) in enumerate(self._postponed):
+            first.setdefault((job.name, fingerprint), at)
+
+        def position(occurrence: Occurrence) -> tuple[int, int, int]:
+            job, fingerprint, _, data, _ = occurrence
+            return order[job.name], first[job.name, fingerprint], len(data)
+
+        postponed, self._postponed = sorted(self._postponed, key=position), []
+        for occurrence in postponed:
+            job, fingerprint, _, data, _ = occurrence
+            self._findings.allow(job, fingerprint, len(data))
+            self._findings.suspect(*occurrence)
+            yield

@@ -1,0 +1,177 @@
+"""A failure at the end of the budget is confirmed, or else stored as unconfirmed, and never lost.
+
+Each test ends the budget when the failure has happened, so none depends on the machine's speed.
+"""
+
+import dataclasses
+import shutil
+import subprocess
+import textwrap
+
+import pytest
+
+from fuzzfarm.harness.runs.events import CrashFound
+from fuzzfarm.harness.runs.options import Options
+from fuzzfarm.harness.runs.run_status import sorted_crashes
+from fuzzfarm.harness.tests import farm as farms
+from fuzzfarm.harness.tests.farm import Farm
+from fuzzfarm.targets.libfuzzer.tests.rust_server import require
+
+ENDING = """
+import os, sys
+from fuzzfarm.harness.runs import overtime, slots
+
+def left_s(self, reserve_s=0.0):
+    if os.path.exists({mark!r}):
+        self.budget_s = min(self.budget_s, self.passed_s())
+    return usual(self, reserve_s)
+
+usual, slots.Places.left_s = slots.Places.left_s, left_s
+overtime.OVERTIME_S = {overtime_s}
+from fuzzfarm.harness.cli import main
+sys.exit(main())
+"""
+SLOW_START = r"""
+#include <fcntl.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+/* A replay, whose last argument is the file `candidate`, ends the budget and starts slowly. */
+int LLVMFuzzerInitialize(int *count, char ***arguments) {
+  if (strstr((*arguments)[*count - 1], "candidate")) {
+    close(creat(MARK, 0600));
+    sleep(2);
+  }
+  return 0;
+}
+__attribute__((noinline)) void first_bug(void) { abort(); }
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
+  if (size == 9 && !memcmp(data, "the first", 9)) first_bug();
+  return 0;
+}
+"""
+
+
+@pytest.fixture
+def farm(tmp_path):
+    (tmp_path / "marks").mkdir()
+    (tmp_path / "project" / "seeds").mkdir(parents=True)
+    settings = f'[tool.fuzzfarm.sandbox]\nwrite = ["{tmp_path}/marks"]\n'
+    (tmp_path / "project" / "pyproject.toml").write_text(settings)
+    (tmp_path / "project" / "seeds" / "passing").write_text("fine")
+    (tmp_path / "project" / "seeds" / "failing").write_text("the first")
+    farm = Farm(tmp_path / "home", tmp_path / "project")
+    yield farm
+    assert farm.wait_until_alone(10.0) == []
+
+
+def mark_of(farm):
+    return farm.project.with_name("marks") / "failed"
+
+
+def run_until_marked(farm, *arguments, overtime_s=120):
+    """Run with a budget that ends as soon as the code under test has created the mark."""
+    code = ENDING.format(mark=str(mark_of(farm)), overtime_s=overtime_s)
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(farms, "COMMAND", code.replace("{", "{{").replace("}", "}}"))
+        return farm.fuzz("run", *arguments, "--seeds", "seeds", "--jobs", "1", "--minutes", "4")
+
+
+def harness(farm, body):
+    code = f"""\
+import pathlib, sys, time
+import atheris
+
+MARK = pathlib.Path({str(mark_of(farm))!r})
+
+def test(data):
+    if data == b"the first":
+{textwrap.indent(body, " " * 8)}
+
+atheris.Setup(sys.argv, test)
+atheris.Fuzz()
+"""
+    (farm.project / "fuzz_it.py").write_text(code)
+    return "fuzz_it.py"
+
+
+@pytest.fixture
+def binary(farm):
+    require("clang")
+    (farm.project / "slow.c").write_text(SLOW_START)
+    flags = ["-g", "-fsanitize=fuzzer,address", f'-DMARK="{mark_of(farm)}"']
+    subprocess.run(["clang", *flags, "slow.c", "-o", "slow"], cwd=farm.project, check=True)
+    return "./slow"
+
+
+@pytest.mark.parametrize("variables", [{}, {"FUZZ_NO_PRELOAD": "1"}], ids=["library", "plain"])
+def test_a_native_crash_that_is_being_replayed_is_confirmed(farm, binary, variables):
+    farm = dataclasses.replace(farm, variables=variables)
+    done = run_until_marked(farm, binary)
+    assert done.code == 1, done.stdout + done.stderr
+    (crash,) = farm.crashes.values()
+    assert (crash["state"], "first_bug" in crash["title"]) == ("confirmed", True)
+    assert farm.said("RunFinished")[0]["reason"] == "budget"
+
+
+def test_a_native_crash_without_time_for_a_replay_is_stored_under_its_real_name(farm, binary):
+    done = run_until_marked(farm, binary, overtime_s=0)
+    assert done.code == 1, done.stdout + done.stderr
+    ((name, crash),) = farm.crashes.items()
+    assert (crash["state"], "first_bug" in crash["title"]) == ("new", True)
+    assert f"`triage verify {name}`" in done.stderr
+    assert farm.triage("verify", name, "--times", "1").code == 0
+    assert {it: record["state"] for it, record in farm.crashes.items()} == {name: "confirmed"}
+
+
+def test_the_next_run_confirms_an_unconfirmed_crash(farm):
+    # Only the replay is slow and ends the budget, because it comes after the worker's failure.
+    seen = mark_of(farm).with_name("seen")
+    body = f"if pathlib.Path('{seen}').exists(): MARK.touch(); time.sleep(3)\n"
+    selection = harness(farm, f"{body}pathlib.Path('{seen}').touch()\nraise KeyError")
+    assert run_until_marked(farm, selection, overtime_s=0).code == 1
+    assert [it["state"] for it in farm.said("CrashFound")] == ["unconfirmed"]
+    assert farm.fuzz("run", selection, "--executions", "1").code == 0
+    assert [it["state"] for it in farm.crashes.values()] == ["confirmed"]
+
+
+@pytest.mark.parametrize(
+    ("changes", "fail_on", "unjudged"),
+    [
+        ({}, ("new",), ("crash-1",)),
+        ({}, (), ()),
+        ({"accepted": "harmless"}, ("new",), ()),
+        ({"state": "confirmed", "reproduced": "1/1"}, ("new",), ()),
+    ],
+)
+def test_a_known_crash_without_a_replay_leaves_no_verdict(changes, fail_on, unjudged):
+    found = CrashFound("crash-1", False, "unconfirmed", "", "exception", "title", 1, "")
+    options = Options("run", (), 1, 1, 1, "", fail_on=fail_on)
+    assert sorted_crashes({"crash-1": found._replace(**changes)}, options).unjudged == unjudged
+
+
+def test_a_hang_that_began_before_the_end_is_found(farm):
+    selection = harness(farm, "time.sleep(1.5)\nMARK.touch()\nwhile True: pass")
+    done = run_until_marked(farm, selection, "-timeout=2")
+    assert done.code == 1, done.stdout + done.stderr
+    assert [(it["kind"], it["state"]) for it in farm.said("CrashFound")] == [("hang", "confirmed")]
+
+
+def test_a_slow_input_that_passes_is_no_crash(farm):
+    done = run_until_marked(farm, harness(farm, "time.sleep(1.5)\nMARK.touch()\ntime.sleep(1)"))
+    assert (done.code, farm.crashes) == (0, {}), done.stdout + done.stderr
+
+
+def test_a_regression_input_that_was_not_replayed_gives_no_verdict(farm):
+    selection = harness(farm, "raise KeyError")
+    assert farm.fuzz("run", selection, "--seeds", "seeds", "--executions", "5").code == 1
+    (crash,) = farm.crashes
+    assert farm.triage("keep", crash).code == 0
+    (farm.project / "seeds" / "failing").unlink()
+    shutil.rmtree(farm.home)
+    harness(farm, "MARK.touch()\ntime.sleep(4)")
+    done = run_until_marked(farm, selection, overtime_s=0)
+    assert done.code == 3, done.stdout + done.stderr
+    assert f"1 regression input could not be replayed, such as {crash}" in done.stderr
