@@ -8,9 +8,6 @@ from __future__ import annotations
 
 import collections
 import dataclasses
-import functools
-import types
-import typing
 from collections.abc import Callable, Iterable
 
 from fuzzfarm.harness.runs import node_counts
@@ -97,9 +94,6 @@ class Run:
         return (self.last_s or 0.0) - (self.first_s or 0.0)
 
 
-_hints: Callable[[type], dict[str, object]] = functools.cache(typing.get_type_hints)
-
-
 def fold(name: str, lines: Iterable[bytes], on_event: Callable[[Said], object] = id) -> Run:
     """Build the `Run` called `name` from the lines of its event log, and pass each event to
     `on_event`.
@@ -112,7 +106,7 @@ def fold(name: str, lines: Iterable[bytes], on_event: Callable[[Said], object] =
         if not line:
             continue
         try:
-            entry = _event(line)
+            entry = from_json(line.decode("utf-8"))  # UnicodeDecodeError is a ValueError
         except (ValueError, RecursionError) as error:
             cut = "" if line.endswith(b"\n") else " (truncated)"
             run.problems.append(f"line {number} is not a valid event{cut}: {error}")
@@ -126,28 +120,6 @@ def fold(name: str, lines: Iterable[bytes], on_event: Callable[[Said], object] =
     if run.finished is None:
         run.problems.append("no RunFinished event: the run is still active or was killed")
     return run
-
-
-def _event(line: bytes) -> Said:
-    entry = from_json(line.decode("utf-8"))  # UnicodeDecodeError is a ValueError
-    for where, value in (("event header", entry), (type(entry.event).__name__, entry.event)):
-        for field, hint in _hints(type(value)).items():
-            if value is entry and field == "event":
-                continue
-            if not _fits(getattr(value, field), hint):
-                raise ValueError(f"{where}: {field} is {getattr(value, field)!r:.80}")
-    return entry
-
-
-def _fits(value: object, hint: object) -> bool:
-    if isinstance(hint, types.UnionType):
-        return any(_fits(value, one) for one in typing.get_args(hint))
-    if typing.get_origin(hint) is tuple:
-        return isinstance(value, tuple) and all(isinstance(item, str) for item in value)
-    if hint in (int, float):
-        wanted = (int,) if hint is int else (int, float)
-        return type(value) in wanted and abs(typing.cast(float, value)) < 1e19  # also rejects NaN
-    return isinstance(value, hint) if isinstance(hint, type) else False
 
 
 def _apply(run: Run, entry: Said, number: int) -> None:

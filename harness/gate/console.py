@@ -59,8 +59,10 @@ class GateConsole:
 
     def _end(self, run: RunFinished) -> None:
         heard = self._heard
-        for crash in run.flaky_crashes:
-            _print_stderr(f"flaky, so it does not fail the gate: {crash_line(heard.found[crash])}")
+        for found in filter(None, map(heard.found.get, run.flaky_crashes)):
+            is_flaky = found.state != "unconfirmed"
+            reason = "flaky, so it does not fail the gate" if is_flaky else "not replayed in time"
+            _print_stderr(f"{reason}: {crash_line(found)}")
         for line in crashes(heard, run._replace(flaky_crashes=())):
             print(line)
         for line in blocked_attempts(heard):

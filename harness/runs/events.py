@@ -9,8 +9,9 @@ from __future__ import annotations
 
 import json
 import typing
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, TypedDict
 
+from fuzzfarm.harness.runs.event_fields import converted
 from fuzzfarm.harness.runs.masked_events import without_secrets
 
 PRIVATE = "private"
@@ -268,6 +269,16 @@ class SuiteTestFinished(NamedTuple):
     idle: bool = False
 
 
+class RejectionCount(TypedDict):
+    """An error with which a function rejected `count` inputs on purpose; see `Rejection`."""
+
+    exception: str
+    location: str
+    rule: str
+    message: str
+    count: int
+
+
 class JobFinished(NamedTuple):
     """The final statistics of a job. The lanes of a check all have the same estimate."""
 
@@ -289,7 +300,7 @@ class JobFinished(NamedTuple):
     """A warning for the user, for example about state machine rules that never ran, or ""."""
     blocked_executions: int = 0
     """The number of executions that the sandbox ended, accurate to within one percent."""
-    rejections: tuple[dict[str, Any], ...] = ()
+    rejections: tuple[RejectionCount, ...] = ()
     """The errors with which a function rejected input on purpose, with their counts."""
     unit: str = "execution"
     """The name of one execution: `schedule` for a cluster, or `input` if the run only replayed.
@@ -388,16 +399,20 @@ def to_json(said: Said) -> str:
     return without_secrets(json.dumps(record))
 
 
+class Header(TypedDict):
+    """The fields that every line of an event log has in addition to those of its event."""
+
+    run: str
+    time_s: float
+    job: str | None
+
+
 def from_json(line: str) -> Said:
     """Parse a line from `to_json`. Raise ValueError if it is not an event of this version."""
     record: dict[str, Any] = json.loads(without_secrets(line))
     try:
         kind = KINDS[record.pop("event")]
-        run, time_s, job = record.pop("run"), record.pop("time_s"), record.pop("job")
-        fields: dict[str, Any] = {
-            name: tuple(value) if isinstance(value, list) else value
-            for name, value in record.items()
-        }
-        return Said(run, time_s, job, kind(**fields))
+        header = converted(Header, {name: record.pop(name) for name in Header.__annotations__})
+        return Said(**header, event=kind(**converted(kind, record)))
     except (KeyError, TypeError, AttributeError) as error:
         raise ValueError(f"not an event: {error}") from error

@@ -49,7 +49,9 @@ class Junit:
                 self._add(job, _case(job, job, 0.0), [], message, skipped=True)
             case JobNotTested() as problem:
                 case = _case(job, "tested its subject", 0.0)
-                ET.SubElement(case, "error", type=problem.reason, message=_safe(problem.text))
+                ET.SubElement(
+                    case, "error", type=_safe(problem.reason), message=_safe(problem.text)
+                )
                 self._jobs.setdefault(job, []).append(case)
             case RunFinished():
                 self._write()

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from typing import Any, Final
+from typing import Final
 
+from fuzzfarm.harness.runs.events import RejectionCount
 from fuzzfarm.targets.toolkit.remarks import Rejection
 
 SHOWN: Final = 8
@@ -19,14 +20,21 @@ _RULES: Final = {
 }
 
 
-def records(counts: Mapping[str, int]) -> tuple[dict[str, Any], ...]:
+def records(counts: Mapping[str, int]) -> tuple[RejectionCount, ...]:
     """Return the value of `JobFinished.rejections`, with the most frequent rejection first."""
-    return merged({**Rejection.from_key(key)._asdict(), "count": it} for key, it in counts.items())
+    return merged(_record(Rejection.from_key(key), count) for key, count in counts.items())
 
 
-def merged(rejections: Iterable[Mapping[str, Any]]) -> tuple[dict[str, Any], ...]:
+def _record(rejection: Rejection, count: int) -> RejectionCount:
+    exception, location, rule, message = rejection
+    return RejectionCount(
+        exception=exception, location=location, rule=rule, message=message, count=count
+    )
+
+
+def merged(rejections: Iterable[RejectionCount]) -> tuple[RejectionCount, ...]:
     """Add up the counts of equal rejections, and put the most frequent one first."""
-    totals: dict[tuple[str, ...], dict[str, Any]] = {}
+    totals: dict[tuple[str, ...], RejectionCount] = {}
     for record in rejections:
         # Each worker has its own example of the message.
         key = (record["exception"], record["location"], record["rule"])
@@ -34,7 +42,7 @@ def merged(rejections: Iterable[Mapping[str, Any]]) -> tuple[dict[str, Any], ...
     return tuple(sorted(totals.values(), key=lambda record: -record["count"]))
 
 
-def lines(rejections: Sequence[Mapping[str, Any]], executions: int) -> Iterator[str]:
+def lines(rejections: Sequence[RejectionCount], executions: int) -> Iterator[str]:
     """Yield the lines of the summary for a job's rejections."""
     rejections = merged(rejections)
     if not rejections:

@@ -6,7 +6,7 @@ import dataclasses
 import re
 from collections import Counter
 from collections.abc import Iterator, Sequence
-from typing import Any, Final
+from typing import Final
 
 from fuzzfarm.harness.engines.registry import engine_of
 from fuzzfarm.harness.runs import blocked, outlook, rejections
@@ -23,6 +23,7 @@ from fuzzfarm.harness.runs.events import (
     JobRefused,
     JobStarted,
     LeftOut,
+    RejectionCount,
     RunFinished,
     SuiteTestFinished,
 )
@@ -162,7 +163,7 @@ def _is_coverable(job: str) -> bool:
         return False
 
 
-def _rejections(heard: Heard, job: str) -> tuple[list[dict[str, Any]], int]:
+def _rejections(heard: Heard, job: str) -> tuple[list[RejectionCount], int]:
     """Return the rejections and the number of executions of all workers of a job."""
     ends = [end for name, end in heard.finished.items() if name.partition("#")[0] == job]
     return [it for end in ends for it in end.rejections], sum(end.executions for end in ends)

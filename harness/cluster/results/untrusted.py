@@ -2,16 +2,11 @@
 
 from __future__ import annotations
 
-import functools
-import math
-import types
-import typing
 from collections.abc import Callable
 from typing import Any, Final
 
-from fuzzfarm.harness.runs.events import KINDS, Said, from_json
+from fuzzfarm.harness.runs.events import Said, from_json
 from fuzzfarm.targets.support.escaping import for_terminal
-from fuzzfarm.targets.toolkit.remarks import Rejection
 
 MAX_LINE: Final = 4 << 20
 """The most characters in one event line."""
@@ -22,7 +17,6 @@ MAX_ITEMS: Final = 10_000
 MAX_NUMBER: Final = 1e15
 
 Clean = Callable[[str], str]
-_Check = Callable[[Any, Clean], Any]
 
 
 def printable(text: str, most: int = MAX_TEXT) -> str:
@@ -41,55 +35,24 @@ def parse(line: str, translate: Clean) -> Said:
         said = from_json(line)
     except RecursionError as error:
         raise ValueError("the line is nested too deeply") from error
-    if not isinstance(said.job, str | None):
-        raise ValueError("the job is not a name")
 
     def clean(text: str) -> str:
         return printable(translate(text[: 2 * MAX_TEXT]))
 
-    kind = type(said.event)
-    values = (
-        check(it, clean) for check, it in zip(_checks(kind.__name__), said.event, strict=True)
-    )
-    return said._replace(event=kind(*values))
+    return said._replace(event=type(said.event)(*(_bounded(it, clean) for it in said.event)))
 
 
-@functools.cache
-def _checks(kind: str) -> list[_Check]:
-    return [_check_of(hint) for hint in typing.get_type_hints(KINDS[kind]).values()]
-
-
-def _check_of(hint: Any) -> _Check:
-    origin, arguments = typing.get_origin(hint), typing.get_args(hint)
-    if origin in (types.UnionType, typing.Union):
-        inner = _check_of(arguments[0])
-        return lambda value, clean: None if value is None else inner(value, clean)
-    if origin is tuple:
-        item = _check_of(arguments[0])
-        return lambda value, clean: tuple(item(it, clean) for it in _of(tuple, value)[:MAX_ITEMS])
-    checks: dict[Any, _Check] = {
-        str: lambda value, clean: clean(_of(str, value)),
-        bool: lambda value, _: _of(bool, value),
-        int: lambda value, _: _number(_of(int, value)),
-        float: lambda value, _: float(_number(value)),
-        dict: _rejection,
-    }
-    return checks[origin or hint]
-
-
-def _of(kind: type, value: Any) -> Any:
-    if type(value) is not kind:
-        raise ValueError(f"a field is not of the type {kind.__name__}")
-    return value
-
-
-def _number(value: Any) -> Any:
-    if type(value) not in (int, float) or abs(value) > MAX_NUMBER or math.isnan(value):
+def _bounded(value: Any, clean: Clean) -> Any:
+    """Return a field, whose type has been checked, within the limits for its size."""
+    match value:
+        case str():
+            return clean(value)
+        case tuple():
+            return tuple(_bounded(item, clean) for item in value[:MAX_ITEMS])
+        case dict():
+            return {name: _bounded(item, clean) for name, item in value.items()}
+        case bool() | None:
+            return value
+    if abs(value) > MAX_NUMBER:
         raise ValueError("a field is not a number in the allowed range")
     return max(value, 0)
-
-
-def _rejection(value: Any, clean: Clean) -> dict[str, Any]:
-    record = _of(dict, value)
-    texts = {name: clean(_of(str, record.get(name))) for name in Rejection._fields}
-    return {**texts, "count": _number(_of(int, record.get("count")))}
