@@ -39,6 +39,13 @@ class Selected:
         return not self.found.built_in or self.subject.described is not None
 
     @property
+    def command(self) -> tuple[str, ...]:
+        """The command that starts the user's server or node, and empty for any other subject."""
+        settings = self.subject.described.settings if self.subject.described else {}
+        entry = settings.get(server_subjects.SUBJECT) or settings.get(cluster_tables.NAME) or {}
+        return tuple(entry.get("command", ()))
+
+    @property
     def corpus(self) -> str:
         """The name of the corpus, which all jobs of the check with this input format share."""
         name = self.check.inputs(self.subject).name

@@ -18,13 +18,14 @@ from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import checkouts, environments
 from fuzzfarm.harness.jobs.environments import INSTALL_TIMEOUT_S
 from fuzzfarm.harness.jobs.interpreter import Environment
-from fuzzfarm.targets.discovery import requirements
+from fuzzfarm.targets.discovery import requirements, server_subjects
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.discovery.selection import Selected, select
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.project_folders import up_to_root
+from fuzzfarm.targets.support.user_code import project_root
 from fuzzfarm.targets.toolkit.builds import MissingToolError
-from fuzzfarm.triage.bisect import native_revisions
+from fuzzfarm.triage.bisect import project_revisions
 from fuzzfarm.triage.bisect.attempts import Attempt, attempt
 from fuzzfarm.triage.bisect.releases import released
 from fuzzfarm.triage.bisect.revisions import Export, Revisions
@@ -93,18 +94,22 @@ def _report_verdict(report: Callable[[str], None], name: str, seen: Attempt, how
 
 
 def of_crash(home: Home, crash: Crash, registry: Registry, given: Given, source: Source) -> Ground:
-    """Return the versions to search. A native target has no releases, so it needs no `--git`."""
+    """Return the versions to search. Code without releases needs no `--git`."""
     selected, _ = _selected(crash, registry)
-    if native_revisions.is_native(selected):
-        builder = native_revisions.builder(home, crash, registry, selected, source.build)
-        return _of_native(builder, source.git or builder.root, given)
+    if project_revisions.runs_in_project(selected):
+        builder = project_revisions.builder(home, crash, registry, selected, source.build)
+        return _of_project(builder, source.git or builder.root, given)
     if source.build is not None:
-        raise FarmError(
-            "--build applies only to libFuzzer binaries, cargo-fuzz targets and Go: omit it"
-        )
+        raise FarmError("--build applies only to native targets and servers: omit it")
+    if selected.subject.package is None and source.git is None and _is_in_git(project_root()):
+        return of_checkout(home, crash, registry, project_root(), given)
     if source.git is None:
         return of_package(home, crash, registry, given)
     return of_checkout(home, crash, registry, source.git, given)
+
+
+def _is_in_git(folder: pathlib.Path) -> bool:
+    return any((it / ".git").exists() for it in (folder, *folder.parents))
 
 
 def of_package(home: Home, crash: Crash, registry: Registry, given: Given) -> Ground:
@@ -195,7 +200,7 @@ def of_checkout(
     return history.ground(_looking(home, crash, selected, make), ledger)
 
 
-def _of_native(builder: native_revisions.Builder, git: pathlib.Path, given: Given) -> Ground:
+def _of_project(builder: project_revisions.Builder, git: pathlib.Path, given: Given) -> Ground:
     history = _History(_project_around(git), given)
 
     def look(commit: str, deadline_s: float) -> Attempt:
@@ -283,7 +288,14 @@ def _selected(crash: Crash, registry: Registry) -> tuple[Selected, str | None]:
             "exactly one check and subject"
         )
     item = items[0]
-    if item.subject.package is None and not item.is_users:
+    is_server = server_subjects.identity(item.found.name, item.subject_name, item.subject)
+    if is_server and not item.command:
+        raise FarmError(
+            f"{crash.id} is a crash of a server that you start yourself, so no other revision can "
+            "be tried: give its entry in pyproject.toml a command instead of an address"
+        )
+    is_own = item.is_users or project_revisions.runs_in_project(item)
+    if item.subject.package is None and not is_own:
         raise FarmError(
             f"{crash.id}: subject {item.subject_name} is built into fuzzfarm and has no versions "
             "to search: only your own subjects and those from packages can be bisected"

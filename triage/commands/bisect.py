@@ -50,8 +50,8 @@ class _Options:
 @click.option(
     "--build",
     metavar="COMMAND",
-    help="Build a native target in each revision with this shell command, which runs in the "
-    "project's root (default: its command in pyproject.toml, or cargo, or go).",
+    help="Build a native target or a server in each revision with this shell command, which "
+    "runs in the project's root (default: its command in pyproject.toml, or cargo, or go).",
 )
 @click.option(
     "--good",
@@ -86,8 +86,8 @@ def command(crash_id: str, **options: Any) -> int:
     With --git, it covers the first-parent history of a checkout, up to --bad or HEAD. Versions that
     cannot be installed are skipped.
 
-    For a libFuzzer binary, a cargo-fuzz target or a Go package, it covers the project's history.
-    Each revision is built in a temporary clone, and skipped if the build fails.
+    For code without releases, such as a native target, a server or a test suite, it covers the
+    project's history. Each revision is built in a temporary clone, and skipped if that fails.
 
     Exits with code 1 if the time limit stops the search. Run the command again to continue it.
     """

@@ -1,4 +1,7 @@
-"""Builds a native fuzz target in the checkout of one revision, and replays a crash there."""
+"""Replays a crash in the checkout of one revision, for code that runs in the project's folder.
+
+That is a native target, a server, a cluster, a web application or a test suite.
+"""
 
 from __future__ import annotations
 
@@ -9,29 +12,35 @@ import pathlib
 import shutil
 import sys
 import time
-from collections.abc import Iterator
-from typing import Any
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any, Final
 
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.engines.registry import engine_of
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.interpreter import Environment
+from fuzzfarm.targets.discovery import server_subjects
 from fuzzfarm.targets.discovery.patterns import parse
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.discovery.selection import Selected, select
 from fuzzfarm.targets.gofuzz.source import functions_in
 from fuzzfarm.targets.libfuzzer import build_settings
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.project import find_project
 from fuzzfarm.targets.support.user_code import ROOT_MARKERS, project_root, split_options
-from fuzzfarm.targets.toolkit import builds
+from fuzzfarm.targets.toolkit import builds, input_sequences
+from fuzzfarm.targets.toolkit.binaries import elf
 from fuzzfarm.triage.bisect.attempts import Attempt, attempt
 from fuzzfarm.triage.bisect.search import Verdict
 from fuzzfarm.triage.bisect.search_steps import OutOfTime
 
+DEPENDENCIES: Final = (".venv", "venv", "node_modules", "vendor")
+"""The folders of a project that hold its installed packages."""
+
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Builder:
-    """The means to test a crash of a native target on any revision of its project."""
+    """The means to test a crash on any revision of its project."""
 
     home: Home
     crash: Crash
@@ -40,6 +49,8 @@ class Builder:
     """The target as it is in the working tree."""
     root: pathlib.Path
     """The project's root in the working tree."""
+    harness: Sequence[pathlib.Path]
+    """The files and folders of the working tree that define the target."""
     command: str
     """The shell command that runs in each revision before the target's own build, or ""."""
     folder: pathlib.Path
@@ -55,7 +66,11 @@ class Builder:
         """
         if not any((checkout / name).exists() for name in ROOT_MARKERS):
             (checkout / ROOT_MARKERS[0]).touch()  # the project may lie below the checkout's top
-        with contextlib.chdir(checkout), _own_target_folder(scratch), builds.until(deadline_s):
+        _link_dependencies(self.root, checkout)
+        variables = {"CARGO_TARGET_DIR": str(scratch / "target")}  # for compiled dependencies
+        if engine_of(self.current.check).prepare is None:
+            variables = {"PYTHONPATH": _import_path(self.root, checkout)}
+        with contextlib.chdir(checkout), _environment(variables), builds.until(deadline_s):
             try:
                 selected = self._built(checkout, scratch)
             except FarmError as error:
@@ -73,6 +88,8 @@ class Builder:
             (checkout / self.folder).mkdir(parents=True, exist_ok=True)
             build = build_settings.in_shell(self.command, checkout / self.folder, variables)
             builds.run(build, scratch)
+        if _is_suite(self.current):  # the failing test may be younger than the bug
+            self._copy_harness(checkout)
         try:
             (selected,) = select([self.current.name], self.registry)
         except FarmError:
@@ -85,11 +102,13 @@ class Builder:
 
     def _copy_harness(self, checkout: pathlib.Path) -> None:
         """Add today's fuzz target to a revision that is older than the target."""
-        paths = _harness_of(self.current)
-        for path in (it for it in paths if it.is_relative_to(self.root) and it != self.root):
+        for path in (it for it in self.harness if it.is_relative_to(self.root) and it != self.root):
             copy = checkout / path.relative_to(self.root)
-            if not copy.parent.is_dir() or not copy.resolve().is_relative_to(checkout.resolve()):
+            if not copy.resolve().is_relative_to(checkout.resolve()):
                 continue
+            if not (copy.parent.is_dir() or _is_suite(self.current)):
+                continue
+            copy.parent.mkdir(parents=True, exist_ok=True)
             if path.is_dir():
                 results = shutil.ignore_patterns("target", "corpus", "artifacts", "coverage")
                 shutil.rmtree(copy, ignore_errors=True)
@@ -109,9 +128,17 @@ class Builder:
         return f"{reason}: see its log {kept}"
 
 
-def is_native(selected: Selected) -> bool:
-    """Return whether the code under test is compiled, and not installed from a package."""
-    return engine_of(selected.check).prepare is not None
+def runs_in_project(selected: Selected) -> bool:
+    """Return whether the code under test is the project's folder, and not a Python package."""
+    subject = selected.subject
+    is_application = bool(subject.argument) and not (subject.package or subject.described)
+    is_address = subject.argument == server_subjects.ADDRESS
+    is_native = engine_of(selected.check).prepare is not None
+    return is_native or bool(selected.command) or (is_application and not is_address)
+
+
+def _is_suite(selected: Selected) -> bool:
+    return engine_of(selected.check).capabilities.tests_project
 
 
 def builder(
@@ -123,13 +150,24 @@ def builder(
     """
     name = split_options(parse(selected.name).argument)[0]
     root, settings = project_root(), _settings(selected)
+    harness = _harness_of(selected, crash)
     if pathlib.Path(name).is_absolute():
         raise FarmError(
             f"{name} lies outside the project {root}, so its revisions cannot be built: run the "
             "target and the search from within its own checkout"
         )
+    if word := _fixed_path_in(selected.command, root):
+        raise FarmError(
+            f"the command of {name} names {word}, which is the same for every revision: write "
+            "that path with {project} in pyproject.toml"
+        )
     if command:
-        return Builder(home, crash, registry, selected, root, command, pathlib.Path())
+        return Builder(home, crash, registry, selected, root, harness, command, pathlib.Path())
+    if word := _built_program_in(selected.command, root):
+        raise FarmError(
+            f"{word} has to be built for each revision: give the command with --build, as in "
+            "--build 'make'"
+        )
     if "binary" in settings and "build" not in settings:
         raise FarmError(
             f"{name} has to be built for each revision: give the command with --build, as in "
@@ -137,12 +175,52 @@ def builder(
         )
     folder = pathlib.Path(settings.get("build_folder", root))
     below = folder.relative_to(root) if folder.is_relative_to(root) else pathlib.Path()
-    return Builder(home, crash, registry, selected, root, settings.get("build_command", ""), below)
+    command = settings.get("build_command", "")
+    return Builder(home, crash, registry, selected, root, harness, command, below)
 
 
-def _harness_of(selected: Selected) -> list[pathlib.Path]:
-    """Return the cargo-fuzz folder or the Go test file that defines a target."""
+def _fixed_path_in(command: Sequence[str], root: pathlib.Path) -> str:
+    """Return a word of a command that is an absolute path of the working tree's own code, or ""."""
+    shared = [f"{root}/{name}/" for name in DEPENDENCIES]
+    return next(
+        (it for it in command if f"{root}/" in it and not any(path in it for path in shared)), ""
+    )
+
+
+def _built_program_in(command: Sequence[str], root: pathlib.Path) -> str:
+    """Return the program of a command if it is a binary in the project, and otherwise ""."""
+    name = command[0].removeprefix("{project}/") if command else ""
+    path = pathlib.Path(name)
+    if "/" not in name or path.is_absolute() or path.parts[0] in DEPENDENCIES:
+        return ""
+    return name if not (root / path).is_file() or elf.read(root / path) else ""
+
+
+def _link_dependencies(root: pathlib.Path, checkout: pathlib.Path) -> None:
+    """Give a revision the installed packages of the working tree, which Git does not have."""
+    for name in DEPENDENCIES:
+        if (root / name).is_dir() and not os.path.lexists(checkout / name):
+            (checkout / name).symlink_to(root / name)
+
+
+def _import_path(root: pathlib.Path, checkout: pathlib.Path) -> str:
+    """Return the folders of a revision that must hide an installation of the working tree."""
+    imported = (pathlib.Path(it).absolute() for it in sys.path if it)
+    own = (it.relative_to(root) for it in imported if it.is_relative_to(root))
+    below = [*(it for it in own if not set(it.parts) & set(DEPENDENCIES)), "src", ""]
+    paths = [str(checkout / it) for it in below if (checkout / it).is_dir()]
+    paths += filter(None, [os.environ.get("PYTHONPATH")])
+    return os.pathsep.join(paths)
+
+
+def _harness_of(selected: Selected, crash: Crash) -> list[pathlib.Path]:
+    """Return the files that define a target: its settings, test, cargo-fuzz folder or Go test."""
     settings = _settings(selected)
+    if selected.command:
+        return [project[0]] if (project := find_project(pathlib.Path.cwd())) else []
+    if name_of := engine_of(selected.check).inputs.test_name:
+        test = name_of(input_sequences.split(crash.data)[-1]) or ""
+        return [project_root() / test.partition("::")[0]] if test else []
     if selected.found.name == "gofuzz":
         files = pathlib.Path(settings["folder"]).glob("*_test.go")
         return [file for file in files if settings["function"] in functions_in(file)]
@@ -154,13 +232,12 @@ def _settings(selected: Selected) -> dict[str, Any]:
 
 
 @contextlib.contextmanager
-def _own_target_folder(scratch: pathlib.Path) -> Iterator[None]:
-    """Let all revisions share their compiled dependencies, but not with the working tree."""
-    name = "CARGO_TARGET_DIR"
-    before = os.environ.get(name)
-    os.environ[name] = str(scratch / "target")
+def _environment(variables: Mapping[str, str]) -> Iterator[None]:
+    before = {name: os.environ[name] for name in variables if name in os.environ}
+    os.environ.update(variables)
     try:
         yield
     finally:
-        del os.environ[name]
-        os.environ.update({} if before is None else {name: before})
+        for name in variables:
+            del os.environ[name]
+        os.environ.update(before)
