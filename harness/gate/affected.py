@@ -137,6 +137,9 @@ def _choice(name: str, group: Sequence[Selected], changed: Changed, project: Pro
     own = (*changed.owned.get(group[0].found.name, ()), *_companions(group[0], changed))
     if own:
         return Choice(name, runs=True, why=f"its own data changed: {_listed(own)}")
+    if group[0].command and (files := (*changed.code, *changed.data)):
+        # A program in any language may load any file, which no import graph shows.
+        return Choice(name, runs=True, why=f"its program may use {_listed(files)}, which changed")
     if changed.code or changed.data:
         modules = {*_modules(group), *(name for top in _WORKERS for name in project.below(top))}
         reach = project.reach(modules, (*_tests(group, project), *_files(group, project)))
