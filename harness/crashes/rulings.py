@@ -18,7 +18,7 @@ from fuzzfarm.harness.home import write_atomic
 from fuzzfarm.targets.discovery.registry import Found
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.project import find_project
-from fuzzfarm.targets.support.project_folders import up_to_root
+from fuzzfarm.targets.support.project_folders import ROOT_MARKERS, up_to_root
 from fuzzfarm.targets.support.text_encoding import text_of
 
 FILE = "rulings.json"
@@ -132,16 +132,18 @@ def place(found: Found, start: pathlib.Path | None = None) -> pathlib.Path:
     """
     start = start or pathlib.Path.cwd()
     project = find_project(start)
+    root = pathlib.Path(up_to_root(str(start.absolute()))[-1])
     if found.runs_named_code:
-        root = pathlib.Path(up_to_root(str(start.absolute()))[-1])
-    elif project is not None:
+        return root / ".fuzzfarm" / found.name
+    is_installed = bool({"site-packages", "dist-packages"} & set(found.corpus.parts))
+    if project is not None:
         root = project[0].parent
-        if found.corpus.resolve().is_relative_to(root):
-            return found.corpus
-    elif {"site-packages", "dist-packages"} & set(found.corpus.parts):
+    elif (start / ".fuzzfarm" / found.name).is_dir():
         root = start
-    else:
+    if found.corpus.resolve().is_relative_to(root.resolve()) and not is_installed:
         return found.corpus
+    if not is_installed and not any((root / name).exists() for name in ROOT_MARKERS):
+        return found.corpus  # there is no other repository than the one with the target
     return root / ".fuzzfarm" / found.name
 
 
