@@ -8,7 +8,14 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.runs import outlook
-from fuzzfarm.harness.runs.events import CrashesGrouped, CrashFound, JobFinished, Progress
+from fuzzfarm.harness.runs.events import (
+    CrashesGrouped,
+    CrashFound,
+    JobFinished,
+    Progress,
+    RunStarted,
+)
+from fuzzfarm.harness.runs.options import ENDLESS_S
 from fuzzfarm.harness.runs.summary import counted, more_members
 from fuzzfarm.reports.fold import Job, Run
 from fuzzfarm.triage.markup import code, group_items, inline
@@ -59,13 +66,22 @@ def _lines(
             yield f"- and {len(run.notices) - NOTICES_SHOWN} others"
 
 
+def _limits(started: RunStarted) -> Iterator[str]:
+    if started.executions is not None:
+        yield f"{counted(started.executions, 'execution')} for each job"
+    if started.budget_s != ENDLESS_S:
+        yield f"time budget {started.budget_s:g} s"
+    elif started.executions is None:
+        yield "no time budget"
+
+
 def _summary(run: Run) -> Iterator[str]:
     if run.started is not None:
         started = run.started
         yield f"- Command: {code(started.command)}"
         yield (
             f"- Selected: {', '.join(map(code, started.selections))}; "
-            f"time budget {started.budget_s:g} s, {counted(started.parallel, 'worker')}, "
+            f"{', '.join(_limits(started))}, {counted(started.parallel, 'worker')}, "
             f"seed {started.seed}"
         )
     if run.first_s is not None:

@@ -49,7 +49,7 @@ def command(selections: tuple[str, ...], as_json: bool) -> None:
         tests += _tests((), broken)
     servers, clusters = _servers(known, broken), _clusters(known, broken)
     if selections:
-        servers, clusters = _of_targets(servers, bare), _of_targets(clusters, bare)
+        servers, clusters = (_of_targets(it, bare, others) for it in (servers, clusters))
     if as_json:
         project = [*code, *tests, *servers, *clusters]
         record = {"targets": targets, "project": project, "broken": broken}
@@ -70,8 +70,16 @@ def command(selections: tuple[str, ...], as_json: bool) -> None:
         click.echo(f"broken: {item['name']}: {item['error']}", err=True)
 
 
-def _of_targets(records: list[dict[str, Any]], names: set[str]) -> list[dict[str, Any]]:
-    return [it for it in records if re.split("[:@]", it["selections"][0])[0] in names]
+def _of_targets(
+    records: list[dict[str, Any]], names: set[str], selections: Sequence[str] = ()
+) -> list[dict[str, Any]]:
+    """Return the records of these targets, and those whose name is the subject of a selection."""
+    subjects = {text.partition("@")[2].rpartition("://")[2] for text in selections}
+    return [
+        it
+        for it in records
+        if re.split("[:@]", it["selections"][0])[0] in names or it["name"] in subjects
+    ]
 
 
 def _tests(selections: tuple[str, ...], broken: list[dict[str, str]]) -> list[dict[str, Any]]:

@@ -46,6 +46,8 @@ def selections_of(text: str, options: Options | None = None) -> tuple[str, ...]:
     found = recognized(text, options)
     if not found and (is_path(text) or pathlib.Path(text).is_dir()):
         return (suite_of(text),)
+    if not found and "/" in text and not any(sign in text for sign in ":@"):
+        raise FarmError(f"{text} does not exist: name a harness, a binary, a test or their folder")
     if found and pathlib.Path(text).is_dir() and has_tests(pathlib.Path(text)):
         return (*found, suite_of(text))
     return found or (text,)

@@ -125,8 +125,8 @@ def case_of(crash: Crash, registry: Registry, home: Home | None) -> Case:
         return _named_case(crash, pattern, registry, home)
     if what := engine_of(check).not_exportable:
         raise FarmError(
-            f"{crash.id} is {what}, not a file of bytes, so it cannot be exported as a test: "
-            f"replay it with 'fuzz replay {crash.id}'"
+            f"{crash.id} is {what}, so it cannot be exported as a test: replay it with 'fuzz "
+            f"replay {crash.id}', or store it as a regression input with 'triage keep {crash.id}'"
         )
     server = server_subjects.entry_named(pattern.argument) if is_server else None
     return Case(crash, pattern, found, cast("Fuzz | Wire", check), subject, server=server)

@@ -6,6 +6,7 @@ Each check becomes a rule, and each crash a result.
 from __future__ import annotations
 
 import base64
+import contextlib
 import datetime
 import importlib.metadata
 import json
@@ -140,14 +141,13 @@ def _result(
 ) -> dict[str, Any]:
     crash = entry.crash
     fixed = crash.state == "fixed"
-    where = entry.where
     result: dict[str, Any] = {
         "ruleId": entry.rule,
         "ruleIndex": rule,
         "kind": "pass" if fixed else "fail",
         "level": _LEVEL.get(crash.state, "error"),
         "message": {"text": _message(entry, root, home)},
-        "locations": [_at(where, root) if where else _at_input(entry, at)],
+        "locations": [_location(entry, at, root)],
         "partialFingerprints": {
             f"fuzzfarm/v{crash.fingerprint_version}": _text(crash.fingerprint),
             "primaryLocationLineHash": f"{crash.id.removeprefix('crash-')}:1",
@@ -238,6 +238,26 @@ def _flow(failure: Failure, root: pathlib.Path) -> list[dict[str, Any]]:
 def _shown(frames: Sequence[Frame]) -> list[Frame]:
     half = MAX_FRAMES // 2
     return list(frames) if len(frames) <= MAX_FRAMES else [*frames[:half], *frames[-half:]]
+
+
+def _location(entry: Entry, at: int, root: pathlib.Path) -> dict[str, Any]:
+    """Return where a result is shown. Code scanning shows only files of the repository."""
+    where = entry.where
+    if where is None or where.module.startswith("fuzzfarm."):
+        return _at_settings(entry, root) or (_at(where, root) if where else _at_input(entry, at))
+    return _at(where, root)
+
+
+def _at_settings(entry: Entry, root: pathlib.Path) -> dict[str, Any] | None:
+    """Return the table of the crash's server or cluster in pyproject.toml, if it has one."""
+    kind, _, name = entry.crash.package.partition(" ")
+    table, file = f"[tool.fuzzfarm.{kind}s.{name}]", root / "pyproject.toml"
+    with contextlib.suppress(OSError, ValueError):
+        lines = [line.partition("#")[0].strip() for line in file.read_text("utf-8").split("\n")]
+        artifact = {"uri": file.name, "uriBaseId": "SRCROOT"}
+        region = {"startLine": lines.index(table) + 1}
+        return {"physicalLocation": {"artifactLocation": artifact, "region": region}}
+    return None
 
 
 def _at(frame: Frame, root: pathlib.Path) -> dict[str, Any]:

@@ -9,6 +9,7 @@ from __future__ import annotations
 import base64
 import dataclasses
 import pathlib
+import re
 import shlex
 from collections.abc import Sequence
 
@@ -107,7 +108,7 @@ def report(crash: Crash, extras: Told) -> list[str]:
         f"Found by fuzzfarm as {code(crash.id)} with {code(selection[:MAX_FACT])}. "
         "fuzzfarm closes this issue once it has verified a fix. Add the label `wontfix` or "
         "`fuzz-ignore` to stop all updates.",
-        *_test(extras),
+        *_test(crash, extras),
     ]
 
 
@@ -214,7 +215,13 @@ def _what_failed(crash: Crash, extras: Told) -> str:
 
 
 def _without_home(text: str) -> str:
-    """Replace the user's home directory with `~`, so that an issue does not reveal its name."""
+    """Make the project's paths relative, and replace the home directory with `~`.
+
+    An issue then reads the same from every machine, and does not reveal the user's name.
+    """
+    root = project_root()
+    if root.name and root != pathlib.Path.home():
+        text = re.sub(rf"(?<![\w./-]){re.escape(str(root))}/", "", text)
     return text.replace(f"{pathlib.Path.home()}/", "~/")
 
 
@@ -295,10 +302,11 @@ def _stack(crash: Crash) -> str:
     return f"{text[:half]}\n… {len(text) - MAX_STACK} characters …\n{text[-half:]}"
 
 
-def _test(extras: Told) -> list[str]:
+def _test(crash: Crash, extras: Told) -> list[str]:
     if extras.test and len(extras.test) <= MAX_TEST:
         return [details("stand-alone test", fence(extras.test, "python"))]
-    why = "it is too long for an issue; see `triage export`" if extras.test else extras.no_test
+    too_long = f"it is too long for an issue; run `triage export {crash.id} --format pytest`"
+    why = too_long if extras.test else extras.no_test
     return [f"No stand-alone test: {code(why)}" if why else ""]
 
 

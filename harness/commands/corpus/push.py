@@ -43,6 +43,12 @@ def command(place: str, prune: bool, home: pathlib.Path | None, as_json: bool) -
         click.echo(
             f"left out: {pushed.left_out:,} inputs that are damaged or larger than 16 MiB", err=True
         )
+    if not pushed.there:
+        click.echo(
+            f"{store.root} has no corpus: a run keeps only the inputs that reach new code, and "
+            "none for a cluster",
+            err=True,
+        )
     if as_json:
         click.echo(json.dumps({"place": remote.label, **dataclasses.asdict(pushed)}, indent=2))
         return

@@ -153,11 +153,16 @@ def require(*programs: str) -> None:
 
 def write(root: pathlib.Path, targets: tuple[str, ...] = TARGETS) -> pathlib.Path:
     """Write the server into a new git repository, without committing it. Return its folder."""
+    return repository(root, files(targets))
+
+
+def files(targets: tuple[str, ...]) -> dict[str, str]:
+    """Return the server's files by name."""
     sources = {
         name: TYPED_TARGET if name == "range" else BYTES_TARGET.format(name) for name in targets
     }
     manifest = PACKAGE.format("server-fuzz") + FUZZ_TABLES + "".join(map(BIN.format, targets))
-    files = {
+    return {
         ".gitignore": "target\n",
         "Cargo.toml": PACKAGE.format("server"),
         "src/lib.rs": LIBRARY,
@@ -170,7 +175,6 @@ def write(root: pathlib.Path, targets: tuple[str, ...] = TARGETS) -> pathlib.Pat
         "fuzz/libfuzzer-sys/src/lib.rs": STAND_IN,
         **{f"fuzz/fuzz_targets/{name}.rs": text for name, text in sources.items()},
     }
-    return repository(root, files)
 
 
 def repository(root: pathlib.Path, files: dict[str, str]) -> pathlib.Path:

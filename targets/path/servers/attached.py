@@ -6,6 +6,7 @@ The content of such a subject is unknown, so only properties of every server are
 from __future__ import annotations
 
 import pathlib
+import pkgutil
 import sys
 from typing import Final
 
@@ -15,8 +16,7 @@ from fuzzfarm.targets.path.server import Ask, Server
 from fuzzfarm.targets.path.servers import tcp
 from fuzzfarm.targets.path.site import make
 from fuzzfarm.targets.path.vitals import Vitals
-from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.toolkit import references
+from fuzzfarm.targets.support.errors import FarmError, MissingError, one_line
 from fuzzfarm.targets.toolkit.memory_network import Loop
 
 FORM: Final = "write wsgi://package.module:app, asgi://package.module:app or tcp://127.0.0.1:8080"
@@ -35,12 +35,22 @@ def attach(address: str) -> Server:
         return server_at(rest)
     if str(pathlib.Path.cwd()) not in sys.path:
         sys.path.append(str(pathlib.Path.cwd()))
-    app = references.load(rest, address)
+    try:  # `references.load` needs fuzzfarm's installation, which an exported test lacks
+        app = pkgutil.resolve_name(rest)
+    except (Exception, SystemExit) as error:
+        kind = MissingError if _lacks_package(error, rest) else FarmError
+        cause = f"{type(error).__name__}: {one_line(error)}"
+        raise kind(f"{address} cannot be loaded: {cause}: correct the name or the code") from error
     if not callable(app):
         raise FarmError(f"{address!r} is a {type(app).__name__}, which cannot be called: {FORM}")
     log = capture()
     ask = wsgi.asker(app, log) if scheme == "wsgi" else asgi.asker(app, Loop(), log)
     return _watched(address, ask)
+
+
+def _lacks_package(error: BaseException, name: str) -> bool:
+    missing = error.name if isinstance(error, ModuleNotFoundError) else None
+    return bool(missing) and not f"{name.partition(':')[0]}.".startswith(f"{missing}.")
 
 
 def wsgi_app(name: str) -> Server:

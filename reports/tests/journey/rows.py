@@ -1,0 +1,381 @@
+"""The rows of the journey: one small project for each kind of target, with a bug and its fix."""
+
+from __future__ import annotations
+
+import dataclasses
+import json
+import sys
+
+from fuzzfarm.targets.libfuzzer.tests import rust_server
+
+
+@dataclasses.dataclass(frozen=True)
+class Row:
+    """A project. Its files are correct until `bug` replaces `correct` in the file `source`."""
+
+    files: dict[str, str]
+    source: str
+    selection: str
+    listed: str
+    """A text of `fuzz list`."""
+    title: str
+    """A text in the title of the crash."""
+    correct: str = "fields[1]"
+    bug: str = "fields[2]"
+    executions: int = 3000
+    minimal_bytes: int = 1
+    """The size that a minimized input may have."""
+    has_line: bool = True
+    """Whether the crash has a stack that leads to the line of the bug."""
+    programs: tuple[str, ...] = ()
+    packages: tuple[str, ...] = ()
+    exceptions: dict[str, str] = dataclasses.field(default_factory=dict)
+    """The columns that cannot apply, each with the reason that the command gives in one line."""
+    is_quick: bool = False
+    """Whether the row is part of the default test run."""
+
+
+PROJECT = '[project]\nname = "pairs"\nversion = "1.0"\n'
+PAIRS = """\
+def value_of(text: str) -> str:
+    if text.startswith("#"):
+        return ""
+    fields = text.split(":")
+    if len(fields) != 2:
+        return ""
+    return fields[1]
+"""
+TABLE = """\
+class Table:
+    def __init__(self) -> None:
+        self._rows: list[list[str]] = []
+
+    def add(self, key: str, value: str) -> None:
+        self._rows.append([key, value])
+
+    def values(self) -> list[str]:
+        found = []
+        for fields in self._rows:
+            found.append(fields[1])
+        return found
+"""
+HARNESS = """\
+import sys
+
+import atheris
+
+with atheris.instrument_imports():
+    import pairs
+
+
+def test_one_input(data):
+    pairs.value_of(data.decode("latin-1"))
+
+
+atheris.Setup(sys.argv, test_one_input)
+atheris.Fuzz()
+"""
+PROPERTY = """\
+from hypothesis import given
+from hypothesis import strategies as st
+
+import pairs
+
+
+@given(st.text("ab:"))
+def test_the_value_is_part_of_the_text(text):
+    assert pairs.value_of(text) in text
+"""
+TARGET = '''\
+"""The parser of pairs."""
+
+from fuzzfarm import Fuzz, Subject, Target
+
+TARGET = Target(
+    subjects={"mine": Subject("fuzz_pairs:adapter", "my parser", instrument=("pairs",))},
+    checks={"parse": Fuzz("fuzz_pairs:check", "parsing raises nothing")},
+)
+
+
+def adapter():
+    import pairs
+
+    return pairs.value_of
+
+
+def check(data, value_of):
+    value_of(data.decode("latin-1"))
+'''
+C_SOURCE = """\
+#include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
+
+__attribute__((noinline)) size_t value_of(const char *text, size_t size) {
+  static volatile int comments;
+  if (size && *text == '#') return comments++;
+  const char *colon = memchr(text, ':', size);
+  if (!colon) return 0;
+  volatile size_t *fields = malloc(2 * sizeof(size_t));
+  *fields = colon - text, *(fields + 1) = size - *fields;
+  size_t length = fields[1];
+  free((void *)fields);
+  return length;
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
+  value_of((const char *)data, size);
+  return 0;
+}
+"""
+C_SETTINGS = """\
+[[tool.fuzzfarm.builds]]
+command = "make -s build/fuzz_pairs"
+binaries = ["build/fuzz_pairs"]
+"""
+MAKEFILE = """\
+build/fuzz_pairs: pairs.c
+\tmkdir -p build && clang -g -fsanitize=fuzzer,address $(CFLAGS) pairs.c -o $@
+"""
+GO_SOURCE = """\
+package pairs
+
+import "strings"
+
+func ValueOf(text string) string {
+\tfields := strings.Split(text, ":")
+\tif len(fields) != 2 {
+\t\treturn ""
+\t}
+\treturn fields[1]
+}
+"""
+GO_TEST = """\
+package pairs
+
+import "testing"
+
+func FuzzValueOf(f *testing.F) {
+\tf.Add("key:value:more")
+\tf.Fuzz(func(t *testing.T, text string) { ValueOf(text) })
+}
+"""
+LINE_SERVER = """\
+import socket
+import sys
+
+
+def answer(line):
+    fields = line.split(b":")
+    if len(fields) != 2:
+        return b"error"
+    return fields[1]
+
+
+with socket.create_server(("127.0.0.1", int(sys.argv[1]))) as listener:
+    while True:
+        with listener.accept()[0] as client:
+            try:
+                while line := client.recv(4096):
+                    client.sendall(answer(line.strip()) + b"\\n")
+            except ConnectionError:
+                pass
+"""
+WEB_SERVER = """\
+import http.server
+import json
+import sys
+import urllib.parse
+
+
+class Handler(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        query = urllib.parse.parse_qs(urllib.parse.urlsplit(self.path).query)
+        fields = [*query.get("key", [""])[:1], "none"]
+        body = json.dumps(fields[1] if fields[0] else "").encode()
+        self.send_response(200)
+        self.send_header("Content-Type", "application/json")
+        self.send_header("Content-Length", str(len(body)))
+        self.end_headers()
+        self.wfile.write(body)
+
+    def log_message(self, *_):
+        pass
+
+
+http.server.HTTPServer(("127.0.0.1", int(sys.argv[1])), Handler).serve_forever()
+"""
+OPERATION = {
+    "parameters": [{"name": "key", "in": "query", "schema": {"type": "string"}}],
+    "responses": {"200": {"description": "the value"}},
+}
+DOCUMENT = {
+    "openapi": "3.0.3",
+    "info": {"title": "pairs", "version": "1"},
+    "paths": {"/value": {"get": OPERATION}},
+}
+SERVER = f"""\
+[tool.fuzzfarm.servers.mine]
+command = ["{sys.executable}", "-S", "server.py", "{{port}}"]
+late_seconds = 0.1
+"""
+CLUSTER = """\
+[tool.fuzzfarm.clusters.mine]
+nodes = 1
+command = ["redis-server", "{project}/node.conf", "--bind", "{address}", "--dir", "{dir}"]
+client = "resp://{address}:6379"
+promises = ["durable"]
+faults = ["kill"]
+"""
+APPLICATION = """\
+def application(environ, start_response):
+    fields = environ["PATH_INFO"].split("/")
+    name = fields[1] if len(fields) == 2 else ""
+    status = "403 Forbidden" if name.startswith(".") else "404 Not Found"
+    start_response(status, [("Content-Length", "0")])
+    return [b""]
+"""
+
+_NATIVE = "is a crash of native code, which has no pytest test"
+_SERVER = "is a separate program"
+
+
+def _function(name):
+    return f'{PROJECT}\n[[tool.fuzzfarm.functions]]\nname = "pairs:{name}"\n'
+
+
+def _python(files, selection, listed, **others):
+    files = {"pyproject.toml": PROJECT, "pairs.py": PAIRS, **files}
+    return Row(files, "pairs.py", selection, listed, "IndexError in pairs.", **others)
+
+
+def _rust():
+    files = rust_server.files(("header",))
+    files["src/lib.rs"] = files["src/lib.rs"].replace(rust_server.BUG, rust_server.FIX)
+    return files
+
+
+ROWS = {
+    "function": _python(
+        {"pyproject.toml": _function("value_of")}, "pairs:value_of", "value_of", is_quick=True
+    ),
+    "class": _python(
+        {"pyproject.toml": _function("Table"), "pairs.py": TABLE},
+        "pairs:Table",
+        "Table",
+        executions=500,
+        minimal_bytes=200,
+    ),
+    "harness": _python({"fuzz/fuzz_pairs.py": HARNESS}, "fuzz/fuzz_pairs.py", "fuzz_pairs.py"),
+    "hypothesis": _python(
+        {"tests/test_pairs.py": PROPERTY, "conftest.py": ""},
+        "tests/test_pairs.py",
+        "test_pairs.py",
+        executions=300,
+        minimal_bytes=200,
+        exceptions={"export_pytest": "is a Hypothesis test case"},
+    ),
+    "target": _python(
+        {
+            "pyproject.toml": f'{PROJECT}\n[tool.fuzzfarm]\ntargets = ["fuzz_pairs"]\n',
+            "fuzz_pairs/__init__.py": TARGET,
+            "fuzz_pairs/corpus/seeds/three": "key:value:more",
+        },
+        "fuzz_pairs",
+        "parsing raises nothing",
+    ),
+    "libfuzzer": Row(
+        {"pyproject.toml": C_SETTINGS, "Makefile": MAKEFILE, "pairs.c": C_SOURCE},
+        "pairs.c",
+        "build/fuzz_pairs",
+        "fuzz_pairs",
+        "heap-buffer-overflow in value_of",
+        executions=20000,
+        programs=("clang", "make"),
+        exceptions={"export_pytest": _NATIVE},
+        is_quick=True,
+    ),
+    "cargo": Row(
+        _rust(),
+        "src/lib.rs",
+        "fuzz/",
+        "header",
+        "index out of bounds",
+        programs=("cargo", "clang"),
+        exceptions={"export_pytest": _NATIVE},
+    ),
+    "go": Row(
+        {
+            "go.mod": "module example.test/pairs\n\ngo 1.22\n",
+            "pairs.go": GO_SOURCE,
+            "pairs_test.go": GO_TEST,
+        },
+        "pairs.go",
+        ".",
+        "FuzzValueOf",
+        "index out of range",
+        minimal_bytes=30,
+        programs=("go",),
+        exceptions={"export_pytest": _NATIVE},
+    ),
+    "wire": Row(
+        {
+            "pyproject.toml": f'{SERVER}target = "wire"\n',
+            "server.py": LINE_SERVER,
+            ".fuzzfarm/wire/seeds/mine/three.jsonl": '{"send": "a:b:c\\n"}\n',
+        },
+        "server.py",
+        "wire@mine",
+        "mine",
+        "IndexError",
+        executions=300,
+        minimal_bytes=20,
+        exceptions={"coverage": _SERVER},
+        is_quick=True,
+    ),
+    "api": Row(
+        {
+            "pyproject.toml": f'{SERVER}target = "api"\nschema = "openapi.json"\n',
+            "server.py": WEB_SERVER,
+            "openapi.json": json.dumps(DOCUMENT),
+        },
+        "server.py",
+        "api@mine",
+        "mine",
+        "IndexError",
+        executions=30,
+        minimal_bytes=100,
+        packages=("schemathesis",),
+        exceptions={"coverage": _SERVER},
+    ),
+    "cluster": Row(
+        {
+            "pyproject.toml": CLUSTER,
+            "node.conf": 'protected-mode no\nsave ""\nappendonly yes\nappendfsync always\n',
+        },
+        "node.conf",
+        "cluster@mine",
+        "mine",
+        "durable",
+        correct="appendonly yes",
+        bug="appendonly no",
+        executions=1,
+        minimal_bytes=200,
+        has_line=False,
+        programs=("redis-server",),
+        exceptions={
+            "coverage": "cluster",
+            "export_pytest": "is a fault schedule for a cluster",
+            "corpus": "none for a cluster",
+        },
+    ),
+    "built-in": Row(
+        {"pyproject.toml": PROJECT, "files.py": APPLICATION},
+        "files.py",
+        "path:total@wsgi://files:application",
+        "path",
+        "IndexError",
+        minimal_bytes=40,
+        exceptions={"bare_run": "this project has no targets"},
+    ),
+}

@@ -1,0 +1,236 @@
+"""Every command works for every kind of target.
+
+The rows are in `rows.py`. Each test below is a column, and a row passes through them in order.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import importlib.util
+import json
+import os
+import re
+import shlex
+import xml.etree.ElementTree as ET
+
+import pytest
+
+from fuzzfarm.harness.tests.farm import git
+from fuzzfarm.reports.tests.journey.project import Project
+from fuzzfarm.reports.tests.journey.rows import ROWS
+from fuzzfarm.targets.libfuzzer.tests.rust_server import require
+from fuzzfarm.triage.tests.github_server import REPO, TOKEN, serving
+
+
+@pytest.fixture(
+    scope="module",
+    params=[
+        pytest.param(row, id=name, marks=() if row.is_quick else pytest.mark.nightly)
+        for name, row in ROWS.items()
+    ],
+)
+def project(request, tmp_path_factory):
+    row = request.param
+    require("git", *row.programs)
+    missing = [name for name in row.packages if importlib.util.find_spec(name) is None]
+    if missing and os.environ.get("FUZZ_REQUIRE") != "all":
+        pytest.skip(f"{', '.join(missing)} is not installed")
+    return Project.create(row, tmp_path_factory.mktemp("journey"))
+
+
+@contextlib.contextmanager
+def fixed(project):
+    project.set_bug(False)
+    try:
+        yield
+    finally:
+        project.set_bug(True)
+
+
+def is_rejected(project, column, command):
+    """Return whether the cell cannot apply. The command must then give the reason in one line."""
+    if column not in project.row.exceptions:
+        return False
+    done = project.type(command, 2)
+    assert (done.stdout, project.row.exceptions[column] in done.line) == ("", True)
+    return True
+
+
+def test_list(project):
+    # The description of each kind of target has an example, which is no advice for this project.
+    assert project.row.listed in project.shell("fuzz list").stdout
+    selected = project.shell(f"fuzz list {shlex.quote(project.row.selection)}").stdout
+    assert project.row.listed in selected
+    assert len(selected.splitlines()) < 20
+
+
+def test_doctor(project):
+    lines = project.type("fuzz doctor").stdout.splitlines()
+    assert 0 < len(lines) <= 24
+    assert not [line for line in lines if line.startswith("missing")]
+
+
+def test_bare_run(project):
+    is_rejected(project, "bare_run", "fuzz run")
+    done = project.first_run
+    assert f"{project.crash}  new, confirmed" in done.stdout
+    assert project.row.title in done.stdout
+    assert done.stdout.splitlines()[-1].startswith("1 new crash, 0 known;")
+    assert git(project.folder, "status", "--porcelain") == ""
+    project.follow(done.stdout + done.stderr)
+
+
+def test_replay(project):
+    assert project.row.title in project.type(f"fuzz replay {project.crash}", 1).stdout
+    folder = project.folder.with_name("inputs")
+    folder.mkdir(exist_ok=True)
+    (folder / "failing").write_bytes(project.data)
+    selection = shlex.quote(project.stored["example"]["selection"].partition("==")[0])
+    for path in ("../inputs/failing", "../inputs"):
+        assert project.row.title in project.type(f"fuzz replay {path} {selection}", 1).stdout
+
+
+def test_show(project):
+    assert project.crash in project.type("triage list").stdout
+    shown = project.type(f"triage show {project.crash}").stdout
+    assert project.row.title in shown
+    if project.row.has_line:
+        name = re.escape(project.row.source)
+        assert re.search(rf'{name}(:|", line ){project.line}\b', shown)
+
+
+def test_minimize(project):
+    before = project.data
+    project.type(f"triage minimize {project.crash} --seconds 200")
+    assert len(project.data) <= min(len(before), project.row.minimal_bytes)
+    assert project.stored["state"] == "minimized"
+    assert project.row.title in project.type(f"fuzz replay {project.crash}", 1).stdout
+
+
+def test_keep(project):
+    path = project.type(f"triage keep {project.crash}").stdout.split(" written to ")[1].strip()
+    assert (project.folder / path).read_bytes() == project.data
+    assert project.crash in git(project.folder, "status", "--porcelain", "--untracked-files")
+
+
+def test_export_pytest(project):
+    command = f"triage export {project.crash} --format pytest -o ../test_exported.py"
+    if is_rejected(project, "export_pytest", command):
+        return
+    project.type(command)
+    test = "python -m pytest -p no:cacheprovider ../test_exported.py"
+    failed = project.type(test, 1).stdout
+    assert ("1 failed" in failed, project.row.title.split()[0] in failed) == (True, True)
+    with fixed(project):
+        assert "1 passed" in project.type(test).stdout
+
+
+def test_export(project):
+    crash, title = project.crash, project.stored["title"]
+    (result,) = project.json("triage export --format sarif")["runs"][0]["results"]
+    assert project.row.title in result["message"]["text"]
+    location = result["locations"][0]["physicalLocation"]
+    assert (project.folder / location["artifactLocation"]["uri"]).is_file()
+    if project.row.has_line:
+        found = (location["artifactLocation"]["uri"], location["region"]["startLine"])
+        assert found == (project.row.source, project.line)
+    (case,) = ET.fromstring(project.type("triage export --format junit").stdout).iter("testcase")
+    assert crash in ET.tostring(case, encoding="unicode")
+    assert crash in project.type("triage export --format markdown").stdout
+    project.type("triage export --format json -o ../crashes.json")
+    project.type("triage import ../crashes.json --home ../imported")
+    (imported,) = project.json("triage list --json --home ../imported")["crashes"]
+    assert (imported["id"], imported["title"]) == (crash, title)
+
+
+def test_file(project):
+    with serving(private=True) as hub:
+        options = f"--repo {REPO} --api {hub.url} --pace 0 --private-ok"
+        command = f"triage file {project.crash} {options}"
+        shown = project.type(f"{command} --show", GITHUB_TOKEN=TOKEN).stdout
+        assert not hub.writes
+        project.type(f"{command} --yes", GITHUB_TOKEN=TOKEN)
+        project.type(f"{command} --yes", GITHUB_TOKEN=TOKEN)
+    (issue,) = hub.issues.values()
+    assert project.row.title in issue["title"]
+    assert project.crash in issue["body"]
+    assert all(line.strip() in shown for line in issue["body"].splitlines())
+    assert str(project.folder) not in issue["body"]
+    assert project.stored["state"] == "filed"
+
+
+def test_coverage(project):
+    selection = shlex.quote(project.row.selection)
+    command = f"fuzz coverage {selection} --lcov ../lcov.info --html ../pages"
+    if project.crash and is_rejected(project, "coverage", command):
+        return
+    assert re.search(rf"{project.row.source} +[1-9]\d*/\d+", project.type(command).stdout)
+    lcov = project.folder.with_name("lcov.info").read_text()
+    record = lcov.split(f"SF:{project.row.source}\n")[1].split("end_of_record")[0]
+    assert re.search(rf"(?m)^DA:{project.line},[1-9]", record)
+    assert project.row.source in (project.folder.with_name("pages") / "index.html").read_text()
+
+
+def inputs_in(home):
+    return {path.relative_to(home) for path in home.glob("corpus/*/[!.]*/[0-9a-f]*")}
+
+
+def test_corpus(project):
+    ours = project.crash and inputs_in(project.folder / ".fuzz")
+    pushed = project.type("fuzz corpus push ../remote")
+    if reason := project.row.exceptions.get("corpus"):
+        assert reason in pushed.line
+        return
+    assert ours
+    project.type("fuzz corpus pull ../remote --home ../pulled")
+    assert inputs_in(project.folder.with_name("pulled")) == ours
+
+
+def test_reports(project):
+    (log,) = project.crash and (project.folder / ".fuzz/runs").glob("*/events.jsonl")
+    events = [json.loads(line) for line in log.read_text().splitlines()]
+    counts = {it["job"]: it["executions"] for it in events if it["event"] == "JobFinished"}
+    assert max(counts.values()) >= project.row.executions
+    report = project.json("reports build --format json")
+    assert (report["problems"], list(report["crashes"])) == ([], [project.crash])
+    assert {name: job["finished"]["executions"] for name, job in report["jobs"].items()} == counts
+    markdown = project.type("reports build").stdout
+    page = project.shell("reports build --format html").stdout
+    for text in (markdown, page):
+        assert project.crash in text
+        assert all(f"{count:,}" in text for count in counts.values())
+        assert not re.search("not a valid event|did not finish|damaged", text)
+
+
+def test_gate(project):
+    named = shlex.quote(project.row.selection) if "bare_run" in project.row.exceptions else ""
+    command = f"fuzz gate {named} --base {project.good} --executions {project.row.executions}"
+    checkout = project.crash and project.clone("ci")
+    failed = checkout.type(command, 1).stdout
+    assert (project.crash in failed, "failed: 1 new crash" in failed) == (True, True)
+    checkout.set_bug(False)
+    passed = checkout.type(command.replace(project.good, "HEAD")).stdout
+    assert ("running, because" in passed, "passed: 0 new crashes" in passed) == (True, True)
+
+
+def test_bisect(project):
+    found = project.type(f"triage bisect {project.crash}").stdout
+    assert f"{project.bad[:12]} (Take the last field)" in found.splitlines()[0]
+
+
+def test_verify(project):
+    command = f"triage verify {project.crash} --times 5"
+    with fixed(project):
+        assert "fixed" in project.type(command).stdout
+        assert project.stored["state"] == "fixed"
+        project.type(f"fuzz replay {project.crash}")
+    assert "regressed" in project.type(command, 1).stdout
+
+
+def test_clean(project):
+    home, data = project.folder / ".fuzz", project.data
+    inputs = inputs_in(home)
+    assert re.search(r"\b1 run\b", project.type("fuzz clean --older-than 0 --keep 0").stdout)
+    assert not list(home.glob("runs/*"))
+    assert (inputs_in(home), project.data) == (inputs, data)
+    project.type(f"fuzz replay {project.crash}", 1)
