@@ -138,7 +138,8 @@ def _cipher(data: bytes, variables: tuple[str, ...], crash: str) -> bytes:
 
     Only someone who has these secrets can read it. The ID gives each fingerprint its own key.
     """
-    key = json.dumps([crash, *(os.environ.get(name, "") for name in variables)])
+    known = masking.current().secrets  # the labels of other sources are not in the environment
+    key = json.dumps([crash, *(os.environ.get(it) or known.get(it, "") for it in variables)])
     stream = hashlib.shake_256(key.encode()).digest(len(data))
     return bytes(one ^ other for one, other in zip(data, stream, strict=True))
 

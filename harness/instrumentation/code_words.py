@@ -19,6 +19,8 @@ import types
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
+from fuzzfarm.targets.support import subject_environment
+
 _parser: Any = importlib.import_module("re._parser")
 """The private parser of `re`. Python has no public way to parse a pattern."""
 MAX_WORDS = 1500
@@ -97,16 +99,20 @@ def file_of(namespace: dict[str, Any]) -> str:
 
 
 def without_secrets(words: tuple[bytes, ...], variables: tuple[str, ...]) -> tuple[bytes, ...]:
-    """Return the words that contain no secret of these environment variables.
+    """Return the words that contain no secret. `variables` are those of `Spec.secrets`.
 
     A module that reads a secret when it is imported would otherwise teach it to the fuzzer.
     """
-    if not variables:
+    watch = subject_environment.current
+    if not variables and not (watch and (watch.variables or watch.folders)):
         return words
     from fuzzfarm.targets.support import credentials, masking
 
     values = {name: os.environ.get(name, "") for name in variables}
-    masker = masking.Masker(credentials.find(values, credentials.Settings(mask=variables)))
+    secrets = credentials.find(values, credentials.Settings(mask=variables))
+    if watch and (watch.variables or watch.folders or not all(values.values())):
+        secrets |= watch.masker().secrets
+    masker = masking.Masker(secrets)
     if not masker.in_input(b"\n".join(words)):
         return words
     return tuple(word for word in words if not masker.in_input(word))

@@ -38,6 +38,8 @@ class Case:
     found_on: str = ""
     needs_sanitizer: bool = False
     """Whether the failure was reported by the sanitizer of an instrumented extension."""
+    crash: Crash | None = dataclasses.field(default=None, compare=False)
+    """The stored crash that the input comes from, if any."""
 
     def is_shown_by(self, outcome: Outcome) -> bool:
         """Return whether a replay failed with the expected fingerprint.
@@ -46,7 +48,10 @@ class Case:
         """
         failure = outcome.failure
         older = former(failure, ()) if failure and failure.server else ()
-        return self.fingerprint in (outcome.fingerprint, *older)
+        # A fingerprint may contain a secret that only the replay has made known.
+        exact = self.crash and exact_fingerprint(self.crash)
+        lines = (outcome.fingerprint, *older)
+        return self.fingerprint in lines or (exact is not None and exact in lines)
 
 
 def of_crash(
@@ -73,8 +78,8 @@ def of_crash(
     sanitized = PYTHON_STACK in example.failure.text
     if selection is None and not example.requirements and here:
         chosen, _, found_on = chosen.partition("==")
-        return Case(crash.data, chosen, (), line, found_on, sanitized)
-    return Case(crash.data, chosen, example.requirements, line, needs_sanitizer=sanitized)
+        return Case(crash.data, chosen, (), line, found_on, sanitized, crash)
+    return Case(crash.data, chosen, example.requirements, line, "", sanitized, crash)
 
 
 def target_of(crash: Crash, registry: Registry) -> Found:

@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Any, Protocol
 from fuzzfarm.harness.jobs import confinement
 from fuzzfarm.harness.jobs.logs import Log
 from fuzzfarm.harness.jobs.pipe import Pipe
-from fuzzfarm.harness.protocol.messages import Begun, Message, from_line
+from fuzzfarm.harness.protocol.messages import Begun, Environment, Message, from_line
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.targets.support import masking
 
@@ -116,6 +116,7 @@ class Worker:
         fds = (self._messages.child_fd, self._stats.child_fd)
         spec = dataclasses.replace(spec, event_fd=fds[0], stats_fd=fds[1])
         spec = dataclasses.replace(spec, secrets=tuple(masking.current().secrets))
+        spec = dataclasses.replace(spec, started_in=masking.current().folder)
         self._program, self._spec = program, spec
         path = self.folder / "spec.json"
         spec.write(path)
@@ -177,11 +178,13 @@ class Worker:
             self._process.hear(message)
             if isinstance(message, Begun):
                 self._fork = message.pid
+            elif isinstance(message, Environment):
+                masking.current().learn(message.variables.items(), message.folders)
         if received:
             self.heard_s = time.monotonic()
             self._used_s = used_s(self._fork or self.pid)
             self._nudged_s = None
-        return received
+        return [message for message in received if not isinstance(message, Environment)]
 
     def ended(self) -> int | None:
         """Return the exit code (negative for a signal), or None while running, without blocking."""

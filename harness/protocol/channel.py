@@ -8,7 +8,7 @@ import posix  # the functions of `os` may be those of a fake file system
 import time
 from typing import Final
 
-from fuzzfarm.harness.protocol.messages import Message, Ready, to_line
+from fuzzfarm.harness.protocol.messages import Environment, Message, Ready, to_line
 
 _inodes: Final[dict[int, int]] = {}
 """The inode of each channel's descriptor.
@@ -16,6 +16,18 @@ _inodes: Final[dict[int, int]] = {}
 It detects a descriptor that was closed and then reused for another file.
 """
 _is_connected = True
+_latest: Channel | None = None
+"""The channel that was opened or used last. A fork server has one for each job."""
+_unsent: Final[list[Message]] = []
+
+
+def say_environment(variables: dict[str, str], folders: tuple[str, ...]) -> None:
+    """Send `Environment` at once if a channel is free, and otherwise before the next message."""
+    message = Environment(variables, folders)
+    if _latest is not None and _latest.is_free():
+        _latest.say(message)
+    else:
+        _unsent.append(message)
 
 
 def disconnect() -> None:
@@ -39,7 +51,8 @@ class Channel:
     """
 
     def __init__(self, fd: int) -> None:
-        self._fd = fd
+        global _latest
+        self._fd, _latest = fd, self
         self.busy = False
         """Whether a line is being written.
 
@@ -47,6 +60,12 @@ class Channel:
         """
         with contextlib.suppress(OSError):
             _inodes[fd] = posix.fstat(fd).st_ino
+
+    def is_free(self) -> bool:
+        """Return whether the descriptor is still this channel's, and no line is being written."""
+        with contextlib.suppress(OSError):
+            return not self.busy and posix.fstat(self._fd).st_ino == _inodes.get(self._fd)
+        return False
 
     def say_ready(self) -> None:
         """Report that the first execution begins, with a timestamp in case the message is read
@@ -56,7 +75,10 @@ class Channel:
 
     def say(self, message: Message) -> None:
         """Send one message. If the supervisor has gone away, exit this process with code 0."""
-        line = to_line(message)
+        global _latest
+        line, _latest = to_line(message), self
+        while _unsent:
+            line = to_line(_unsent.pop()) + line
         self.busy = True
         try:
             while line and _is_connected:

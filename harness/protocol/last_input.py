@@ -16,6 +16,7 @@ HEADER_BYTES = 16
 NAME = "last-input"
 REPLACED = 71
 """The exit code with which a worker asks to be replaced, after it has called `forget`."""
+_created: list[mmap.mmap] = []
 
 
 def create(folder: pathlib.Path, capacity_bytes: int) -> mmap.mmap:
@@ -23,7 +24,13 @@ def create(folder: pathlib.Path, capacity_bytes: int) -> mmap.mmap:
     with (folder / NAME).open("w+b") as file:
         size_bytes = HEADER_BYTES + capacity_bytes
         file.truncate(size_bytes)
-        return mmap.mmap(file.fileno(), size_bytes)
+        _created[:] = [mmap.mmap(file.fileno(), size_bytes)]
+    return _created[0]
+
+
+def running() -> bytes:
+    """Return the input that this process executes, or no bytes if there is none."""
+    return (of(_created[0]) or b"") if _created and not _created[0].closed else b""
 
 
 def attach(folder: pathlib.Path) -> mmap.mmap:

@@ -193,6 +193,13 @@ class Loading(NamedTuple):
     is_active: bool
 
 
+class Environment(NamedTuple):
+    """Possible secrets: variables that the subject has set, and folders with its `.env` files."""
+
+    variables: dict[str, str]
+    folders: tuple[str, ...]
+
+
 class Suspicious(NamedTuple):
     """The job is about to be rejected, and instrumentation may be the cause."""
 
@@ -267,6 +274,7 @@ Message = (
     | Growing
     | LeftOut
     | Loading
+    | Environment
     | Suspicious
     | Measured
     | Test

@@ -98,7 +98,9 @@ class Spec:
     later.
     """
     secrets: tuple[str, ...] = ()
-    """The names of the environment variables that hold secrets."""
+    """The names of the environment variables that hold secrets, and the labels of other ones."""
+    started_in: str = ""
+    """The working directory of the command, around which its secrets are found."""
     uninstrumented: tuple[str, ...] = ()
     """Modules and functions that run without instrumentation; see `exclusions`."""
     probe: str = ""

@@ -12,10 +12,12 @@ from typing import TYPE_CHECKING, Any, NamedTuple, Protocol, cast
 from fuzzfarm.harness.instrumentation import code_cache, import_hook
 from fuzzfarm.harness.instrumentation.import_hook import Rewrite
 from fuzzfarm.harness.instrumentation.patch_cache import CALLS, Hooks
+from fuzzfarm.harness.protocol import last_input
+from fuzzfarm.harness.protocol.channel import say_environment
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.protocol.subjects import check_and_subject
 from fuzzfarm.harness.workers import detectors, forks, limits, uncaught_errors
-from fuzzfarm.targets.support import old_names
+from fuzzfarm.targets.support import old_names, subject_environment
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.toolkit import awaiting, faults, resource
 from fuzzfarm.targets.toolkit.kinds import (
@@ -116,11 +118,14 @@ def load_job(
     if instrumented and not on_demand:
         import_hook.install(subject.instrument, rewrite, hooks)
     name = spec.package.rpartition(".")[2]
+    watch = subject_environment.begin(spec.started_in, say_environment, last_input.running)
     adapter = _adapter(subject, chosen.argument, f"subject {spec.subject} of {name}")
     inputs = check.inputs(subject)
     loader: Loader = load(spec.loader or BYTES_LOADER)
     request = LoadRequest(f"check {spec.check} of {name}", instrumented, rewrite, hooks, on_project)
     loaded = loader(Loaded(check, subject, inputs, _never, adapter, None), request)
+    if subject.described is not None:
+        watch.look_next_to(loaded.own)
     if on_demand:
         loaded = _instrumenting_on_demand(loaded, hooks)
     if loaded.suite is None and not spec.package.startswith("fuzzfarm."):

@@ -6,14 +6,14 @@ secret, because subjects, test runners and the farm all shorten what they print.
 
 from __future__ import annotations
 
-import contextlib
 import functools
-import os
+import pathlib
 import re
 from collections.abc import Iterable, Iterator
-from typing import Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from fuzzfarm.targets.support.errors import FarmError
+if TYPE_CHECKING:
+    from fuzzfarm.targets.support.secret_sources import Sources
 
 MASK: Final = "***"
 END_PART: Final = 12
@@ -131,8 +131,23 @@ def _folded(text: str) -> str:
 class Masker:
     """Finds and masks a set of secrets. An empty masker is falsy and skips all searching."""
 
-    def __init__(self, secrets: dict[str, tuple[str, ...]]) -> None:
+    def __init__(self, secrets: dict[str, tuple[str, ...]], sources: Sources | None = None) -> None:
         self.secrets = secrets
+        self._sources = sources
+        self.folder = sources.folder if sources else ""
+        """The folder around which files and settings were read, if any."""
+
+    def learn(self, variables: Iterable[tuple[str, str]], folders: Iterable[str] = ()) -> None:
+        """Add the secrets in variables that a subject has set, and in the folders' `.env` files."""
+        from fuzzfarm.targets.support import dotenv_files
+
+        if self._sources is None:
+            return
+        self._sources.add_files(dotenv_files.in_folders(folders))
+        self._sources.add_variables(variables, " in the code under test")
+        if self._sources.secrets is not self.secrets:
+            self.secrets = self._sources.secrets
+            vars(self).pop("_index", None)
 
     def __bool__(self) -> bool:
         return bool(self.secrets)
@@ -208,12 +223,18 @@ def _replaced(text: str, found: list[Found]) -> str:
 @functools.cache
 def current() -> Masker:
     """Return the masker for the environment and the project of this process."""
-    from fuzzfarm.targets.support import credentials
+    try:
+        return of_project(pathlib.Path.cwd())
+    except FileNotFoundError:  # the command reports a working directory that has been removed
+        return of_project(None)
 
-    chosen = credentials.Settings()
-    with contextlib.suppress(FarmError):  # `begin` reports it, and that report is masked, too
-        chosen = credentials.settings()
-    return Masker(credentials.find(os.environ, chosen))
+
+def of_project(start: pathlib.Path | None) -> Masker:
+    """Return a masker for this process's environment and for the project around a folder."""
+    from fuzzfarm.targets.support.secret_sources import Sources
+
+    sources = Sources(start)
+    return Masker(sources.secrets, sources)
 
 
 def begin() -> None:

@@ -26,6 +26,7 @@ from fuzzfarm.harness.crashes.crash import (
 from fuzzfarm.harness.crashes.rulings import Rulings
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.fingerprint import title
+from fuzzfarm.harness.failures.masked import exact_line
 from fuzzfarm.harness.home import Home, write_atomic
 from fuzzfarm.harness.jobs import replay_cases
 from fuzzfarm.harness.jobs.plan import Job
@@ -60,6 +61,9 @@ def minimize_crash(
     job = replay_cases.job_of(replay_cases.of_crash(crash, registry), registry, home)
     decided = rulings.read(rulings.place(job.selected.found))
     crash = _renamed(home, crash, job, decided)
+    if exact_line(crash.example.failure, crash.example.own) is None:
+        with replay_cases.replaying(home, job) as replays:
+            replays.run(crash.data)  # the subject may set the secret that its fingerprint has
     place = crashes.place(home, crash.id)
     unfinished = place / UNFINISHED
     if not (place / ORIGINAL).exists():

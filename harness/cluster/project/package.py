@@ -105,7 +105,7 @@ class Package:
             except OSError as error:
                 self.withheld[path] = f"unreadable: {error.strerror}"
                 continue
-            secret = self._detector.known_secret(data)
+            secret = self._detector.known_secret(data, is_allowed=path in self._allowed)
             if not secret and path not in self._allowed:
                 # The names of the folders around the project reveal nothing about its files.
                 names = {

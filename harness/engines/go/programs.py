@@ -27,6 +27,7 @@ from fuzzfarm.harness.protocol.corpus_index import IDLE, NEEDED, REACHED, SPENT
 from fuzzfarm.harness.protocol.messages import Message, Progress, Refused
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.targets.gofuzz import source
+from fuzzfarm.targets.support import masking
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import dictionaries
 
@@ -144,6 +145,7 @@ class Fuzzer(_GoProgram):
         self._unmeasured = scratch.stage(spec, self._cache, everything=self.measures_all)
         words = source.words_in(pathlib.Path(self.settings["folder"]))
         words += dictionaries.read(pathlib.Path(spec.dictionary)) if spec.dictionary else ()
+        words = tuple(word for word in words if not masking.current().in_input(word))
         text = "" if spec.plain_mutations else "\n".join(word.hex() for word in words)
         (self.root / "words").write_text(text, encoding="ascii")
         return [

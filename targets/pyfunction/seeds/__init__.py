@@ -68,6 +68,6 @@ def _state(paths: list[str]) -> str:
 
 
 def _without_secrets(seeds: list[bytes]) -> list[bytes]:
-    """Leave out the seeds that contain a secret from the environment."""
+    """Leave out the seeds that contain a known secret."""
     masker = masking.current()
     return [data for data in seeds if not masker.in_input(data)]

@@ -12,7 +12,7 @@ import warnings
 from collections.abc import Iterator
 from typing import Final
 
-from fuzzfarm.targets.pyfunction.seeds.secrets import is_secret_name
+from fuzzfarm.targets.support.secret_detector import is_secret_identifier
 
 MOST_BYTES: Final = 4096
 """The size of the largest seed."""
@@ -27,6 +27,7 @@ _FENCED: Final = re.compile(r"(?ms)^[ \t]*```+[ \t]*(\w*)[^\n]*\n(.*?)^[ \t]*```
 _INDENTED: Final = re.compile(
     r"(?m)(?::: ?(\w*)|:)\n\n(([ \t]+)\S.*(?:\n+\3.*)*)",
 )
+_SETTERS: Final = ("setdefault", "setenv", "putenv", "getenv")
 _QUOTED: Final = re.compile(r"""``([^`\n]+)``|(?<![\w:`])([`"'])([^`"'\n]+)\2(?!\w)""")
 _SHELLS: Final = frozenset(("sh", "bash", "shell", "console", "zsh", "pycon", "image", "toctree"))
 _COMMAND: Final = re.compile(r"\s*(?:\$ |>>> |:\w+:|(?:pip3?|python3?|uv|git|conda|tox|sudo) )")
@@ -140,13 +141,13 @@ def _nodes(root: ast.AST) -> Iterator[ast.AST]:
         node = pending.pop()
         if isinstance(node, ast.Expr) and isinstance(node.value, ast.Constant):
             continue
-        if is_secret_name(_label(node)):
+        if is_secret_identifier(_label(node)):
             continue
         yield node
         if isinstance(node, ast.Dict):
             for key, value in zip(node.keys, node.values, strict=True):
                 name = key.value if isinstance(key, ast.Constant) else None
-                if not (isinstance(name, str) and is_secret_name(name)):
+                if not (isinstance(name, str) and is_secret_identifier(name)):
                     pending += [key, value] if key else [value]
         elif not isinstance(node, ast.Constant | ast.Name):
             pending += ast.iter_child_nodes(node)
@@ -156,6 +157,8 @@ def _label(node: ast.AST) -> str:
     """Return the name of the variable, item or parameter to which a node gives a value."""
     if isinstance(node, ast.keyword):
         return node.arg or ""
+    if isinstance(node, ast.Call) and last_name(node.func) in _SETTERS and node.args[1:]:
+        return str(node.args[0].value) if isinstance(node.args[0], ast.Constant) else ""
     if not isinstance(node, ast.Assign | ast.AnnAssign):
         return ""
     target = node.targets[0] if isinstance(node, ast.Assign) else node.target

@@ -13,9 +13,10 @@ import re
 from collections.abc import Iterable, Iterator
 from typing import Final
 
-from fuzzfarm.targets.pyfunction.seeds import literals, secrets
+from fuzzfarm.targets.pyfunction.seeds import literals
 from fuzzfarm.targets.pyfunction.seeds.files import Files, text_in
 from fuzzfarm.targets.pyfunction.seeds.literals import MOST_BYTES, Found, Rank
+from fuzzfarm.targets.support.secret_detector import is_secret_file, kind_in
 
 MOST_SEEDS: Final = 400
 QUOTAS: Final = {Rank.ARGUMENT: 250, Rank.NEARBY: 80, Rank.FILE: 80, Rank.OTHER: 120}
@@ -47,7 +48,7 @@ class Miner:
         for rank, quota in QUOTAS.items():
             # The hash spreads the choice over all tests. Plain words are mostly names of options.
             order = sorted(ranked[rank] - chosen.keys(), key=lambda it: (it.isalpha(), _hash(it)))
-            harmless = (data for data in order if not secrets.has_secret(data))
+            harmless = (data for data in order if not kind_in(data, wary=True))
             chosen |= {data: None for _, data in zip(range(quota), harmless, strict=False)}
         return list(chosen)[:MOST_SEEDS]
 
@@ -90,7 +91,7 @@ class Miner:
             tail = "/".join(file.parts[-2:]).lower()
             return -sum(word in tail for word in self.words), _hash(literals.as_bytes(tail))
 
-        allowed = sorted((it for it in files if not secrets.is_secret_file(it)), key=order)
+        allowed = sorted((it for it in files if not is_secret_file(str(it), wary=True)), key=order)
         self.read += allowed[:MOST_READ]
         return [file for file in allowed[:MOST_READ] if 0 < _size(file) <= most_bytes]
 
