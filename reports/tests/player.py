@@ -79,6 +79,9 @@ class Github:
     lost: tuple[str, ...] = ()
     """Jobs whose artifacts never arrive."""
 
+    shares_uv: bool = False
+    """Whether only the first job installs uv, which takes half of the time of a short job."""
+
     pythons: dict[str, str] = dataclasses.field(default_factory=dict)
     """The interpreters that actions/setup-python offers by version, if not the current one."""
 
@@ -132,6 +135,10 @@ class Machine:
         self.workspace, self.temporary = folder / "work", folder / "temp"
         self.temporary.mkdir(parents=True)
         self.workspace.mkdir()
+        uv = pathlib.Path("fuzzfarm", "tools", "bin", "uv")
+        if hub.shares_uv and (installed := next(hub.folder.glob(f"run-*/*/temp/{uv}"), None)):
+            (self.temporary / uv).parent.mkdir(parents=True)
+            (self.temporary / uv).hardlink_to(installed)
         self.failed = False
         self.log = ""
         self.github = {

@@ -292,6 +292,8 @@ def test_the_nightly_of_the_farm_itself(tmp_path: pathlib.Path) -> None:
     chosen = 'select = ["l*", "path:policy", "release:*"]\nminutes = 0.2'
     text = re.sub(r"(\[tool.fuzzfarm.nightly\]\n)select.*", rf"\1{chosen}", text)
     text = re.sub(r"(\[tool.fuzzfarm.release\]\n)commands.*", r'\1commands = ["false"]', text)
+    # Whether the package index has vulnerability data differs between machines.
+    text = text.replace("[tool.fuzzfarm.audit]\n", '[tool.fuzzfarm.audit]\nadvisories = "lost"\n')
     text = text.replace(
         "[project.scripts]\n", '[project.scripts]\naux = "fuzzfarm.harness.cli:main"\n'
     )
@@ -301,7 +303,7 @@ def test_the_nightly_of_the_farm_itself(tmp_path: pathlib.Path) -> None:
         subprocess.run([*git, *words], check=True)
     workflow = (folder / ".github" / "workflows" / "nightly.yml").read_text(encoding="utf-8")
     with serving(repo="me/farm", apps=frozenset({"farm-bot"})) as server:
-        hub = Github(tmp_path / "hub", server.url, TOKEN, server.repo)
+        hub = Github(tmp_path / "hub", server.url, TOKEN, server.repo, shares_uv=True)
         hub.lost = ("path-policy",)
         done = hub.play(folder, workflow)
         titles = sorted(issue["title"] for issue in server.issues.values())
@@ -314,10 +316,11 @@ def test_the_nightly_of_the_farm_itself(tmp_path: pathlib.Path) -> None:
         assert "FAILED" in rows[name]
     assert "DID NOT RUN" in rows["path-policy"]
     assert "the job reported no results" in rows["path-policy"]
-    assert "no data" in rows["release-audit"]
+    assert "DID NOT RUN" in rows["release-audit"]
+    assert "the advisories in" in rows["release-audit"]
     beginnings = [
-        *("RuntimeError", "lemon: too slow", "release: `false` ends with 0"),
-        *("release: a program for Windows is none", "release: stall: page /: title"),
+        *("RuntimeError", "lemon: too slow", "release: `false` failed"),
+        *("release: a Windows launcher is invalid", "release: stall: page /: title"),
     ]
     assert [title[: len(one)] for title, one in zip(titles, beginnings, strict=True)] == beginnings
     page = max(hub.folder.glob("artifacts/*/fuzzfarm-night/reports/index.html")).read_text()
