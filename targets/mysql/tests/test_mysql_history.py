@@ -36,9 +36,10 @@ BUGS: Final = {
 }
 PROGRAM: Final = """
 import sys
-from fuzzfarm.targets.discovery import registry
 from fuzzfarm.targets.mysql import TARGET, roundtrip
+from fuzzfarm.targets.toolkit import references
 subject = references.load(TARGET.subjects[sys.argv[1]].adapter, "adapter")()
+print("loaded", flush=True)
 roundtrip.check(bytes.fromhex(sys.argv[2]), subject)
 """
 
@@ -54,6 +55,7 @@ def _fails(subject: str, requirement: str, data: bytes) -> bool:
         timeout=120,
         check=False,
     )
+    assert done.stdout.startswith(b"loaded"), done.stderr.decode()
     assert b"ModuleNotFoundError" not in done.stderr
     return done.returncode != 0
 
