@@ -77,6 +77,20 @@ def test_an_endless_loop_is_interrupted(watch_in: WatchIn) -> None:
     assert watched.execute(lambda: 7) == 7
 
 
+def test_a_timer_that_runs_fast_does_not_shorten_the_limit(watch_in: WatchIn) -> None:
+    """The kernel charges the timer with the time of other processes on a busy machine."""
+
+    def hurried() -> None:
+        while True:
+            burn(0.002)
+            signal.raise_signal(signal.SIGVTALRM)
+
+    watched, began_s = watch_in(0.2), time.process_time()
+    with pytest.raises(Hang):
+        watched.execute(hurried)
+    assert time.process_time() - began_s >= 0.2 - TICK_S
+
+
 def _step() -> None:
     burn(0.003)
 

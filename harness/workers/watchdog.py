@@ -14,6 +14,7 @@ import hashlib
 import itertools
 import signal
 from collections.abc import Callable, Iterable, Iterator
+from time import process_time
 from types import CodeType, FrameType
 
 from fuzzfarm.harness.failures.failure import ENDLESS_IN, Hang
@@ -62,6 +63,8 @@ class Watch:
         self._on_tick = on_tick
         self._last = -1
         self._ticks = 0
+        self._began_s = 0.0
+        """The process's CPU time when `_ticks` was last reset."""
         self._raised = 0
         self._slowest = 0
         self._patience = Patience()
@@ -107,12 +110,13 @@ class Watch:
         self._on_tick()
         if count != self._last or cpu_time.is_excused or not self._under_test(frame):
             self._last = count
-            self._ticks = 0
-            self._endless = []
-            self._paths.clear()
+            self._restart()
             self._patience.reset()
             return
         if self._patience.excuses(list(self._calls(frame)), TICK_S):
+            return
+        # Linux charges the timer by sampling, so it runs fast on a busy machine.
+        if process_time() - self._began_s < (self._ticks + 0.5) * TICK_S:
             return
         self._ticks += 1
         self._slowest = max(self._slowest, self._ticks)
@@ -129,12 +133,16 @@ class Watch:
             if path not in self._known:  # the last tick may have hit a rare path
                 ((path, _),) = self._paths.most_common(1)
             self._known.setdefault(path, _name_of(self._endless[-1] if self._endless else frame))
-            self._ticks, self._endless = 0, []
-            self._paths.clear()
+            self._restart()
             self._raised += 1
             self._patience.interrupt(list(self._calls(frame)))
             message = f"no end after {self._timeout_s:g} s of CPU time"
             raise Hang(f"{message}{ENDLESS_IN}{self._known[path]}")
+
+    def _restart(self) -> None:
+        """Count the time of an execution from now on."""
+        self._ticks, self._began_s, self._endless = 0, process_time(), []
+        self._paths.clear()
 
     def _recognize(self, frame: FrameType | None, path: str) -> None:
         """Add the call path to the known ones if it leads to a function that is known to hang.
