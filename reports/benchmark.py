@@ -10,6 +10,7 @@ from typing import Any, Final
 
 from fuzzfarm.reports.bench.historic_bugs import LABEL
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.triage.markup import code, inline
 
 OURS = "fuzzfarm"
 WITHOUT_SYMPTOMS = (
@@ -48,28 +49,28 @@ def _bugs(record: dict[str, Any]) -> Iterator[str]:
     yield "# Rediscovering a regression set of bugs"
     yield ""
     yield LABEL
-    yield record.get("rule", WITHOUT_SYMPTOMS)
+    yield inline(record.get("rule", WITHOUT_SYMPTOMS))
     yield f"Each tool had one worker and at most {record['seconds']:g} s for each bug."
     yield ""
     for side in sides:
         times = [time_s for row in rows if (time_s := _seconds(row, side)) is not None]
         median = f", median {statistics.median(times):.1f} s" if times else ""
-        yield f"- {side}: {len(times)} of {len(rows)} found{median}"
+        yield f"- {inline(side)}: {len(times)} of {len(rows)} found{median}"
     yield ""
-    yield f"| bug | selection | {' | '.join(sides)} | found by | minimized |"
+    yield f"| bug | selection | {' | '.join(map(inline, sides))} | found by | minimized |"
     yield "|---|---|" + "--:|" * len(sides) + "---|--:|"
     for row in rows:
         yield "| " + " | ".join(_cells(row, sides)) + " |"
 
 
 def _cells(row: dict[str, Any], sides: list[str]) -> Iterator[str]:
-    yield f"`{row['bug']}`"
-    yield f"`{row['selection']}`"
+    yield code(row["bug"], cell=True)
+    yield code(row["selection"], cell=True)
     for side in sides:
         time_s = _seconds(row, side)
         yield "–" if time_s is None else f"{time_s:.1f} s"
     found = [item for item in row["sides"].get(OURS, []) if item["seconds"] is not None]
-    yield f"`{found[0]['check']}`" if found else "–"
+    yield code(found[0]["check"], cell=True) if found else "–"
     yield f"{len(found[0]['data']) // 2} bytes" if found else "–"
 
 
@@ -97,20 +98,21 @@ def _race(record: dict[str, Any]) -> Iterator[str]:
         verdicts = [row["against"][rival]["verdict"] for row in rows]
         ratio = statistics.median(row["against"][rival]["ratio"] for row in rows)
         yield (
-            f"- {rival}: fuzzfarm is ahead on {verdicts.count('ahead')} of {len(rows)} cases "
-            f"and behind on {verdicts.count('behind')}; "
-            f"{rival} takes at least {ratio:.1f} times as long (median)"
+            f"- {inline(rival)}: fuzzfarm is ahead on {verdicts.count('ahead')} of {len(rows)} "
+            f"cases and behind on {verdicts.count('behind')}; "
+            f"{inline(rival)} takes at least {ratio:.1f} times as long (median)"
         )
     yield ""
-    yield f"| case | package | fuzzfarm | {' | '.join(rivals)} |"
+    yield f"| case | package | fuzzfarm | {' | '.join(map(inline, rivals))} |"
     yield "|---|---|--:|" + "--:|" * len(rivals)
     for row in rows:
         limit_s = row["limit_s"]
-        cells = [f"`{row['case']}`", row["package"] or "–", _timed(row["sides"]["ours"], limit_s)]
+        cells = [code(row["case"], cell=True), inline(row["package"] or "–")]
+        cells.append(_timed(row["sides"]["ours"], limit_s))
         for rival in rivals:
             comparison = row["against"][rival]
             time = _timed(row["sides"][rival], limit_s)
-            cells.append(f"{time}, {comparison['verdict']} (p = {comparison['p']:.3f})")
+            cells.append(f"{time}, {inline(comparison['verdict'])} (p = {comparison['p']:.3f})")
         yield "| " + " | ".join(cells) + " |"
 
 

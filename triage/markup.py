@@ -18,13 +18,18 @@ JOINER = "\N{WORD JOINER}"
 """An invisible character that breaks up a mention or an HTML comment without changing its look."""
 COMMENT_START = re.compile(r"<!(?=--)")
 _SIGNS = frozenset("\\`*_[]|#~@!")
+_MENTION = re.compile(r"(?<![A-Za-z0-9])\\@")
+"""An escaped `@` that is still a mention, because GitHub looks for them in the rendered text.
+
+After a letter it is none, so a selection such as `wire@mine` can be copied.
+"""
 
 
 def inline(text: str) -> str:
     """Return the text as one line in which Markdown and HTML are escaped."""
     shown = safe(mask(text)).replace("&", "&amp;").replace("<", "&lt;").replace(">", "&gt;")
     quiet = "".join(f"\\{letter}" if letter in _SIGNS else letter for letter in shown)
-    quiet = without_commands(quiet, "\\{:c}")
+    quiet = _MENTION.sub(rf"\g<0>{JOINER}", without_commands(quiet, "\\{:c}"))
     return quiet.replace("://", ":\\//").replace("www.", "www\\.")  # prevents autolinks
 
 

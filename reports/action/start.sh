@@ -27,7 +27,8 @@ if [ "${FUZZFARM_MODE:-}" = release ]; then # this mode also runs on macOS, unli
   PYTHONPATH="$GITHUB_ACTION_PATH" uv run --quiet --no-project --python '>=3.11' \
     --with "$(grep -o '^packaging==[^ ]*' "$lock")" \
     python -m fuzzfarm.targets.release 2>&1 | tee "$log" || code=$?
-  sed 's/^/    /' "$log" >>"$GITHUB_STEP_SUMMARY" # indented, so build output is not read as Markdown
+  # Indented, so that build output is not read as Markdown, where a carriage return ends a line too.
+  LC_ALL=C tr '\r' '\n' <"$log" | LC_ALL=C sed 's/^/    /' >>"$GITHUB_STEP_SUMMARY"
   echo "code=$code" >>"$GITHUB_OUTPUT"
   exit
 fi

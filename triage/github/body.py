@@ -25,7 +25,7 @@ from fuzzfarm.triage.github import markers, occurrences, roster
 from fuzzfarm.triage.github.markdown import code, details, heading
 from fuzzfarm.triage.github.occurrences import Tally
 from fuzzfarm.triage.github.threads import LABEL
-from fuzzfarm.triage.markup import fence, group_items
+from fuzzfarm.triage.markup import fence, group_items, inline
 from fuzzfarm.triage.text import HEX_BYTES, hex_dump, literal, moment
 
 MAX_TITLE = 120
@@ -187,7 +187,7 @@ def private(crash: Crash, extras: Told, reason: str) -> str:
 
     `reason` states why the crash is not filed in public.
     """
-    head = f"# {title(crash)}\n\nNot filed in public: {reason}."
+    head = f"# {inline(_cut(crash.title)) or crash.id}\n\nNot filed in public: {inline(reason)}."
     return "\n\n".join([head, *report(crash, extras)]) + "\n"
 
 

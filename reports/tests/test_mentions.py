@@ -1,0 +1,87 @@
+"""No Markdown that fuzzfarm writes mentions a user, whatever a title, a job or a message says."""
+
+from __future__ import annotations
+
+import re
+import types
+
+import pytest
+from markdown_it import MarkdownIt
+
+from fuzzfarm.harness.crashes.crash import Crash, of
+from fuzzfarm.harness.failures.failure import Failure
+from fuzzfarm.harness.runs import events
+from fuzzfarm.reports import benchmark
+from fuzzfarm.reports.action import say
+from fuzzfarm.reports.action.step import Outcome
+from fuzzfarm.reports.fold import fold
+from fuzzfarm.reports.markdown import markdown
+from fuzzfarm.reports.nightly import table
+from fuzzfarm.reports.nightly.jobs import Job
+from fuzzfarm.reports.nightly.results import FAILED, Result, Row
+from fuzzfarm.reports.tests.test_fold import journal
+from fuzzfarm.triage.crash_entry import Entry
+from fuzzfarm.triage.export.markdown import document
+from fuzzfarm.triage.github import body, occurrences, roster
+from fuzzfarm.triage.tests.filing import sighting
+
+TEXTS = ["@octocat", "a` @octocat | (@octo/team) `", "\\@octocat &#64;octocat", "\r```\n@octocat"]
+
+
+def crash_with(text: str) -> Crash:
+    failure = Failure("oracle", text, text, text, text=text)
+    return of(sighting(failure=failure, package=text, subject_version=text, data=text.encode()))
+
+
+def run_report(text: str) -> str:
+    found = events.CrashFound("crash-1", True, text, text, text, text, 9, text)
+    said = [events.RunStarted((text,), (text,), 60.0, 7, 2, text), events.JobStarted(1, 0, text)]
+    said += [found, events.Noticed(text), events.JobRefused(text, 3)]
+    said += [events.WorkerDied(1, text, None), events.RunFinished(text, 1, (), (), (), 1.0)]
+    return markdown(fold(text, journal([(text, it) for it in said])), {})
+
+
+def comments(text: str) -> str:
+    crash = crash_with(text)
+    [trial] = crash.trials.values()
+    pages = (body.sightings(crash, occurrences.of(crash)), body.joined([crash], 1))
+    return "\n\n".join((*pages, body.closed(crash, trial), body.reopened(crash, trial)))
+
+
+def benchmarks(text: str) -> str:
+    runs = [{"seconds": 1.0, "check": text, "data": ""}]
+    row = dict.fromkeys(("bug", "selection", "case", "package"), text) | {
+        "sides": dict.fromkeys(("fuzzfarm", "ours", text), runs),
+        "limit_s": 9.0,
+        "against": {text: {"verdict": text, "p": 0.5, "ratio": 1.0}},
+    }
+    record = {"seconds": 1.0, "rule": text, "rows": [row]}
+    return "\n".join(benchmark.markdown(record | {"bench": it}) for it in ("bugs", "choices"))
+
+
+WRITERS = {
+    "issue": lambda it: body.issue(crash_with(it), body.Told(((it, it),), no_test=it)),
+    "private report": lambda it: body.private(crash_with(it), body.Told(), it),
+    "group": lambda it: roster.section([crash_with(it)]),
+    "comments": comments,
+    "export": lambda it: document([Entry(crash_with(it), None, it, it)]),
+    "run report": run_report,
+    "job summary": lambda it: say.page(types.SimpleNamespace(mode="run"), Outcome(1, "new", it)),
+    "nightly table": lambda it: table.markdown(
+        [Result(Job(it, (it,), 1.0), FAILED, it, 1.0, (Row(it, it, it),), (it,))]
+    ),
+    "benchmarks": benchmarks,
+}
+
+
+@pytest.mark.parametrize("text", TEXTS)
+@pytest.mark.parametrize("writer", WRITERS)
+def test_nobody_is_mentioned_in_the_rendered_page(writer, text):
+    page = MarkdownIt("commonmark").enable("table").render(WRITERS[writer](text))
+    assert "octocat" in page
+    assert not re.findall(r"@\w+", re.sub(r"(?s)<code.*?</code>|<!--.*?-->", "", page))
+
+
+@pytest.mark.parametrize("text", TEXTS)
+def test_nobody_is_mentioned_in_the_title_of_an_issue(text):
+    assert not re.search(r"@\w", body.title(crash_with(text)))
