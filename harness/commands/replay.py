@@ -88,6 +88,8 @@ def command(
     if with_:
         case = dataclasses.replace(case, requirements=with_)
     job = replay_cases.job_of(case, registry, store)
+    if case.fingerprint is None and job.usual_engine.inputs.review:
+        _review(job, input_files.Input(inputs[0], case.data))
     outcomes: list[Outcome] = []
     for _ in range(times):
         with replay_cases.replaying(store, job) as replays:
@@ -100,6 +102,15 @@ def command(
     elif times > 1:
         click.echo(f"{failed} of {times} replays failed")
     return 1 if failed else 0
+
+
+def _review(job: Job, item: input_files.Input) -> None:
+    """Print a warning about a file. Raise FarmError if the job cannot use the file."""
+    item = input_files.checked(job, item)
+    if item.problem:
+        raise FarmError(f"{item.name}: {item.problem}")
+    if item.warning:
+        click.echo(f"{item.name}: {item.warning}", err=True)
 
 
 def _record(job: Job, case: Case, outcomes: Sequence[Outcome]) -> dict[str, object]:

@@ -51,6 +51,8 @@ def replay(
             "reason": refusal and refusal.refused,
         }
         results.append(result)
+        if item.warning:
+            click.echo(f"{item.name}: {item.warning}", err=True)
         if refusal is not None:
             code = max(code, refusal.exit_code or FarmError.exit_code)
         if failure is not None:

@@ -107,6 +107,12 @@ class InputFormat(NamedTuple):
     """A function that returns the name of an input's test, for inputs that start with that name and
     a NUL.
     """
+    review: Callable[[bytes, Selected, bool], str] | None = None
+    """A function that checks a file that may have been edited by hand, given whether it is a seed.
+
+    It returns a warning or an empty string, and raises ValueError if the file cannot be used. Both
+    name the line.
+    """
 
     @property
     def is_choices(self) -> bool:

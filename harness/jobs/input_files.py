@@ -27,6 +27,8 @@ class Input(NamedTuple):
     name: str
     data: bytes
     problem: str = ""
+    warning: str = ""
+    """A way in which the input may not mean what its author expects."""
 
 
 def files_in(paths: Iterable[pathlib.Path]) -> list[pathlib.Path]:
@@ -71,12 +73,18 @@ def read(file: pathlib.Path) -> Input:
     return Input(os.fspath(file), b"", problem)
 
 
-def _checked(job: Job, item: Input) -> Input:
+def checked(job: Job, item: Input, *, is_seed: bool = False) -> Input:
     """Return the input, with a problem if the job would ignore it and so seem to pass."""
-    test_name = job.usual_engine.inputs.test_name
-    if item.problem or test_name is None or test_name(item.data):
+    inputs = job.usual_engine.inputs
+    if item.problem:
         return item
-    return item._replace(problem="it is not a stored test case of a Hypothesis test")
+    if inputs.test_name is not None and not inputs.test_name(item.data):
+        return item._replace(problem="it is not a stored test case of a Hypothesis test")
+    try:
+        warning = inputs.review(item.data, job.selected, is_seed) if inputs.review else ""
+    except ValueError as error:
+        return item._replace(problem=str(error))
+    return item._replace(warning=warning)
 
 
 def replayed(
@@ -90,7 +98,7 @@ def replayed(
     An input that cannot be run has a `refused` outcome. Raise FarmError or MissingError if the
     subject cannot be loaded.
     """
-    rest, ahead = (_checked(job, item) for item in inputs), 8
+    rest, ahead = (checked(job, item) for item in inputs), 8
     waiting = collections.deque[Input]()
     while True:
         size_bytes = sum(len(it.data) for it in waiting)

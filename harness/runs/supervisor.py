@@ -29,7 +29,7 @@ from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.protocol import messages
 from fuzzfarm.harness.protocol.corpus_index import SPENT
 from fuzzfarm.harness.protocol.messages import Begun, Measured, Message, Ready
-from fuzzfarm.harness.runs import blocked, overtime
+from fuzzfarm.harness.runs import blocked, overtime, seed_reviews
 from fuzzfarm.harness.runs.corpus_secrets import screened
 from fuzzfarm.harness.runs.diagnosis_queue import DiagnosingTrials
 from fuzzfarm.harness.runs.events import (
@@ -89,6 +89,7 @@ class Supervisor:
         self._stop = stop
         self._places = places
         self._jobs = places.jobs
+        places.problems += seed_reviews.problems((it.job for it in self._jobs), options.seeds)
         folder = home.run(options.run) / "trials"
         at_once = max(1, options.parallel // 2)
         self._trials = DiagnosingTrials(folder, at_once, self._jobs, steady=options.steady)

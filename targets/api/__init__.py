@@ -31,6 +31,7 @@ TARGET = Target(
             summary="no request causes a server error, a death or a schema violation",
             strategy=f"{ME}.generating:strategy",
             tokens=f"{ME}.steps:tokens",
+            review=f"{ME}.steps:review",
             dictionary=None,
             detect=(),
             max_size_bytes=1 << 16,

@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 import dataclasses
+import itertools
 import json
 import re
-from collections.abc import Iterable
-from typing import Final
+from collections.abc import Iterable, Iterator
+from typing import Any, Final
+
+from fuzzfarm.targets.support import json_lines
 
 MOST: Final = 4
 """The maximum number of requests in one input."""
@@ -45,15 +48,49 @@ def write(steps: Iterable[Step]) -> bytes:
 def read(data: bytes) -> list[Step]:
     """Return the requests of an input, or an empty list if it is malformed."""
     try:
-        steps = [Step(**json.loads(line)) for line in data.splitlines()[:MOST]]
-        for step in steps:
-            texts = [*step.path.values(), *step.headers.values(), *step.links.values()]
-            "".join([step.operation, step.query, *texts]).encode("utf-8")
-            bytes(step.content or b"")
-            range(step.report)
-    except (ValueError, TypeError, AttributeError, RecursionError):
+        return list(itertools.islice(_steps(data), MOST))
+    except ValueError:
         return []
-    return steps
+
+
+def review(data: bytes) -> str:
+    """Return a warning about a file, or an empty string. Raise ValueError if it is malformed."""
+    if not list(itertools.islice(_steps(data), MOST)):
+        raise ValueError("line 1 is not a request: the file has only blank lines and comments")
+    try:
+        rest = next(itertools.islice(json_lines.lines_of(data), MOST, None), None)
+    except ValueError as error:
+        return str(error)
+    return (
+        f"line {rest[0]} and later ones are not sent: an input has {MOST} requests" if rest else ""
+    )
+
+
+def _steps(data: bytes) -> Iterator[Step]:
+    for number, line in json_lines.lines_of(data):
+        try:
+            yield _step(json_lines.object_in(line))
+        except ValueError as error:
+            raise ValueError(f"line {number} is not a request: {error}") from None
+
+
+def _step(record: dict[str, Any]) -> Step:
+    try:
+        step = Step(**record)
+    except TypeError:
+        _, *others = (field.name for field in dataclasses.fields(Step))
+        raise ValueError(f"use the key operation, and any of {', '.join(others)}") from None
+    try:
+        texts = [*step.path.values(), *step.headers.values(), *step.links.values()]
+        "".join([step.operation, step.query, *texts]).encode("utf-8")
+        bytes(step.content or b"")
+        range(step.report)
+    except (UnicodeError, TypeError, AttributeError):
+        raise ValueError(
+            "operation, query and body must be strings, and path, headers and links must be "
+            "objects with strings"
+        ) from None
+    return step
 
 
 def tokens(data: bytes) -> list[bytes]:

@@ -9,7 +9,7 @@ from typing import Final
 from fuzzfarm.targets.cluster import evidence
 from fuzzfarm.targets.cluster.outcomes import Verdict
 from fuzzfarm.targets.cluster.running import can_partition
-from fuzzfarm.targets.cluster.schedules import CUTS, Schedule, parse
+from fuzzfarm.targets.cluster.schedules import CUTS, Schedule, read
 from fuzzfarm.targets.cluster.settings import ClusterSettings
 from fuzzfarm.targets.cluster.trials import run_trial
 from fuzzfarm.targets.support.errors import MissingError
@@ -24,7 +24,7 @@ MOST_NODES_AT_ONCE: Final = 12
 
 def check(data: bytes, settings: ClusterSettings) -> None:
     """Play a schedule once, and raise an exception if the cluster breaks a promise."""
-    schedule = parse(data.decode(errors="replace"))
+    schedule = read(data)
     if any(step.action in CUTS for step in schedule.steps) and not can_partition():
         raise MissingError(f"the schedule cuts the network, but {NO_NAMESPACES}")
     verdict = run_trial(settings, schedule)

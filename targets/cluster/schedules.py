@@ -17,6 +17,7 @@ import re
 from typing import Final
 
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.text_encoding import text_of
 
 FAULT_ACTIONS: Final = ("kill", "stop", "pause", "wipe", "partition", "one-way", "join", "leave")
 """The actions that count as faults. `wipe` kills a node if necessary, and empties its folder."""
@@ -75,16 +76,21 @@ class Schedule:
         return "".join(f"{line}\n" for line in lines) + last
 
 
+def read(data: bytes) -> Schedule:
+    """Return the schedule in a file. Raise FarmError, naming the line, if it is malformed."""
+    return parse(text_of(data, "replace"))
+
+
 def parse(text: str) -> Schedule:
     """Return the schedule for a text. Raise FarmError, naming the line, if it is malformed."""
     seed, expected, steps = 0, "", []
-    for number, line in enumerate(text.splitlines(), 1):
-        words = line.partition("#")[0].replace("|", " | ").split()
+    for number, line in enumerate(text.split("\n"), 1):
+        words = re.split("#|//", line)[0].replace("|", " | ").split()
         try:
             if re.fullmatch(r"seed \d+", " ".join(words)):
                 seed = int(words[1])
-            elif line.startswith("expect "):
-                expected = line.removeprefix("expect ").strip()
+            elif line.lstrip().startswith("expect "):
+                expected = line.lstrip().removeprefix("expect ").strip()
             elif words:
                 steps.append(_step(words))
         except ValueError as error:

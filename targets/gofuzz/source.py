@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 import pathlib
 import re
 from collections.abc import Iterator
@@ -40,6 +41,21 @@ def functions_in(path: pathlib.Path, *, all_builds: bool = False) -> list[str]:
         if "Fuzz" in text and (all_builds or constraints.is_built(file.name, text)):
             names += _FUNCTION.findall(_NOT_CODE.sub(" ", text))
     return [name for name in dict.fromkeys(names) if not name[4:5].islower()]
+
+
+@functools.lru_cache(maxsize=64)
+def parameters_of(folder: str, function: str) -> str:
+    """Return the fuzzed parameters of a Fuzz function, or "" unless its source is plain to see."""
+    pattern = rf"(?ms)^func\s+{function}\s*\(.*?(?=^func\s|\Z)"
+    texts = (_text(file) for file in pathlib.Path(folder).glob("*_test.go"))
+    bodies = [
+        body
+        for text in texts
+        if function in text
+        for body in re.findall(pattern, _NOT_CODE.sub(" ", text))
+    ]
+    found = re.findall(r"\.Fuzz\(\s*func\s*\([^,()]*\*[\w.]*T\s*,([^()]*)\)", "".join(bodies))
+    return found[0] if len(found) == 1 else ""
 
 
 def module_of(folder: pathlib.Path) -> tuple[pathlib.Path, str]:

@@ -58,13 +58,6 @@ def show(data: bytes) -> str | None:
     return code if code and code.isprintable() else None
 
 
-def readings(data: bytes) -> list[bytes]:
-    """Return the corpus files that a file may stand for: itself, or its bytes as one argument."""
-    if data.startswith(HEADER):
-        return [data]
-    return [write([Value(kind, data)]) for kind in ("[]byte", "string")]
-
-
 def quote(data: bytes) -> str:
     r"""Return a Go string literal.
 

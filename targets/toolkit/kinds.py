@@ -330,6 +330,13 @@ class Generated(Fuzz):
     engine = "strategy"
     is_generated = True
 
+    review: Reference | None = dataclasses.field(default=None, kw_only=True)
+    """A reference to a function `review(data) -> str` for files that may have been edited by hand.
+
+    It returns a warning or an empty string, and raises ValueError if the check would ignore the
+    file. It runs in the supervisor, so it must not import the code under test.
+    """
+
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class GoFuzz(Check):

@@ -15,7 +15,7 @@ from fuzzfarm.harness.jobs.replayers import replayer_for
 from fuzzfarm.harness.protocol.batches import Want
 from fuzzfarm.targets.cluster.describing import entry_of
 from fuzzfarm.targets.cluster.replaying import trials_at_once
-from fuzzfarm.targets.cluster.schedules import Schedule, parse
+from fuzzfarm.targets.cluster.schedules import Schedule, read
 from fuzzfarm.targets.cluster.shrinking import MEASURED, Shrinker
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.triage.minimize.jobs import Options, Other, Progress, Result, Tell
@@ -48,7 +48,7 @@ class _Work:
     ) -> None:
         self._data, self._fingerprint, self._options = data, fingerprint, options
         self._replayers = replayers
-        self._shrinker = Shrinker[Failure](parse(data.decode(errors="replace")))
+        self._shrinker = Shrinker[Failure](read(data))
         self._running: dict[Replayer, Schedule] = {}
         self._others: dict[str, Other] = {}
         self._began_s = options.clock()

@@ -36,6 +36,13 @@ def _test_name(data: bytes) -> str | None:
     return test_of(data)
 
 
+def _review(data: bytes, selected: Selected, _is_seed: bool) -> str:
+    from fuzzfarm.targets.toolkit.references import load
+
+    reference = getattr(selected.check, "review", None)
+    return str(load(reference)(data)) if reference else ""
+
+
 ENGINE = Engine(
     name="choices",
     fuzz=python_program(WORKER),
@@ -57,6 +64,7 @@ STRATEGY = Engine(
     minimize=MINIMIZE,
     digest=subject_digest,
     not_coverable=outside_python,
+    inputs=InputFormat(review=_review),
     capabilities=Capabilities(execution_cost=COST, shrinks_failures=True),
     forking=Forking(WORKER),
     not_exportable="",

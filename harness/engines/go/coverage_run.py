@@ -17,7 +17,7 @@ from fuzzfarm.harness.protocol import answers
 from fuzzfarm.harness.protocol.spec import read
 from fuzzfarm.harness.protocol.subjects import check_and_subject
 from fuzzfarm.harness.workers import confinement, limits
-from fuzzfarm.targets.gofuzz import values
+from fuzzfarm.targets.gofuzz import edited_files
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit.kinds import Check
 
@@ -131,7 +131,9 @@ def main(arguments: list[str]) -> int:
     check, subject = check_and_subject(spec)
     folder = pathlib.Path(spec.folder)
     run = _Run(subject.described.settings if subject.described else {}, check, folder)
-    inputs = [it for path in spec.inputs for it in values.readings(pathlib.Path(path).read_bytes())]
+    inputs = [
+        it for path in spec.inputs for it in edited_files.readings(pathlib.Path(path).read_bytes())
+    ]
     confinement.begin_loading(spec)
     confinement.begin_executing(spec, folder)
     try:

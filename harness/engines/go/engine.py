@@ -14,6 +14,15 @@ def digest(selected: Selected) -> str:
     return str(described.settings.get("digest", "")) if described else ""
 
 
+def _review(data: bytes, selected: Selected, is_seed: bool) -> str:
+    from fuzzfarm.targets.gofuzz import edited_files, source
+
+    described = selected.subject.described
+    names = (described.settings["folder"], described.settings["function"]) if described else None
+    types = edited_files.types_in(source.parameters_of(*names)) if names else []
+    return edited_files.review(data, types, is_seed=is_seed)
+
+
 ENGINE = Engine(
     name="go",
     fuzz=programs.Fuzzer,
@@ -24,7 +33,7 @@ ENGINE = Engine(
     digest=digest,
     cover=covering.cover,
     not_coverable=lambda _: "",
-    inputs=InputFormat("go"),
+    inputs=InputFormat("go", review=_review),
     capabilities=Capabilities(rereads_corpus=False, memory_limit="resident"),
     not_exportable="an input for a Go function, which `triage keep` turns into a test",
 )

@@ -26,7 +26,7 @@ from fuzzfarm.harness.protocol import messages
 from fuzzfarm.harness.protocol.corpus_index import IDLE, NEEDED, REACHED, SPENT
 from fuzzfarm.harness.protocol.messages import Message, Progress, Refused
 from fuzzfarm.harness.protocol.spec import Spec
-from fuzzfarm.targets.gofuzz import source
+from fuzzfarm.targets.gofuzz import edited_files, source
 from fuzzfarm.targets.support import masking
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import dictionaries
@@ -94,7 +94,7 @@ class Replay(_GoProgram):
     def flags(self, spec: Spec) -> Sequence[str]:
         """Put the input into `testdata`, and select it."""
         data = pathlib.Path(spec.inputs[0]).read_bytes()
-        (self.testdata / launching.INPUT).write_bytes(data)
+        (self.testdata / launching.INPUT).write_bytes(edited_files.repaired(data))
         return launching.replay_flags(self.function)
 
     def messages(self, line: str) -> Iterator[Message]:

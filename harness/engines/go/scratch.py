@@ -11,7 +11,7 @@ from typing import Any, Final
 
 from fuzzfarm.harness.protocol.corpus_index import IDLE, NEEDED, SPENT, Ledger
 from fuzzfarm.harness.protocol.spec import Spec
-from fuzzfarm.targets.gofuzz import values
+from fuzzfarm.targets.gofuzz import edited_files
 
 _PREFIX: Final = "initial-"
 
@@ -65,7 +65,7 @@ def _initial(spec: Spec, *, everything: bool) -> Iterator[tuple[bytes, bool | No
     seeds = [path for folder in spec.seeds for path in sorted(pathlib.Path(folder).glob("*"))]
     for path in (*seeds, *map(pathlib.Path, spec.inputs)):
         with contextlib.suppress(OSError):  # the supervisor has reported an unreadable seed
-            yield from ((data, None) for data in values.readings(path.read_bytes()))
+            yield from ((data, None) for data in edited_files.readings(path.read_bytes()))
     if not spec.store:
         return
     verdicts = Ledger(pathlib.Path(spec.ledger)).news()

@@ -9,8 +9,20 @@ from fuzzfarm.harness.engines.python_program import (
     python_program,
     subject_digest,
 )
+from fuzzfarm.targets.support.errors import FarmError
 
 WORKER = "fuzzfarm.harness.engines.schedules.worker"
+
+
+def _review(data: bytes, _selected: object, _is_seed: bool) -> str:
+    from fuzzfarm.targets.cluster import schedules
+
+    try:
+        schedules.read(data)
+    except FarmError as error:
+        raise ValueError(str(error)) from None
+    return ""
+
 
 ENGINE = Engine(
     name="schedules",
@@ -18,7 +30,7 @@ ENGINE = Engine(
     replay=REPLAY,
     digest=subject_digest,
     not_coverable=outside_python,
-    inputs=InputFormat("schedules"),
+    inputs=InputFormat("schedules", review=_review),
     # The nodes run in real time, and one worker runs several trials at once.
     capabilities=Capabilities(
         can_pause=False,

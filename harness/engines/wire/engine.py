@@ -10,8 +10,18 @@ from fuzzfarm.harness.engines.python_program import (
     python_program,
     subject_digest,
 )
+from fuzzfarm.targets.discovery.selection import Selected
 
 WORKER = "fuzzfarm.harness.engines.wire.worker"
+
+
+def _review(data: bytes, selected: Selected, is_seed: bool) -> str:
+    from fuzzfarm.targets.toolkit.wire import seed_files
+
+    # Only the guided search, whose check needs no graph, sends a raw file as one message.
+    declared = selected.found.target.checks[selected.check_name]
+    return seed_files.review(data, is_seed=is_seed and not getattr(declared, "graph", ""))
+
 
 ENGINE = Engine(
     name="wire",
@@ -20,7 +30,7 @@ ENGINE = Engine(
     minimize=MINIMIZE,
     digest=subject_digest,
     not_coverable=outside_python,
-    inputs=InputFormat("messages"),
+    inputs=InputFormat("messages", review=_review),
     forking=Forking(WORKER, waits_for_server=True),
     not_exportable="",
 )

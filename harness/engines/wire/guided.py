@@ -23,7 +23,7 @@ from fuzzfarm.harness.workers.corpus_backlog import Item
 from fuzzfarm.harness.workers.executions import Executions
 from fuzzfarm.harness.workers.loading import Loaded
 from fuzzfarm.targets.toolkit import remarks
-from fuzzfarm.targets.toolkit.wire import dialogs
+from fuzzfarm.targets.toolkit.wire import dialogs, seed_files
 from fuzzfarm.targets.toolkit.wire.dialogs import PASSWORD, SEND, Dialog, Message
 from fuzzfarm.targets.toolkit.wire.player import Exchange, Player
 
@@ -125,7 +125,7 @@ def _seed(data: bytes) -> Dialog | None:
     try:
         return dialogs.read(data)
     except ValueError:
-        if not data.startswith((b'{"send"', b'{"receive"', b'{"close"')):
+        if seed_files.is_raw(data):
             return (Message(SEND, data[:MOST_BYTES]),)
     remarks.remark("seeds skipped (not valid message sequences)")
     return None

@@ -5,15 +5,18 @@
     {"close": "", "connection": 2}
 
 Each character stands for the byte with the same code (ISO 8859-1), so any bytes can be written.
+A message with a character that this encoding lacks is text, and is sent as UTF-8.
 """
 
 from __future__ import annotations
 
 import dataclasses
-import json
+import re
 from collections.abc import Iterable
 from json.encoder import encode_basestring_ascii
 from typing import Final
+
+from fuzzfarm.targets.support import json_lines
 
 SEND: Final = "send"
 """The direction of bytes that the client sends to the server."""
@@ -46,25 +49,36 @@ def write(dialog: Iterable[Message]) -> bytes:
 
 
 def read(data: bytes) -> Dialog:
-    """Decode the output of `write`. Raise ValueError with the number of the first invalid line."""
+    """Decode a message sequence. Raise ValueError with the number of the first invalid line."""
     messages = []
-    for number, line in enumerate(data.splitlines(), 1):
+    for number, line in json_lines.lines_of(data):
         try:
-            record = json.loads(line)
-            connection = record.pop("connection", 1)
-            [(direction, text)] = record.items()
-            message = Message(direction, text.encode("latin-1"), connection)
-        except (AttributeError, TypeError, ValueError, RecursionError) as error:
-            raise ValueError(f"line {number} is not a message: {error}") from error
-        if direction not in DIRECTIONS:
-            raise ValueError(f"line {number} is not a message: use the key send, receive or close")
-        if type(connection) is not int or not 1 <= connection <= MOST_CONNECTIONS:
-            raise ValueError(
-                f"line {number} is not a message: the connection must be a number from 1 to "
-                f"{MOST_CONNECTIONS}"
-            )
-        messages.append(message)
+            messages.append(_message(line))
+        except ValueError as error:
+            raise ValueError(f"line {number} is not a message: {error}") from None
+    if data and not messages:
+        raise ValueError("line 1 is not a message: the file has only blank lines and comments")
     return tuple(messages)
+
+
+def _message(line: str) -> Message:
+    record = json_lines.object_in(line)
+    connection = record.pop("connection", 1)
+    if len(record) != 1 or not record.keys() <= set(DIRECTIONS):
+        raise ValueError("use the key send, receive or close")
+    [(direction, text)] = record.items()
+    if not isinstance(text, str):
+        raise ValueError(f"the value of {direction} must be a string")
+    if type(connection) is not int or not 1 <= connection <= MOST_CONNECTIONS:
+        raise ValueError(f"the connection must be a number from 1 to {MOST_CONNECTIONS}")
+    try:
+        return Message(direction, text.encode("latin-1"), connection)
+    except UnicodeEncodeError:
+        if re.search(r"(?i)(?<!\\)(?:\\\\)*\\u00[89a-f]", line) or re.search(
+            "[\ud800-\udfff]", text
+        ):
+            raise ValueError("it mixes Unicode text with escaped bytes; use one of them") from None
+        return Message(direction, text.encode(), connection)
 
 
 def _line(message: Message) -> str:
