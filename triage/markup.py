@@ -18,10 +18,10 @@ JOINER = "\N{WORD JOINER}"
 """An invisible character that breaks up a mention or an HTML comment without changing its look."""
 COMMENT_START = re.compile(r"<!(?=--)")
 _SIGNS = frozenset("\\`*_[]|#~@!")
-_MENTION = re.compile(r"(?<![A-Za-z0-9])\\@")
+_MENTION = re.compile(r"(?:(?<![A-Za-z0-9])|\\\\[A-Za-z0-9]+)\\@")
 """An escaped `@` that is still a mention, because GitHub looks for them in the rendered text.
 
-After a letter it is none, so a selection such as `wire@mine` can be copied.
+After a word it is none, so a selection such as `wire@mine` can be copied.
 """
 
 

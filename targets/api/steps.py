@@ -67,7 +67,7 @@ def review(data: bytes) -> str:
 
 
 def _steps(data: bytes) -> Iterator[Step]:
-    for number, line in json_lines.lines_of(data):
+    for number, line in json_lines.lines_of(data, "a request"):
         try:
             yield _step(json_lines.object_in(line))
         except ValueError as error:

@@ -22,7 +22,7 @@ from fuzzfarm.targets.support.text_encoding import text_of
 MOST_BYTES: Final = 1 << 18
 """The number of bytes that are read of one file."""
 MOST_FILES: Final = 64
-MOST_FOLDERS: Final = 200
+MOST_FOLDERS: Final = 100
 """The number of folders that are searched, because every command waits for the search."""
 MOST_ENTRIES: Final = 500
 """The number of entries that are listed in one folder."""

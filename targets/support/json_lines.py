@@ -13,10 +13,11 @@ _BLANKS: Final = "\ufeff\u200b\xa0\u3000 \t\f\v\x1a"
 """The characters around a value that editors and web pages leave behind without showing them."""
 
 
-def lines_of(data: bytes) -> Iterator[tuple[int, str]]:
+def lines_of(data: bytes, kind: str = "readable") -> Iterator[tuple[int, str]]:
     """Yield each line that is neither blank nor a comment, with its number.
 
     Raise ValueError with the number of a line that cannot be decoded, once that line is reached.
+    The error says that the line is not `kind`.
     """
     if not data.startswith(b'{"') and encoding_of(data) != "utf-8":
         data = text_of(data).encode()
@@ -30,7 +31,9 @@ def lines_of(data: bytes) -> Iterator[tuple[int, str]]:
                 line = raw.decode("utf-8", "surrogatepass").strip(_BLANKS)
         except UnicodeDecodeError as error:
             cause = f"the byte 0x{raw[error.start]:02x} is not valid UTF-8"
-            raise ValueError(f"line {number}: {cause}; save the file as UTF-8") from None
+            raise ValueError(
+                f"line {number} is not {kind}: {cause}; save the file as UTF-8"
+            ) from None
         yield number, line
 
 

@@ -51,7 +51,7 @@ def write(dialog: Iterable[Message]) -> bytes:
 def read(data: bytes) -> Dialog:
     """Decode a message sequence. Raise ValueError with the number of the first invalid line."""
     messages = []
-    for number, line in json_lines.lines_of(data):
+    for number, line in json_lines.lines_of(data, "a message"):
         try:
             messages.append(_message(line))
         except ValueError as error:
@@ -74,10 +74,11 @@ def _message(line: str) -> Message:
     try:
         return Message(direction, text.encode("latin-1"), connection)
     except UnicodeEncodeError:
-        if re.search(r"(?i)(?<!\\)(?:\\\\)*\\u00[89a-f]", line) or re.search(
-            "[\ud800-\udfff]", text
-        ):
-            raise ValueError("it mixes Unicode text with escaped bytes; use one of them") from None
+        # An escape stands for a byte, so it is ambiguous next to text, and above 255.
+        if re.search(r"(?<!\\)(?:\\\\)*\\u(?!00[0-7])", line):
+            raise ValueError(
+                "use either escapes up to \\u00ff for bytes, or Unicode text without such escapes"
+            ) from None
         return Message(direction, text.encode(), connection)
 
 
