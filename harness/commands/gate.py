@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import functools
 import os
 import pathlib
 import shlex
@@ -18,6 +19,7 @@ from fuzzfarm.harness.commands.interrupted import summarized
 from fuzzfarm.harness.commands.output import sinks
 from fuzzfarm.harness.commands.sandbox_option import no_sandbox
 from fuzzfarm.harness.durations import MINUTES, Typed
+from fuzzfarm.harness.gate import base
 from fuzzfarm.harness.gate.affected import Choice, choose, name_of
 from fuzzfarm.harness.gate.changes import Changes, changes
 from fuzzfarm.harness.gate.state import working_home
@@ -26,9 +28,9 @@ from fuzzfarm.harness.jobs.plan import Job, make_jobs
 from fuzzfarm.harness.runs.execution import execute
 from fuzzfarm.harness.runs.listeners import Sink
 from fuzzfarm.harness.runs.options import Options
-from fuzzfarm.harness.runs.planning import Plan, optional, selected
+from fuzzfarm.harness.runs.planning import Plan, optional, selected, with_project
 from fuzzfarm.harness.subcommands import python_option
-from fuzzfarm.targets.discovery import harness_arguments
+from fuzzfarm.targets.discovery import harness_arguments, ignored
 from fuzzfarm.targets.discovery.registry import Registry, discover
 from fuzzfarm.targets.support.errors import FarmError
 
@@ -101,17 +103,23 @@ def command(**given: Any) -> int:
     Each SELECTION is TARGET[:CHECK][@SUBJECT[==VERSION]], a path or a function, as for `fuzz run`.
     The default is all targets, harnesses, functions and Hypothesis tests of the project.
 
-    Exits with code 1 only for a new or regressed crash that reproduces in clean processes.
+    Exits with code 1 only for a new or regressed crash that reproduces in clean processes. Exits
+    with code 3 if something that ran on the base, or that has regression inputs, no longer runs.
     """
     arguments = _Arguments(**given)
     limit_s = _limit_s(arguments)
     change = changes(pathlib.Path.cwd(), arguments.base, os.environ)
     registry = discover()
-    texts = _selections(arguments, registry, change)
+    unusable: list[str] = []
+    named = _given(arguments, registry, change)
+    texts = selected(named, (), {harness_arguments.OPTION: arguments.arguments}, unusable.append)
+    harness_arguments.require_use(arguments.arguments, texts)
     with working_home(open_home(arguments.home or default_root())) as store:
         jobs, missing = make_jobs(texts, registry, store, (), 1)
-        for line in (*missing, *(f"{one.name}: {one.error}" for one in registry.broken)):
-            click.echo(f"left out: {line}", err=True)
+        broken = (f"{one.name}: {one.error}" for one in registry.broken)
+        unusable += (f"left out: {line}" for line in (*missing, *broken))
+        for line in unusable:
+            click.echo(line, err=True)
         if not arguments.selections:  # bugs in third-party packages must not fail the gate
             jobs = [job for job in jobs if _is_own(job)]
         choices = choose([job.selected for job in jobs], registry.found.values(), change)
@@ -127,9 +135,24 @@ def command(**given: Any) -> int:
             steady=True,
             resting=_unaffected(jobs, choices),
             optional=frozenset() if arguments.selections else optional(jobs),
+            is_required=functools.partial(base.has_broken, change),
         )
+        plan = with_project(Plan(store, jobs, options), registry, is_whole=not named)
+        plan = _strict(plan, base.dropped(change, named, has_unusable=bool(unusable)))
         listeners = _sinks(arguments.as_json, arguments.junit)
-        return execute(Plan(store, jobs, options), listeners, _opening_events(change, choices))
+        return execute(plan, listeners, _opening_events(change, choices))
+
+
+def _strict(plan: Plan, dropped: Sequence[str]) -> Plan:
+    """Return a plan that cannot pass if regression inputs or targets of the base do not run."""
+    from fuzzfarm.harness.runs.events import LeftOut
+    from fuzzfarm.harness.runs.unused_parts import REGRESSIONS
+
+    reason = f"they ran on the base; restore them, or add them to {ignored.SETTING}"
+    notes = (*plan.notes, *[LeftOut("target", tuple(dropped), reason)] * bool(dropped))
+    has_lost = any(isinstance(it, LeftOut) and it.kind == REGRESSIONS for it in notes)
+    options = dataclasses.replace(plan.options, is_incomplete=bool(dropped) or has_lost)
+    return plan._replace(options=options, notes=notes)
 
 
 def _limit_s(arguments: _Arguments) -> float:
@@ -146,8 +169,8 @@ def _limit_s(arguments: _Arguments) -> float:
     return limit_s
 
 
-def _selections(arguments: _Arguments, registry: Registry, change: Changes) -> tuple[str, ...]:
-    """Return the given selections, or else all targets of the project."""
+def _given(arguments: _Arguments, registry: Registry, change: Changes) -> tuple[str, ...]:
+    """Return the given selections, or in fuzzfarm's own repository the built-in targets."""
     given = arguments.selections
     if not given and not any(not found.built_in for found in registry.found.values()):
         own = [
@@ -158,9 +181,7 @@ def _selections(arguments: _Arguments, registry: Registry, change: Changes) -> t
             and not all(subject.argument for subject in found.target.subjects.values())
         ]
         given = tuple(own)
-    texts = selected(given, (), {harness_arguments.OPTION: arguments.arguments})
-    harness_arguments.require_use(arguments.arguments, texts)
-    return texts
+    return given
 
 
 def _is_own(job: Job) -> bool:

@@ -66,6 +66,8 @@ class Sighting:
     """The digest of the subject's code, if it came from a local folder."""
     former_packages: tuple[str, ...] = ()
     """The addresses that stand for this server in the IDs of older crashes."""
+    former_ids: tuple[str, ...] = ()
+    """The IDs that the crash had before its code was renamed."""
 
     @property
     def crash(self) -> str:
@@ -215,7 +217,8 @@ def of(sighting: Sighting) -> Crash:
             tries=sighting.tries,
             source=sighting.source,
         ),
-        aliases=tuple(
+        aliases=sighting.former_ids
+        + tuple(
             name
             for package in sighting.former_packages
             for name in ids_of(sighting.failure, Scope(sighting.target, package, sighting.own))

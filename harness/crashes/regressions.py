@@ -6,36 +6,90 @@ Each harness and each function has its own folder there, which is named like its
 
 from __future__ import annotations
 
+import glob
+import os
 import pathlib
 import re
+import shlex
 from collections.abc import Iterator
 
 from fuzzfarm.harness.crashes import rulings
 from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.engines.registry import engine_of
 from fuzzfarm.harness.home import write_atomic
 from fuzzfarm.targets.discovery.own_code import named_in
 from fuzzfarm.targets.discovery.patterns import parse
 from fuzzfarm.targets.discovery.registry import Found, Registry
 from fuzzfarm.targets.discovery.selection import Selected, select
-from fuzzfarm.targets.support.user_code import corpus_name
+from fuzzfarm.targets.support import git
+from fuzzfarm.targets.support.user_code import corpus_name, project_root
 
 FOLDER = "regressions"
 _ID = re.compile(r"crash-[0-9a-f]{12}")
+_GIT_COMMENT = "# Regression inputs must reach every clone byte for byte."
+_GIT_RULES = {
+    ".gitattributes": "*/* -text -eol -filter -ident !working-tree-encoding -export-subst -merge",
+    ".gitignore": "!*/crash-*",
+}
 
 
 def of(selected: Selected) -> Iterator[tuple[str, bytes]]:
-    """Yield the crash ID and data of each regression input of the check, from the target and the
-    project.
+    """Yield the name and data of each regression input of the check, from the target and the
+    project. The name is a crash ID, unless a user has added the file.
     """
+    inputs: dict[str, bytes] = {}
+    for folder in folders_of(selected):
+        inputs = dict(inputs_in(folder, selected)) | inputs
+    yield from sorted(inputs.items())
+
+
+def folders_of(selected: Selected) -> list[pathlib.Path]:
+    """Return the folders from which a check takes its regression inputs."""
     found = selected.found
-    seen: set[str] = set()
     roots = dict.fromkeys((found.corpus, rulings.place(found)))
-    names = dict.fromkeys((_folder_of(selected), _folder_of(selected) + _oracles_of(selected)))
-    for folder in (root / FOLDER / name for root in roots for name in names):
-        for path in sorted(folder.glob("crash-*")):
-            if _ID.fullmatch(path.name) and path.is_file() and path.name not in seen:
-                seen.add(path.name)
-                yield path.name, path.read_bytes()
+    names = dict.fromkeys((_folder_of(selected), _folder_of(selected) + oracles_of(selected)))
+    return [root / FOLDER / name for root in roots for name in names]
+
+
+def folder_to_keep_in(selected: Selected) -> pathlib.Path:
+    """Return the project's folder for the regression inputs of a check."""
+    return rulings.place(selected.found) / FOLDER / _folder_of(selected)
+
+
+def files_in(folder: pathlib.Path) -> list[pathlib.Path]:
+    """Return the regression inputs in a folder. Go's own folder also has seeds."""
+    paths = sorted(path for path in folder.glob("[!.]*") if path.is_file())
+    if folder.parent.name == FOLDER:
+        return [path for path in paths if not path.name.upper().startswith("README")]
+    return [path for path in paths if _ID.fullmatch(path.name)]
+
+
+def inputs_in(folder: pathlib.Path, selected: Selected) -> Iterator[tuple[str, bytes]]:
+    """Yield the name and data of the regression inputs in a folder, unless their test is gone."""
+    test_of = engine_of(selected.check).inputs.test_name
+    for path in files_in(folder):
+        data = path.read_bytes()
+        if test_of is None or has_test(test_of(data) or ""):
+            yield path.name, data
+
+
+def without_test(selected: Selected) -> dict[pathlib.Path, str]:
+    """Return the regression inputs of a suite whose test no longer exists, each with its ID."""
+    test_of = engine_of(selected.check).inputs.test_name
+    paths = (path for folder in folders_of(selected) for path in files_in(folder))
+    tests = {path: test_of(path.read_bytes()) or "" for path in paths} if test_of else {}
+    return {path: test for path, test in tests.items() if not has_test(test)}
+
+
+def has_test(test: str) -> bool:
+    """Return whether the file in a pytest ID exists and mentions the test's outermost name."""
+    file, _, names = test.partition("[")[0].partition("::")
+    for root in (project_root(), *pathlib.Path.cwd().parents, pathlib.Path.cwd()):
+        if (root / file).is_file():
+            text = (root / file).read_text("utf-8", "replace")
+            return bool(re.search(rf"\b{re.escape(names.partition('::')[0])}\b", text))
+    # pytest's root may be a folder of the project that has a configuration of its own.
+    return not names or any(project_root().glob(f"*/{glob.escape(file)}"))
 
 
 def folder_for(crash: Crash, registry: Registry) -> str:
@@ -46,7 +100,7 @@ def folder_for(crash: Crash, registry: Registry) -> str:
     selection = crash.example.selection
     if registry.found[crash.target].runs_named_code:
         (selected,) = select([selection.partition("==")[0]], registry)
-        return _folder_of(selected) + (_oracles_of(selected) if crash.kind == "oracle" else "")
+        return _folder_of(selected) + (oracles_of(selected) if crash.kind == "oracle" else "")
     return parse(selection).check or crash.checks[0]
 
 
@@ -56,7 +110,7 @@ def _folder_of(selected: Selected) -> str:
     return selected.check_name if described is None else described.regressions or selected.corpus
 
 
-def _oracles_of(selected: Selected) -> str:
+def oracles_of(selected: Selected) -> str:
     """Return a suffix for a function's oracles. Without them, their findings would seem fixed."""
     options = named_in(selected.name)[1]
     partners = " ".join(
@@ -70,7 +124,24 @@ def keep(found: Found, check: str, crash: str, data: bytes) -> pathlib.Path:
     path = rulings.place(found) / FOLDER / check / crash
     path.parent.mkdir(parents=True, exist_ok=True)
     write_atomic(path, data)
+    # Go takes every file in a function's folder for an input, so the rules are one folder up.
+    for name, rule in _GIT_RULES.items():
+        file = path.parent.with_name(name)
+        text = file.read_text("utf-8", "replace") if file.exists() else ""
+        if rule not in text.splitlines():
+            file.write_text(f"{text.rstrip()}\n{_GIT_COMMENT}\n{rule}\n".lstrip(), "utf-8")
     return path
+
+
+def git_problem(path: pathlib.Path) -> str:
+    """Return why Git would still ignore or change a kept input, with the fix, or else ""."""
+    shown = shlex.quote(os.path.relpath(path))
+    if git.output_or_empty(path.parent, "check-ignore", path.name):
+        return f"Git ignores its folder; add it with: git add --force {shown}"
+    hashing = ("hash-object", path.name)
+    if len({git.output_or_empty(path.parent, *hashing, *it) for it in ((), ("--no-filters",))}) > 1:
+        return f"Git would change it; remove the rule that `git check-attr -a {shown}` shows"
+    return ""
 
 
 def remove(found: Found, check: str, crash: str) -> None:

@@ -3,15 +3,13 @@
 from __future__ import annotations
 
 import dataclasses
-import os
 import pathlib
-import subprocess
 from collections.abc import Mapping
 
+from fuzzfarm.targets.support import git
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.git import GitError
 
-LIMIT_S = 120.0
-"""The time limit for one git command, in wall-clock seconds."""
 TARGET_BRANCH = "GITHUB_BASE_REF"
 """The variable in which GitHub Actions names the target branch of a pull request."""
 
@@ -27,10 +25,8 @@ class Changes:
     base: str
     files: tuple[pathlib.Path, ...] = ()
     unknown: str = ""
-
-
-class _GitError(Exception):
-    """A git command failed. The message is the last line of its error output."""
+    commit: str = ""
+    """The hash of that commit, or "" if the files are unknown."""
 
 
 def changes(start: pathlib.Path, base: str | None, variables: Mapping[str, str]) -> Changes:
@@ -40,32 +36,34 @@ def changes(start: pathlib.Path, base: str | None, variables: Mapping[str, str])
     previous commit. Raise FarmError if `base` is given and a full clone does not have it.
     """
     try:
-        root = pathlib.Path(_git(start, "rev-parse", "--show-toplevel").rstrip("\n"))
-    except _GitError as error:
+        root = pathlib.Path(git.output(start, "rev-parse", "--show-toplevel").rstrip("\n"))
+    except GitError as error:
         if base is not None:
             raise FarmError(f"--base {base}: {start} is not in a git repository: {error}") from None
         return Changes(start, "nothing", unknown=f"no git repository was found: {error}")
     name, revision = _base(root, base, variables)
     try:
-        shallow = _git(root, "rev-parse", "--is-shallow-repository").strip() == "true"
+        shallow = git.output(root, "rev-parse", "--is-shallow-repository").strip() == "true"
         if revision is None:
             return Changes(root, name, unknown=_absent(name, shallow))
-        left = _git(root, "merge-base", revision, "HEAD").strip()
-    except _GitError:
+        left = git.output(root, "merge-base", revision, "HEAD").strip()
+    except GitError:
         if base is not None and not shallow:
             raise FarmError(
                 f"--base {base}: this commit does not exist here, or shares no history with HEAD: "
                 "name a branch, a tag or a commit, e.g. --base origin/main"
             ) from None
         return Changes(root, name, unknown=_absent(name, shallow))
-    differ = _git(root, "diff", "--name-only", "--no-renames", "--no-ext-diff", "-z", left, "--")
-    added = _git(root, "ls-files", "--others", "--exclude-standard", "-z")
+    differ = git.output(
+        root, "diff", "--name-only", "--no-renames", "--no-ext-diff", "-z", left, "--"
+    )
+    added = git.output(root, "ls-files", "--others", "--exclude-standard", "-z")
     new = [name for name in added.split("\0") if not _is_from_cargo(root, pathlib.Path(name))]
     names = sorted(
         # Bytecode only mirrors its source, and not every project has it in .gitignore.
         {name for name in (*differ.split("\0"), *new) if name and "__pycache__" not in name}
     )
-    return Changes(root, f"{name} ({left[:12]})", tuple(root / name for name in names))
+    return Changes(root, f"{name} ({left[:12]})", tuple(root / name for name in names), commit=left)
 
 
 def _is_from_cargo(root: pathlib.Path, untracked: pathlib.Path) -> bool:
@@ -96,8 +94,8 @@ def _base(
 
 def _has(root: pathlib.Path, revision: str) -> bool:
     try:
-        _git(root, "rev-parse", "--verify", "--quiet", f"{revision}^{{commit}}")
-    except _GitError:
+        git.output(root, "rev-parse", "--verify", "--quiet", f"{revision}^{{commit}}")
+    except GitError:
         return False
     return True
 
@@ -105,24 +103,3 @@ def _has(root: pathlib.Path, revision: str) -> bool:
 def _absent(name: str, shallow: bool) -> str:
     hint = ": fetch it, e.g. with fetch-depth: 0" if shallow else ""
     return f"{'this shallow clone' if shallow else 'this repository'} does not have {name}{hint}"
-
-
-def _git(folder: pathlib.Path, *arguments: str) -> str:
-    """Run git and return its output. Raise `_GitError` if git fails or is not installed."""
-    try:
-        ended = subprocess.run(
-            ["git", "-c", "core.quotePath=false", *arguments],
-            cwd=folder,
-            capture_output=True,
-            timeout=LIMIT_S,
-            check=False,
-            env={**os.environ, "LC_ALL": "C", "GIT_OPTIONAL_LOCKS": "0"},
-        )
-    except (OSError, subprocess.TimeoutExpired) as error:
-        raise _GitError(f"git cannot be run: {error}") from error
-    if ended.returncode:
-        lines = os.fsdecode(ended.stderr).strip().splitlines()
-        raise _GitError(
-            lines[-1] if lines else f"git {arguments[0]} exited with code {ended.returncode}"
-        )
-    return os.fsdecode(ended.stdout)

@@ -92,7 +92,7 @@ def _verdict(run: RunFinished) -> str:
     if run.exit_code == INTERRUPTED:
         return _ENDS["interrupted"]
     return _ENDS.get(
-        run.reason, "no verdict: some checks could not run or did not test their subject"
+        run.reason, "no verdict: something was left out, could not run or did not test its subject"
     )
 
 

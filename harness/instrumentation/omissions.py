@@ -10,7 +10,7 @@ from typing import Final, Literal
 from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.messages import LeftOut
 
-Kind = Literal["test", "package", "module", "function", "guidance", "server"]
+Kind = Literal["test", "package", "module", "function", "guidance", "server", "provider"]
 _channel: Channel | None = None
 _reported: Final[list[LeftOut]] = []
 
@@ -26,7 +26,7 @@ def connect(channel: Channel) -> None:
 
 def concern_code() -> bool:
     """Return whether any code of this process was reported as not instrumented."""
-    return any(message.what not in ("test", "guidance", "server") for message in _reported)
+    return any(message.what in ("package", "module", "function") for message in _reported)
 
 
 def report(kind: Kind, names: Iterable[str], reason: str) -> None:

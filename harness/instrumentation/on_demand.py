@@ -15,11 +15,19 @@ from collections.abc import Callable
 from types import FrameType
 from typing import Any, Final
 
-from fuzzfarm.harness.instrumentation import branch_counts, late_imports, preloaded, traced_counts
+from fuzzfarm.harness.instrumentation import (
+    branch_counts,
+    late_imports,
+    missing_coverage,
+    omissions,
+    preloaded,
+    traced_counts,
+)
 from fuzzfarm.harness.instrumentation.code_words import file_of, namespaces
 from fuzzfarm.harness.instrumentation.import_hook import Finder
 from fuzzfarm.harness.instrumentation.patch_cache import Hooks
 from fuzzfarm.harness.instrumentation.variants import sources
+from fuzzfarm.targets.toolkit.callbacks import Callback
 
 Run = Callable[[bytes, Any], object]
 
@@ -40,20 +48,18 @@ _NEVER: Final = Finder(
 
 They are instrumented only if the subject names them.
 """
+_NO_HARNESS: Final = Callback(function=len, flags={})
 
 
 class Observer:
-    """The state of on-demand instrumentation for one subject.
+    """The state of on-demand instrumentation for one subject, which may be a harness."""
 
-    `include` and `exclude` restrict the modules as they do for `atheris.instrument_imports`.
-    """
-
-    def __init__(
-        self, own: tuple[str, ...], hooks: Hooks, include: tuple[str, ...], exclude: tuple[str, ...]
-    ) -> None:
+    def __init__(self, own: tuple[str, ...], hooks: Hooks, adapter: object) -> None:
         self._own = Finder(own)
         self._hooks = hooks
-        self._include, self._exclude = Finder(include), Finder(exclude)
+        harness = self._harness = adapter if isinstance(adapter, Callback) else None
+        self._include = Finder(harness.include if harness else ())
+        self._exclude = Finder(harness.exclude if harness else ())
         self._decided: set[str] = set()
 
     def wrap(self, run: Run) -> Run:
@@ -75,10 +81,20 @@ class Observer:
 
         return run_on_demand
 
+    def has_reached(self) -> bool | None:
+        """Return whether a harness has called any code under test, or None if that is unknown."""
+        if self._harness is None:
+            return None
+        others = {"__main__", "fuzzfarm", *self._harness.scaffolding, *sys.stdlib_module_names}
+        if any(name.partition(".")[0] not in others for name in self._decided):
+            return True
+        return False if missing_coverage.has_only_python(self._harness.tested) else None
+
     def _observed(self, run: Run, data: bytes, subject: Any) -> object:
         """Run an input until all modules that it executes are instrumented."""
         entered: dict[object, dict[str, Any]] = {}
 
+        watching = (self._harness or _NO_HARNESS).observing
         importing = 0
 
         def profile(frame: FrameType, event: str, _argument: object) -> None:
@@ -94,7 +110,8 @@ class Observer:
             threading.setprofile(profile)
             sys.setprofile(profile)
             try:
-                result = run(data, subject)
+                with watching(data, _report_drained):
+                    result = run(data, subject)
             finally:
                 sys.setprofile(previous[0])
                 threading.setprofile(previous[1])
@@ -120,6 +137,11 @@ class Observer:
             return False
         is_included = not self._include.prefixes or self._include.covers(name)
         return self._own.covers(name) or (is_included and not _NEVER.covers(name))
+
+
+def _report_drained(call: str, cause: str) -> None:
+    reason = f"{cause} takes the whole input; move that call to the end, or give it a smaller size"
+    omissions.report("provider", [call], reason)
 
 
 def _forget_coverage() -> None:

@@ -268,6 +268,14 @@ class Worker:
         elif now - self._nudged_s > 2 * NUDGE_S:
             self._send_group(signal.SIGKILL)
 
+    def starved_s(self) -> dict[int, float]:
+        """Return for how long the executing process and its children have waited for a CPU."""
+        pids = [self._fork or self.pid]
+        with contextlib.suppress(OSError):  # a native fuzzer or a server does the work in a child
+            children = pathlib.Path(f"/proc/{pids[0]}/task/{pids[0]}/children").read_bytes()
+            pids += map(int, children.split())
+        return {pid: waited_s for pid in pids if (waited_s := starved_s(pid))}
+
     def abort(self) -> None:
         """End the executing process, with a stack trace if the engine has a signal for that."""
         self.send(self._program.abort_signal or signal.SIGKILL)

@@ -95,6 +95,8 @@ class Progress(NamedTuple):
     """The scenario that is running, if the check is a suite of scenarios."""
     rejections: dict[str, int] | None = None
     """The number of inputs that the subject rejected on purpose in this process, by rejection."""
+    has_reached: bool | None = None
+    """Whether a harness has called the code that it tests, or None if that is unknown."""
 
 
 INITIAL: Final = "initial"

@@ -221,7 +221,9 @@ class LeftOut(NamedTuple):
 
     `kind` is `test`, `package`, `module` or `function`. It is `guidance` if tests ran without
     coverage guidance, and `names` then holds the release of Hypothesis. It is `server` if a
-    server offered no coverage, and `fault` for the faults that a cluster did not get.
+    server offered no coverage, and `fault` for the faults that a cluster did not get. Parts of the
+    project that no job uses are a `target`, `seed file`, `regression input` or `kept input`.
+    A `provider` is a call of `FuzzedDataProvider` that never gets a byte.
     """
 
     kind: str
@@ -239,8 +241,8 @@ class JobRefused(NamedTuple):
 class JobNotTested(NamedTuple):
     """The health check found that the job did not test its subject.
 
-    `reason` is `ended`, `idle`, `blocked`, `undecided`, `unconfirmed`, `unreached` or `blind`.
-    `fix` is empty if `cause` includes it.
+    `reason` is `ended`, `idle`, `blocked`, `undecided`, `unconfirmed`, `unreached`, `blind` or
+    `starved`. `fix` is empty if `cause` includes it.
     """
 
     reason: str

@@ -128,7 +128,7 @@ def _publish(
     """Pass the events of a run to its event log and its sinks, and return the exit code."""
     from fuzzfarm.harness.runs.event_log import Journal
 
-    code = 0
+    code, opening = 0, (*opening, *plan.notes)
     with Journal(plan.home.run(plan.options.run)) as journal:
         listeners = Listeners((make() for make in sinks), stop)
         for number, said in enumerate(events):

@@ -8,6 +8,7 @@ import dataclasses
 import functools
 import os
 import pathlib
+import re
 import time
 from collections.abc import Collection, Iterator, Mapping, Sequence
 
@@ -18,12 +19,14 @@ from fuzzfarm.harness.crashes.rulings import Accepted, Rulings
 from fuzzfarm.harness.crashes.store import Sighting
 from fuzzfarm.harness.failures.exit_cause import EXTERNAL
 from fuzzfarm.harness.failures.failure import Failure
+from fuzzfarm.harness.failures.fingerprint import title
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import replay_cases
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.runs import corpus_secrets, preceding_inputs, rechecks
 from fuzzfarm.harness.runs.crash_description import told
 from fuzzfarm.harness.runs.events import CrashFound, CrashTold, Noticed
+from fuzzfarm.harness.runs.options import Options
 from fuzzfarm.harness.runs.reproduction import Suspect, Trials, Verdict
 from fuzzfarm.harness.workers.failure_recorder import is_worth_it
 from fuzzfarm.targets.support.errors import FarmError
@@ -33,6 +36,7 @@ IMPROVEMENTS = 3
 OTHERS = 20
 """The number of further inputs that are replayed while replays show a different fingerprint."""
 
+_LOCATION = re.compile(r" in \S+?(?=: |$)")
 TRIED_OUT = "-"
 """The placeholder crash ID of a replayed input that belongs to no crash."""
 UNSEEN = Failure("regression", "")
@@ -202,11 +206,11 @@ class Findings:
         if known is not None and known.crash is not None:  # the input had a genuine failure, too
             self._known.setdefault((name, known.crash), dataclasses.replace(known, unrecorded=0))
 
-    def look_again(self, jobs: Sequence[Job], resting: Collection[str] = ()) -> list[Noticed]:
+    def look_again(self, jobs: Sequence[Job], options: Options) -> list[Noticed]:
         """Queue the inputs of earlier crashes for replay.
 
         These are the regression inputs, and the stored crashes that have not been replayed on the
-        current code. Jobs named in `resting` replay only their regression inputs. Return a notice
+        current code. Resting jobs replay only their regression inputs. Return a notice
         if any crash folders cannot be read.
         """
         names = {name for job in jobs for name in rechecks.names_of(job)}
@@ -215,10 +219,10 @@ class Findings:
         for job in jobs:
             if job.lane > 1:
                 continue
-            kept = dict(regressions.of(job.selected))
+            kept = {**options.inherited.get(job.name, {}), **dict(regressions.of(job.selected))}
             for crash, data in kept.items():
                 self._trials.add(Suspect(job, "", UNSEEN, data, crash))
-            for old in rechecks.due(known, job) if job.name not in resting else ():
+            for old in rechecks.due(known, job) if job.name not in options.resting else ():
                 if old.id not in kept:
                     self._trials.add(Suspect(job, "", UNSEEN, old.data, old.id, stored=True))
         damaged = [one for one in stored if not isinstance(one, Crash)]
@@ -327,6 +331,10 @@ class Findings:
             tries=verdict.tries,
         )
         decided = self._decided(job)
+        if any(
+            _is_moved(it, sighting) for it in decided.accepted if it.crash == suspect.regression
+        ):
+            sighting = dataclasses.replace(sighting, former_ids=(suspect.regression,))
         crash, new = self._record(sighting, decided)
         new = new and not withheld.has(self._home, crash)
         for warning in corpus_secrets.warnings(crash, self._home.crash(crash.id)):
@@ -376,6 +384,14 @@ class Findings:
         accepted = self._decided(suspect.job).accepted
         mine = (item for item in accepted if item.crash == suspect.regression)
         return next((item for item in mine if item.package == suspect.job.package), None)
+
+
+def _is_moved(accepted: Accepted, sighting: Sighting) -> bool:
+    """Return whether the input of an accepted crash fails with the same error in renamed code."""
+    if accepted.crash == sighting.crash or sighting.subject_version is not None:
+        return False  # the same error in another released package is another bug
+    titles = (accepted.title, title(sighting.failure, sighting.own))
+    return len({_LOCATION.sub("", text, 1) for text in titles}) == 1
 
 
 def _no_more(job: Job, accepted: Accepted) -> str:

@@ -16,6 +16,10 @@ MIN_FAILURES: Final = 3
 """The minimum number of irreproducible failures for a job to fail the health check."""
 NEARLY_ALL: Final = 0.9
 """The share of executions that counts as all, because the last ones may not have been counted."""
+FEW_EXECUTIONS: Final = 100
+"""The number of executions below which a job may not have had a chance to reach its package."""
+STARVATION: Final = ((0.75, FEW_EXECUTIONS), (0.9, 10 * FEW_EXECUTIONS))
+"""Shares of its time that a job may wait for a CPU, each with the executions that it then needs."""
 UNREACHED: Final = "unreached"
 
 
@@ -29,6 +33,10 @@ class Facts:
     is_blind: bool = False
     """Whether the job was expected to record coverage but recorded none."""
     instrument: tuple[str, ...] = ()
+    unreached: str = ""
+    """The package that a harness imports and has never called, if there is one."""
+    starved_s: float = 0.0
+    """The part of `waited_s` for which the job could have run, but got no CPU."""
     failures: int = 0
     unconfirmed: tuple[int, str] = (0, "")
     """The count and title of the job's most frequent failure that never reproduced."""
@@ -100,6 +108,25 @@ def _saw_nothing(facts: Facts) -> Iterator[JobNotTested]:
         yield JobNotTested("blind", f"no branch of {modules} was reached", fix)
 
 
+def _missed_package(facts: Facts) -> Iterator[JobNotTested]:
+    if facts.unreached and facts.executions >= FEW_EXECUTIONS:
+        cause = f"none of its {facts.executions:,} executions called {facts.unreached}"
+        fix = "look for an error that the harness hides with `except`, or for an early return"
+        yield JobNotTested(UNREACHED, cause, fix)
+
+
+def _was_starved(facts: Facts) -> Iterator[JobNotTested]:
+    share = min(facts.starved_s / facts.waited_s, 1.0) if facts.has_work and facts.waited_s else 0.0
+    if any(share >= least and facts.executions < needed for least, needed in STARVATION):
+        cause = (
+            f"it made only {facts.executions:,} executions, because it waited for a CPU for "
+            f"{share:.0%} of its {facts.waited_s:.0f} s"
+        )
+        yield JobNotTested(
+            "starved", cause, "use --executions, fewer --jobs or a machine with less load"
+        )
+
+
 def _failed_unconfirmed(facts: Facts) -> Iterator[JobNotTested]:
     count, title = facts.unconfirmed
     if count >= MIN_FAILURES and 2 * count > facts.executions:
@@ -118,5 +145,7 @@ _RULES: Final[tuple[Callable[[Facts], Iterator[JobNotTested]], ...]] = (
     _gave_no_verdict,
     _failed_unconfirmed,
     _saw_nothing,
+    _was_starved,
+    _missed_package,
     _has_idle_tests,
 )

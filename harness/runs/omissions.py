@@ -38,8 +38,10 @@ def line_of(kind: str, names: Sequence[str], reason: str) -> str:
         return f"tests ran without coverage guidance on {', '.join(names)}, because {reason}"
     if kind == "server":
         return f"the search was unguided for server {', '.join(names)}, because {reason}"
+    if kind == "provider":
+        return f"FuzzedDataProvider never has a byte for {', '.join(names)}, because {reason}"
     shown = SHOWN if sum(map(len, names[:SHOWN])) <= MAX_CHARACTERS else SHOWN_IF_LONG
     more = f" and {len(names) - shown:,} more" if len(names) > shown else ""
     subject = f"1 {kind} was" if len(names) == 1 else f"{len(names):,} {kind}s were"
-    state = "left out" if kind in ("test", "fault") else "not instrumented"
+    state = "not instrumented" if kind in ("package", "module", "function") else "left out"
     return f"{subject} {state} ({', '.join(names[:shown])}{more}): {reason}"

@@ -6,7 +6,11 @@ import dataclasses
 import os
 import pathlib
 import time
-from typing import Final
+from collections.abc import Callable, Mapping
+from typing import TYPE_CHECKING, Final
+
+if TYPE_CHECKING:
+    from fuzzfarm.harness.jobs.plan import Job
 
 ENDLESS_S: Final = 86400.0
 """The time budget in seconds for a run that ends by itself, after N executions or a suite."""
@@ -63,5 +67,11 @@ class Options:
     """The names of jobs that only replay their regression inputs."""
     optional: frozenset[str] = frozenset()
     """The names of jobs that nobody asked for, which are left out if they cannot be loaded."""
+    is_required: Callable[[Job, str], bool] | None = None
+    """A function that returns whether an optional job with this error counts nevertheless."""
+    is_incomplete: bool = False
+    """Whether something that had to run is not among the jobs, so that the run cannot pass."""
+    inherited: Mapping[str, Mapping[str, bytes]] = dataclasses.field(default_factory=dict)
+    """The regression inputs that each job has from its earlier names."""
     fail_on: tuple[str, ...] = ("new", "regressed")
     """The kinds of crashes that result in exit code 1: `new`, `regressed` or `known`."""

@@ -10,7 +10,7 @@ import pathlib
 import secrets
 import sys
 from collections.abc import Callable, Iterator, Sequence
-from typing import Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from fuzzfarm.harness.home import Home, default_root, open_home
 from fuzzfarm.harness.instrumentation.sys_monitoring import MECHANISM
@@ -32,9 +32,12 @@ from fuzzfarm.targets.discovery.project_code import (
     with_settings,
 )
 from fuzzfarm.targets.discovery.project_targets import own_targets, own_tests
-from fuzzfarm.targets.discovery.registry import discover
+from fuzzfarm.targets.discovery.registry import Registry, discover
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit.servers.settings import TABLE
+
+if TYPE_CHECKING:
+    from fuzzfarm.harness.runs.events import Event
 
 DEFAULT_S: Final = 60.0
 MakeJobs = Callable[..., tuple[list[Job], list[str]]]
@@ -51,6 +54,8 @@ class Plan(NamedTuple):
     """The user's folder that receives the first job's corpus after the run, as with libFuzzer."""
     files: tuple[pathlib.Path, ...] = ()
     """The input files that a run with 0 executions runs instead of the seeds and the corpus."""
+    notes: Sequence[Event] = ()
+    """The events about the parts of the project that the jobs inherit or leave out."""
 
 
 @contextlib.contextmanager
@@ -91,7 +96,8 @@ def _plan(request: RunRequest, command: str, warn: Callable[[str], None], make: 
     home = open_home(default_root() if request.home is None else pathlib.Path(request.home))
     if request.fault is not None:
         selections = tuple(with_fault(text, request.fault) for text in selections)
-    registry = discover(names=names_in(selections))
+    is_default = not (request.selections or request.pytest)
+    registry = discover(names=None if is_default else names_in(selections))
     # Several workers on one check would split a fixed number of executions unpredictably.
     lanes = parallel if request.executions is None and runs is None else 1
     jobs, missing = make(selections, registry, home, request.pins, lanes, request.engine)
@@ -106,7 +112,6 @@ def _plan(request: RunRequest, command: str, warn: Callable[[str], None], make: 
     executions = request.executions if runs is None else runs
     if runs and not for_nodes:
         executions = _with_whole_corpus(runs, home, jobs, seeds)
-    is_default = not (request.selections or request.pytest)
     suites_only = all(job.engine.capabilities.is_finite for job in jobs)
     ends_by_itself = bool(executions or request.until_plateau or suites_only)
     options = Options(
@@ -125,8 +130,29 @@ def _plan(request: RunRequest, command: str, warn: Callable[[str], None], make: 
         fail_on=tuple(request.fail_on),
     )
     if executions == 0:
-        return Plan(home, jobs, _for_replay(options), files=files)
-    return Plan(home, jobs, options, next(iter(folders), None))
+        plan = Plan(home, jobs, _for_replay(options), files=files)
+    else:
+        plan = Plan(home, jobs, options, next(iter(folders), None))
+    is_own = is_default or any(
+        it.selected.is_users or it.engine.capabilities.tests_project for it in jobs
+    )
+    return with_project(plan, registry, is_whole=is_default) if is_own else plan
+
+
+def with_project(plan: Plan, registry: Registry, *, is_whole: bool) -> Plan:
+    """Return the plan with the inputs of renamed code, and with notes on what no job uses.
+
+    `is_whole` is whether the jobs are meant to be all of the project.
+    """
+    from fuzzfarm.harness.runs import inheritance, unused_parts
+    from fuzzfarm.harness.runs.events import Noticed
+
+    chosen = [job.selected for job in plan.jobs if job.lane == 1]
+    inherited = inheritance.of(chosen, plan.home)
+    unused = unused_parts.of_selection(chosen, inherited.paths)
+    unused += unused_parts.of_project(chosen, registry, inherited.paths) if is_whole else []
+    options = dataclasses.replace(plan.options, inherited=inherited.inputs)
+    return plan._replace(options=options, notes=(*map(Noticed, inherited.notices), *unused))
 
 
 def _with_whole_corpus(

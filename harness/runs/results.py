@@ -141,6 +141,8 @@ def not_tested(
             refusal=refusal,
             is_blind=totals.is_blind and not totals.edges and not job.uninstrumented,
             instrument=job.selected.subject.instrument,
+            unreached=_unreached(running),
+            starved_s=sum(totals.starved_s.values()),
             failures=totals.failures.total(),
             unconfirmed=(0, "") if is_finite else unconfirmed,
             untested=totals.untested,
@@ -155,6 +157,12 @@ def not_tested(
     return found
 
 
+def _unreached(running: Running) -> str:
+    """Return the package that the job's harness imports and has never called, or ""."""
+    described = running.job.selected.subject.described
+    return described.project if described and running.totals.has_reached is False else ""
+
+
 def run_finished(
     places: Places,
     findings: Findings,
@@ -167,6 +175,9 @@ def run_finished(
     # A check that fails before it calls the subject has not found a bug in the subject.
     broken = {job.selected.name for job, problem in unhealthy if problem.reason == health.UNREACHED}
     failing = crashes.failing(options, findings.only_of(broken))
-    is_healthy = not (unhealthy or crashes.unjudged or findings.unreplayed)
+    is_healthy = not (unhealthy or crashes.unjudged or findings.unreplayed or options.is_incomplete)
+    if options.is_required is not None and not failing:
+        unloaded = ((it, it.refused[0]) for it in places.jobs if it.is_optional and it.refused)
+        is_healthy &= not any(options.is_required(it.job, error) for it, error in unloaded)
     code = exit_code(reason, failing, places.jobs, is_healthy=is_healthy)
     return crashes.finished(reason, code, places.passed_s(), findings.fixed)

@@ -407,6 +407,11 @@ class Running:
         self._rate = (now_s, self.totals.executions, last)
         return last
 
+    def measure_starvation(self) -> None:
+        """Record for how long the worker's processes have waited for a CPU so far."""
+        if self.worker is not None:
+            self.totals.starved_s |= self.worker.starved_s()
+
     def trim_log(self) -> None:
         """Truncate an oversized log, so that a subject's output cannot fill the disk."""
         if self.worker is None:

@@ -130,8 +130,8 @@ class Supervisor:
             self._collector.close()
         for job, found in (*self._findings.settle(), *self._findings.judge(abandoned)):
             yield self._envelope(found, job)
-        for job, notice in overtime.unfinished(self._findings, self._suffix):
-            yield self._envelope(notice, job)
+        for owner, notice in overtime.unfinished(self._findings, self._suffix):
+            yield self._envelope(notice, owner)
         yield from self._remedy(0.0)
         self._findings.flush()
         if broke is None and self._findings.error is not None:
@@ -153,7 +153,7 @@ class Supervisor:
     def _work(self) -> Generator[Said, None, str]:
         jobs = [running.job for running in self._jobs]
         self._expect_crashes()
-        for notice in self._findings.look_again(jobs, self._options.resting):
+        for notice in self._findings.look_again(jobs, self._options):
             yield self._envelope(notice)
         while True:
             yield from self._notices()
@@ -193,7 +193,7 @@ class Supervisor:
         for name, event in steering.steer(self._places):
             yield Said(self._options.run, time.time(), name, event)
         if added := [running.job for running in self._jobs[known:] if running.job.lane == 1]:
-            yield from map(self._envelope, self._findings.look_again(added))
+            yield from map(self._envelope, self._findings.look_again(added, self._options))
         if ended := newly_ended(self._jobs, self._trials.is_busy_with):
             unhealthy = not_tested(self._places, self._findings, self._remedies, "executions")
             yield from self._final_events(ended, unhealthy)
@@ -365,6 +365,7 @@ class Supervisor:
                 continue
             self._reported_s[index] = now_s
             running.trim_log()
+            running.measure_starvation()
             event = progress(self._places, index, self._findings, self._searches)
             yield self._envelope(event, running.job)
 
@@ -403,6 +404,7 @@ class Supervisor:
         """Ask these workers to stop, kill those that are late, and read their last messages."""
         workers = [running.worker for running in jobs if running.worker is not None]
         for running in jobs:
+            running.measure_starvation()
             if running.worker and not running.is_retiring:  # a second signal would skip teardown
                 running.worker.ask_to_stop()
         until_s = time.monotonic() + self._places.stop_s

@@ -46,6 +46,10 @@ class Totals:
     """The known deviations that applied in no worker, or None before the first report."""
     scenario: str = ""
     is_blind: bool = False
+    has_reached: bool | None = None
+    """Whether any worker's harness has called the code that it tests, if that is known."""
+    starved_s: dict[int, float] = dataclasses.field(default_factory=dict)
+    """The time for which each process of the job has waited for a CPU, by process ID."""
     failures: collections.Counter[str] = dataclasses.field(default_factory=collections.Counter)
     """Failing executions, by fingerprint."""
     untested: collections.Counter[str] = dataclasses.field(default_factory=collections.Counter)
@@ -79,6 +83,7 @@ class Totals:
             progress.scenario,
             progress.is_blind,
         )
+        self.has_reached = self.has_reached or progress.has_reached
         self.failures.update(progress.counts)
         self.untested = self._untested_before + collections.Counter(progress.untested)
         self.rejections = self._rejections_before + collections.Counter(progress.rejections)

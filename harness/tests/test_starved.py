@@ -9,7 +9,8 @@ from collections.abc import Iterator
 import pytest
 
 from fuzzfarm.harness.jobs.worker import starved_s
-from fuzzfarm.harness.tests.farm import pause
+from fuzzfarm.harness.runs import health
+from fuzzfarm.harness.tests.farm import Farm, finish, pause
 
 SPIN = "import os; os.sched_setaffinity(0, {int(os.environ['CPU'])})\nwhile True: pass"
 SLEEP = "import time; print(flush=True); time.sleep(60)"
@@ -49,3 +50,47 @@ def test_who_has_ended_waits_for_nothing() -> None:
     with subprocess.Popen([sys.executable, "-c", ""]) as process:
         process.wait()
     assert starved_s(process.pid) == 0.0
+
+
+@pytest.mark.parametrize(
+    ("executions", "waited_for_cpu_s", "has_work", "reason"),
+    [
+        (40, 8.0, True, "starved"),
+        (900, 9.5, True, "starved"),
+        (900, 8.0, True, None),
+        (40, 2.0, True, None),
+        (40, 9.5, False, None),
+    ],
+)
+def test_few_executions_fail_the_health_check_only_for_lack_of_a_cpu(
+    executions, waited_for_cpu_s, has_work, reason
+):
+    facts = health.Facts(executions, starved_s=waited_for_cpu_s, waited_s=10.0, has_work=has_work)
+    problem = health.check(facts)
+    assert (problem and problem.reason) == reason
+
+
+@pytest.mark.nightly
+@pytest.mark.alone
+def test_a_run_that_other_processes_starve_does_not_pass(tmp_path):
+    (tmp_path / "slow.py").write_text("def work(data: bytes):\n    return sum(range(300_000))\n")
+    cpu = str(min(os.sched_getaffinity(0)))
+    farm = Farm(tmp_path / "home", tmp_path, prefix=("taskset", "--cpu-list", cpu))
+    spinning = []
+
+    def starve():
+        if farm.journals() and farm.said("JobReady") and not spinning:
+            command, environment = [sys.executable, "-S", "-c", SPIN], {"CPU": cpu}
+            spinning.extend(subprocess.Popen(command, env=environment) for _ in range(30))
+
+    run = farm.start("run", "slow:work", "--seconds", "25", "--jobs", "1")
+    try:
+        while run.poll() is None:
+            starve()
+            pause(0.05)
+    finally:
+        for process in spinning:
+            process.kill()
+            process.wait()
+    done = finish(run, 0.0)
+    assert (done.code, "because it waited for a CPU" in done.stdout) == (3, True), done.stdout

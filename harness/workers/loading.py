@@ -62,6 +62,8 @@ class Loaded:
     """The check as a Hypothesis test, if it is one."""
     suite: TestSuite | None = None
     """All tests of a suite, if the check is one."""
+    has_reached: Callable[[], bool | None] = lambda: None
+    """A function that returns whether a harness has called its package, if that is known."""
 
     @property
     def own(self) -> tuple[str, ...]:
@@ -138,9 +140,9 @@ def _instrumenting_on_demand(loaded: Loaded, hooks: Hooks) -> Loaded:
     """Return the job with a check that instruments the modules that it executes."""
     from fuzzfarm.harness.instrumentation.on_demand import Observer
 
-    include, exclude = (getattr(loaded.adapter, name, ()) for name in ("include", "exclude"))
-    observer = Observer(loaded.own, hooks, include, exclude)
-    return dataclasses.replace(loaded, run=observer.wrap(loaded.run))
+    observer = Observer(loaded.own, hooks, loaded.adapter)
+    run = observer.wrap(loaded.run)
+    return dataclasses.replace(loaded, run=run, has_reached=observer.has_reached)
 
 
 def _adapter(subject: Subject, argument: str, where: str) -> Any:

@@ -9,6 +9,7 @@ import shutil
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final
 
+from fuzzfarm.targets.discovery.ignored import is_ignored
 from fuzzfarm.targets.discovery.own_code import (
     Options,
     recognized,
@@ -25,9 +26,10 @@ from fuzzfarm.targets.support.project import find_project
 from fuzzfarm.targets.support.user_code import ROOT_MARKERS, portable, split_options
 from fuzzfarm.targets.toolkit.references import load
 
+_BUILT: Final = f"{BUILT_IN}.libfuzzer.build_settings:binaries_in"
 FINDERS: Final = (
     f"{BUILT_IN}.gofuzz.naming:packages_in",
-    f"{BUILT_IN}.libfuzzer.build_settings:binaries_in",
+    _BUILT,
     f"{BUILT_IN}.libfuzzer.cargo_naming:sources_in",
     f"{BUILT_IN}.libfuzzer.naming:binaries_in",
     f"{BUILT_IN}.pyharness.naming:harnesses_in",
@@ -154,16 +156,25 @@ def is_discovered(item: Selected) -> bool:
     return item.found.name not in functions and (project is None or "harnesses" not in project[1])
 
 
+def is_project(folder: pathlib.Path) -> bool:
+    """Return whether a folder is in a project with settings, or is the root of another one."""
+    return bool(find_project(folder)) or any((folder / name).exists() for name in _PROJECT_FILES)
+
+
 def own_harnesses(warn: Warn, options: Options | None = None) -> Iterator[Own]:
     """Yield the harnesses that the settings name, or else the usable ones in the project."""
     here = pathlib.Path.cwd().resolve()
     project = find_project(here)
     if project is not None and "harnesses" in project[1]:
-        yield from (own for path in _named(*project) for own in _harnesses(path, options))
+        paths = (*_named(*project), *load(_BUILT)(project[0].parent))
+        named = {path.resolve(): path for path in paths if not is_ignored(path)}
+        yield from (own for path in named.values() for own in _harnesses(path, options))
         return
-    if project is None and not any((here / name).exists() for name in _PROJECT_FILES):
+    if not is_project(here):
         return
     for path in harnesses_below(project[0].parent if project else here):
+        if is_ignored(path):
+            continue
         try:
             found = _harnesses(path, options)
             for own in found:

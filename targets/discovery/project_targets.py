@@ -6,6 +6,7 @@ import os
 import pathlib
 
 from fuzzfarm.targets.discovery.hypothesis_files import tests_in
+from fuzzfarm.targets.discovery.ignored import is_ignored
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.discovery.server_subjects import own_selections, takes_servers
 from fuzzfarm.targets.support.errors import FarmError
@@ -39,7 +40,8 @@ def own_tests(start: pathlib.Path | None = None) -> tuple[str, ...]:
     file, table = project
     named = table.get("tests")
     if named is None:
-        return tuple(sorted(_named(here, path) for path in tests_in(file.parent)))
+        found = (path for path in tests_in(file.parent) if not is_ignored(path))
+        return tuple(sorted(_named(here, path) for path in found))
     if not isinstance(named, list) or not all(isinstance(text, str) and text for text in named):
         raise FarmError(
             f'{file}: tool.fuzzfarm.tests must be a list of test paths, such as ["tests/test_x.py"]'

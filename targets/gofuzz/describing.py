@@ -40,12 +40,13 @@ def _described(argument: str, root: pathlib.Path) -> Subject:
     memory_mib = found.flags.get("rss_limit_mb", MEMORY_MIB) or companions.NO_LIMIT
     kept = folder / "testdata" / "fuzz" / function
     seeds = [*([kept] if kept.is_dir() else []), *found.seeds]
+    identity = f"{path}/{folder.relative_to(module)}.{function}"
     return Subject(
         adapter="builtins:dict",
         summary=f"{function} in the Go package {name}",
         argument="FOLDER?func=NAME",
         inputs=Inputs(
-            user_code.corpus_name(function, f"{path}/{folder.relative_to(module)}.{function}"),
+            user_code.corpus_name(function, identity),
             dictionary=str(found.dictionary) if found.dictionary else None,
             collect="fuzzfarm.targets.toolkit.companions:collect",
         ),
@@ -61,6 +62,9 @@ def _described(argument: str, root: pathlib.Path) -> Subject:
             },
             # The process reports its own limit, with a stack. The supervisor's is the last resort.
             limits=found.limits() | {"memory_mib": 2 * memory_mib + 256},
+            identity=identity,
+            source=str(folder),
+            definition=function,
             regressions=str(kept),
         ),
     )

@@ -73,6 +73,8 @@ def describe(argument: str) -> Subject:
             },
             limits=found.limits(),
             files=(str(binary.source),),
+            identity=f"{name}/{binary.name}",
+            source=str(binary.source),
         ),
     )
 

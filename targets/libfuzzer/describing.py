@@ -38,7 +38,13 @@ def describe(argument: str) -> Subject:
             dictionary=str(found.dictionary) if found.dictionary else None,
             collect="fuzzfarm.targets.toolkit.companions:collect",
         ),
-        described=Described(project=PROJECT, settings=settings, limits=found.limits()),
+        described=Described(
+            project=PROJECT,
+            settings=settings,
+            limits=found.limits(),
+            identity=name,
+            source=str(path),
+        ),
     )
 
 

@@ -67,6 +67,9 @@ def _describe(argument: str, _working_directory: pathlib.Path) -> Subject:
         limits=injection.limits_of(options),
         folders=tuple(dict.fromkeys(it.folder for it in local if it and it.folder)),
         files=tuple(str(it.file) for it in local[1:] if it and it.folder and it.file),
+        identity=name.unpinned,
+        source=str(module.file) if module and module.file else "",
+        definition=name.qualname.rpartition(".")[2],
         other_release=next((f"{it.package}=={it.version}" for it in partners if it.version), ""),
     )
     is_released = module is None or "site-packages" in str(module.file)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import dataclasses
 import errno
 import importlib
 import pathlib
@@ -12,7 +13,13 @@ import types
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, Final
 
-from fuzzfarm.targets.pyharness import provided_values, source, start_errors, suspending
+from fuzzfarm.targets.pyharness import (
+    drained_providers,
+    provided_values,
+    source,
+    start_errors,
+    suspending,
+)
 from fuzzfarm.targets.support.errors import MissingError, one_line
 from fuzzfarm.targets.toolkit import companions, large_growth
 from fuzzfarm.targets.toolkit.callbacks import Callback
@@ -53,7 +60,12 @@ def load(settings: Mapping[str, Any]) -> Callback:
     _rename(module, settings["module"])
     provided_values.show_in_replays(atheris)
     _recorders.append(recorder)
-    return recorder.callback
+    return dataclasses.replace(
+        recorder.callback,
+        tested=tuple(settings.get("tested", ())),
+        scaffolding=tuple(settings.get("scaffolding", ())),
+        observing=drained_providers.Watcher(atheris.FuzzedDataProvider).observing,
+    )
 
 
 def _rename(module: types.ModuleType, name: str) -> None:

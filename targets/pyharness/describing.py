@@ -22,6 +22,7 @@ _TOOLS: Final = frozenset(
 """Packages that a harness uses for its own work."""
 _SUPPLIERS: Final = frozenset(("dictgen", "numpy", "six", "werkzeug"))
 """Packages that usually only build arguments, so any other one is more likely under test."""
+_HELPER: Final = re.compile("util|help|fuzz|common")
 _PLUMBING: Final = frozenset(
     """__future__ builtins collections contextlib dataclasses enum faulthandler functools hashlib
     importlib io itertools logging os pathlib random shutil signal string sys tempfile threading
@@ -76,17 +77,26 @@ def _described(argument: str, root: pathlib.Path) -> Subject:
             settings={
                 "path": str(path),
                 "module": module,
+                "tested": [it for it in tested if it not in sys.stdlib_module_names],
+                "scaffolding": sorted(_scaffolding(module, files[1:]) - {main} | {module}),
                 "arguments": options.get(harness_arguments.OPTION, []),
                 **found.settings(),
                 **_reading(sources),
             },
             limits=found.limits() | injection.limits_of(options),
+            identity=name,
+            source=str(path),
             folders=folders,
             files=tuple(map(str, files)),
             runs_in_parallel=not any(it.is_exclusive for it in sources),
             on_demand=True,
         ),
     )
+
+
+def _scaffolding(module: str, helpers: list[pathlib.Path]) -> set[str]:
+    """Return the modules whose execution does not show that the code under test was reached."""
+    return {module, *_TOOLS, *_SUPPLIERS, *(it.stem for it in helpers if _HELPER.search(it.stem))}
 
 
 def _distribution(top: str, imports: list[str]) -> str | None:
@@ -119,7 +129,7 @@ def _tested(imports: list[str], helpers: set[str]) -> list[str]:
     packages = [top for top in others if top not in helpers]
     standard = [top for top in tops if top in sys.stdlib_module_names and top not in _PLUMBING]
     # A module next to the harness is either the code under test or a helper for all harnesses.
-    local = [top for top in others if not re.search("util|help|fuzz|common", top)]
+    local = [top for top in others if not _HELPER.search(top)]
     return packages or local or standard
 
 

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 from collections.abc import Callable, Mapping
 from typing import Final
 
+Observing = Callable[[bytes, Callable[[str, str], None]], contextlib.AbstractContextManager[None]]
 REJECTED: Final = -1
 """The result by which a callback keeps its input out of the corpus, as in libFuzzer."""
 
@@ -23,3 +25,11 @@ class Callback:
     """The only packages to instrument in addition to the subject's, or empty for any package."""
     exclude: tuple[str, ...] = ()
     """The modules not to instrument."""
+    tested: tuple[str, ...] = ()
+    """The packages that the harness imports in order to test them."""
+    scaffolding: tuple[str, ...] = ()
+    """The harness and the modules that only help it."""
+    observing: Observing = lambda _data, _report: contextlib.nullcontext()
+    """A context for some executions, which reports each call that never gets a byte of the input,
+    together with the call that takes them all.
+    """

@@ -32,6 +32,8 @@ SEARCH_FLAGS: Final = (
     *("prefer_small", "shuffle", "keep_seed", "cross_over_uniform_dist"),
 )
 """The libFuzzer flags that only change the search, and are passed on to it."""
+SEED_PARENTS: Final = ("corpus", "corpora", "seeds", "seed_corpus")
+"""The folders that hold one folder of seeds for each fuzz target."""
 LIMIT_FLAGS: Final = ("timeout", "rss_limit_mb", "malloc_limit_mb", "detect_leaks")
 FLAGS: Final = (*SEARCH_FLAGS, *LIMIT_FLAGS, "dict")
 """The libFuzzer flags that belong to one fuzz target, and not to the run."""
@@ -45,6 +47,8 @@ class Companions:
     """Folders and zip files."""
     dictionary: pathlib.Path | None
     flags: Mapping[str, int]
+    path: pathlib.Path
+    """The path of the fuzz target without `.py`, from which the names of the files follow."""
 
     def limits(self) -> dict[str, Any]:
         """Return the values for a check's fields that the flags ask for."""
@@ -58,7 +62,8 @@ class Companions:
 
     def settings(self) -> dict[str, Any]:
         """Return the seeds and flags as JSON data for `Described.settings`."""
-        return {"seeds": [*map(str, self.seeds)], "flags": dict(self.flags)}
+        seeds = [*map(str, self.seeds)]
+        return {"seeds": seeds, "flags": dict(self.flags), "companions_of": str(self.path)}
 
 
 def of(path: pathlib.Path, *given: Mapping[str, str]) -> Companions:
@@ -74,7 +79,7 @@ def of(path: pathlib.Path, *given: Mapping[str, str]) -> Companions:
     dictionaries = (*named, *(folder / it / f"{name}.dict" for it in ("", "dictionaries")))
     zips = [folder / f"{name}_seed_corpus.zip"]
     folders = [folder / f"{name}_seed_corpus"]
-    folders += [folder / parent / name for parent in ("corpus", "corpora", "seeds", "seed_corpus")]
+    folders += [folder / parent / name for parent in SEED_PARENTS]
     seeds = (*filter(pathlib.Path.is_file, zips), *filter(pathlib.Path.is_dir, folders))
     if not seeds:  # a project with one kind of input often has a single folder for all targets
         shared = (folder / parent for parent in ("corpus", "seeds", "seed_corpus"))
@@ -84,7 +89,8 @@ def of(path: pathlib.Path, *given: Mapping[str, str]) -> Companions:
         for flag, value in flags.items()
         if flag in FLAGS and flag != "dict"
     }
-    return Companions(seeds, next(filter(pathlib.Path.is_file, dictionaries), None), numbers)
+    dictionary = next(filter(pathlib.Path.is_file, dictionaries), None)
+    return Companions(seeds, dictionary, numbers, folder / name)
 
 
 def number(flag: str, value: str, source: str) -> int:

@@ -94,6 +94,12 @@ class Described:
     """The folders, in addition to `sys.path`, from which the code is imported."""
     files: tuple[str, ...] = ()
     """The files, in addition to the instrumented modules, that determine the code's behaviour."""
+    identity: str = ""
+    """The text from which the name of the corpus is derived. It changes when the code moves."""
+    source: str = ""
+    """The harness or binary, or the file or package that holds `definition`."""
+    definition: str = ""
+    """The name of the function or class, if the subject is not a whole file."""
     regressions: str = ""
     """The folder for kept inputs, if the code's own test runner reads them from a fixed one."""
     other_release: str = ""

@@ -13,7 +13,7 @@ import shutil
 import sys
 import time
 from collections.abc import Iterator, Mapping, Sequence
-from typing import Any, Final
+from typing import Any
 
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.engines.registry import engine_of
@@ -25,6 +25,7 @@ from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.discovery.selection import Selected, select
 from fuzzfarm.targets.gofuzz.source import functions_in
 from fuzzfarm.targets.libfuzzer import build_settings
+from fuzzfarm.targets.support.checkouts import DEPENDENCIES, import_path, link_dependencies
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.project import find_project
 from fuzzfarm.targets.support.user_code import ROOT_MARKERS, project_root, split_options
@@ -33,9 +34,6 @@ from fuzzfarm.targets.toolkit.binaries import elf
 from fuzzfarm.triage.bisect.attempts import Attempt, attempt
 from fuzzfarm.triage.bisect.search import Verdict
 from fuzzfarm.triage.bisect.search_steps import OutOfTime
-
-DEPENDENCIES: Final = (".venv", "venv", "node_modules", "vendor")
-"""The folders of a project that hold its installed packages."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -66,10 +64,11 @@ class Builder:
         """
         if not any((checkout / name).exists() for name in ROOT_MARKERS):
             (checkout / ROOT_MARKERS[0]).touch()  # the project may lie below the checkout's top
-        _link_dependencies(self.root, checkout)
+        link_dependencies(self.root, checkout)
         variables = {"CARGO_TARGET_DIR": str(scratch / "target")}  # for compiled dependencies
         if engine_of(self.current.check).prepare is None:
-            variables = {"PYTHONPATH": _import_path(self.root, checkout)}
+            paths = (import_path(self.root, checkout), os.environ.get("PYTHONPATH"))
+            variables = {"PYTHONPATH": os.pathsep.join(filter(None, paths))}
         with contextlib.chdir(checkout), _environment(variables), builds.until(deadline_s):
             try:
                 selected = self._built(checkout, scratch)
@@ -194,23 +193,6 @@ def _built_program_in(command: Sequence[str], root: pathlib.Path) -> str:
     if "/" not in name or path.is_absolute() or path.parts[0] in DEPENDENCIES:
         return ""
     return name if not (root / path).is_file() or elf.read(root / path) else ""
-
-
-def _link_dependencies(root: pathlib.Path, checkout: pathlib.Path) -> None:
-    """Give a revision the installed packages of the working tree, which Git does not have."""
-    for name in DEPENDENCIES:
-        if (root / name).is_dir() and not os.path.lexists(checkout / name):
-            (checkout / name).symlink_to(root / name)
-
-
-def _import_path(root: pathlib.Path, checkout: pathlib.Path) -> str:
-    """Return the folders of a revision that must hide an installation of the working tree."""
-    imported = (pathlib.Path(it).absolute() for it in sys.path if it)
-    own = (it.relative_to(root) for it in imported if it.is_relative_to(root))
-    below = [*(it for it in own if not set(it.parts) & set(DEPENDENCIES)), "src", ""]
-    paths = [str(checkout / it) for it in below if (checkout / it).is_dir()]
-    paths += filter(None, [os.environ.get("PYTHONPATH")])
-    return os.pathsep.join(paths)
 
 
 def _harness_of(selected: Selected, crash: Crash) -> list[pathlib.Path]:

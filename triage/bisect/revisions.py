@@ -6,28 +6,13 @@ No code of the repository runs here: hooks, filters and submodules are left out.
 from __future__ import annotations
 
 import contextlib
-import os
 import pathlib
 import shutil
-import subprocess
 from collections.abc import Iterator
 
+from fuzzfarm.targets.support import git
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
-
-GIT_TIMEOUT_S = 120.0
-_SAFE = tuple(
-    word
-    for setting in (
-        "core.hooksPath=/dev/null",
-        "core.fsmonitor=false",
-        "log.showSignature=false",
-        "gc.auto=0",
-        "advice.detachedHead=false",
-    )
-    for word in ("-c", setting)
-)
-_OUTSIDE = ("GIT_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE", "GIT_OBJECT_DIRECTORY")
 
 
 class Revisions:
@@ -124,27 +109,12 @@ def _git(folder: pathlib.Path, *arguments: str, fails: bool = False, what: str =
 
     If git fails, raise FarmError, or return an empty string if `fails` is set.
     """
-    environ = {name: value for name, value in os.environ.items() if name not in _OUTSIDE}
-    environ |= {"GIT_TERMINAL_PROMPT": "0", "GIT_LFS_SKIP_SMUDGE": "1", "LC_ALL": "C"}
     try:
-        done = subprocess.run(
-            ["git", *_SAFE, *arguments],
-            cwd=folder,
-            env=environ,
-            stdin=subprocess.DEVNULL,
-            capture_output=True,
-            text=True,
-            errors="replace",
-            timeout=GIT_TIMEOUT_S,
-            check=False,
-        )
-    except FileNotFoundError:
+        return git.output(folder, *arguments).strip()
+    except git.NoGitError:
         raise MissingError("--git needs the program git: put it on PATH") from None
-    except subprocess.TimeoutExpired:
-        raise FarmError(f"git {arguments[0]} took more than {GIT_TIMEOUT_S:.0f} s") from None
-    if done.returncode != 0 and not fails:
-        reason = (done.stderr.strip().splitlines() or ["no reason given"])[0]
-        raise FarmError(
-            f"{what}: {reason.removeprefix('fatal: ')}: name a git checkout with commits"
-        )
-    return done.stdout.strip() if done.returncode == 0 else ""
+    except git.GitError as error:
+        if fails:
+            return ""
+        reason = str(error).removeprefix("fatal: ")
+        raise FarmError(f"{what}: {reason}: name a git checkout with commits") from None

@@ -82,7 +82,8 @@ def command(
     elif private:
         regressions.remove(found, check, crash.id)
     else:
-        regressions.keep(found, check, crash.id, crash.data)
+        if problem := regressions.git_problem(regressions.keep(found, check, crash.id, crash.data)):
+            click.echo(f"{crash.id}  {safe(problem)}", err=True)
         if why := sensitive.reason(crash, registry):
             click.echo(
                 f"{crash.id}  may be a security bug ({safe(why)}); before you commit to a public "

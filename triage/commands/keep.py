@@ -10,11 +10,14 @@ import click
 from fuzzfarm.harness import completion
 from fuzzfarm.harness.crashes import regressions
 from fuzzfarm.harness.crashes import store as crashes
+from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.home import default_root, find_home
 from fuzzfarm.harness.jobs.replay_cases import target_of
-from fuzzfarm.targets.discovery import harness_arguments
+from fuzzfarm.targets.discovery import harness_arguments, project_functions
 from fuzzfarm.targets.discovery.own_code import named_in
-from fuzzfarm.targets.discovery.registry import discover
+from fuzzfarm.targets.discovery.project_code import own_functions
+from fuzzfarm.targets.discovery.registry import Registry, discover
+from fuzzfarm.targets.discovery.selection import select
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.user_code import located
 from fuzzfarm.triage.text import safe
@@ -50,6 +53,14 @@ def command(crash_ids: tuple[str, ...], home: pathlib.Path | None) -> None:
             found, regressions.folder_for(crash, registry), crash.id, crash.data
         )
         click.echo(f"{crash.id}  {len(crash.data)} bytes written to {safe(str(path))}")
+        if problem := regressions.git_problem(path):
+            click.echo(f"{crash.id}  {safe(problem)}", err=True)
+        if crash.target == "pyfunction" and not _is_in_settings(crash, registry):
+            click.echo(
+                f"{crash.id}  the gate needs the function in order to replay the input: add it to "
+                f"[[{project_functions.TABLE}]] in pyproject.toml",
+                err=True,
+            )
         name, options = named_in(crash.example.selection)
         needed = options.get(harness_arguments.OPTION)
         if needed and needed != harness_arguments.in_settings(located(name)):
@@ -58,3 +69,11 @@ def command(crash_ids: tuple[str, ...], home: pathlib.Path | None) -> None:
                 f"not kept with the input: put them into [{harness_arguments.TABLE}] for the gate",
                 err=True,
             )
+
+
+def _is_in_settings(crash: Crash, registry: Registry) -> bool:
+    """Return whether one of the project's functions takes the regression inputs of this crash."""
+    texts = [text for own in own_functions() for text in own.selections]
+    items = select(texts, registry) if texts else []
+    folders = (it.name for item in items for it in regressions.folders_of(item))
+    return regressions.folder_for(crash, registry) in folders

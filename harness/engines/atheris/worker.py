@@ -348,6 +348,7 @@ class Engine:
             silent=deviations.silent(),
             note=remarks.told(),
             is_blind=self._is_blind(),
+            has_reached=self._loaded.has_reached(),
             untested=remarks.untested_counts(),
             rejections=remarks.rejection_counts(),
         )

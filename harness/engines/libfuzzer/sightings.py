@@ -41,7 +41,7 @@ class Sightings:
         path = self._folder / f"judging-{self._announced}"
         path.write_bytes(data)
         self._announced += 1
-        self._channel.say(Judging(str(path), failure and to_record(failure)))
+        self._channel.say(Judging(str(path), to_record(failure) if failure else None))
 
     def add(self, key: Hashable, data: bytes, name: Callable[[], Failure | None]) -> bool:
         """Count a failure, and report it if it is new or its input is much smaller.

@@ -1,0 +1,30 @@
+"""Reads the setting `ignore`, which names what the project leaves out on purpose."""
+
+from __future__ import annotations
+
+import fnmatch
+import os
+import pathlib
+
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.project import find_project
+
+SETTING = "`ignore` in [tool.fuzzfarm]"
+
+
+def is_ignored(name: str | pathlib.Path) -> bool:
+    """Return whether the setting covers a path, or a name such as `lib:parse` or `wire@mine`.
+
+    Raise FarmError if the setting is not a list of strings.
+    """
+    file, table = find_project(pathlib.Path.cwd()) or (pathlib.Path(), {})
+    patterns = table.get("ignore", [])
+    if not isinstance(patterns, list) or not all(isinstance(it, str) and it for it in patterns):
+        raise FarmError(
+            f'{file}: tool.fuzzfarm.ignore must be a list of paths and names, such as ["vendor"]'
+        )
+    if isinstance(name, pathlib.Path) and patterns:
+        name = os.path.relpath(name.parent.resolve() / name.name, file.parent)
+    text = str(name).removeprefix("./")
+    globs = (it.removeprefix("./").rstrip("/") + end for it in patterns for end in ("", "[/:]*"))
+    return any(fnmatch.fnmatchcase(text, glob) for glob in globs)

@@ -1,0 +1,66 @@
+"""Runs git so that it executes no code of the repository and ignores an enclosing git command."""
+
+from __future__ import annotations
+
+import os
+import pathlib
+import subprocess
+from collections.abc import Mapping
+from typing import Final
+
+LIMIT_S: Final = 120.0
+"""The time limit for one git command, in wall-clock seconds."""
+_SETTINGS: Final = (
+    *("core.hooksPath=/dev/null", "core.fsmonitor=false", "core.quotePath=false"),
+    *("log.showSignature=false", "gc.auto=0", "advice.detachedHead=false"),
+)
+_OUTSIDE: Final = ("GIT_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE", "GIT_OBJECT_DIRECTORY")
+_VARIABLES: Final = {
+    "GIT_TERMINAL_PROMPT": "0",
+    "GIT_LFS_SKIP_SMUDGE": "1",
+    "GIT_OPTIONAL_LOCKS": "0",
+    "GIT_LITERAL_PATHSPECS": "0",
+    "LC_ALL": "C",
+}
+
+
+class GitError(Exception):
+    """A git command has failed. The message is its reason, in one line."""
+
+
+class NoGitError(GitError):
+    """The program git cannot be started."""
+
+
+def output(
+    folder: pathlib.Path, *arguments: str, variables: Mapping[str, str] | None = None
+) -> str:
+    """Run git in a folder, and return its output. Raise GitError if it fails."""
+    inherited = {name: value for name, value in os.environ.items() if name not in _OUTSIDE}
+    try:
+        done = subprocess.run(
+            ["git", *(word for setting in _SETTINGS for word in ("-c", setting)), *arguments],
+            cwd=folder,
+            env={**inherited, **_VARIABLES, **(variables or {})},
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            timeout=LIMIT_S,
+            check=False,
+        )
+    except OSError as error:
+        raise NoGitError(f"git cannot be run: {error}") from error
+    except subprocess.TimeoutExpired:
+        raise GitError(f"git {arguments[0]} took more than {LIMIT_S:.0f} s") from None
+    if done.returncode:
+        lines = os.fsdecode(done.stderr).strip().splitlines()
+        fatal = [line for line in lines if line.startswith("fatal: ")]
+        raise GitError((*fatal, *lines, f"git {arguments[0]} exited with {done.returncode}")[0])
+    return os.fsdecode(done.stdout)
+
+
+def output_or_empty(folder: pathlib.Path, *arguments: str) -> str:
+    """Run git in a folder, and return its output, or "" if it fails."""
+    try:
+        return output(folder, *arguments)
+    except GitError:
+        return ""

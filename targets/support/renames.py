@@ -1,0 +1,131 @@
+"""Finds the earlier names of a file, or of a function or class in it, in the history of Git.
+
+Each step examines only the change that introduced the current name, so its cost does not depend on
+the age of that change. Uncommitted changes count, whether they are staged or not.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import difflib
+import pathlib
+import re
+from collections.abc import Iterator, Mapping
+from typing import Final, NamedTuple
+
+from fuzzfarm.targets.support.git import output_or_empty
+
+MOST_STEPS: Final = 8
+MOST_FILES: Final = 200
+"""The number of files of one change that are compared."""
+SIMILAR: Final = 0.5
+"""The share of equal words from which a text counts as an edit of another, as in Git."""
+_KEYWORDS: Final = "(async def|def|class|func)"
+_DEFINITION: Final = re.compile(rf"(?m)^[ \t]*{_KEYWORDS} (\w+)")
+
+
+class Location(NamedTuple):
+    """A file, relative to the project's root, and optionally the name of a definition in it."""
+
+    file: str
+    definition: str = ""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class _Change:
+    """The step from the revision `before` to `after`, which is empty for the working tree."""
+
+    root: pathlib.Path
+    before: str
+    after: str
+
+    def text(self, revision: str, file: str) -> str:
+        if revision:
+            return output_or_empty(self.root, "cat-file", "blob", f"{revision}:./{file}")
+        path = self.root / file
+        return path.read_text("utf-8", "replace") if path.is_file() else ""
+
+    def files(self, status: str, suffix: str) -> list[str]:
+        options = ("--name-only", "--no-renames", "--relative", "-z", f"--diff-filter={status}")
+        revisions = filter(None, (self.before, self.after))
+        listed = output_or_empty(self.root, "diff", *options, *revisions, "--", f"*{suffix}")
+        return listed.split("\0")[:-1]
+
+
+def definitions(text: str) -> dict[str, str]:
+    """Return the text that follows each name which Python or Go source code defines."""
+    parts = _DEFINITION.split(text)
+    return dict(zip(parts[2::3], parts[3::3], strict=True))
+
+
+def earlier(root: pathlib.Path, location: Location) -> Iterator[Location]:
+    """Yield the locations that this one was renamed or moved from, the latest first."""
+    revision = ""
+    for _ in range(MOST_STEPS):
+        change = _introduction(root, location, revision)
+        found = _before(change, location) if change else None
+        if change is None or found is None:
+            return
+        yield found
+        location, revision = found, change.before
+
+
+def _introduction(root: pathlib.Path, location: Location, revision: str) -> _Change | None:
+    """Return the latest change up to `revision` before which the location did not exist."""
+    uncommitted = _Change(root, "HEAD", "")
+    if not revision and not _holds(uncommitted.text("HEAD", location.file), location.definition):
+        return uncommitted
+    pattern = rf"{_KEYWORDS} {location.definition}([^[:alnum:]_]|$)"
+    search = ("--pickaxe-regex", f"-S{pattern}") if location.definition else ("--diff-filter=A",)
+    log = ("log", "-1", "--format=%H", "--no-patch", "--no-renames", *search, revision or "HEAD")
+    commit = output_or_empty(root, *log, "--", f":(literal){location.file}").strip()
+    return _Change(root, f"{commit}^", commit) if commit else None
+
+
+def _holds(text: str, definition: str) -> bool:
+    return definition in definitions(text) if definition else bool(text)
+
+
+def _before(change: _Change, location: Location) -> Location | None:
+    """Return where the content of a location was before the change that introduced it."""
+    file, name = location
+    suffix, text = pathlib.PurePath(file).suffix, change.text(change.after, file)
+    deleted = change.files("D", suffix)
+    old_file, old_text = file, change.text(change.before, file)
+    if not old_text:
+        # In a large change, the file most likely has kept its name or its folder.
+        nearest = sorted(deleted, key=lambda it: -difflib.SequenceMatcher(None, it, file).ratio())
+        texts = {it: change.text(change.before, it) for it in nearest[:MOST_FILES]}
+        old_file = _most_similar(text, texts)
+        old_text = texts.get(old_file, "")
+    if old_file and _holds(old_text, name):
+        return Location(old_file, name)
+    if not name:
+        return None
+    if moved_from := _lost_by(change, name, {*deleted, *change.files("M", suffix)}):
+        return Location(moved_from, name)
+    new = definitions(text)
+    gone = {key: body for key, body in definitions(old_text).items() if key not in new}
+    old_name = _most_similar(new.get(name, ""), gone)
+    return Location(old_file, old_name) if old_name else None
+
+
+def _lost_by(change: _Change, name: str, files: set[str]) -> str:
+    """Return the one of these files that had a definition before a change and not after, or ""."""
+    search = ("grep", "-lzE", rf"^\s*{_KEYWORDS} {name}\b", change.before)
+    for found in output_or_empty(change.root, *search).split("\0")[:MOST_FILES]:
+        file = found.removeprefix(f"{change.before}:")
+        if file in files and not _holds(change.text(change.after, file), name):
+            return file
+    return ""
+
+
+def _most_similar(text: str, others: Mapping[str, str]) -> str:
+    """Return the key of the text that `text` is an edit of, or ""."""
+    words = text.split()
+    ratios = {
+        key: difflib.SequenceMatcher(None, words, other.split()).quick_ratio()
+        for key, other in others.items()
+    }
+    best = max(ratios, key=ratios.__getitem__, default="")
+    return best if words and best and ratios[best] >= SIMILAR else ""
