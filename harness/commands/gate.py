@@ -19,7 +19,7 @@ from fuzzfarm.harness.commands.interrupted import summarized
 from fuzzfarm.harness.commands.output import sinks
 from fuzzfarm.harness.commands.sandbox_option import no_sandbox
 from fuzzfarm.harness.durations import MINUTES, Typed
-from fuzzfarm.harness.gate import base
+from fuzzfarm.harness.gate import base_commit
 from fuzzfarm.harness.gate.affected import Choice, choose, name_of
 from fuzzfarm.harness.gate.changes import Changes, changes
 from fuzzfarm.harness.gate.state import working_home
@@ -135,10 +135,10 @@ def command(**given: Any) -> int:
             steady=True,
             resting=_unaffected(jobs, choices),
             optional=frozenset() if arguments.selections else optional(jobs),
-            is_required=functools.partial(base.has_broken, change),
+            is_required=functools.partial(base_commit.has_broken, change),
         )
         plan = with_project(Plan(store, jobs, options), registry, is_whole=not named)
-        plan = _strict(plan, base.dropped(change, named, has_unusable=bool(unusable)))
+        plan = _strict(plan, base_commit.dropped(change, named, has_unusable=bool(unusable)))
         listeners = _sinks(arguments.as_json, arguments.junit)
         return execute(plan, listeners, _opening_events(change, choices))
 

@@ -134,6 +134,8 @@ class Capabilities(NamedTuple):
     """Whether several workers on one check find more than one worker does."""
     rereads_corpus: bool = True
     """Whether a running worker takes up new corpus inputs, if it uses a corpus at all."""
+    defers_seeds: bool = False
+    """Whether a worker takes up `later_seeds` while it fuzzes."""
     is_finite: bool = False
     """Whether the engine runs a fixed list of long scenarios and then exits, instead of
     searching."""

@@ -31,7 +31,8 @@ def folder_of(collect: Reference, subject: Subject, root: pathlib.Path) -> pathl
     draft = pathlib.Path(tempfile.mkdtemp(prefix=".new-", dir=root))
     try:
         for name, data in seeds.items():
-            (draft / name).write_bytes(data)
+            with open(f"{draft}/{name}", "wb") as file:  # noqa: PTH123 - there may be many
+                file.write(data)
         draft.rename(folder)
     except OSError:
         shutil.rmtree(draft, ignore_errors=True)

@@ -5,6 +5,7 @@ It has no workers. Each input is replayed in a clean process, so a failure is al
 
 from __future__ import annotations
 
+import itertools
 import os
 import pathlib
 import time
@@ -83,7 +84,9 @@ class CorpusReplay:
     def _replay(self, job: Job, stop: Stop) -> Iterator[Event]:
         began_s, executions, failed, left_out = time.monotonic(), 0, 0, 0
         inputs = existing_inputs.of(self._home, job, self._options.seeds, self._files)
-        reported_s = began_s
+        inherited = self._options.inherited.get(job.name, {}).items()
+        kept = [Input(f"the regression input {crash}", data) for crash, data in inherited]
+        inputs, reported_s = itertools.chain(kept, inputs), began_s
         yield JobStarted(os.getpid(), 0, job.subject_version, job.is_reference)
         try:
             with replay_cases.replaying(self._home, job) as replayer:

@@ -34,6 +34,7 @@ from fuzzfarm.targets.discovery.project_code import (
 from fuzzfarm.targets.discovery.project_targets import own_targets, own_tests
 from fuzzfarm.targets.discovery.registry import Registry, discover
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.project_folders import MIRROR
 from fuzzfarm.targets.toolkit.servers.settings import TABLE
 
 if TYPE_CHECKING:
@@ -87,12 +88,7 @@ def _plan(request: RunRequest, command: str, warn: Callable[[str], None], make: 
     selections = selected(named, tuple(map(str, request.pytest)), given, warn, for_nodes)
     code_options.require_use(request, selections)
     parallel = request.jobs or max(1, len(os.sched_getaffinity(0)))
-    seeds = (*folders, *map(pathlib.Path, request.seeds))
-    for folder in seeds:
-        if not folder.is_dir():
-            raise FarmError(
-                f"--seeds {folder}: not a folder; name a folder that contains seed inputs"
-            )
+    seeds = _seed_folders((*folders, *map(pathlib.Path, request.seeds)))
     home = open_home(default_root() if request.home is None else pathlib.Path(request.home))
     if request.fault is not None:
         selections = tuple(with_fault(text, request.fault) for text in selections)
@@ -133,10 +129,16 @@ def _plan(request: RunRequest, command: str, warn: Callable[[str], None], make: 
         plan = Plan(home, jobs, _for_replay(options), files=files)
     else:
         plan = Plan(home, jobs, options, next(iter(folders), None))
-    is_own = is_default or any(
-        it.selected.is_users or it.engine.capabilities.tests_project for it in jobs
-    )
-    return with_project(plan, registry, is_whole=is_default) if is_own else plan
+    return with_project(plan, registry, is_whole=is_default)
+
+
+def _seed_folders(folders: tuple[pathlib.Path, ...]) -> tuple[pathlib.Path, ...]:
+    for folder in folders:
+        if not folder.is_dir():
+            raise FarmError(
+                f"--seeds {folder}: not a folder; name a folder that contains seed inputs"
+            )
+    return folders
 
 
 def with_project(plan: Plan, registry: Registry, *, is_whole: bool) -> Plan:
@@ -144,6 +146,9 @@ def with_project(plan: Plan, registry: Registry, *, is_whole: bool) -> Plan:
 
     `is_whole` is whether the jobs are meant to be all of the project.
     """
+    is_own = (it.selected.is_users or it.engine.capabilities.tests_project for it in plan.jobs)
+    if MIRROR in os.environ or not (is_whole or any(is_own)):  # a node has no history
+        return plan
     from fuzzfarm.harness.runs import inheritance, unused_parts
     from fuzzfarm.harness.runs.events import Noticed
 

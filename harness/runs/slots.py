@@ -196,6 +196,8 @@ class Places:
             limit,
             # Users of libFuzzer expect that all seeds of their harness are mutated.
             limit if running.job.inputs.collect else LARGE_BYTES,
+            # A number of executions is meant to include all seeds.
+            may_defer=running.job.engine.capabilities.defers_seeds and not self._options.executions,
         )
         if steady:
             small = sum(1 for _ in running.seeds_folder.iterdir())

@@ -2,10 +2,20 @@
 
 from __future__ import annotations
 
+import hashlib
 import os
+import subprocess
+import types
+import zlib
 from pathlib import Path
 
+import pytest
+
+from fuzzfarm.harness.protocol import later_seeds
+from fuzzfarm.harness.runs import seeds
 from fuzzfarm.harness.runs.seeds import LARGE_BYTES, stage_seeds
+from fuzzfarm.harness.tests.farm import Farm
+from fuzzfarm.targets.libfuzzer.tests.rust_server import require
 
 GB = 1 << 30
 
@@ -49,3 +59,47 @@ def test_seeds_that_are_of_no_use_are_left_out_with_one_line(tmp_path: Path) -> 
     (gigabyte,) = [problem for problem in problems if "gigabyte" in problem]
     assert f"{GB} bytes" in gigabyte
     assert "at most 4096" in gigabyte
+
+
+def test_a_large_folder_is_staged_as_a_sample_and_a_list(tmp_path):
+    (tmp_path / "seeds").mkdir()
+    for number in range(seeds.MANY + 1):
+        (tmp_path / "seeds" / str(number)).write_bytes(b"x" * (9 if number == 7 else 1))
+    stage_seeds([tmp_path / "seeds"], tmp_path / "staged", 100, may_defer=True)
+    first = {path.resolve() for path in (tmp_path / "staged").iterdir()}
+    later = later_seeds.read(types.SimpleNamespace(seeds=(tmp_path / "staged",), seed=5))
+    assert len(first) <= seeds.FIRST + 2
+    assert tmp_path / "seeds" / "7" in first
+    assert sorted(map(str, (*first, *later))) == sorted(map(str, (tmp_path / "seeds").iterdir()))
+
+
+FAILS_FOR_ONE = {
+    "lib.py": "from zlib import adler32\ndef parse(data: bytes):\n    adler32(data) != {} or [][0]",
+    "lib.c": """
+        #include <stdlib.h>
+        int LLVMFuzzerTestOneInput(const unsigned char *data, size_t size) {{
+          unsigned a = 1, b = 0;
+          while (size--) a = (a + *data++) % 65521, b = (b + a) % 65521;
+          if ((b << 16 | a) == {}u) abort();
+          return 0;
+        }}""",
+}
+
+
+@pytest.mark.parametrize("name", ["lib.py", pytest.param("lib.c", marks=pytest.mark.nightly)])
+def test_a_seed_that_is_not_among_the_first_runs_later(tmp_path, name):
+    (tmp_path / "seeds").mkdir()
+    for number in range(seeds.MANY + 1):
+        data = hashlib.sha256(b"%d" % number).digest()[: 31 if number else 32]
+        (tmp_path / "seeds" / f"{number:04}").write_bytes(data)
+    failing = (tmp_path / "seeds" / "0503").read_bytes()
+    (tmp_path / name).write_text(FAILS_FOR_ONE[name].format(zlib.adler32(failing)))
+    if name == "lib.c":
+        require("clang")
+        subprocess.run(["clang", "-g", "-fsanitize=fuzzer", name], cwd=tmp_path, check=True)
+    farm = Farm(tmp_path / "home", tmp_path)
+    selection = "lib:parse" if name == "lib.py" else "./a.out"
+    farm.hunt("run", selection, "--seeds", "seeds", "--jobs", "1", "--minutes", "3", crashes=1)
+    assert [it.read_bytes() for it in farm.home.glob("crashes/*/input")] == [failing]
+    (listed,) = farm.home.glob("runs/*/jobs/*/seeds.later")
+    assert b"/0503" in listed.read_bytes()

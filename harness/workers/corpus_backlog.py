@@ -16,6 +16,7 @@ import time
 from collections.abc import Iterator
 from typing import Final
 
+from fuzzfarm.harness.protocol import later_seeds
 from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.corpus_index import CLAIMED, IDLE, NEEDED, SHARED, SPENT, Ledger
 from fuzzfarm.harness.protocol.messages import Measured
@@ -61,6 +62,8 @@ class Item:
     data: bytes
     needed: bool
     is_recent: bool = False
+    is_seed: bool = False
+    """Whether it is a seed instead, about which the corpus index has no verdict."""
 
 
 class Backlog:
@@ -90,6 +93,8 @@ class Backlog:
         # Each run starts at a different offset, so that no input of a large corpus is always last.
         start = spec.seed % max(len(names), 1)
         names = [name for name in names[start:] + names[:start] if name not in self._seen]
+        self.seeds = later_seeds.read(spec)
+        """The paths of the seeds that have not run yet."""
         self._new_finds: collections.deque[str] = collections.deque()
         self._needed = collections.deque(name for name in names if verdicts.get(name) == NEEDED)
         claimed = [name for name in names if verdicts.get(name) == CLAIMED]
@@ -136,10 +141,8 @@ class Backlog:
         """
         if time.process_time() + TICK_S / 2 < self._rest_until_s:
             return False
-        return (
-            bool(self._new_finds or self._needed or self._unmeasured or self._tries_again())
-            or now_s() - self._looked_s >= LOOK_S
-        )
+        waits = self._new_finds or self._needed or self._unmeasured or self.seeds
+        return bool(waits or self._tries_again()) or now_s() - self._looked_s >= LOOK_S
 
     def portion(self) -> Iterator[Item]:
         """Yield waiting inputs for `PORTION_S` seconds.
@@ -156,9 +159,9 @@ class Backlog:
             name = queue.popleft() if needed else self._unmeasured.take()
             if name is None and self._tries_again():
                 name = self._again.popleft()
-            if name is None:
+            if name is None and not self.seeds:
                 break
-            item = self._take(name, needed, queue is self._new_finds)
+            item = self._take(name, needed, queue is self._new_finds) if name else self._seed()
             if item is not None:
                 yield item
         end_s = time.process_time()
@@ -179,7 +182,7 @@ class Backlog:
         """Record the subject's verdict on an input that this backlog has handed out."""
         if verdict == IDLE and self._are_few:
             verdict = NEEDED
-        if self.measures and not (item.needed and verdict == NEEDED):
+        if self.measures and not item.is_seed and not (item.needed and verdict == NEEDED):
             self._verdicts[item.name] = verdict
 
     def know(self, name: str) -> None:
@@ -205,6 +208,16 @@ class Backlog:
             else:
                 self._seen.add(name)
         self._unmeasured.retry()
+
+    def _seed(self) -> Item | None:
+        """Read the next seed. Return None if it is gone, or must be skipped."""
+        try:
+            data = read_plain(self.seeds.popleft(), self._max_size_bytes)
+        except OSError:
+            return None
+        if data is None or (name := hashlib.sha256(data).hexdigest()) in self._seen:
+            return None
+        return Item(name, data, needed=False, is_seed=True)
 
     def _take(self, name: str, needed: bool, is_recent: bool = False) -> Item | None:
         """Read an input. Return None if it was already loaded, has been deleted, or does not match

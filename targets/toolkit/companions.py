@@ -8,11 +8,14 @@ from __future__ import annotations
 
 import configparser
 import dataclasses
+import os
 import pathlib
+import sys
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final
 
 from fuzzfarm.targets.support.errors import FarmError, one_line
+from fuzzfarm.targets.support.folder_walk import files_below
 from fuzzfarm.targets.support.text_encoding import text_of
 from fuzzfarm.targets.toolkit.kinds import Subject
 
@@ -114,6 +117,8 @@ def collect(subject: Subject) -> Iterator[bytes]:
         for data in _in_folder(source, largest) if source.is_dir() else _in_zip(source, largest):
             left -= len(data)
             if left < 0:
+                limit = f"the seeds exceed {MOST_SEED_BYTES >> 20} MiB; remove large files"
+                print(f"left out: the rest of {source}: {limit}", file=sys.stderr)
                 return
             yield data
 
@@ -133,11 +138,12 @@ def _is_hidden(path: pathlib.PurePath) -> bool:
 
 
 def _in_folder(folder: pathlib.Path, largest: int) -> Iterator[bytes]:
-    for path in sorted(folder.rglob("*")):
-        if path.is_file() and not _is_hidden(path.relative_to(folder)):
+    for name in files_below(top := str(folder)):
+        path = f"{top}/{name}"
+        if os.path.isfile(path) and "__MACOSX/" not in name:  # noqa: PTH113 - there may be many
             try:
-                with path.open("rb") as file:
-                    yield file.read(largest)
+                with open(path, "rb", buffering=0) as file:  # noqa: PTH123 - as above
+                    yield file.read(min(os.fstat(file.fileno()).st_size, largest))
             except OSError as error:
                 raise FarmError(
                     f"seed {path} cannot be read: {error.strerror}: fix or remove it"

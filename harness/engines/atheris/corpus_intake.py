@@ -17,6 +17,7 @@ from collections.abc import Callable, Collection
 from typing import Final
 
 from fuzzfarm.harness.instrumentation.coverage import features_of
+from fuzzfarm.harness.protocol import later_seeds
 from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.corpus_index import IDLE, NEEDED, SPENT
 from fuzzfarm.harness.protocol.spec import Spec
@@ -54,6 +55,11 @@ class Intake:
         self._judged = 0
         self._reached = self._reached_failing = 0
         self._given: collections.deque[tuple[float, pathlib.Path]] = collections.deque()
+
+    @property
+    def note(self) -> str:
+        """The remark about the seeds that have not run yet, or ""."""
+        return later_seeds.note(len(self.backlog.seeds))
 
     def initial(self) -> list[bytes]:
         """Return the corpus inputs that are to run before the first mutation."""

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from fuzzfarm.harness.engines import libfuzzer_output
-from fuzzfarm.harness.engines.interface import Engine, Forking
+from fuzzfarm.harness.engines.interface import Capabilities, Engine, Forking
 from fuzzfarm.harness.engines.python_program import (
     MINIMIZE,
     REPLAY,
@@ -22,6 +22,7 @@ ENGINE = Engine(
     measure=python_program("fuzzfarm.harness.engines.atheris.measure"),
     digest=subject_digest,
     not_coverable=outside_python,
+    capabilities=Capabilities(defers_seeds=True),
     forking=Forking(WORKER),
     not_exportable="",
 )

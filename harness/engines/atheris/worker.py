@@ -346,7 +346,9 @@ class Engine:
             seen=self._incidence.seen,
             singletons=self._incidence.singletons,
             silent=deviations.silent(),
-            note=remarks.told(),
+            note="; ".join(
+                filter(None, (remarks.told(), self._intake.note if self._intake else ""))
+            ),
             is_blind=self._is_blind(),
             has_reached=self._loaded.has_reached(),
             untested=remarks.untested_counts(),

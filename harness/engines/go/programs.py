@@ -145,7 +145,7 @@ class Fuzzer(_GoProgram):
         self._unmeasured = scratch.stage(spec, self._cache, everything=self.measures_all)
         words = source.words_in(pathlib.Path(self.settings["folder"]))
         words += dictionaries.read(pathlib.Path(spec.dictionary)) if spec.dictionary else ()
-        words = tuple(word for word in words if not masking.current().in_input(word))
+        words = [word for word in words if not masking.current().in_input(word)]
         text = "" if spec.plain_mutations else "\n".join(word.hex() for word in words)
         (self.root / "words").write_text(text, encoding="ascii")
         return [

@@ -134,6 +134,6 @@ ENGINE = Engine(
     digest=digest,
     cover=_cover,
     not_coverable=_not_coverable,
-    capabilities=Capabilities(memory_limit="engine"),
+    capabilities=Capabilities(defers_seeds=True, memory_limit="engine"),
     not_exportable="an input for a libFuzzer binary",
 )

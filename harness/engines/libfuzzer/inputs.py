@@ -11,6 +11,7 @@ import time
 from collections.abc import Iterable
 from typing import Final
 
+from fuzzfarm.harness.protocol import later_seeds
 from fuzzfarm.harness.protocol.corpus_index import CLAIMED, IDLE, NEEDED, SPENT, Ledger
 from fuzzfarm.harness.protocol.spec import Spec
 
@@ -35,6 +36,8 @@ class Inputs:
         """The SHA-256 and the time of each input that was published, by libFuzzer's name."""
         self._verdicts: dict[str, str] = {}
         self._has_copied = False
+        self.seeds = later_seeds.read(spec)
+        """The paths of the seeds that libFuzzer has not been given yet."""
         self._index = Ledger(pathlib.Path(spec.ledger)) if spec.store else None
         files = [path for folder in spec.seeds for path in pathlib.Path(folder).glob("*")]
         files += map(pathlib.Path, spec.inputs)
@@ -66,8 +69,8 @@ class Inputs:
             shutil.copyfile(path, self._sample / path.name)
         return self._sample
 
-    def exchange(self) -> None:
-        """Publish libFuzzer's new inputs, and give it those that other workers have found."""
+    def exchange(self, seeds: int = 0) -> None:
+        """Publish libFuzzer's new inputs. Give it the finds of other workers, and so many seeds."""
         for path in self.found.glob("?" * 40):
             if path.name not in self._published:
                 self.publish(path)
@@ -78,7 +81,9 @@ class Inputs:
             news = self._index.news().items()
             new = [name for name, it in news if it in (NEEDED, CLAIMED) and name not in self._seen]
             self._copy((pathlib.Path(self._spec.store, name) for name in new), self.found)
-            self._has_copied = bool(new)
+            portion = [self.seeds.popleft() for _ in range(min(seeds, len(self.seeds)))]
+            self._copy(map(pathlib.Path, portion), self.found)
+            self._has_copied = bool(new or portion)
 
     def publish(self, path: pathlib.Path) -> None:
         """Hand a file that libFuzzer has written to the supervisor, if it is complete."""

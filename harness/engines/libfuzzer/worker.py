@@ -23,6 +23,7 @@ from fuzzfarm.harness.engines.libfuzzer.session import Session
 from fuzzfarm.harness.engines.libfuzzer.sightings import Sightings
 from fuzzfarm.harness.engines.libfuzzer.verdicts import Verdicts
 from fuzzfarm.harness.failures.exit_cause import EXTERNAL, cause_of
+from fuzzfarm.harness.protocol import later_seeds
 from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.messages import Measured, Progress
 from fuzzfarm.harness.protocol.spec import Spec
@@ -42,6 +43,8 @@ DEADLOCK_S: Final = 1.0
 """The sleep after which such a process is suspected of waiting for a lock that was left held."""
 SLOW_S: Final = 0.5
 """The duration from which an execution that the end of the run interrupts may be a hang."""
+MOST_SEEDS: Final = 3000
+"""The number of waiting seeds that libFuzzer is given in one exchange."""
 MAX_LOG_BYTES: Final = 1 << 20
 MAX_EMPTY_STARTS: Final = 3
 _NO_TRACE: Final = (
@@ -72,7 +75,8 @@ class _Worker:
         self._session: Session | None = None
         self._events = collections.deque[Event]()
         """The failures that the fuzzing process has reported, and that are not judged yet."""
-        self._earlier_executions = self._logged_bytes = self._empty_starts = 0
+        self._earlier_executions = self._logged_bytes = self._empty_starts = self._exchanged = 0
+        self._is_whole = True
         self._reported_s = self._exchanged_s = 0.0
         self._load_s = self._credit_s = 0.0
         """The time that the whole corpus takes, and the fuzzing time since it last ran."""
@@ -100,7 +104,7 @@ class _Worker:
     def _fuzz_once(self) -> None:
         """Run one process to its end, with the whole corpus if there is time for that."""
         is_slow = self._load_s > 2 * QUICK_LOAD_S and not self._spec.steady
-        is_whole = not is_slow or self._credit_s >= LOAD_FACTOR * self._load_s
+        is_whole = self._is_whole = not is_slow or self._credit_s >= LOAD_FACTOR * self._load_s
         if is_whole:
             self._measure_finds()
             self._credit_s = 0.0
@@ -274,14 +278,18 @@ class _Worker:
         if now_s - self._reported_s >= driver.REPORT_S:
             self._report()
         if now_s - self._exchanged_s >= EXCHANGE_S:
+            done, self._exchanged = self._executions - self._exchanged, self._executions
             self._exchanged_s = now_s
-            self._inputs.exchange()
+            # Seeds take up to half of the executions, and none while libFuzzer reads no folder.
+            is_reading = self._session is not None and self._is_whole
+            self._inputs.exchange(min(done // 2, MOST_SEEDS) if is_reading else 0)
             if self._spec.store and (verdicts := self._inputs.take_verdicts()):
                 self._channel.say(Measured(verdicts, ()))
 
     def _report(self) -> None:
         self._reported_s = time.monotonic()
         note = notes.note(self._binary, can_continue=self._verdicts.can_continue)
+        note = "; ".join(filter(None, (note, later_seeds.note(len(self._inputs.seeds)))))
         counts = self._sightings.take_counts()
         slowest_s = self._shared.slowest_s
         self._channel.say(Progress(self._executions, slowest_s, counts, (), 0, 0, 0, note=note))
