@@ -35,6 +35,10 @@ def test_seeds_and_nodes_agree(name, text, is_secret):
     assert (bool(is_no_seed), bool(Detector().likely_secret([path], data))) == (is_secret,) * 2
 
 
+def test_nodes_get_a_file_whose_url_has_a_placeholder():
+    assert Detector().likely_secret(["usage.md"], b"mysql://USER[:PASSWORD]@HOST") == ""
+
+
 def test_a_token_is_masked_whatever_its_variable_is_called(monkeypatch):
     monkeypatch.setenv("REMOTE", GITHUB)
     assert masking.of_project(None).text(f"got {GITHUB}") == "got ***"

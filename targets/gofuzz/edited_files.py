@@ -14,7 +14,8 @@ _TEXTS: Final = r"\[\]byte|string"
 _SCALARS: Final = r"bool|byte|rune|u?int(?:8|16|32|64)?|float(?:32|64)|math\.Float(?:32|64)frombits"
 _VALUE: Final = (
     rf"""(?:({_TEXTS})\s*\(\s*("(?:[^"\\]|\\.)*"|`[^`]*`)"""
-    rf"""|({_SCALARS})\s*\(\s*('(?:[^'\\]|\\[^']+|\\')'|[-+]?(?:\.?[0-9][\w.+-]*|Inf|NaN)|true|false))"""
+    rf"""|({_SCALARS})\s*\(\s*('(?:[^'\\]|\\[^']+|\\')'"""
+    r"""|[-+]?(?:\.?[0-9][\w.+-]*|Inf|NaN)|true|false))"""
     r"\s*,?\s*\)\s*(?://.*|/\*.*\*/)?"
 )
 _ANY_HEADER: Final = r"(?i)\W*go\s*test\s*fuzz\b"

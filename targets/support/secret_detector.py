@@ -40,6 +40,8 @@ _ORDINARY: Final = (
     r"|production|staging|bearer|digest|session|cookie|header|authorization|username|public"
     r"|private|internal|external|anonymous|database|server|client|secure|insecure|simple|normal"
     r"|strict|string|sample|placeholder|redacted|rabbitmq|mongodb|docker|django|python|master"
+    r"|failed|failure|return|import|module|invalid|exception|traceback|message|object|number"
+    r"|result|request|response|headers|cookies|warning|verbose|parser|account|service|system"
     r"|administrator|[x*.]+|your[_ -].*|<[\w -]+>|%\(\w+\)s|\$[A-Z_]+|.*\{[a-z_]+\}.*|\$\{.*\}"
 )
 """Common words, small numbers, and placeholders for a value."""
@@ -173,12 +175,12 @@ def is_ordinary(value: str) -> bool:
 
 
 def _is_weak(user: str, password: str) -> bool:
-    return is_ordinary(password) or (password == user and user.isalpha())
+    return is_ordinary(password.strip("[]")) or (password == user and user.isalpha())
 
 
 def _is_path(value: str) -> bool:
     """Return whether the value names a file. A random key may begin with a slash, too."""
-    if re.fullmatch(r"[\w./-]+\.(?:pem|key|crt|json|txt|toml|ya?ml|conf)", value):
+    if re.fullmatch(r"[\w./-]+\.(?:pem|key|crt|json|txt|toml|ya?ml|conf|py|js|sh)", value):
         return True
     if "/" not in value:
         return False

@@ -21,7 +21,7 @@ MOST_VALUES: Final = 64
 
 _VALUE: Final = r"""(?:"([^"\n]*)"|'([^'\n]*)'|([^\s"'<]+))"""
 _ASSIGNMENTS: Final = (
-    rf"""(?<![\w.-])(?=([\w.-]{{2,64}})["']?[ \t]*(?:=|:(?!//)|>)[ \t]*"""
+    rf"""(?<![\w.-])(?=([\w.-]{{2,64}})["']?[ \t]*(?:=|:(?=[ \t"'])|>)[ \t]*"""
     rf"(?:Bearer |Basic )?{_VALUE})",
     rf"(?<![\w-])(?=(--?[\w.-]{{2,64}})[ \t]+(?!-){_VALUE})",
     rf"(?m)^[ \t]*([\w.-]{{2,64}})[ \t]+{_VALUE};?[ \t]*$",
@@ -124,7 +124,7 @@ def _in_file(name: str, text: str) -> Iterator[tuple[str, str]]:
 def _in_text(text: str) -> Iterator[tuple[str, str]]:
     """Yield a command line or a configuration file, and the names and values in it."""
     yield "a value", text
-    if len(text) > secret_detector.SHORTEST and re.search(r"[\s=>]|:(?!\w)", text):
+    if len(text) > secret_detector.SHORTEST and re.search(r"[\s=>:]", text):
         for pattern in _ASSIGNMENTS:
             for name, double, single, bare in re.findall(pattern, text[: dotenv_files.MOST_BYTES]):
                 yield name, double or single or bare.rstrip(",;")

@@ -98,6 +98,7 @@ def test_ordinary_values_are_no_secrets(tmp_path):
     )
     settings = """[tool.fuzzfarm.servers.mine]
     command = ["serve", "--auth", "--verbose", "--token-file", "secrets.txt", "--key", "{key}"]
+    setup = "uvicorn shop.auth:application --auth server.py"
     password = "LOGIN_OF_MINE"
     environment = { JWT_SECRET = "{key}", WORKERS = 4, KEY_FILE = "{dir}/key" }
     headers = { Authorization = "Bearer {password}", Accept = "application/json" }
