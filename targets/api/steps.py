@@ -57,6 +57,10 @@ def review(data: bytes) -> str:
     """Return a warning about a file, or an empty string. Raise ValueError if it is malformed."""
     if not list(itertools.islice(_steps(data), MOST)):
         raise ValueError("line 1 is not a request: the file has only blank lines and comments")
+    for step, (number, _) in zip(read(data), json_lines.lines_of(data), strict=False):
+        for name, value in step.headers.items():
+            if max(name + value, default="") > "\xff":
+                return f"line {number}: the header {name} is not sent: write it in Latin-1"
     try:
         rest = next(itertools.islice(json_lines.lines_of(data), MOST, None), None)
     except ValueError as error:

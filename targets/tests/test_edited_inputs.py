@@ -79,6 +79,8 @@ def test_an_ambiguous_file_keeps_its_meaning_and_gets_a_warning():
     assert dialogs.read(data)[0].data == b"caf\xe9"
     assert "write \\u00c3\\u00a9 for UTF-8" in seed_files.review(data, is_seed=True)
     assert "sent as one message" in seed_files.review(b'{"sned": "a"}', is_seed=True)
+    header = '\n{"operation": "GET /", "headers": {"A": "\u65e5"}}'.encode()
+    assert steps.review(header).startswith("line 2: the header A is not sent")
     five = b'{"operation": "GET /"}\n' * 4 + b"\xff"
     assert (len(steps.read(five)), steps.review(five)[:6]) == (4, "line 5")
 
