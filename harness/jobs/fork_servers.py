@@ -19,7 +19,7 @@ from collections.abc import Hashable
 from typing import TYPE_CHECKING, Any
 
 from fuzzfarm.harness import early_start
-from fuzzfarm.harness.jobs import confinement
+from fuzzfarm.harness.jobs import confinement, strays
 from fuzzfarm.harness.protocol.messages import Apart, Begun, Ended, Message
 from fuzzfarm.targets.support import descriptors, masking
 
@@ -33,6 +33,7 @@ class Prepared:
 
     def __init__(self, python: str, started: early_start.Started | None = None) -> None:
         self.pid, control, log_fd = started or early_start.start(python)
+        strays.watch(self.pid)
         self._control = socket.socket(fileno=control.detach())
         self._log_fd: int | None = log_fd
         self._number = 0

@@ -16,7 +16,7 @@ import time
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Protocol
 
-from fuzzfarm.harness.jobs import confinement
+from fuzzfarm.harness.jobs import confinement, strays
 from fuzzfarm.harness.jobs.logs import Log
 from fuzzfarm.harness.jobs.pipe import Pipe
 from fuzzfarm.harness.protocol.messages import Begun, Environment, Message, from_line
@@ -79,6 +79,7 @@ class _Started:
             env=command.variables,
         )
         self.pid = self._process.pid
+        strays.watch(self.pid)
         self.poll, self.wait = self._process.poll, self._process.wait
 
     def request(self, line: bytes) -> None:

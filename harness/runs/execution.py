@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 
 from fuzzfarm.harness import signals
 from fuzzfarm.harness.instrumentation import code_cache
+from fuzzfarm.harness.jobs import strays
 from fuzzfarm.harness.runs.libfuzzer_arguments import write_back
 from fuzzfarm.harness.runs.listeners import Listeners, Sink
 from fuzzfarm.harness.runs.options import Stop, new_name
@@ -80,6 +81,7 @@ def _as_run(plan: Plan, work: Callable[[Stop], int]) -> int:
     try:
         with in_use(plan.home.run(plan.options.run)):
             code = work(stop)
+        strays.end()
         if plan.corpus_folder is not None:
             write_back(plan.home, plan.jobs[0], plan.corpus_folder)
         from fuzzfarm.targets.support import temporary_folders

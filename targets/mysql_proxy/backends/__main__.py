@@ -21,6 +21,7 @@ from fuzzfarm.targets.mysql_proxy.backends.shared import Backends, is_ours
 from fuzzfarm.targets.support import connects
 from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.support.temporary_folders import own_folder
+from fuzzfarm.targets.toolkit.processes import guardian
 
 LOOK_S = 0.05
 """The interval in seconds at which the keeper checks that its owner is alive."""
@@ -72,6 +73,7 @@ def main(descriptor: int, owner: int) -> None:
         if not _lives(owner):
             _leave()
 
+    guardian.tag(0, None)  # this process outlives a run, to remove the servers' files
     keeper, listener = Keeper(), socket.socket(fileno=descriptor)
     signal.signal(signal.SIGTERM, _leave)
     # A timer also detects the owner's exit during server start-up, which takes seconds.

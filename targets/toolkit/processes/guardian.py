@@ -11,6 +11,8 @@ remove at the end. Each message is a marshalled tuple:
   `(STARTED, pid)` or `(FAILED, errno)`.
 - `(KILL,)` is answered with `(CLEAN, 0)` when no descendant is left.
 - `(EXITED, code)` and `(TOO_BIG, bytes)` are sent without a request.
+
+With the arguments `SWEEP` and a tag, it only kills the processes that have the tag.
 """
 
 from __future__ import annotations
@@ -33,6 +35,8 @@ TICK_S = 0.25
 KILL_S = 5.0
 _PR_SET_PDEATHSIG, _PR_SET_CHILD_SUBREAPER = 1, 36
 _PUNCH_HOLE = 3
+SWEEP = "--sweep"
+_RLIMIT_LOCKS = 10
 _LIBC = ctypes.CDLL(None)
 _LISTS_CHILDREN = os.access("/proc/thread-self/children", os.R_OK)
 """Whether the kernel was built with CONFIG_PROC_CHILDREN, as those of distributions are."""
@@ -80,6 +84,30 @@ def _scanned_descendants(root: int) -> list[int]:
     for pid in found:
         found.extend(children.pop(pid, ()))
     return found
+
+
+def tag(pid: int, number: int | None) -> None:
+    """Give a process and its future descendants a tag, or remove the tag with None.
+
+    The tag is the soft limit on file locks, which Linux ignores. Unlike the parent, the session and
+    the environment, a daemon keeps it.
+    """
+    with contextlib.suppress(OSError, ValueError):
+        hard = resource.prlimit(pid, _RLIMIT_LOCKS)[1]
+        resource.prlimit(pid, _RLIMIT_LOCKS, (hard if number is None else number, hard))
+
+
+def kill_tagged(number: int) -> None:
+    """Kill the processes with this tag, including those that are forked meanwhile."""
+    deadline_s, is_clean = time.monotonic() + KILL_S, False
+    while not is_clean and time.monotonic() < deadline_s:
+        is_clean = True
+        for name in filter(str.isdigit, os.listdir("/proc")):  # noqa: PTH208 - as above
+            with contextlib.suppress(OSError):
+                if resource.prlimit(int(name), _RLIMIT_LOCKS)[0] == number:
+                    os.kill(int(name), signal.SIGKILL)
+                    is_clean &= status(name)[:1] in ([], [b"Z"])
+        time.sleep(0 if is_clean else 0.002)
 
 
 class _Guardian:
@@ -197,6 +225,7 @@ def _send(kind: int, value: int) -> None:
 def main(folders: list[str]) -> None:
     """Serve the owner, and then remove all descendants and the folders."""
     _LIBC.prctl(_PR_SET_CHILD_SUBREAPER, 1)
+    tag(0, None)  # it ends by itself, and has to remove the folders first
     # Sanitizers and many runtimes reserve far more address space than a worker's limit allows.
     hard = resource.getrlimit(resource.RLIMIT_AS)[1]
     resource.setrlimit(resource.RLIMIT_AS, (hard, hard))
@@ -217,4 +246,8 @@ def main(folders: list[str]) -> None:
 
 
 if __name__ == "__main__":
-    main(sys.argv[1:])
+    if sys.argv[1:2] == [SWEEP]:
+        time.sleep(2 * TICK_S)  # processes that notice the end of the command clean up first
+        kill_tagged(int(sys.argv[2]))
+    else:
+        main(sys.argv[1:])
