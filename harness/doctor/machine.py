@@ -61,16 +61,16 @@ def of_sandbox() -> list[Finding]:
     unset = f"unset {permissions.VARIABLE}"
     if mode == permissions.OFF:
         return [Finding("sandbox", "missing", "turned off", unset)]
-    abi = landlock.abi() if mode == permissions.ON else 0
-    if abi < landlock.MINIMUM_ABI:
-        detail = "Python-level guard only, so native code and subprocesses are not confined"
-        update = "use Linux 5.19 or later with Landlock enabled"
-        return [Finding("sandbox", "ok", detail, update if mode == permissions.ON else unset)]
+    if fix := permissions.lacks_landlock():
+        detail = (
+            "Python-level guard only, so native code, servers and subprocesses are not confined"
+        )
+        return [Finding("sandbox", "missing", detail, fix)]
     network = "seccomp filter and Python-level guard"
     if not _succeeds("from fuzzfarm.harness.sandbox import seccomp; seccomp.new_listener()"):
         network = "Python-level guard only, because seccomp notifications are not available"
     return [
-        Finding("sandbox files", "ok", f"Landlock (ABI {abi}) and Python-level guard"),
+        Finding("sandbox files", "ok", f"Landlock (ABI {landlock.abi()}) and Python-level guard"),
         Finding("sandbox network", "ok", network),
     ]
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import functools
 import os
+import sys
 from types import FrameType, TracebackType
 from typing import Final
 
@@ -66,6 +67,21 @@ def stack_of(caller: FrameType, own: tuple[str, ...]) -> tuple[list[FrameType], 
             tested.append(frame)
         frame = frame.f_back
     return frames, tested
+
+
+def tested_frames() -> list[FrameType]:
+    """Return the frames of the tested code since the farm called it, innermost first."""
+    found: list[FrameType] = []
+    frame: FrameType | None = sys._getframe()
+    while frame is not None:
+        module = module_of(frame)
+        if module.startswith(("fuzzfarm.", "hypothesis.")):
+            if found:
+                break
+        elif _role(module, frame.f_code.co_filename) == "tested":
+            found.append(frame)
+        frame = frame.f_back
+    return found
 
 
 def _is_helping(module: str, inner: list[FrameType], own: tuple[str, ...]) -> bool:

@@ -94,6 +94,20 @@ class Paths:
         return self._original(real)
 
 
+def is_chosen(path: str, evidence: Evidence, known: str) -> bool:
+    """Return whether the input seems to supply a part of a path that `known` does not contain."""
+    if _foreign_parent(path, evidence) >= 0:
+        return True
+    names = set(path.split("/")) - set(known.split("/")) - {"", ".", ".."}
+    words = {
+        word for name in names for word in (name.rpartition(".")[0], *re.split(r"[._-]", name))
+    }
+    long = {word for word in words if len(word) >= _MIN_NAME and not word.isdigit()}
+    # The names of a path that is the input alone may all be constants of the code.
+    is_whole = "/" in path.strip("/") and evidence.is_foreign(path)
+    return is_whole or any(map(evidence.is_foreign_word, names | long))
+
+
 def _leaves_own_folder(path: str, evidence: Evidence, caller: FrameType) -> tuple[str, bool]:
     """Return a phrase if the input seems to climb out of a folder that the code put before it.
 

@@ -124,7 +124,7 @@ class Watch:
             return
         self._examining.add(thread)
         try:
-            stops = self._stops(event, arguments, sys._getframe(2))
+            stops = self._stops(event, arguments, audit.caller_of(sys._getframe(2)))
         except (OSError, ValueError, TypeError, LookupError):
             return  # a malformed argument, which the call rejects itself
         finally:

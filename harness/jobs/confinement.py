@@ -7,19 +7,24 @@ command ends.
 from __future__ import annotations
 
 import contextlib
+import dataclasses
 import functools
 import os
 import pathlib
 from collections.abc import Iterator
+from typing import TYPE_CHECKING
 
 from fuzzfarm.harness.jobs import permissions
 from fuzzfarm.harness.protocol import last_input
-from fuzzfarm.harness.sandbox import attempts, folders
-from fuzzfarm.harness.sandbox.attempts import ALLOW_NETWORK, CONNECT, Attempt
-from fuzzfarm.harness.sandbox.policy import ATTEMPTS, SHARED
+from fuzzfarm.harness.sandbox import advice, attempts, folders, policy
+from fuzzfarm.harness.sandbox.attempts import ALLOW_NETWORK, BLOCKED, CONNECT, Attempt
+from fuzzfarm.harness.sandbox.policy import ATTEMPTS, COPIED, SHARED, USED
 from fuzzfarm.targets.discovery.selection import Selected
 from fuzzfarm.targets.support.removal import remove_tree
 from fuzzfarm.targets.support.temporary_folders import own_folder
+
+if TYPE_CHECKING:
+    from fuzzfarm.harness.sandbox.rehearsal import View, Write
 
 PREFIX = "fuzzfarm-sandbox-"
 
@@ -29,9 +34,10 @@ class _Command:
 
     def __init__(self) -> None:
         self.root = own_folder(PREFIX)
-        for name in (SHARED, ATTEMPTS):
+        for name in (SHARED, ATTEMPTS, COPIED):
             (self.root / name).mkdir()
         self.unread = attempts.Unread(str(self.root))
+        self.views: dict[str, View] = {}
         self._monitors = False
         self._denied_groups: set[int] = set()
 
@@ -42,7 +48,8 @@ class _Command:
         if not self._monitors:
             self._monitors = True
             with contextlib.suppress(OSError):  # children then rely on their Python-level guard
-                Monitor(str(self.root), self._record_connection, permissions.closed_addresses())
+                closed = permissions.closed_addresses()
+                Monitor(str(self.root), self._record_connection, closed).views = self.views
 
     def _record_connection(self, pid: int, address: str) -> None:
         """Record a connection attempt by native code or a subprocess, which is suspended
@@ -84,10 +91,63 @@ def sandbox_of(selected: Selected, home: pathlib.Path | None) -> str:
     """Return the value of `Spec.sandbox` for a check; raise FarmError for malformed settings."""
     if permissions.mode() == permissions.OFF:
         return ""
-    policy = permissions.policy_of(selected, home, _command().root)
-    if policy.is_monitored:
+    rules = permissions.policy_of(selected, home, _command().root)
+    if rules.is_monitored:
         _command().monitor_connections()
-    return policy.to_json()
+    return rules.to_json()
+
+
+def restricts_files(sandbox: str) -> bool:
+    """Return whether a value of `Spec.sandbox` protects any files."""
+    return bool(sandbox) and "/" not in policy.from_json(sandbox).write
+
+
+class Rehearsal:
+    """A variant of a sandbox in which forbidden writes succeed on private copies."""
+
+    def __init__(self, sandbox: str) -> None:
+        from fuzzfarm.harness.sandbox.rehearsal import View  # few commands need it
+
+        self._folder = _command().root / SHARED / f"view-{os.urandom(4).hex()}"
+        self._policy = dataclasses.replace(policy.from_json(sandbox), rehearsal=str(self._folder))
+        self.sandbox = self._policy.to_json()
+        self.view = _command().views[str(self._folder)] = View(str(self._folder))
+        if self._policy.is_monitored:
+            _command().monitor_connections()
+
+    @property
+    def has_written(self) -> bool:
+        """Whether the code has changed a protected file."""
+        return bool(self.view.writes) or (self._folder / USED).exists()
+
+    def has_passed_a_block(self) -> bool:
+        """Return whether the code has changed a file that it usually gets no copy of."""
+        return bool(self._blocked_writes())
+
+    def report(self, job: str, data: bytes) -> str:
+        """Record the first attempt that the usual sandbox blocks, and return a line about it."""
+        for action, path, is_folder in self._blocked_writes() or self.view.writes:
+            setting = ""
+            if action in ("create", "write to"):  # the others need the whole folder
+                setting = advice.setting_for(path, self._policy.project, is_folder=is_folder)
+            attempt = Attempt(job, action, path, setting, data)
+            attempts.record(self._policy.root, attempt, str(pathlib.Path(path).parent))
+            return f"{BLOCKED} {action} {path}; {attempts.remedy(setting)}"
+        return f"{BLOCKED} {'connect' if self.view.has_denied_connection else 'change a file'}"
+
+    def close(self) -> None:
+        """Remove the private copies."""
+        _command().views.pop(str(self._folder), None)
+        remove_tree(self._folder)
+
+    def _blocked_writes(self) -> list[Write]:
+        copied = tuple(f"{self._policy.project}/{name}" for name in copied_files())
+        return [
+            write
+            for write in self.view.writes
+            if not write.path.startswith(copied)
+            and not any(policy.is_within(path, write.path) for path in copied)
+        ]
 
 
 def remove_folders(pid: int) -> None:
@@ -99,3 +159,8 @@ def remove_folders(pid: int) -> None:
 def new_attempts() -> list[Attempt]:
     """Return the blocked attempts that no earlier call has returned."""
     return list(_command().unread.take()) if _command.cache_info().currsize else []
+
+
+def copied_files() -> list[str]:
+    """Return the files whose writes went to private copies."""
+    return attempts.copied_files(str(_command().root)) if _command.cache_info().currsize else []

@@ -21,6 +21,7 @@ from fuzzfarm.harness.jobs.replay import GRACE_S, START_LIMIT_S, Outcome, Replay
 from fuzzfarm.harness.jobs.worker import NUDGE_S, Worker, resident_bytes, starved_s, used_s
 from fuzzfarm.harness.protocol import messages, outlines
 from fuzzfarm.harness.protocol.messages import Begun, Broke, Ended, Loading, Message, Refused
+from fuzzfarm.harness.workers import doubts
 from fuzzfarm.harness.workers.fork_watchdog import BEYOND_S
 from fuzzfarm.harness.workers.import_time import SILENCE_S
 from fuzzfarm.harness.workers.limits import SANITIZER_MIB
@@ -44,18 +45,25 @@ class ForkReplayer(Replayer):
     """
 
     def __init__(
-        self, job: Job, folder: pathlib.Path, *, steady: bool = False, instrumented: bool = False
+        self,
+        job: Job,
+        folder: pathlib.Path,
+        *,
+        steady: bool = False,
+        instrumented: bool = False,
+        sandbox: str = "",
     ) -> None:
         """Create a replayer.
 
         With `steady`, only hang detection depends on a clock. With `instrumented`, the subject is
-        instrumented as in a fuzzing worker.
+        instrumented as in a fuzzing worker. `sandbox` replaces the job's `Spec.sandbox`.
         """
         selected = job.selected
         super().__init__(job)
         forking = job.engine.forking
         probe = forking.module if forking and instrumented else ""
         self._spec = dataclasses.replace(job.spec(folder), steady=steady, probe=probe)
+        self._spec = dataclasses.replace(self._spec, sandbox=sandbox or self._spec.sandbox)
         self._own = selected.subject.instrument
         self.turn_to(job)
         self._home = folder
@@ -195,7 +203,8 @@ class ForkReplayer(Replayer):
 
     def _final_outcome(self, outcome: Outcome) -> Outcome:
         """Return the final outcome, with the test case or the notes before the failure's text."""
-        outcome = self._combine_attempts(outcome)
+        is_doubtful = (self._folder / doubts.MARK).exists()
+        outcome = dataclasses.replace(self._combine_attempts(outcome), is_doubtful=is_doubtful)
         preface = "" if outcome.failure is None else self._program() or self._notes()
         if outcome.failure is None or not preface:
             return outcome

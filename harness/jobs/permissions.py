@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import atexit
 import contextlib
 import dataclasses
 import json
@@ -12,6 +13,7 @@ from collections.abc import Iterable, Iterator
 from typing import Final
 
 from fuzzfarm.harness.engines.registry import engine_of
+from fuzzfarm.harness.sandbox import advice, landlock
 from fuzzfarm.harness.sandbox.attempts import TABLE
 from fuzzfarm.harness.sandbox.policy import Policy, is_within
 from fuzzfarm.targets.discovery.selection import Selected
@@ -40,6 +42,9 @@ _VARIABLE: Final = re.compile(r"\$\{?(\w+)")
 _TEMPORARY: Final = ("/tmp", "/var/tmp", "$TMPDIR", "$XDG_RUNTIME_DIR")
 _CACHES: Final = ("~/.cache", "$XDG_CACHE_HOME")
 
+_placeholders: Final[set[str]] = set()
+"""The allowed files that this command has created."""
+
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Settings:
@@ -67,6 +72,14 @@ def mode() -> str:
     if given not in (ON, PYTHON_ONLY, OFF):
         raise FarmError(f"{VARIABLE}={given} is not a mode: use {ON}, {PYTHON_ONLY} or {OFF}")
     return given
+
+
+def lacks_landlock() -> str:
+    """Return how to get the kernel's protection if the sandbox is on without it, or else ""."""
+    if mode() == PYTHON_ONLY:
+        return f"unset {VARIABLE}"
+    is_missing = mode() == ON and landlock.abi() < landlock.MINIMUM_ABI
+    return "use Linux 5.19 or later with Landlock enabled" if is_missing else ""
 
 
 def closed_addresses() -> frozenset[tuple[str, int]]:
@@ -143,6 +156,7 @@ def policy_of(selected: Selected, home: pathlib.Path | None, root: pathlib.Path)
         kernel=mode() == ON,
         has_closed_addresses=bool(closed_addresses()),
         loads_in_start=is_suite,  # pytest finds its root folder and settings from there
+        placeholders=tuple(path for path in named if path in _placeholders),
     )
 
 
@@ -153,9 +167,35 @@ def _hypothesis_storage() -> str:
 
 
 def _allowed_by_settings(project: Project) -> list[str]:
-    paths = list(_paths(project.settings.write, project.folder))
-    _make_folders(paths, f"[{TABLE}] write")
+    paths = []
+    for entry in project.settings.write:
+        for path in _paths([entry.removeprefix(advice.FILE)], project.folder):
+            (_make_files if advice.names_file(entry) else _make_folders)([path], f"[{TABLE}] write")
+            paths.append(path)
     return paths
+
+
+def _make_files(paths: Iterable[str], source: str) -> None:
+    """Create the files that do not exist, and remove them at the end if they are still empty."""
+    for path in map(pathlib.Path, paths):
+        _make_folders([str(path.parent)], source)
+        try:
+            if not path.exists():
+                path.touch()
+                _placeholders.add(str(path))
+                atexit.register(_remove_if_empty, path, os.getpid())
+        except OSError as error:
+            raise _uncreatable(path, source, error) from error
+
+
+def _remove_if_empty(path: pathlib.Path, owner: int) -> None:
+    with contextlib.suppress(OSError):
+        if os.getpid() == owner and not path.stat().st_size:
+            path.unlink()
+
+
+def _uncreatable(path: pathlib.Path, source: str, error: OSError) -> FarmError:
+    return FarmError(f"{source}: {path} cannot be created: {error.strerror}; name an existing path")
 
 
 def _make_folders(paths: Iterable[str], source: str) -> None:
@@ -165,9 +205,7 @@ def _make_folders(paths: Iterable[str], source: str) -> None:
             if not path.exists():
                 path.mkdir(parents=True, exist_ok=True)
         except OSError as error:
-            raise FarmError(
-                f"{source}: {path} cannot be created: {error.strerror}; name an existing path"
-            ) from error
+            raise _uncreatable(path, source, error) from error
 
 
 def _system_folders() -> list[str]:

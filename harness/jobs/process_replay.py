@@ -23,8 +23,9 @@ from fuzzfarm.harness.protocol.spec import PASSED, UNLOADABLE
 class ProcessReplayer(Replayer):
     """Starts the engine's replay program for each input. Exit code 0 means that it passed."""
 
-    def __init__(self, job: Job, folder: pathlib.Path) -> None:
+    def __init__(self, job: Job, folder: pathlib.Path, sandbox: str = "") -> None:
         super().__init__(job)
+        self._sandbox = sandbox
         self._folder = folder / "replay"
         self._deadline_s = 0.0
         self._is_late = False
@@ -47,6 +48,7 @@ class ProcessReplayer(Replayer):
             path.write_bytes(data)
         job = self._job
         spec = dataclasses.replace(job.spec(self._folder), inputs=tuple(map(str, paths)))
+        spec = dataclasses.replace(spec, sandbox=self._sandbox or spec.sandbox)
         self._worker = Worker(job.usual_engine.replay(job.setting), spec)
         self._deadline_s = time.monotonic() + START_LIMIT_S
         self._busy, self._is_late, self._refusal = True, False, None

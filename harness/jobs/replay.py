@@ -12,6 +12,7 @@ from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.worker import Worker
 from fuzzfarm.harness.protocol.outlines import Outline
+from fuzzfarm.harness.sandbox.attempts import UNFINISHED
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 
 START_LIMIT_S = 60.0
@@ -38,6 +39,13 @@ class Outcome:
     """The number of inputs of `submit_any` that passed before the one with this outcome."""
     is_unloadable: bool = False
     """Whether the subject cannot be started, so that every input would be refused."""
+    is_doubtful: bool = False
+    """Whether the sandbox may have caused the failure; see `workers.doubts`."""
+
+    @property
+    def is_blocked(self) -> bool:
+        """Whether the input was refused because the sandbox stopped it."""
+        return (self.refused or "").startswith(UNFINISHED)
 
 
 class Replayer(abc.ABC):

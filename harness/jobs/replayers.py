@@ -7,11 +7,16 @@ import pathlib
 from fuzzfarm.harness.jobs.fork_replay import ForkReplayer
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.process_replay import ProcessReplayer
+from fuzzfarm.harness.jobs.rehearsals import RehearsingReplayer
 from fuzzfarm.harness.jobs.replay import Replayer
 
 
 def replayer_for(job: Job, folder: pathlib.Path, *, steady: bool = False) -> Replayer:
     """Return a replayer that works in `folder`. With `steady`, only hang detection uses a clock."""
-    if job.usual_engine.forking is None:
-        return ProcessReplayer(job, folder)
-    return ForkReplayer(job, folder, steady=steady)
+
+    def make(job: Job, folder: pathlib.Path, sandbox: str) -> Replayer:
+        if job.usual_engine.forking is None:
+            return ProcessReplayer(job, folder, sandbox)
+        return ForkReplayer(job, folder, steady=steady, sandbox=sandbox)
+
+    return RehearsingReplayer(job, folder, make)

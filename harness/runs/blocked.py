@@ -6,12 +6,16 @@ import hashlib
 import pathlib
 import re
 import shlex
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
+from fuzzfarm.harness.jobs import confinement, permissions
+from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.runs.crash_description import preview
-from fuzzfarm.harness.runs.events import AttemptBlocked, CrashFound
+from fuzzfarm.harness.runs.events import AttemptBlocked, CrashFound, Noticed
 from fuzzfarm.harness.sandbox.attempts import BLOCKED, TABLE, Attempt, remedy
+from fuzzfarm.targets.discovery.server_subjects import entry_of
 
+MAX_NAMES = 8
 _DENIED = re.compile(r"Permission denied|Read-only file system|\[Errno (13|30)\]")
 
 
@@ -43,6 +47,32 @@ def replay_command(path: pathlib.Path, job: str) -> str:
     here = pathlib.Path.cwd()
     shown = path.relative_to(here) if path.is_relative_to(here) else path
     return shlex.join(["fuzz", "replay", str(shown), job])
+
+
+def unconfined(jobs: Sequence[Job]) -> Iterator[Noticed]:
+    """Yield a warning if native code or a server runs where only Python code can be confined."""
+    if (fix := permissions.lacks_landlock()) and any(map(_is_native, jobs)):
+        yield Noticed(
+            "warning: without Landlock, the sandbox does not confine native code and servers, "
+            f"which can change your files; {fix}"
+        )
+
+
+def _is_native(job: Job) -> bool:
+    server = entry_of(job.selected.subject)
+    is_started = bool(server and server.command) or job.engine.capabilities.repeats_trials
+    is_native = is_started or job.usual_engine.forking is None or bool(job.extensions)
+    return is_native and confinement.restricts_files(job.sandbox())
+
+
+def copies(names: Sequence[str]) -> Iterator[Noticed]:
+    """Yield a notice about the files whose writes went to private copies, if there are any."""
+    shown = ", ".join(name if name.isprintable() else ascii(name) for name in names[:MAX_NAMES])
+    if names:
+        more = " and others" if names[MAX_NAMES:] else ""
+        yield Noticed(
+            f"the sandbox gave the code private copies of {shown}{more}; yours are unchanged"
+        )
 
 
 def doubt(found: CrashFound) -> str:

@@ -13,7 +13,7 @@ from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.runs.culprit_search import Names
 from fuzzfarm.harness.runs.diagnosis import LOAD, SETUP, Diagnosis, Symptom
-from fuzzfarm.harness.runs.reproduction import Trials, Verdict
+from fuzzfarm.harness.runs.reproduction import Suspect, Trials, Verdict
 from fuzzfarm.harness.runs.running_job import Running
 from fuzzfarm.targets.pytest.stored import stored
 
@@ -122,6 +122,12 @@ class DiagnosingTrials(Trials):
         while self._cases:
             verdicts += self._close()
         return verdicts + super().abandon()
+
+    def _dismiss(self, suspect: Suspect) -> None:
+        """Let the health check count the executions with this failure as blocked."""
+        for running in self._jobs:
+            if running.job.selected.name == suspect.job.selected.name:
+                running.totals.blocked_failures.add(suspect.fingerprint)
 
     def _holds(self, verdict: Verdict) -> bool:
         """Open a diagnosis if the verdict needs one, and return whether to hold the verdict

@@ -201,6 +201,8 @@ class Trials:
                 yield trial.last
         elif trial.last is not None:
             yield dataclasses.replace(trial.last, tries=trial.tries)
+        elif outcome.is_blocked and not trial.suspect.regression:
+            self._dismiss(trial.suspect)
         elif trial.tries < trial.suspect.most_tries and outcome.refused is None:
             self._running.append(self._start(trial.suspect, trial.tries + 1))
         elif outcome.refused is None and trial.suspect.may_be_left_behind:
@@ -214,6 +216,9 @@ class Trials:
             if trial.suspect.stored and outcome.refused is not None:
                 tries = 0  # too few replays have passed to count as a fix
             yield _not_again(trial.suspect, tries)
+
+    def _dismiss(self, suspect: Suspect) -> None:
+        """Handle a failure that the sandbox caused. It gets no verdict, because it is no crash."""
 
     def _is_to_fail_again(self, last: Verdict) -> bool:
         """Return whether the input must fail once more to be confirmed."""

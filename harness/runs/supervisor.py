@@ -137,6 +137,7 @@ class Supervisor:
         if broke is None and self._findings.error is not None:
             reason, broke = cause_of(self._findings.error, self._scratch.parent)
         yield from self._blocked()
+        yield from map(self._envelope, blocked.copies(confinement.copied_files()))
         for job, text in self._intake.growth.unexplained():
             yield self._envelope(Noticed(text), job)
         unhealthy = not_tested(self._places, self._findings, self._remedies, reason)
@@ -152,6 +153,7 @@ class Supervisor:
 
     def _work(self) -> Generator[Said, None, str]:
         jobs = [running.job for running in self._jobs]
+        yield from map(self._envelope, blocked.unconfined(jobs))
         self._expect_crashes()
         for notice in self._findings.look_again(jobs, self._options):
             yield self._envelope(notice)

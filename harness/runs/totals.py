@@ -27,6 +27,8 @@ class Totals:
     """The executions before the job was last restarted with less instrumentation."""
     blocked: int = 0
     """Executions that ended at an attempt that the sandbox blocked."""
+    blocked_failures: set[str] = dataclasses.field(default_factory=set)
+    """The fingerprints of the failures that the sandbox turned out to cause."""
     edges: int = 0
     features: int = 0
     gains: list[Gain] = dataclasses.field(default_factory=list)
@@ -62,6 +64,11 @@ class Totals:
     _rejections_before: collections.Counter[str] = dataclasses.field(
         default_factory=collections.Counter
     )
+
+    @property
+    def stopped(self) -> int:
+        """The executions that the sandbox ended. One may be both blocked and a failure."""
+        return max(self.blocked, sum(self.failures[mark] for mark in self.blocked_failures))
 
     def begin_worker(self) -> None:
         """Record that a new process of the job starts counting from zero."""

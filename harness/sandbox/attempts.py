@@ -14,15 +14,17 @@ import pathlib
 from collections.abc import Iterator
 from typing import Final, NamedTuple
 
-from fuzzfarm.harness.sandbox.policy import ATTEMPTS
+from fuzzfarm.harness.sandbox.policy import ATTEMPTS, COPIED
 
 TABLE: Final = "tool.fuzzfarm.sandbox"
 BLOCKED: Final = "the sandbox blocked an attempt to"
+UNFINISHED: Final = "the input did not run to completion"
 ALLOW_NETWORK: Final = "network = true"
 CONNECT: Final = "connect to"
 MAX_PER_JOB: Final = 10
 """The maximum number of attempts recorded per job, because inputs can name any number of
 folders."""
+MAX_COPIES: Final = 50
 
 
 class Attempt(NamedTuple):
@@ -32,13 +34,15 @@ class Attempt(NamedTuple):
     action: str
     resource: str
     setting: str
-    """The line in the settings table that would allow the attempt."""
+    """The line in the settings table that would allow the attempt and nothing else, if any."""
     data: bytes | None = None
     """The input that was running, or None if the code under test was still being loaded."""
 
 
 def remedy(setting: str) -> str:
     """Return the advice for a blocked attempt that this setting would allow."""
+    if not setting:
+        return "no setting allows only that; let the code work in a temporary folder"
     return f"to allow it, set {setting} under [{TABLE}] in pyproject.toml"
 
 
@@ -56,6 +60,21 @@ def record(root: str, attempt: Attempt, scope: str = "") -> None:
         draft = folder / f".{os.urandom(8).hex()}"
         draft.write_text(json.dumps([*attempt[:-1], data]), encoding="ascii")
         draft.replace(path)
+
+
+def record_copy(root: str, name: str) -> None:
+    """Record that writes to a file went to a private copy."""
+    folder = pathlib.Path(root, COPIED)
+    with contextlib.suppress(OSError):  # as a link, the record appears whole and only once
+        if len(list(folder.iterdir())) < MAX_COPIES:
+            (folder / _digest(name)).symlink_to(name)
+
+
+def copied_files(root: str) -> list[str]:
+    """Return the names that `record_copy` has recorded, in order."""
+    return sorted(
+        str(it.readlink()) for it in pathlib.Path(root, COPIED).glob("*") if it.is_symlink()
+    )
 
 
 def announce_worker(base: pathlib.Path, job: str, folder: str) -> None:

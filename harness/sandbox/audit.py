@@ -7,11 +7,13 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Callable, Iterable
+from types import FrameType
 from typing import Any, Final
 
 Listener = Callable[[str, tuple[Any, ...]], None]
 """A function of an event and its arguments. An exception from it aborts the audited call."""
 
+_REDIRECTION: Final = "fuzzfarm.harness.sandbox.redirection"
 _listeners: Final[dict[str, tuple[Listener, ...]]] = {}
 
 
@@ -22,6 +24,13 @@ def listen(events: Iterable[str], listener: Listener) -> None:
         _listeners[event] = (listener, *_listeners.get(event, ()))
     if is_first and _listeners:
         sys.addaudithook(_hook)
+
+
+def caller_of(frame: FrameType) -> FrameType:
+    """Return the frame that made an audited call, if `frame` only redirected its paths."""
+    while frame.f_back and frame.f_globals.get("__name__") == _REDIRECTION:
+        frame = frame.f_back
+    return frame
 
 
 def _hook(event: str, arguments: tuple[Any, ...]) -> None:

@@ -74,9 +74,36 @@ class Folders:
             os.chdir(self._scratch)
 
     def discard(self, pid: int) -> None:
-        """Remove the folders of a fork that has ended."""
+        """Remove the folders of a fork that has ended, or the files that this process has made."""
         remove_tree(self._temporary_of(pid))
         remove_tree(self._scratch_of(pid))
+        remove_tree(self.copies_of(pid))
+        if pid == self._pid and self._links is not None:
+            for name in (_names(self._first, MAX_LINKS) or self._links) - self._links:
+                with contextlib.suppress(IsADirectoryError):
+                    (self._first / name).unlink()
+                remove_tree(self._first / name)
+
+    def copies_of(self, pid: int) -> pathlib.Path:
+        """Return the folder for the private copies of this process or of a fork."""
+        return self.base / f"copies-{pid:x}"
+
+    @property
+    def is_fork(self) -> bool:
+        """Whether this process is a fork of the one that loaded the code."""
+        return os.getpid() != self._pid
+
+    @property
+    def owns_scratch(self) -> bool:
+        """Whether no other worker uses the scratch folder of this one."""
+        return not self.is_fork or self._scratch != self._first
+
+    def mirrored(self, path: str) -> str:
+        """Return the path that one in the scratch folder would have without the sandbox."""
+        for scratch in map(str, (self._scratch, self._first)):
+            if is_within(path, scratch):
+                return self._policy.start + path[len(scratch) :]
+        return path
 
     def original(self, path: str) -> str:
         """Return the real path that a mirrored one stands for; any other path is returned as it is.

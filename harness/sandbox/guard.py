@@ -9,23 +9,29 @@ from __future__ import annotations
 
 import contextlib
 import errno
-import json
 import os
+import posix
 import socket
 import sys
-import urllib.parse
 from collections.abc import Callable, Iterator
 from typing import Any, Final
 
-from fuzzfarm.harness.sandbox import addresses, audit, mounts
+from fuzzfarm.harness.sandbox import addresses, advice, audit, mounts
 from fuzzfarm.harness.sandbox.attempts import ALLOW_NETWORK, BLOCKED, CONNECT, remedy
-from fuzzfarm.harness.sandbox.policy import Policy, Rules, is_within
+from fuzzfarm.harness.sandbox.policy import Policy, Rules
+from fuzzfarm.harness.sandbox.redirection import WRITING, database_of
 from fuzzfarm.targets.support import private_networks
+from fuzzfarm.targets.support.data_files import MAX_COPIED_BYTES
 from fuzzfarm.targets.support.unpatched import Patches
 
-_WRITING: Final = os.O_WRONLY | os.O_RDWR | os.O_CREAT | os.O_TRUNC
 _SQLITE_DENIALS: Final = ("SQLITE_READONLY", "SQLITE_CANTOPEN")
+_REHEARSED: Final = (
+    *("open", "os.truncate", "os.mkdir", "os.rename", "os.remove", "os.rmdir", "shutil.rmtree"),
+    "sqlite3.connect",
+)
 _MAX_CHAIN: Final = 50
+_FILE, _FOLDER, _OTHER = range(3)
+"""What a setting would have to allow: a file, a new folder, or more than the attempt needs."""
 
 Report = Callable[[str, str, str, str], None]
 """A function that takes the action, the resource, the setting and the scope of a blocked
@@ -45,24 +51,29 @@ class Guard:
         self._network = private_networks.identity()
         self._active = True
         self._has_blocked = False
+        self.is_private: Callable[[str], bool] = lambda _: False
         self._database: str | None = None
         """The last SQLite database that was opened in a protected folder."""
 
-    def install(self) -> None:
-        """Check all audit events of this process from now on."""
+    def install(self, *, has_view: bool = False) -> None:
+        """Check all audit events from now on, except those that a rehearsal's view takes over."""
         checks: dict[str, Callable[..., None]] = {
             "open": self._open,
             "os.truncate": lambda path, _size: self._open(path, "w", os.O_WRONLY),
-            "os.mkdir": lambda path, _mode, folder: self._create(path, folder),
-            "os.symlink": lambda _source, path, folder: self._create(path, folder),
+            "os.mkdir": lambda path, _mode, folder: self._create(path, folder, _FOLDER),
+            "os.symlink": lambda _source, path, folder: self._create(path, folder, _OTHER),
             "os.link": self._link,
             "os.rename": self._rename,
-            **dict.fromkeys(("os.remove", "os.rmdir", "shutil.rmtree"), self._remove),
+            "os.remove": self._remove,
+            "os.rmdir": self._remove_folder,
+            "shutil.rmtree": self._remove_tree,
             **dict.fromkeys(("os.chmod", "os.chown", "os.utime"), self._change),
             **dict.fromkeys(("os.setxattr", "os.removexattr"), self._change_attribute),
             "sqlite3.connect": self._open_database,
             "socket.bind": self._bind,
         }
+        for event in _REHEARSED if has_view else ():
+            del checks[event]
         if not self._policy.network:
             checks |= dict.fromkeys(
                 ("socket.connect", "socket.sendto", "socket.sendmsg"), self._send
@@ -101,7 +112,8 @@ class Guard:
             texts = link.args
             if self._database and isinstance(code, str) and code.startswith(_SQLITE_DENIALS):
                 # SQLite writes in native code, and needs the whole folder for its journal.
-                texts = self._denial("write to", self._database, is_entry=True).args
+                kind = _OTHER if self._is_large(self._database) else _FILE
+                texts = self._denial("write to", self._database, kind).args
             for text in texts:
                 if isinstance(text, str) and BLOCKED in text:
                     return text[text.index(BLOCKED) :].partition("\n")[0]
@@ -110,7 +122,7 @@ class Guard:
     # Files
 
     def _open(self, path: Any, mode: str | None, flags: int) -> None:
-        if not flags & _WRITING or isinstance(path, int):
+        if not flags & WRITING or isinstance(path, int):
             return
         # The event of os.open lacks the dir_fd argument, so only Landlock can judge such a call.
         if mode is None and not os.path.isabs(path) and _caller_uses_dir_fd():
@@ -119,22 +131,33 @@ class Guard:
         if self._allows(real) or real.startswith((f"/proc/{os.getpid()}/fd/", "/memfd:")):
             return
         if flags & os.O_TMPFILE == os.O_TMPFILE:
-            self._deny_entry("create", f"{real}/(temporary file)")
+            self._deny_entry("create", f"{real}/(temporary file)", _OTHER)
         elif not os.path.lexists(real):
             if flags & os.O_CREAT:
-                self._deny_entry("create", real)
+                self._deny_entry("create", real, _FILE)
         elif not flags & os.O_EXCL and not os.path.isdir(real) and _is_writable(real):
-            raise self._denial("write to", real, is_entry=False)
+            raise self._denial("write to", real, _FILE)
 
-    def _create(self, path: Any, folder: int | None = None) -> None:
+    def _create(self, path: Any, folder: int | None = None, kind: int = _FILE) -> None:
         real = _resolve(path, folder, follow=False)
         if not self._allows(real) and not os.path.lexists(real):
-            self._deny_entry("create", real)
+            self._deny_entry("create", real, kind)
 
     def _remove(self, path: Any, folder: int | None = None, action: str = "delete") -> None:
         real = _resolve(path, folder, follow=False)
         if not self._allows(real) and os.path.lexists(real):
-            self._deny_entry(action, real)
+            is_file = os.path.isfile(real) and action != "link to"
+            self._deny_entry(action, real, _FILE if is_file else _OTHER)
+
+    def _remove_folder(self, path: Any, folder: int | None = None) -> None:
+        # `os.removedirs` climbs until a folder is not empty. `os.listdir` would hide deleted files.
+        real = _resolve(path, folder, follow=False)
+        if not self._allows(real) and not (posix.access(real, os.R_OK) and posix.listdir(real)):
+            self._remove(path, folder)
+
+    def _remove_tree(self, path: Any, folder: int | None = None) -> None:
+        if not self.is_private(os.fsdecode(path)):
+            self._remove(path, folder)
 
     def _rename(self, source: Any, path: Any, source_folder: int, folder: int) -> None:
         if os.path.lexists(_resolve(source, source_folder, follow=False)):
@@ -145,51 +168,48 @@ class Guard:
     def _link(self, source: Any, path: Any, source_folder: int, folder: int) -> None:
         """Check a hard link, through which the source could be written."""
         self._remove(_resolve(source, source_folder, follow=True), None, "link to")
-        self._create(path, folder)
+        self._create(path, folder, _OTHER)
 
     def _change(self, path: Any, *arguments: Any) -> None:
         real = _resolve(path, arguments[-1], follow=True)
         if not self._allows(real) and os.geteuid() in (0, os.stat(real).st_uid):
-            raise self._denial("change the attributes of", real, is_entry=False)
+            raise self._denial(
+                "change the attributes of", real, _OTHER if os.path.isdir(real) else _FILE
+            )
 
     def _change_attribute(self, path: Any, *_arguments: Any) -> None:
         self._change(path, None)
 
     def _bind(self, _socket: object, address: Any) -> None:
         if isinstance(address, str | bytes) and os.fsencode(address)[:1].strip(b"\0"):
-            self._create(address)
+            self._create(address, None, _OTHER)
 
     def _open_database(self, database: Any) -> None:
-        name, options = os.fsdecode(database), ""
-        if name.startswith("file:"):
-            parts = urllib.parse.urlsplit(name)
-            name, options = urllib.parse.unquote(parts.path), parts.query
-        if name in ("", ":memory:") or "mode=ro" in options or "mode=memory" in options:
+        name, options = database_of(os.fsdecode(database))
+        if not name or "mode=ro" in options:
             return
         real = _resolve(name, follow=True)
         self._create(real)
-        if not self._allows(real) and _is_writable(real):
+        if not self._allows(os.path.dirname(real)) and _is_writable(real):
             self._database = real  # SQLite falls back to reading, which may be all that it needs
+
+    def _is_large(self, database: str) -> bool:
+        """Return whether a database is too large for the copy that an allowed one gets."""
+        return os.path.exists(database) and os.path.getsize(database) > MAX_COPIED_BYTES
 
     def _allows(self, real: str) -> bool:
         return self.rules.allows(self._original(real))
 
-    def _deny_entry(self, action: str, real: str) -> None:
+    def _deny_entry(self, action: str, real: str, kind: int) -> None:
         if _is_writable(os.path.dirname(real)):
-            raise self._denial(action, real, is_entry=True)
+            raise self._denial(action, real, kind)
 
-    def _denial(self, action: str, real: str, *, is_entry: bool) -> OSError:
-        """Report a blocked attempt and return the error to raise.
-
-        `is_entry` means that the action also changes the containing folder.
-        """
-        path = self._original(real)
-        folder = os.path.dirname(path)
-        allowed = folder if is_entry else path
-        if is_within(allowed, self._policy.project):
-            allowed = os.path.relpath(allowed, self._policy.project)
-        setting = f"write = [{json.dumps(allowed, ensure_ascii=False)}]"
-        text = self._reported(action, path, setting, folder)
+    def _denial(self, action: str, real: str, kind: int) -> OSError:
+        """Report a blocked attempt and return the error to raise."""
+        path, setting = self._original(real), ""
+        if kind != _OTHER:
+            setting = advice.setting_for(path, self._policy.project, is_folder=kind == _FOLDER)
+        text = self._reported(action, path, setting, os.path.dirname(path))
         return PermissionError(errno.EACCES, text)
 
     # Network
@@ -244,7 +264,7 @@ def _caller_uses_dir_fd() -> bool:
     frame: Any = sys._getframe()
     while frame is not None and frame.f_globals.get("__name__") in (__name__, audit.__name__):
         frame = frame.f_back
-    constants = frame.f_code.co_consts if frame is not None else ()
+    constants = audit.caller_of(frame).f_code.co_consts if frame is not None else ()
     return any(isinstance(names, tuple) and "dir_fd" in names for names in constants)
 
 

@@ -11,6 +11,12 @@ SHARED: Final = "shared"
 """The subfolder of `Policy.root` for servers that all workers of a command share."""
 ATTEMPTS: Final = "blocked"
 """The subfolder of `Policy.root` in which blocked attempts are recorded."""
+SERVER_VARIABLE: Final = "FUZZ_SERVER_SANDBOX"
+"""The variable with a worker's policy and folder as JSON, for the servers that it starts."""
+USED: Final = "used"
+"""The entry in `Policy.rehearsal` that marks a write if the kernel cannot report it."""
+COPIED: Final = "copied"
+"""The subfolder of `Policy.root` in which the names of redirected files are recorded."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -34,11 +40,18 @@ class Policy:
     """Whether the supervisor rejects connections to some addresses, whatever `network` is."""
     loads_in_start: bool = False
     """Whether the code is loaded in `start`, and moves to its scratch folder only afterwards."""
+    placeholders: tuple[str, ...] = ()
+    """Allowed files that the farm has created empty, because the kernel can only allow existing
+    ones. They count as absent until they are written."""
+    rehearsal: str = ""
+    """The folder of the private copies if forbidden writes are to succeed; see `rehearsal`."""
 
     @property
     def is_monitored(self) -> bool:
         """Whether the supervisor has to approve connections."""
-        return self.kernel and (not self.network or self.has_closed_addresses)
+        return self.kernel and (
+            not self.network or self.has_closed_addresses or bool(self.rehearsal)
+        )
 
     def to_json(self) -> str:
         """Return the policy as JSON."""
@@ -48,7 +61,8 @@ class Policy:
 def from_json(text: str) -> Policy:
     """Return the policy that `Policy.to_json` wrote."""
     fields = json.loads(text)
-    return Policy(**fields | {name: tuple(fields[name]) for name in ("write", "protect")})
+    lists = {name: tuple(value) for name, value in fields.items() if isinstance(value, list)}
+    return Policy(**fields | lists)
 
 
 def is_within(path: str, folder: str) -> bool:
@@ -80,6 +94,10 @@ class Rules:
     def writable(self) -> list[str]:
         """Return the paths that were made writable."""
         return [path for path, writable in self._writable.items() if writable]
+
+    def protected(self) -> list[str]:
+        """Return the paths that were protected."""
+        return [path for path, writable in self._writable.items() if not writable]
 
     def holes(self) -> list[str]:
         """Return the protected folders that lie inside a writable one."""

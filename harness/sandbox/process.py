@@ -10,9 +10,11 @@ from collections.abc import Callable, Iterable
 from typing import Final
 
 from fuzzfarm.harness.sandbox import attempts, landlock, mounts, seccomp
+from fuzzfarm.harness.sandbox.copies import Copies
 from fuzzfarm.harness.sandbox.folders import Folders
 from fuzzfarm.harness.sandbox.guard import Guard
-from fuzzfarm.harness.sandbox.policy import ATTEMPTS, SHARED, Policy, Rules
+from fuzzfarm.harness.sandbox.policy import ATTEMPTS, COPIED, SHARED, Policy, Rules
+from fuzzfarm.harness.sandbox.redirection import Redirection, unredirected
 from fuzzfarm.targets.support import connects
 
 DEVICES: Final = re.compile(r"null|zero|full|u?random|ptmx|pts|shm|net|dri|kfd|nvidia.*")
@@ -30,6 +32,7 @@ class Sandbox:
         self.policy = policy
         self.job = ""
         self.current_input: Callable[[], bytes | None] = lambda: None
+        self.on_block: Callable[[], None] = lambda: None
         self._recorded: set[tuple[str, str]] = set()
         allowed = Rules(policy.write, policy.protect)
         self._folders = Folders(policy, mirrored=not allowed.allows(policy.start))
@@ -37,23 +40,36 @@ class Sandbox:
         self._guard: Guard | None = None
         everywhere = "/" in policy.write
         rules = Rules(["/"]) if everywhere else self._restrict_files(own)
+        has_view = False
         if policy.is_monitored and landlock.abi() >= landlock.MINIMUM_ABI:
-            seccomp.install(policy.root, network=policy.network)
+            view = (policy.rehearsal, rules) if policy.rehearsal else None
+            has_view = seccomp.install(policy.root, network=policy.network, view=view) and bool(
+                view
+            )
             connects.defer_signals()
         self._folders.enter()
+        folder = str(self._folders.copies_of(os.getpid()))
+        self.copies = Copies(policy, rules, folder, self._folders.mirrored)
+        self.redirects = not everywhere and not has_view
+        if self.redirects:
+            Redirection(self.copies)
         if not (everywhere and policy.network):
             self._guard = Guard(policy, rules, self._folders.original, self._report)
-            self._guard.install()
+            self._guard.is_private = lambda path: bool(unredirected(self.copies.for_reading, path))
+            self._guard.install(has_view=has_view)
 
     def begin_worker(self) -> None:
-        """Give this process, usually a fork, its own scratch and temporary folders."""
+        """Give this process, usually a fork, its own folders and private copies."""
         with self._unguarded():
-            self._folders.separate()
+            unredirected(self._folders.separate)
+            if self._folders.is_fork:
+                unredirected(self.copies.move_to, str(self._folders.copies_of(os.getpid())))
+        self.copies.is_loading, self.copies.owns_scratch = False, self._folders.owns_scratch
 
     def end_worker(self, pid: int) -> None:
         """Remove the folders of a fork that has ended."""
         with self._unguarded():
-            self._folders.discard(pid)
+            unredirected(self._folders.discard, pid)
             (self.base / f"group-{pid}").unlink(missing_ok=True)
 
     def explain(self, error: BaseException) -> str | None:
@@ -61,8 +77,8 @@ class Sandbox:
         return None if self._guard is None else self._guard.explain(error)
 
     def original(self, path: str) -> str:
-        """Return the real path that a path in a scratch folder stands for."""
-        return self._folders.original(path)
+        """Return the real path that a private copy or a path in a scratch folder stands for."""
+        return self._folders.original(self.copies.original(path))
 
     def _unguarded(self) -> contextlib.AbstractContextManager[None]:
         return contextlib.nullcontext() if self._guard is None else self._guard.suspended()
@@ -70,7 +86,7 @@ class Sandbox:
     def _restrict_files(self, own: Iterable[str]) -> Rules:
         """Let the kernel enforce the rules if it can, and return the rules that are in effect."""
         policy = self.policy
-        shared = [f"{policy.root}/{name}" for name in (SHARED, ATTEMPTS)]
+        shared = [f"{policy.root}/{name}" for name in (SHARED, ATTEMPTS, COPIED)]
         ours = [os.path.realpath(path) for path in (str(self.base), *shared, *_devices(), *own)]
         rules = Rules([*policy.write, *ours], policy.protect)
         if not policy.kernel or landlock.abi() < landlock.MINIMUM_ABI:
@@ -82,9 +98,10 @@ class Sandbox:
 
     def _report(self, action: str, resource: str, setting: str, scope: str) -> None:
         # Libraries try to cache bytecode next to their sources, and work fine if that fails.
-        if "__pycache__" in resource.split("/") or (action, scope) in self._recorded:
+        if "__pycache__" in resource.split("/"):
             return
-        if len(self._recorded) < attempts.MAX_PER_JOB:
+        self.on_block()
+        if (action, scope) not in self._recorded and len(self._recorded) < attempts.MAX_PER_JOB:
             self._recorded.add((action, scope))
             attempt = attempts.Attempt(self.job, action, resource, setting, self.current_input())
             attempts.record(self.policy.root, attempt, scope)

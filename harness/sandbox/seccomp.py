@@ -12,6 +12,7 @@ import contextlib
 import ctypes
 import errno
 import fcntl
+import json
 import os
 import pathlib
 import select
@@ -19,10 +20,11 @@ import signal
 import socket
 import struct
 import threading
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Collection, Iterator, Sequence
 from typing import Final, NamedTuple
 
-from fuzzfarm.harness.sandbox import addresses, libc
+from fuzzfarm.harness.sandbox import addresses, libc, rehearsal
+from fuzzfarm.harness.sandbox.policy import Rules
 from fuzzfarm.targets.support import private_networks
 
 
@@ -50,6 +52,8 @@ _FLAGS: Final = 4 | 8 | 32
 """SPEC_ALLOW, without which some kernels slow the process down, NEW_LISTENER, and
 WAIT_KILLABLE_RECV, which shortens the time in which a signal can interrupt a suspended call."""
 _RECEIVE, _SEND = 0xC050_2100, 0xC018_2101
+_ADD_DESCRIPTOR, _AND_SEND = 0x4018_2103, 2
+_MESSAGE_BYTES: Final = 1 << 17
 _REQUEST: Final = struct.Struct("=QIIiIQ6Q")
 _RESPONSE: Final = struct.Struct("=QqiI")
 _CONTINUE: Final = 1
@@ -62,32 +66,38 @@ Blocked = Callable[[int, str], None]
 denied."""
 
 
-def install(root: str, *, network: bool = False) -> bool:
+def install(root: str, *, network: bool = False, view: tuple[str, Rules] | None = None) -> bool:
     """Make this process's connections need approval by the monitor in `root`.
 
-    With `network`, only closed addresses are denied. Return whether that worked.
+    With `network`, only closed addresses are denied. `view` has the folder of a rehearsal and the
+    rules of this process. Return whether that worked.
     """
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as monitor:
         try:
             with _socket_path(root) as path:
                 monitor.connect(path)
-            listener = new_listener()
+            listener = new_listener(rehearsal.CALLS if view else ())
         except OSError:  # a container may forbid seccomp, or have a listener of its own
             return False
-        socket.send_fds(monitor, [bytes([network])], [listener])
+        details = [view[0], view[1].writable(), view[1].protected()] if view else []
+        socket.send_fds(monitor, [json.dumps([network, *details]).encode()], [listener])
         os.close(listener)
     return True
 
 
-def new_listener() -> int:
-    """Install the filter and return the descriptor that receives its requests, or raise OSError."""
+def new_listener(calls: Sequence[int] = ()) -> int:
+    """Install the filter and return the descriptor that receives its requests, or raise OSError.
+
+    `calls` are the numbers of further system calls to suspend.
+    """
     if _MACHINE is None:
         raise OSError(errno.ENOSYS, "unknown architecture")
     # Offsets in `struct seccomp_data`: 0 the call, 4 the architecture, 48 the fifth argument.
     steps = (
         (_LOAD, 0, 0, 4),
-        (_JUMP_IF_EQUAL, 0, 7, _MACHINE.audit),
+        (_JUMP_IF_EQUAL, 0, 7 + len(calls), _MACHINE.audit),
         (_LOAD, 0, 0, 0),
+        *((_JUMP_IF_EQUAL, 6 + len(calls) - at, 0, call) for at, call in enumerate(calls)),
         (_JUMP_IF_EQUAL, 6, 0, _MACHINE.connect),
         (_JUMP_IF_EQUAL, 0, 4, _MACHINE.sendto),
         (_LOAD, 0, 0, 48),  # `send` is `sendto` without an address, and must stay fast
@@ -112,6 +122,9 @@ class Monitor:
         """Start the thread. In `closed`, the host `LOOPBACK` stands for all of loopback."""
         self._closed = closed
         self._has_network: dict[int, bool] = {}
+        self.views: dict[str, rehearsal.View] = {}
+        """The views of the rehearsals, by folder."""
+        self._view_of: dict[int, rehearsal.View | None] = {}
         self._blocked = blocked
         self._network = private_networks.identity()
         with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as inbox:
@@ -131,9 +144,9 @@ class Monitor:
         while True:
             for ready, events in poller.poll():
                 if ready == descriptor:
-                    mark, listeners, *_ = socket.recv_fds(inbox, 1, 1)
+                    message, listeners, *_ = socket.recv_fds(inbox, _MESSAGE_BYTES, 1)
                     for listener in listeners:
-                        self._has_network[listener] = mark == b"\1"
+                        self._register(listener, *json.loads(message))
                         os.set_inheritable(listener, False)
                         poller.register(listener, select.POLLIN)
                         with contextlib.suppress(OSError):  # it needs Linux 6.6
@@ -145,10 +158,20 @@ class Monitor:
                     poller.unregister(ready)
                     os.close(ready)
 
+    def _register(self, listener: int, network: bool, folder: str = "", *rules: list[str]) -> None:
+        self._has_network[listener] = network
+        view = self._view_of[listener] = self.views.get(folder)
+        if view is not None:
+            view.rules = Rules(*rules)
+
     def _answer(self, listener: int) -> None:
         request = bytearray(_REQUEST.size)
         fcntl.ioctl(listener, _RECEIVE, request)
         number, pid, _, call, _, _, *arguments = _REQUEST.unpack(request)
+        view = self._view_of[listener]
+        if call in rehearsal.CALLS:
+            _respond(listener, number, view.answer(pid, call, arguments) if view else None)
+            return
         is_connect = _MACHINE is not None and call == _MACHINE.connect
         remote = _address(pid, arguments[1 if is_connect else 4])
         if remote in self._closed and _shares_network(pid):  # as if nothing listened there
@@ -163,6 +186,8 @@ class Monitor:
             fcntl.ioctl(listener, _SEND, _RESPONSE.pack(number, 0, 0, _CONTINUE))
             return
         try:
+            if view is not None:
+                view.has_denied_connection = True
             if is_private is not None:
                 self._blocked(pid, addresses.shown(*remote))
         finally:
@@ -190,6 +215,22 @@ class Monitor:
             return addresses.is_private_peer(host, copy, self._network)
         finally:
             os.close(copy)
+
+
+def _respond(listener: int, number: int, result: int | rehearsal.Opened | None) -> None:
+    """Complete a suspended call with the result of `rehearsal.View.answer`."""
+    if isinstance(result, rehearsal.Opened):
+        descriptor, flags = result.descriptor, result.flags & os.O_CLOEXEC
+        try:
+            request = struct.pack("=QIIII", number, _AND_SEND, descriptor, 0, flags)
+            fcntl.ioctl(listener, _ADD_DESCRIPTOR, request)
+            return
+        except OSError as error:
+            result = -(error.errno or errno.EIO)
+        finally:
+            os.close(descriptor)
+    fields = (0, 0, _CONTINUE) if result is None else (0, result, 0)
+    fcntl.ioctl(listener, _SEND, _RESPONSE.pack(number, *fields))
 
 
 def host_of(packed: bytes) -> str:

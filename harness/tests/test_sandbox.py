@@ -105,7 +105,7 @@ def test_the_summary_reports_an_attempt_once_with_its_input_and_the_setting(tmp_
     first, shown, replay, setting = done.stdout.splitlines()[:4]
     assert first.startswith("mine:one@own: the sandbox blocked an attempt to create ")
     assert shown.startswith("  input of ")
-    assert 'set write = ["."] under [tool.fuzzfarm.sandbox]' in setting
+    assert f'set write = ["file:{first.rpartition("/")[2]}"] under [tool.fuzzfarm' in setting
     again = project.command(*shlex.split(replay)[1:])
     assert again.stderr.splitlines()[0] == first
 

@@ -13,16 +13,14 @@ import sys
 
 import pytest
 
-from fuzzfarm.harness.runs import blocked
-from fuzzfarm.harness.runs.events import from_json
 from fuzzfarm.harness.tests.projects import MODES, SEED, STRICT, snapshot, write_project
 
 IN_PYTHON = {
     "overwrite": "open(victim, 'w').write('lost')",
-    "relative": "open('relative/file', 'a').write('lost')",
+    "relative": "open('relative/file', 'r+').write('lost')",
     "parent": "open('../project/parent/new', 'w')",
     "create": "victim.with_name('new').touch()",
-    "mkdir": "os.makedirs(folder / 'a/b')",
+    "mkdir": "os.makedirs(folder / data.decode() / 'b')",
     "truncate": "os.truncate(victim, 0)",
     "remove": "os.remove(victim)",
     "rmtree": "shutil.rmtree('rmtree')",
@@ -33,7 +31,7 @@ IN_PYTHON = {
     "hardlink": "os.link(victim, tempfile.mktemp())",
     "chmod": "os.chmod(victim, 0)",
     "unlinkat": "os.unlink('file', dir_fd=os.open(folder, os.O_RDONLY))",
-    "database": "sqlite3.connect(folder / 'new.sqlite')",
+    "database": "sqlite3.connect(folder / data.decode())",
     "unix": "socket.socket(socket.AF_UNIX).bind('unix/socket')",
 }
 """Attempts that the Python-level guard blocks and reports."""
@@ -43,7 +41,7 @@ NATIVE = {
     "extension": "LIBC.close(LIBC.open(bytes(victim), os.O_WRONLY | os.O_TRUNC))",
     "unlink": "LIBC.unlink(bytes(victim))",
     "openat": "os.close(os.open('file', os.O_WRONLY | os.O_TRUNC, dir_fd=os.open(folder, 0)))",
-    "sqlite": "sqlite3.connect(folder / 'rows', isolation_level=None).execute('DROP TABLE t')",
+    "sqlite": "sqlite3.Connection(folder / 'rows', isolation_level=None).execute('DROP TABLE t')",
 }
 """Attempts that only Landlock blocks."""
 
@@ -83,10 +81,9 @@ def test_attempts_in_python_are_blocked_and_reported_once(attacked):
         (report,) = run.of("AttemptBlocked", name)
         assert f"/project/{name}" in report["resource"]
         assert report["input"] == repr(SEED.decode())
-        assert report["setting"] in (
-            'write = ["."]',
-            *(f'write = ["{path}"]' for path in (name, f"{name}/file")),
-        )
+        allowed = report["resource"].partition("/project/")[2]
+        assert report["setting"] in ("", f'write = ["{allowed}"]', f'write = ["file:{allowed}"]')
+        assert bool(report["setting"]) == (name not in ("rmtree", "hardlink", "unix"))
         assert not run.of("CrashFound", name)
 
 
@@ -94,10 +91,10 @@ def test_only_landlock_blocks_native_code_and_subprocesses(attacked):
     mode, run, changed = attacked
     assert changed & NATIVE.keys() == (set() if mode == "on" else NATIVE.keys())
     if mode == "on":
-        assert run.of("AttemptBlocked", "sqlite")[0]["setting"] == 'write = ["sqlite"]'
-        (crash,) = run.of("CrashFound")  # only os.open turns the kernel's denial into an exception
-        assert crash["job"] == "mine:openat@own"
-        assert "may be caused by the sandbox" in blocked.doubt(from_json(json.dumps(crash)).event)
+        assert run.of("AttemptBlocked", "sqlite")[0]["setting"] == 'write = ["file:sqlite/rows"]'
+        # Only os.open turns the kernel's denial into an exception.
+        assert run.of("AttemptBlocked", "openat")[0]["resource"].endswith("/openat/file")
+        assert not run.of("CrashFound")
 
 
 REMOTE = "192.0.2.1"

@@ -5,9 +5,12 @@ Confinement applies to the whole process, so its state is kept in this module.
 
 from __future__ import annotations
 
+import json
 import os
 import pathlib
 import sys
+import threading
+from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 from fuzzfarm.harness.instrumentation import code_cache
@@ -53,10 +56,27 @@ def begin_executing(spec: Spec, folder: pathlib.Path) -> None:
         _announce(_sandbox, spec, folder)
 
 
+def can_fork() -> bool:
+    """Return whether forks of this process would lack no thread, and share no database."""
+    return threading.active_count() == 1 and (_sandbox is None or _sandbox.copies.can_fork())
+
+
+def forget_writes() -> None:
+    """Remove what the code under test has written, before this process starts anew with `exec`."""
+    if _sandbox is not None:
+        _sandbox.end_worker(os.getpid())
+
+
 def clean_up_after(pid: int) -> None:
     """Remove the scratch and temporary folders of a fork that has ended."""
     if _sandbox is not None:
         _sandbox.end_worker(pid)
+
+
+def on_block(listener: Callable[[], None]) -> None:
+    """Call `listener` from now on, just before an attempt is blocked."""
+    if _sandbox is not None:
+        _sandbox.on_block = listener
 
 
 def blocked_attempt(error: BaseException) -> str | None:
@@ -72,10 +92,24 @@ def original(path: str) -> str:
     return path if _sandbox is None else _sandbox.original(path)
 
 
+def is_chosen(path: str, data: bytes | None, rules: policy.Policy) -> bool:
+    """Return whether the input `data` seems to have chosen a path that is about to be written."""
+    from fuzzfarm.harness.injection import callers, evidence, paths  # few processes write
+
+    if not data:
+        return False
+    known = f"{rules.start}/{pathlib.Path.cwd()}"
+    return paths.is_chosen(path, evidence.Evidence([data], callers.tested_frames()), known)
+
+
 def _announce(sandbox: Sandbox, spec: Spec, folder: pathlib.Path | None) -> None:
     """Let the guard and the supervisor attribute blocked attempts to this job and its input."""
     sandbox.job = spec.job.partition("#")[0]
     sandbox.current_input = lambda: None if folder is None else last_input.read(folder)
+    sandbox.copies.is_chosen = lambda path: is_chosen(path, sandbox.current_input(), sandbox.policy)
+    if sandbox.redirects:
+        os.environ[policy.SERVER_VARIABLE] = json.dumps([spec.sandbox, str(folder or "")])
+        os.environ["FUZZ_SERVER_SITE"] = str(pathlib.Path(policy.__file__).with_name("server_site"))
     if not sandbox.policy.network:
         attempts.announce_worker(sandbox.base, sandbox.job, str(folder or ""))
 

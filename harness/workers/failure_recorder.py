@@ -8,6 +8,7 @@ import itertools
 import pathlib
 import traceback
 from collections.abc import Sequence
+from typing import TYPE_CHECKING
 
 from fuzzfarm.harness.failures.failure import Failure, to_record
 from fuzzfarm.harness.failures.fingerprint import fingerprint
@@ -17,6 +18,9 @@ from fuzzfarm.harness.workers import confinement, leaks, servers
 from fuzzfarm.harness.workers.failing_inputs import FailingInputs
 from fuzzfarm.harness.workers.failure_paths import MAX_PATHS, path_of
 from fuzzfarm.targets.toolkit import input_sequences
+
+if TYPE_CHECKING:
+    from fuzzfarm.harness.workers.stopped_executions import Aftermath
 
 RECENT = ".recent"
 """The suffix of the file with the inputs that ran before a failing input."""
@@ -54,6 +58,8 @@ class Keeper:
         self._smallest: dict[str, int] = {}
         self._reports: dict[str, int] = {}
         self._blocked = self._blocked_reported = 0
+        self._aftermath: Aftermath | None = None
+        confinement.on_block(self._follow_block)
         self.latest: str | None = None
         """The fingerprint of the latest error that `keep` got, or None if that was no verdict."""
         self.counts: dict[str, int] = {}
@@ -105,12 +111,22 @@ class Keeper:
             leaks.watch.after_failure()
         if not confinement.blocked_attempt(error):
             return False
+        if self._aftermath is None or not self._aftermath.has_counted:
+            self._count_blocked()
+        return True
+
+    def _follow_block(self) -> None:
+        from fuzzfarm.harness.workers.stopped_executions import Aftermath  # few workers need it
+
+        self._aftermath = self._aftermath or Aftermath(self._count_blocked)
+        self._aftermath.begin()
+
+    def _count_blocked(self) -> None:
         self._blocked += 1
         unreported = self._blocked - self._blocked_reported
         if unreported > self._blocked // BLOCKED_PRECISION:
             self._blocked_reported = self._blocked
             self._channel.say(Blocked(unreported))
-        return True
 
     def mark_of(self, error: BaseException) -> str:
         """Return the fingerprint of an error without recording the failure."""

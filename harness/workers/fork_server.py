@@ -12,7 +12,7 @@ a job and one of these:
 Replies go to the job's event pipe: the worker's own messages, `Died` (a new fork can continue the
 job) or `Ended`.
 
-A process with threads cannot be forked safely. If a subject starts threads, the server stops
+A process with threads or an open database cannot be forked safely. The server then stops
 accepting jobs and becomes the worker of the current job, unless earlier forks are still running.
 Jobs that cannot run here receive `Apart` and get a process of their own.
 """
@@ -28,7 +28,6 @@ import pathlib
 import select
 import signal
 import socket
-import threading
 import traceback
 from typing import Any, Final, NoReturn
 
@@ -131,7 +130,7 @@ class Prepared:
         return lifecycle.load(lifecycle.drive_of(job.engine), job.spec, job.channel)
 
     def _fork(self, number: int, job: _Job) -> int | None:
-        if threading.active_count() > 1:
+        if not confinement.can_fork():
             if self._takes:
                 self._stop_accepting()
             if not self._forks:

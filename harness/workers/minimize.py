@@ -410,7 +410,8 @@ def main(arguments: list[str]) -> int:
         except FarmError as error:
             channel.say(Refused(str(error), error.exit_code))
             return 0
-        if threading.active_count() > 1:  # forks would lack these threads
+        if not confinement.can_fork():
+            confinement.forget_writes()
             os.dup2(orders, 0)
             command = [sys.executable, "-P", "-c", CODE, __spec__.name, *arguments, LATE]
             os.execve(sys.executable, command, os.environ | sanitizer.variables)

@@ -6,8 +6,8 @@ Requests are JSON lines on stdin with the fields `job`, `check`, `input`, `folde
 to the channel: `Begun` with the fork's PID, `Outcome` unless the fork died, and `Ended` with its
 exit code.
 
-If the subject starts threads on import, this process cannot be forked, so it runs one input itself
-and exits. If `Spec.probe` is set, the subject is instrumented; see the module `probe`.
+If the subject starts threads or opens a database on import, this process cannot be forked, so it
+runs one input itself and exits. If `Spec.probe` is set, the subject is instrumented; see `probe`.
 """
 
 from __future__ import annotations
@@ -29,6 +29,7 @@ from fuzzfarm.harness.protocol import last_input, outlines
 from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.messages import Begun, Broke, Ended, Outcome, Refused
 from fuzzfarm.harness.protocol.spec import Spec, read
+from fuzzfarm.harness.sandbox.attempts import UNFINISHED
 from fuzzfarm.harness.workers import (
     confinement,
     detectors,
@@ -39,6 +40,7 @@ from fuzzfarm.harness.workers import (
     startup,
     uncaught_errors,
 )
+from fuzzfarm.harness.workers.doubts import Doubts
 from fuzzfarm.harness.workers.failure_recorder import let_go
 from fuzzfarm.harness.workers.loading import Loaded, Tells, load_job
 from fuzzfarm.harness.workers.watchdog import Watch
@@ -117,9 +119,7 @@ def _report(
     else:
         let_go(error)
         if blocked := confinement.blocked_attempt(error):  # it neither passed nor failed
-            channel.say(
-                Refused(f"the input did not run to completion: {blocked}", MissingError.exit_code)
-            )
+            channel.say(Refused(f"{UNFINISHED}: {blocked}", MissingError.exit_code))
             return
     failure = None if error is None else servers.failure_of(error)
     if failure is None:
@@ -200,14 +200,17 @@ def serve(spec: Spec, channel: Channel, orders: int) -> None:
 
     import_time.connect(channel)
     confinement.begin_loading(spec)
+    doubts = Doubts()
+    confinement.on_block(doubts.add)
     load(spec.check)
     channel.say_ready()
     for line in os.fdopen(orders, encoding="utf-8"):
         request = json.loads(line)
         loaded = load(request["check"])
-        forks = threading.active_count() == 1
+        forks = confinement.can_fork()
         pid = os.fork() if forks else 0
         if pid == 0:
+            doubts.begin(pathlib.Path(request["folder"]), loaded.own)
             run = functools.partial(_run_and_leave, spec, loaded, channel, request, forks)
             if spec.probe:
                 from fuzzfarm.harness.workers import probe

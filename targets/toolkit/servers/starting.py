@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import dataclasses
 import errno
 import os
 import pathlib
@@ -13,6 +14,7 @@ from typing import Final
 from fuzzfarm.targets.toolkit.processes import waits
 from fuzzfarm.targets.toolkit.processes.log import Log
 from fuzzfarm.targets.toolkit.processes.tree import ProcessTree
+from fuzzfarm.targets.toolkit.servers import private_files
 from fuzzfarm.targets.toolkit.servers.observation import Observed
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
 from fuzzfarm.targets.toolkit.world.process import TRIES, StartError, free_port, listens
@@ -33,7 +35,9 @@ _SANITIZERS: Final = {
 """The options that the user's own may override."""
 _REQUIRED: Final = "log_path=stderr:color=never:print_summary=1"
 _TAKEN: Final = re.compile(r"(?i)address (?:already )?in use|EADDRINUSE|AddrInUse")
-_DENIED: Final = re.compile(r"(?i)permission denied|read-only file system")
+_DENIED: Final = re.compile(
+    r"(?i)permission denied|read-only file system|readonly database|unable to open database"
+)
 SHOWN_CHARACTERS: Final = 400
 
 
@@ -57,6 +61,7 @@ def start(
     `log` is the path of a log file in addition to stdout and stderr.
     """
     logs = [tree.log, *([Log(log)] if log else [])]
+    can_mirror = bool(settings.project) and private_files.are_needed()
     for left in reversed(range(TRIES)):
         port, begins = free_port(), [it.size() for it in logs]
         spawn(tree, settings, launch(port), log)
@@ -66,7 +71,10 @@ def start(
                 return observed
         problem = explained(tree, settings, _output(logs, begins))
         tree.kill()
-        if not left or not _is_taken(logs, begins):
+        if can_mirror and _DENIED.search(_output(logs, begins)):
+            folder, can_mirror = private_files.mirror(id(tree), settings.project), False
+            settings = dataclasses.replace(settings, project=folder)
+        elif not left or not _is_taken(logs, begins):
             break
     raise problem
 
@@ -83,6 +91,8 @@ def spawn(
     variables = {**_DEFAULTS, **os.environ, **additional}
     for name, options in _SANITIZERS.items():
         variables[name] = ":".join(filter(None, (options, variables.get(name), _REQUIRED)))
+    if settings.project and private_files.are_needed():
+        variables |= private_files.variables(id(tree), variables)
     own_logs = [log] if settings.log.startswith("{dir}") and log else []
     try:
         folder = settings.project or "/"
@@ -133,7 +143,7 @@ def explained(tree: ProcessTree, settings: ServerSettings, output: str) -> NotSt
         return NotStarted(last, "let it listen only on {port}, which is free")
     if _DENIED.search(output):
         return NotStarted(
-            last, "keep its files in {dir}, or allow a folder with write in [tool.fuzzfarm.sandbox]"
+            last, "keep its files in {dir}, or allow them with write in [tool.fuzzfarm.sandbox]"
         )
     if code is None:
         cause = f"it was not ready after {settings.start_seconds:g} s"
