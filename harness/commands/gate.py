@@ -148,7 +148,7 @@ def _strict(plan: Plan, dropped: Sequence[str]) -> Plan:
     from fuzzfarm.harness.runs.events import LeftOut
     from fuzzfarm.harness.runs.unused_parts import REGRESSIONS
 
-    reason = f"they ran on the base; restore them, or add them to {ignored.SETTING}"
+    reason = f"this ran on the base; if it is meant to stop, add the name to {ignored.SETTING}"
     notes = (*plan.notes, *[LeftOut("target", tuple(dropped), reason)] * bool(dropped))
     has_lost = any(isinstance(it, LeftOut) and it.kind == REGRESSIONS for it in notes)
     options = dataclasses.replace(plan.options, is_incomplete=bool(dropped) or has_lost)

@@ -331,9 +331,7 @@ class Findings:
             tries=verdict.tries,
         )
         decided = self._decided(job)
-        if any(
-            _is_moved(it, sighting) for it in decided.accepted if it.crash == suspect.regression
-        ):
+        if _is_accepted_elsewhere(suspect, sighting, decided):
             sighting = dataclasses.replace(sighting, former_ids=(suspect.regression,))
         crash, new = self._record(sighting, decided)
         new = new and not withheld.has(self._home, crash)
@@ -386,12 +384,19 @@ class Findings:
         return next((item for item in mine if item.package == suspect.job.package), None)
 
 
-def _is_moved(accepted: Accepted, sighting: Sighting) -> bool:
-    """Return whether the input of an accepted crash fails with the same error in renamed code."""
-    if accepted.crash == sighting.crash or sighting.subject_version is not None:
-        return False  # the same error in another released package is another bug
-    titles = (accepted.title, title(sighting.failure, sighting.own))
-    return len({_LOCATION.sub("", text, 1) for text in titles}) == 1
+def _is_accepted_elsewhere(suspect: Suspect, sighting: Sighting, decided: Rulings) -> bool:
+    """Return whether the input of an accepted crash gives the same error in renamed code."""
+    job = suspect.job
+    is_own = job.selected.is_users or job.engine.capabilities.tests_project
+    if not is_own or not suspect.regression or suspect.regression == sighting.crash:
+        return False
+    error = _LOCATION.sub("", title(sighting.failure, sighting.own), 1)
+    return any(
+        it.crash == suspect.regression and _LOCATION.sub("", it.title, 1) == error
+        # A function's package is its module. A target's other subjects have their own bugs.
+        for it in decided.accepted
+        if it.package == job.package or job.selected.found.runs_named_code
+    )
 
 
 def _no_more(job: Job, accepted: Accepted) -> str:

@@ -36,7 +36,7 @@ def of_selection(selected: Sequence[Selected], taken: Collection[pathlib.Path]) 
     """Return the unused files near the selected code. `taken` are the inherited inputs."""
     suites = [it for it in selected if engine_of(it.check).capabilities.tests_project]
     lost = [path for it in suites[:1] for path in regressions.without_test(it) if path not in taken]
-    reason = "their test no longer exists; restore it, or delete them"
+    reason = "the test no longer exists; restore it, or delete the input"
     return [*_event(REGRESSIONS, lost, reason), *_companions(selected)]
 
 
@@ -80,7 +80,7 @@ def _unlisted_harnesses(selected: Sequence[Selected]) -> Iterator[LeftOut]:
     sources = (it.subject.described.source for it in selected if it.subject.described)
     used = {pathlib.Path(source).resolve() for source in sources if source}
     others = (it for it in project_code.harnesses_below(file.parent) if it.resolve() not in used)
-    yield from _event("target", others, f"add them to the setting `harnesses`, or to {SETTING}")
+    yield from _event("target", others, f"add the path to `harnesses`, or to {SETTING}")
 
 
 def _unbuilt_sources(selected: Sequence[Selected]) -> Iterator[LeftOut]:
@@ -96,11 +96,11 @@ def _unbuilt_sources(selected: Sequence[Selected]) -> Iterator[LeftOut]:
     binaries = [pathlib.Path(it["binary"]) for it in map(_settings, selected) if "binary" in it]
     stems = {binary.name for binary in binaries}
     if len(sources) > len(binaries):
-        reason = f"no binary is built from them; use [[tool.fuzzfarm.builds]], or {SETTING}"
+        reason = f"no binary was found; build one in [[tool.fuzzfarm.builds]], or use {SETTING}"
         yield from _event("target", (it for it in sources if it.stem not in stems), reason)
     used = _used_files(selected)
     beside = (path for it in sources if it.stem in stems for path in _named_after(it))
-    reason = "only files next to the binary are used; let the build copy them there"
+    reason = "only files next to the binary are used; let the build make a copy there"
     copied = {path.name for path in used} | {f"{stem}.options" for stem in stems}
     yield from _event("seed file", (it for it in beside if it.name not in copied), reason)
 
@@ -168,11 +168,11 @@ def _regressions(
         is_optional = check is not None and not is_suite
         (others if is_optional else lost).extend(regressions.files_in(folder))
     reason = (
-        "nothing in the project runs their harness, function or check; restore it, add it to the "
-        "settings, or delete them"
+        "the harness, function or check is not part of the project; restore it, add it to the "
+        "settings, or delete the input"
     )
     yield from _event(REGRESSIONS, lost, reason)
-    yield from _event(OTHER_INPUTS, others, "their check runs only if you select it by name")
+    yield from _event(OTHER_INPUTS, others, "the check runs only if you select it by name")
 
 
 def _regression_folders(

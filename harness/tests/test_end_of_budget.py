@@ -15,14 +15,15 @@ from fuzzfarm.harness.runs.options import Options
 from fuzzfarm.harness.runs.run_status import sorted_crashes
 from fuzzfarm.harness.tests import farm as farms
 from fuzzfarm.harness.tests.farm import Farm
+from fuzzfarm.targets.cluster.tests import test_search
 from fuzzfarm.targets.libfuzzer.tests.rust_server import require
 
 ENDING = """
-import os, sys
+import glob, sys
 from fuzzfarm.harness.runs import overtime, slots
 
 def left_s(self, reserve_s=0.0):
-    if os.path.exists({mark!r}):
+    if glob.glob({mark!r}):
         self.budget_s = min(self.budget_s, self.passed_s())
     return usual(self, reserve_s)
 
@@ -175,3 +176,15 @@ def test_a_regression_input_that_was_not_replayed_gives_no_verdict(farm):
     done = run_until_marked(farm, selection, overtime_s=0)
     assert done.code == 3, done.stdout + done.stderr
     assert f"1 regression input could not be replayed, such as {crash}" in done.stderr
+
+
+@pytest.mark.nightly
+def test_a_cluster_repeats_its_first_failing_trial_after_the_budget(farm):
+    require("redis-server")
+    (farm.project / "pyproject.toml").write_text(test_search.TABLE % test_search.FORGETS)
+    code = ENDING.format(mark=f"{farm.home}/crashes/crash-*", overtime_s=120)
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(farms, "COMMAND", code.replace("{", "{{").replace("}", "}}"))
+        done = farm.fuzz("run", "cluster@mine", "--minutes", "4")
+    assert (done.code, farm.said("RunFinished")[0]["reason"]) == (1, "budget")
+    assert [it["state"] for it in farm.crashes.values()] == ["confirmed"]

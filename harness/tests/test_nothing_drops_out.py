@@ -126,7 +126,7 @@ def test_a_harness_of_the_base_that_is_gone_gives_no_verdict_unless_it_is_ignore
     REMOVALS[how](farm.project)
     done = gate(farm)
     assert done.code == 3
-    assert "(fuzz/fuzz_pairs.py): they ran on the base" in done.stdout
+    assert "(fuzz/fuzz_pairs.py): this ran on the base" in done.stdout
     add_settings(farm, 'ignore = ["fuzz/fuzz_pairs.py"]\n')
     done = gate(farm)
     assert (done.code, "left out" in done.stdout) == (0, False)
@@ -198,7 +198,7 @@ def test_the_regression_input_of_a_test_follows_it_or_is_missed(farm):
     write(farm, "test_sizes.py", TEST.partition("def ")[0] + "def test_other(n):\n    pass\n")
     commit(farm.project, "Remove the test")
     done = gate(farm)
-    assert (done.code, f"{crash}): their test no longer exists" in done.stdout) == (3, True)
+    assert (done.code, f"{crash}): the test no longer exists" in done.stdout) == (3, True)
 
 
 @pytest.mark.nightly
@@ -305,8 +305,9 @@ REST = "; pairs.parse(fdp.ConsumeUnicodeNoSurrogates(9))"
         ),
         (f"{PROVIDER}fdp.ConsumeBytes(500){REST}", 0, ""),
         (f"{PROVIDER}fdp.ConsumeBytes(fdp.ConsumeIntInRange(0, len(data))){REST}", 0, ""),
+        (f"{PROVIDER}fdp.ConsumeBytes(500); fdp.ConsumeBytes(fdp.ConsumeUInt(1)){REST}", 0, ""),
     ],
-    ids=["never called", "drained", "short inputs", "some bytes left"],
+    ids=["never called", "drained", "short inputs", "some bytes left", "a size of zero"],
 )
 def test_a_harness_that_does_not_feed_its_package_is_named(farm, body, code, text):
     write(farm, "fuzz/fuzz_pairs.py", harness(body=body))

@@ -65,7 +65,7 @@ class Watcher:
                 self._empty[call] += 1
                 if self._empty[call] == ENOUGH and call not in self._served:
                     self._report(call, self._greedy[id(provider)][1])
-            if type(size) is int and (size >= USUAL_BYTES or size in (left, self._size)):
+            if left and type(size) is int and (size >= USUAL_BYTES or size in (left, self._size)):
                 self._greedy.setdefault(id(provider), (provider, call))
             return method(provider, *arguments, **keywords)
 
