@@ -128,7 +128,10 @@ class Rehearsal:
         """Record the first attempt that the usual sandbox blocks, and return a line about it."""
         for action, path, is_folder in self._blocked_writes() or self.view.writes:
             setting = ""
-            if action in ("create", "write to"):  # the others need the whole folder
+            # Outside of Python, journals, deletions and renames would need the whole folder.
+            names = {write.path for write in self.view.writes}
+            has_journal = not names.isdisjoint((f"{path}-journal", f"{path}-wal"))
+            if action in ("create", "write to") and not has_journal:
                 setting = advice.setting_for(path, self._policy.project, is_folder=is_folder)
             attempt = Attempt(job, action, path, setting, data)
             attempts.record(self._policy.root, attempt, str(pathlib.Path(path).parent))

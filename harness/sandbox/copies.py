@@ -216,7 +216,7 @@ class Copies:
             return False
         is_known = is_private or is_usual or self._find(folder) is not None or self._is_log(real)
         is_deletion = changes_folder and os.path.lexists(real)
-        is_known = is_known or (not is_deletion and (self.is_loading or _is_inside(_IMPORTERS)))
+        is_known = is_known or (not is_deletion and self._is_importing())
         # A path that the code has used without the input may turn up in a later input by chance.
         if is_known and (place.given in self._own or not self.is_chosen(place.given)):
             if len(self._own) < MAX_FILES:
@@ -239,6 +239,13 @@ class Copies:
             return False
         path = real if os.path.lexists(real) else self._find(folder) or folder
         return os.access(path, os.W_OK) or mounts.is_read_only(path)
+
+    def _is_importing(self) -> bool:
+        """Return whether a module is being imported, or a harness is being run as a script."""
+        codes = (frame.f_code for frame in _frames())
+        scripts = (code.co_filename for code in codes if code.co_name == "<module>")
+        is_script = self.is_loading and any(is_within(it, self._policy.project) for it in scripts)
+        return is_script or _is_inside(_IMPORTERS)
 
     def _forget_deleted(self) -> None:
         """Drop the temporary files that are gone, so that they neither count nor use memory."""

@@ -204,3 +204,20 @@ def test_a_server_may_keep_its_log_and_database_in_the_project(tmp_path, script)
     assert run.code == 0, run.events
     assert snapshot(project.folder) == before
     assert len(notices(run)) == (0 if script else 1)
+
+
+@pytest.mark.nightly
+def test_only_an_import_may_write_any_file(tmp_path):
+    project = write_project(tmp_path, {})
+    (project.folder / "app.py").write_text(
+        "import pathlib\n"
+        "HERE = pathlib.Path(__file__).parent\n"
+        "(HERE / 'table.py').write_text('built')\n"
+        "def save(text: str):\n"
+        "    assert (HERE / 'table.py').read_text() == 'built'\n"
+        "    (HERE / 'saved.txt').write_text('saved')\n"
+    )
+    run = project.run("app:save")
+    assert [it["setting"] for it in run.of("AttemptBlocked")] == ['write = ["saved.txt"]']
+    assert (run.code, run.of("CrashFound")) == (3, [])
+    assert "copies of table.py;" in notices(run)[0]

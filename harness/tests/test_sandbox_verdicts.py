@@ -60,7 +60,7 @@ def test_a_failure_is_a_crash_only_if_it_stays_without_the_block(tmp_path):
     assert settings == {
         "replaced": 'write = ["file:data/file"]',
         "shell": 'write = ["data/a"]',
-        "python": 'write = ["data/new.db"]',
+        "python": "",
         "native": 'write = ["file:data/file"]',
     }
     assert snapshot(project.folder) == before

@@ -145,7 +145,8 @@ def test_the_revisions_that_are_tried_are_confined(
     home: Home, project: pathlib.Path, tmp_path: pathlib.Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     notes = project / "notes"
-    harmful = f"import contextlib\nwith contextlib.suppress(OSError): open({str(notes)!r}, 'w')\n"
+    link = f"os.symlink('/', {str(notes)!r})"
+    harmful = f"import contextlib, os\nwith contextlib.suppress(OSError): {link}\n"
     checkout = tmp_path / "harmful"
     commits = fizz.write_history(checkout, [harmful + fizz.GOOD, fizz.BAD], built=False)
     crash = own(home, project, checkout)
