@@ -206,6 +206,11 @@ class Redirection:
             _Function(os, name, paths)
         _Function(os, "listdir", paths).after = self._list
         _Function(os, "scandir", paths).after = self._scan
+        # Since Python 3.13, the class behind `Path.glob` has its own references to them.
+        globber = getattr(sys.modules.get("glob"), "_StringGlobber", None)
+        for name in ("lstat", "scandir"):
+            if getattr(globber, name, None) is getattr(os, name).__wrapped__:
+                setattr(globber, name, getattr(os, name))
 
     def _list(self, names: list[Any], path: Any = None) -> list[Any]:
         if isinstance(path, int | bytes):

@@ -108,9 +108,9 @@ def test_a_run_of_a_server_warns_once_without_landlock(tmp_path):
     project = write_project(tmp_path, {"one": "pass"})
     words = "-m http.server -b 127.0.0.1 -d mine {port}"
     with (project.folder / "pyproject.toml").open("a") as file:
-        file.write("[tool.fuzzfarm.servers.own]\ntarget = 'path'\nroot = 'mine'\n")
+        file.write("[tool.fuzzfarm.servers.own]\ntarget = 'wire'\nseeds = 'mine/corpus/seeds'\n")
         file.write(f"command = {[sys.executable, *words.split()]}\n")
-    for selection, count in (("path@own", 1), ("mine", 0)):
+    for selection, count in (("wire@own", 1), ("mine", 0)):
         run = project.run(selection, FUZZ_SANDBOX="python")
         assert sum("without Landlock" in it["message"] for it in run.of("Noticed")) == count
 
