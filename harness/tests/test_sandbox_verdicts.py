@@ -139,3 +139,17 @@ def test_a_daemon_does_not_outlive_the_run(tmp_path, ending):
     has_ended = select.select([daemon], [], [], 0 if ending == signal.SIGINT else LIMIT_S)[0]
     os.close(daemon)
     assert has_ended
+
+
+@needs_landlock
+@pytest.mark.nightly
+def test_an_import_whose_child_is_blocked_names_the_sandbox(tmp_path):
+    project = with_file(write_project(tmp_path, {}))
+    (project.folder / "app.py").write_text(
+        "import subprocess\n"
+        "subprocess.run(['touch', 'data/new'], check=True)\n"
+        "def parse(text: str): pass\n"
+    )
+    done = project.command("run", "app:parse", "--executions", "2")
+    assert done.returncode in (2, 3)
+    assert "if the sandbox blocked a write" in done.stdout + done.stderr

@@ -8,6 +8,7 @@ from __future__ import annotations
 import json
 import os
 import pathlib
+import re
 import sys
 import threading
 from collections.abc import Callable
@@ -21,6 +22,7 @@ from fuzzfarm.harness.sandbox import attempts, policy
 if TYPE_CHECKING:
     from fuzzfarm.harness.sandbox.process import Sandbox
 
+_DENIED = re.compile(r"(?i)CalledProcessError|permission denied|read-?only (file|database)")
 _sandbox: Sandbox | None = None
 
 
@@ -85,6 +87,17 @@ def blocked_attempt(error: BaseException) -> str | None:
     Such an error is not a bug of the subject, and must not be reported as a crash.
     """
     return None if _sandbox is None else _sandbox.explain(error)
+
+
+def explained(error: Exception) -> str:
+    """Return the message of a failed import, and name the sandbox if that may be the cause."""
+    text = str(error)
+    if _sandbox is None or not _sandbox.redirects or attempts.BLOCKED in text:
+        return text
+    if blocked := _sandbox.explain(error):
+        return f"{text}; {blocked}"
+    advice = f"if the sandbox blocked a write, allow the file under [{attempts.TABLE}]"
+    return f"{text}; {advice}" if _DENIED.search(text) else text
 
 
 def original(path: str) -> str:

@@ -122,7 +122,7 @@ def load(drive: Drive, spec: Spec, channel: Channel) -> Loaded | None:
     except FarmError as error:
         if sources and not isinstance(error, MissingError):
             channel.say(Suspicious())
-        channel.say(Refused(str(error), error.exit_code))
+        channel.say(Refused(confinement.explained(error), error.exit_code))
         return None
     preloaded.instrument_all()
     if loaded.subject.described is None:  # otherwise the user has not written these names
