@@ -15,6 +15,8 @@ from fuzzfarm.harness.failures.fingerprint import crash_id
 from fuzzfarm.harness.runs.events import CrashFound, RunFinished
 from fuzzfarm.reports.fold import Job, Run
 
+_ByTitle = dict[str, list[Crash]]
+
 
 class Aliases:
     """An index of stored crashes by every ID that they have had."""
@@ -39,7 +41,8 @@ class Aliases:
         """Return a copy of a run that has the current IDs, and counts merged crashes once."""
         ended = run.finished
         names = {*run.crashes, *(ended.fixed_crashes if ended else ())}
-        now = {name: self._current(name, run) for name in sorted(names)}
+        unnamed = self._unnamed(run)
+        now = {name: self._current(name, run, unnamed) for name in sorted(names)}
         renamed = {name: crash.id for name, crash in now.items() if crash and crash.id != name}
         crashes: dict[str, CrashFound] = {}
         jobs: dict[str, list[str]] = {}
@@ -48,17 +51,29 @@ class Aliases:
             rivals = (crashes.get(current, found), found)
             crashes[current] = max(rivals, key=lambda one: _rank(one, current))
             jobs[current] = [*dict.fromkeys(jobs.get(current, []) + run.crash_jobs.get(name, []))]
+        of_job = collections.defaultdict[str, list[str]](list)
+        for name, finders in run.crash_jobs.items():
+            for job in finders:
+                of_job[job].append(renamed.get(name, name))
         return dataclasses.replace(
             run,
             finished=ended and _finished(ended, renamed),
-            jobs={name: self._job(job, run, renamed) for name, job in run.jobs.items()},
+            jobs={name: self._job(it, run, of_job[name], unnamed) for name, it in run.jobs.items()},
             crashes={name: found._replace(crash=name) for name, found in crashes.items()},
             crash_jobs=jobs,
             problems=run.problems.copy(),
             renamed=renamed,
         )
 
-    def _current(self, name: str, run: Run) -> Crash | None:
+    def _unnamed(self, run: Run) -> _ByTitle:
+        """Return the crashes that occurred in a run, but have none of the IDs in its event log."""
+        found: _ByTitle = {}
+        for crash in self._seen_in.get(run.name, {}).values():
+            if run.crashes.keys().isdisjoint((crash.id, *crash.aliases)):
+                found.setdefault(crash.title, []).append(crash)
+        return found
+
+    def _current(self, name: str, run: Run, unnamed: _ByTitle) -> Crash | None:
         """Return the crash that an ID referred to in a run, or None if that crash is not stored."""
         seen = self._seen_in.get(run.name, {})
         if named := self._named.get(name):
@@ -66,22 +81,19 @@ class Aliases:
             # run.
             return min(named, key=lambda crash: (crash.id not in seen, crash.id != name, crash.id))
         # Undoing a split leaves no alias, but the crash keeps its occurrences and its title.
-        title = run.crashes[name].title if name in run.crashes else None
-        alike = [
-            crash
-            for crash in seen.values()
-            if crash.title == title and run.crashes.keys().isdisjoint((crash.id, *crash.aliases))
-        ]
+        alike = unnamed.get(run.crashes[name].title, []) if name in run.crashes else []
         return alike[0] if len(alike) == 1 else None
 
-    def _job(self, job: Job, run: Run, renamed: dict[str, str]) -> Job:
-        """Return a copy of a job that counts merged crashes once and has current fingerprints."""
-        own = [name for name, jobs in run.crash_jobs.items() if job.name in jobs] if renamed else []
-        twice = len(own) - len({renamed.get(name, name) for name in own})
+    def _job(self, job: Job, run: Run, own: list[str], unnamed: _ByTitle) -> Job:
+        """Return a copy of a job that counts merged crashes once and has current fingerprints.
+
+        `own` has the current ID of each crash that the job reported.
+        """
+        twice = len(own) - len(set(own))
         finished, progress = job.finished, job.progress
         tests = {}
         for name, test in job.tests.items():
-            marks = (self._fingerprint(mark, job, run) for mark in test.failures)
+            marks = (self._fingerprint(mark, job, run, unnamed) for mark in test.failures)
             tests[name] = test._replace(failures=tuple(dict.fromkeys(marks)))
         return dataclasses.replace(
             job,
@@ -90,11 +102,11 @@ class Aliases:
             tests=tests,
         )
 
-    def _fingerprint(self, mark: str, job: Job, run: Run) -> str:
+    def _fingerprint(self, mark: str, job: Job, run: Run, unnamed: _ByTitle) -> str:
         target = job.name.partition(":")[0]
         names = [crash_id(target, package, mark) for package in self._packages.get(target, ())]
         for name in sorted(names, key=lambda name: (name not in run.crashes, name)):
-            if crash := self._current(name, run):
+            if crash := self._current(name, run, unnamed):
                 return crash.fingerprint
         return mark
 

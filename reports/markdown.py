@@ -175,9 +175,12 @@ def _crashes(
         yield "The run found no crashes."
     missing = run.crashes.keys() - {crash for group in groups for crash in group.crashes}
     groups = [*groups, *(CrashesGrouped((crash,)) for crash in sorted(missing))]
+    former: dict[str, list[str]] = {}
+    for old, new in run.renamed.items():
+        former.setdefault(new, []).append(old)
     for group in sorted(groups, key=lambda it: not any(run.crashes[c].new for c in it.crashes)):
         first, *others = (run.crashes[crash] for crash in group.crashes)
-        yield from _crash(first, stored.get(first.crash), run, home_option)
+        yield from _crash(first, stored.get(first.crash), run, home_option, former)
         if others:
             yield f"  - {more_members([_age(found) for found in others], _age(first))}"
             yield from (f"  {item}" for item in group_items(group))
@@ -187,7 +190,13 @@ def _age(found: CrashFound) -> str:
     return "new" if found.new else "known"
 
 
-def _crash(found: CrashFound, now: Crash | None, run: Run, home_option: str) -> Iterator[str]:
+def _crash(
+    found: CrashFound,
+    now: Crash | None,
+    run: Run,
+    home_option: str,
+    former: Mapping[str, list[str]],
+) -> Iterator[str]:
     jobs = run.crash_jobs
     tried = f" ({inline(found.reproduced)})" if found.reproduced else ""
     yield f"- **{inline(found.title)}**  "
@@ -196,8 +205,8 @@ def _crash(found: CrashFound, now: Crash | None, run: Run, home_option: str) -> 
         f"{inline(found.kind)}, {found.size_bytes} bytes, "
         f"in {', '.join(map(code, jobs.get(found.crash, []))) or '–'}  "
     )
-    if former := [old for old, new in run.renamed.items() if new == found.crash]:
-        yield f"  This run reported it as {', '.join(map(code, former))}.  "
+    if found.crash in former:
+        yield f"  This run reported it as {', '.join(map(code, former[found.crash]))}.  "
     if now is None:
         yield "  This crash is missing from the state directory, or is unreadable.  "
     elif now.example.size_bytes != found.size_bytes or now.state != found.state:

@@ -8,6 +8,7 @@ project.
 from __future__ import annotations
 
 import dataclasses
+import functools
 import json
 import pathlib
 import re
@@ -67,7 +68,7 @@ class Ungrouped:
     reason: str = ""
 
 
-@dataclasses.dataclass(frozen=True, slots=True)
+@dataclasses.dataclass(frozen=True)
 class Rulings:
     """All triage decisions about the crashes of one target."""
 
@@ -78,12 +79,23 @@ class Rulings:
 
     def acceptance(self, crash: Crash) -> Accepted | None:
         """Return the decision that accepts this crash, or None if it is not accepted."""
-        names = {crash.id, *crash.aliases}
-        return next((item for item in self.accepted if item.crash in names), None)
+        found = [
+            self._accepted_at[it] for it in (crash.id, *crash.aliases) if it in self._accepted_at
+        ]
+        return self.accepted[min(found)] if found else None
 
     def keeps_apart(self, crash: Crash) -> bool:
         """Return whether a user took this crash out of its group."""
-        return any(item.crash in (crash.id, *crash.aliases) for item in self.ungrouped)
+        return not self._apart.isdisjoint((crash.id, *crash.aliases))
+
+    @functools.cached_property
+    def _accepted_at(self) -> dict[str, int]:
+        """The index of the first acceptance of each crash ID."""
+        return {item.crash: at for at, item in reversed(list(enumerate(self.accepted)))}
+
+    @functools.cached_property
+    def _apart(self) -> frozenset[str]:
+        return frozenset(item.crash for item in self.ungrouped)
 
     def ruled(self, crash: Crash) -> Crash:
         """Return the crash under the ID that the decisions give it.

@@ -38,8 +38,8 @@ def sharing(
             having[key].append(crash)
     seen = set()
     for key, members in having.items():
-        if len(members) > 1 and ids(members) not in seen:
-            seen.add(ids(members))
+        if len(members) > 1 and (names := ids(members)) not in seen:
+            seen.add(names)
             yield key, members
 
 

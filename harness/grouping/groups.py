@@ -129,13 +129,16 @@ def _divided(crashes: Sequence[Crash], clues: Sequence[Clue]) -> Iterator[list[C
 
 def _compatible(ranked: list[tuple[int, Fix, Crash]]) -> list[Crash]:
     """Return the greatest set of these crashes in which no two have different fixes."""
-    sets: list[tuple[set[Fix], list[Crash]]] = []
+    sets: list[tuple[list[Fix], list[Crash]]] = []
+    placed: dict[Fix, list[Crash]] = {}
     for _, fix, crash in sorted(ranked, key=lambda item: item[0]):
-        fitting = (it for it in sets if not any(contradict(fix, other) for other in it[0]))
-        if (found := next(fitting, None)) is None:
-            sets.append(found := (set(), []))
-        found[0].add(fix)
-        found[1].append(crash)
+        if fix not in placed:
+            fitting = (it for it in sets if not any(contradict(fix, other) for other in it[0]))
+            if (found := next(fitting, None)) is None:
+                sets.append(found := ([], []))
+            found[0].append(fix)
+            placed[fix] = found[1]
+        placed[fix].append(crash)
     return max((members for _, members in sets), key=len, default=[])
 
 

@@ -81,13 +81,14 @@ def same_location(crashes: Sequence[Crash]) -> Iterator[Clue]:
 
 def _near(sites: dict[str, Site]) -> Iterator[Clue]:
     """Yield a clue for each stretch of `NEAR` lines in which related errors begin."""
-    related = collections.defaultdict(list)
+    related: dict[tuple[str, str], dict[int, list[str]]] = collections.defaultdict(dict)
     for crash, site in sites.items():
         if site.cause:
-            related[site.place, site.cause].append((site.frame.line, crash))
+            related[site.place, site.cause].setdefault(site.frame.line, []).append(crash)
     for (place, cause), lines in related.items():
-        for first in sorted({line for line, _ in lines}):
-            near = {crash: line for line, crash in lines if first <= line <= first + NEAR}
+        for first in sorted(lines):
+            stretch = range(first, first + NEAR + 1)
+            near = {crash: line for line in stretch for crash in lines.get(line, ())}
             if (last := max(near.values())) > first:
                 fact = f"begin in lines {first} to {last} of {place}, and suggest {cause}"
                 yield Clue(frozenset(near), fact, 2.2)

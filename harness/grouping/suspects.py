@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import collections
 import dataclasses
+import functools
 import math
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
@@ -63,7 +64,7 @@ def same_suspects(spectra: Mapping[str, Spectrum]) -> Iterator[Clue]:
     having: dict[str, dict[str, _Need]] = collections.defaultdict(dict)
     for crash, spectrum in spectra.items():
         rarest = min((jump.passing for jump in spectrum.jumps), default=0)
-        facts = [(_described(jump), jump.passing) for jump in spectrum.jumps]
+        facts = [(_described(it.file, it.after, it.line), it.passing) for it in spectrum.jumps]
         facts += [(f'need the word "{word}" in their input', n) for word, n in spectrum.words]
         for fact, passing in facts:
             if _is_rare(passing, spectrum):
@@ -94,9 +95,10 @@ def _is_rare(passing: int, spectrum: Spectrum) -> bool:
     return spectrum.passing >= LEAST_PASSING and passing <= RARE * spectrum.passing
 
 
-def _described(jump: Jump) -> str:
-    after = f" right after line {jump.after}" if jump.after else ""
-    return f"execute {'/'.join(jump.file.split('/')[-2:])}:{jump.line}{after}"
+@functools.lru_cache(maxsize=8192)  # many crashes share jumps
+def _described(file: str, after: int, line: int) -> str:
+    previous = f" right after line {after}" if after else ""
+    return f"execute {'/'.join(file.split('/')[-2:])}:{line}{previous}"
 
 
 def suspicious(

@@ -6,7 +6,8 @@ import contextlib
 from collections.abc import Iterable, Iterator
 from typing import Final
 
-from fuzzfarm.harness.crashes import store
+from fuzzfarm.harness.crashes import pending, store, store_lock
+from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.grouping.groups import Group, SuspiciousLine, groups_of
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.runs.crash_description import short_path
@@ -26,14 +27,22 @@ def of_run(home: Home, run: RunFinished) -> Iterator[CrashesGrouped]:
     Flaky crashes are grouped among themselves, so that a gate's output does not depend on chance.
     """
     for names in ((*run.new_crashes, *run.known_crashes), run.flaky_crashes):
-        crashes = []
-        for name in dict.fromkeys(names):
-            # A crash that was removed, merged or never stored is shown without a group.
-            with contextlib.suppress(FarmError, OSError):
-                if (crash := store.load(home, name)).id == name:
-                    crashes.append(crash)
         with contextlib.suppress(FarmError, OSError):  # the run must still end with its summary
-            yield from map(described, groups_of(home, crashes))
+            yield from map(described, groups_of(home, _stored(home, set(names))))
+
+
+def _stored(home: Home, names: set[str]) -> list[Crash]:
+    """Return the crashes with these IDs, except those that were removed, merged or never stored."""
+    found: dict[str, Crash] = {}
+    for name in names:
+        with contextlib.suppress(OSError), store_lock.reading(home):
+            crash = pending.known(home, (name,))
+            if isinstance(crash, Crash) and crash.id == name:
+                found[name] = crash
+    if len(found) < len(names):  # the folder of an older crash may still have its old ID
+        with contextlib.suppress(FarmError, OSError):
+            found |= {it.id: it for it in store.crashes(home) if isinstance(it, Crash)}
+    return [crash for name, crash in found.items() if name in names]
 
 
 def described(group: Group) -> CrashesGrouped:

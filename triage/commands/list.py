@@ -69,7 +69,9 @@ def command(
         key=lambda crash: (crash.last_s, crash.id),
     )
     # A filter does not change the groups, so that a group has one name in every command.
-    groups = groups_of(store, known)
+    # No group spans two targets, so only the targets whose groups are shown need grouping.
+    targets = {crash.target for crash in chosen} if as_json or not every_crash else set()
+    groups = groups_of(store, [crash for crash in known if crash.target in targets])
     group_of = {crash.id: group.simplest.id for group in groups for crash in group.members}
     if as_json:
         shown = {group_of[crash.id] for crash in chosen}
@@ -90,12 +92,12 @@ def command(
     else:
         for text in _lines(chosen, None if every_crash else groups, home):
             click.echo(text)
-        count = len({group_of[crash.id] for crash in chosen})
+        count = len({group_of.get(crash.id) for crash in chosen})
         if count < len(chosen) and not every_crash:
             total = f"{len(chosen):,} crashes in {counted(count, 'group')}"
             click.echo(f"{total}; --all lists every crash", err=True)
         for one in likenesses(chosen):
-            if group_of[one.crash] == group_of[one.into] and not every_crash:
+            if not every_crash and group_of[one.crash] == group_of[one.into]:
                 continue
             merge = f"triage merge {one.into} {one.crash}{home_option(home)}"
             click.echo(f"probably the same: {safe(one.why)}: {merge}", err=True)

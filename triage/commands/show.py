@@ -57,7 +57,12 @@ def command(crash_id: str, every_crash: bool, home: pathlib.Path | None, as_json
 
 
 def _group_of(crash: Crash, store: Home) -> Group:
-    others = [other for other in damaged_folders.divided(store)[0] if other.id != crash.id]
+    """Return the group of a crash. No group spans two targets or packages."""
+    others = [
+        other
+        for other in damaged_folders.divided(store)[0]
+        if (other.target, other.package) == (crash.target, crash.package) and other.id != crash.id
+    ]
     groups = groups_of(store, [crash, *others])
     return next(group for group in groups if any(it.id == crash.id for it in group.members))
 
