@@ -5,6 +5,7 @@ from __future__ import annotations
 import ast
 import dataclasses
 import re
+from collections.abc import Iterable
 from typing import Final
 
 from fuzzfarm.targets.pyfunction.seeds.literals import last_name
@@ -87,14 +88,19 @@ class CallGraph:
         """Return the number of statements that a function may execute in its package."""
         pending = [start, *([start.owner] if start.owner and start.is_instance else [])]
         found = {it.node: it for it in pending}
+        statements = 0
         for current in pending:
-            is_class = isinstance(current.node, ast.ClassDef)
-            used = self._package.members(current).values() if is_class else self._of(current).used
+            used: Iterable[Definition]
+            if isinstance(current.node, ast.ClassDef):
+                used = self._package.members(current).values()
+            else:
+                body = self._of(current)
+                used, statements = body.used, statements + body.statements
             for other in used:
                 if other.node not in found and len(found) < MOST_FUNCTIONS:
                     found[other.node] = other
                     pending.append(other)
-        return sum(self._of(it).statements for it in pending if isinstance(it.node, Function))
+        return statements
 
     def hazard(self, start: Definition) -> Hazard | None:
         """Return the nearest side effect of calling a function, if one is evident."""
@@ -116,9 +122,9 @@ class CallGraph:
         return None
 
     def _of(self, function: Definition) -> _Body:
-        if function not in self._bodies:
-            self._bodies[function] = self._read(function)
-        return self._bodies[function]
+        if (body := self._bodies.get(function)) is None:
+            body = self._bodies[function] = self._read(function)
+        return body
 
     def _read(self, function: Definition) -> _Body:
         package, module = self._package, function.module

@@ -54,17 +54,26 @@ def rank(sources: Sequence[Source]) -> list[Suggestion]:
     documents = Mentions([*readmes, *map(files.text_in, found.documents[:MOST_READ])])
     tests = Mentions(map(files.text_in, found.tests[:MOST_READ]))
     best: dict[object, tuple[Candidate, list[Clue]]] = {}
+    signatures: dict[object, list[Clue] | None] = {}
     for candidate in candidates.of_package(package, tuple(it.module for it in sources)):
-        if (signature := scores.of_signature(candidate)) is None:
-            continue
-        clues = scores.of_name(candidate) + signature + scores.of_use(candidate, documents, tests)
         # A function that has several names, or that several classes inherit, is listed once.
         key = candidate.body.node if candidate.body else candidate.name
+        if candidate.is_class:  # its own docstring may deprecate an inherited constructor
+            signature = scores.of_signature(candidate)
+        elif key in signatures:
+            signature = signatures[key]
+        else:
+            signature = signatures[key] = scores.of_signature(candidate)
+        if signature is None:
+            continue
+        clues = scores.of_name(candidate) + signature + scores.of_use(candidate, documents, tests)
         if key not in best or _total(clues) > _total(best[key][1]):
             best[key] = candidate, clues
     likely = sorted(best.values(), key=lambda it: -_total(it[1]))[:FOLLOWED]
     graph = CallGraph(package)
-    ranked = [_suggestion(candidate, clues, package, graph) for candidate, clues in likely]
+    # Naming a top-level module loads all targets, so each module is named only once.
+    names = {it: name_for_run(it.name, it.file) for it in {it.module for it, _ in likely}}
+    ranked = [_suggestion(it, clues, package, graph, names[it.module]) for it, clues in likely]
     ranked.sort(key=lambda it: (-it.score, it.entry.name))
     top = max((it.score for it in ranked if it.unsafe is None), default=0.0)
     return [it for it in ranked if it.score >= max(LEAST_POINTS, top - SPREAD)]
@@ -78,7 +87,7 @@ def best(ranked: Sequence[Suggestion], limit: int) -> tuple[list[Suggestion], li
 
 
 def _suggestion(
-    candidate: Candidate, clues: list[Clue], package: Package, graph: CallGraph
+    candidate: Candidate, clues: list[Clue], package: Package, graph: CallGraph, module: str
 ) -> Suggestion:
     body = candidate.body
     hazard = graph.hazard(body) if body else None
@@ -92,7 +101,6 @@ def _suggestion(
     inverse, format_name = oracles.inverse_of(candidate, package), oracles.format_of(candidate)
     if inverse:
         clues.append(Clue(1.0, "has an inverse"))
-    module = name_for_run(candidate.module.name, candidate.module.file)
     entry = Entry(
         f"{module}:{candidate.qualname}",
         inverse=f"{module}:{inverse}" if inverse else "",

@@ -5,6 +5,7 @@ from __future__ import annotations
 import ast
 import collections
 import dataclasses
+import functools
 import math
 import re
 from collections.abc import Iterable
@@ -95,8 +96,9 @@ def takes_content(candidate: Candidate) -> bool:
     return is_hinted and main is not None and "path" not in main.arg
 
 
-def _verb(candidate: Candidate) -> float:
-    words = words_of(candidate.last)
+@functools.lru_cache(maxsize=8192)  # many classes have methods of the same name
+def _verb(name: str) -> float:
+    words = words_of(name)
     return next((it for it, verbs in _VERBS if any(re.fullmatch(verbs, w) for w in words)), 0.0)
 
 
@@ -105,7 +107,7 @@ def of_name(candidate: Candidate) -> list[Clue]:
     words, module = words_of(candidate.last), candidate.module
     parts = module.name.split(".")
     plain = "".join(words)
-    verb = _verb(candidate)
+    verb = _verb(candidate.last)
     clues = []
     if _NO_READER.match(" ".join(words)) or (candidate.is_class and _AGENT.search(plain)):
         clues.append(Clue(-3.0))
@@ -135,7 +137,8 @@ def of_signature(candidate: Candidate) -> list[Clue] | None:
     """Return the clues in the parameters, or None if the callable takes no input."""
     body, main = candidate.body, main_parameter(candidate)
     if body is None:
-        return [Clue(0.5, "compiled")] if candidate.last.islower() and _verb(candidate) else None
+        name = candidate.last
+        return [Clue(0.5, "compiled")] if name.islower() and _verb(name) else None
     if main is None:
         return None
     hint, required = hint_of(main), parameters(body)[1]

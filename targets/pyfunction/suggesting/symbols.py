@@ -14,6 +14,8 @@ from fuzzfarm.targets.pyfunction.seeds.literals import last_name, parsed
 
 MOST_BYTES: Final = 400_000
 """The size above which a module is assumed to hold tables rather than code."""
+FEW_STARS: Final = 4
+"""The number of `*` imports above which a module gets an index of the names that they provide."""
 Function = ast.FunctionDef | ast.AsyncFunctionDef
 
 
@@ -56,6 +58,7 @@ class Package:
         self._modules: dict[str, Module] = {}
         self._members: dict[Definition, dict[str, Definition]] = {}
         self._known: dict[tuple[Module, str], Symbol] = {}
+        self._providers: dict[Module, dict[str, list[Module]]] = {}
 
     def module(self, name: str) -> Module | None:
         """Return a module by its dotted name."""
@@ -63,20 +66,44 @@ class Package:
             self._modules[name] = _read(name, self.files[name])
         return self._modules.get(name)
 
-    def names(self, module: Module, seen: frozenset[str] = frozenset()) -> list[str]:
+    def names(self, module: Module) -> list[str]:
         """Return the public names of a module, including those that it imports with `*`."""
         names = [*module.exported, *module.bindings]
-        for other in map(self.module, module.stars):
-            if other is not None and other.name not in seen:
-                names += other.exported or self.names(other, seen | {module.name})
+        for other in self._starred(module, past_all=False):
+            names += other.exported or other.bindings
         return [name for name in dict.fromkeys(names) if not name.startswith("_")]
+
+    def _starred(self, module: Module, *, past_all: bool) -> Iterator[Module]:
+        """Yield each module that a chain of `*` imports leads to once, depth first.
+
+        Unless `past_all` is set, a chain ends at a module that has `__all__`.
+        """
+        seen, pending = {module}, module.stars[::-1]
+        while pending:
+            if (other := self.module(pending.pop())) and other not in seen:
+                seen.add(other)
+                yield other
+                pending += other.stars[::-1] if past_all or not other.exported else ()
+
+    def _providing(self, module: Module, name: str) -> Iterable[Module]:
+        """Return those modules of a module's `*` imports that may provide a name."""
+        stars = filter(None, map(self.module, module.stars))
+        if len(module.stars) <= FEW_STARS:
+            return stars
+        if module not in self._providers:
+            index = self._providers[module] = {}
+            for star in stars:
+                reached = (star, *self._starred(star, past_all=True))
+                for bound in {bound for it in reached for bound in it.bindings}:
+                    index.setdefault(bound, []).append(star)
+        return self._providers[module].get(name, ())
 
     def lookup(self, module: Module, name: str) -> Symbol:
         """Return the meaning of a global name."""
         if (module, name) not in self._known:
             self._known[module, name] = None  # ends circular imports and assignments
             found = [self._bound(module, it) for it in module.bindings.get(name, ())]
-            stars = filter(None, map(self.module, module.stars)) if not found else ()
+            stars = () if found else self._providing(module, name)
             found += (self.lookup(other, name) for other in stars)
             # Of a compiled function and its fallback in Python, the one with source is preferred.
             found.sort(key=lambda it: isinstance(it, str) or _is_stub(it))
@@ -129,7 +156,7 @@ class Package:
             found = self._members[owner] = {}
             for base in reversed(self.bases(owner)):
                 inherited = self.members(base) if isinstance(base, Definition) else {}
-                found |= {k: dataclasses.replace(it, owner=owner) for k, it in inherited.items()}
+                found |= {k: Definition(it.module, it.node, owner) for k, it in inherited.items()}
             for node in _statements(owner.node.body):
                 if isinstance(node, Function):
                     found[node.name] = Definition(owner.module, node, owner)
