@@ -9,7 +9,7 @@ from fuzzfarm.harness.subcommands import Verbs
 VERBS = (
     *("keepgoing", "overhead", "proxy", "start", "bugs", "choices", "suites"),
     *("coverage", "fingerprint", "harnesses", "minimize", "sandbox", "wire", "cluster", "estimate"),
-    "groups",
+    *("groups", "size"),
 )
 
 
