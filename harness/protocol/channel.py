@@ -9,6 +9,7 @@ import time
 from typing import Final
 
 from fuzzfarm.harness.protocol.messages import Environment, Message, Ready, to_line
+from fuzzfarm.targets.support.unpatched import unpatched
 
 _inodes: Final[dict[int, int]] = {}
 """The inode of each channel's descriptor.
@@ -21,6 +22,7 @@ _latest: Channel | None = None
 _unsent: Final[list[Message]] = []
 
 
+@unpatched
 def say_environment(variables: dict[str, str], folders: tuple[str, ...]) -> None:
     """Send `Environment` at once if a channel is free, and otherwise before the next message."""
     message = Environment(variables, folders)
@@ -82,7 +84,7 @@ class Channel:
         self.busy = True
         try:
             while line and _is_connected:
-                line = line[os.write(self._fd, line) :]
+                line = line[posix.write(self._fd, line) :]
         except BrokenPipeError:
             os._exit(0)
         finally:
