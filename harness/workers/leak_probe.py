@@ -72,6 +72,8 @@ class Probe:
             self._base, limits.allocatable(loaded.check.memory_mib)
         )
         self._threads = self._base.threads
+        self._greedy: set[bytes] = set()
+        """The inputs that exhaust the memory at once, which is a crash of another kind."""
 
     def run(self, data: bytes) -> Leak | None:
         """Repeat the inputs in `data`, and return the leak that they cause, or None if they cause
@@ -86,8 +88,7 @@ class Probe:
         # A table that remembers each input grows only while the inputs differ.
         for stream in (itertools.cycle(inputs), _variations(inputs)):
             before = self._executions
-            self._base = self._base._replace(memory=self._meter.read().memory)
-            self._limit_memory()
+            self._rebase_memory()
             growth = self._follow(stream, expected)
             if growth is None:
                 continue
@@ -105,18 +106,29 @@ class Probe:
         The check gets a copy, so that retaining the input uses memory.
         """
         self._executions += 1
+        if data in self._greedy:
+            return
         self._record(data)
         try:
             self._loaded.run(bytes(bytearray(data)), self._loaded.adapter)
         except FarmError:
             raise
+        except MemoryError:
+            self._greedy.add(data)
         except BaseException:  # a failing execution may be the one that leaks
             return
         finally:
             uncaught_errors.noted.clear()
+        if data in self._greedy:  # the allocator may keep the address space, which is no leak
+            self._rebase_memory()
 
     def _count(self) -> int:
         return self._executions
+
+    def _rebase_memory(self) -> None:
+        """Count the growth of memory from now on."""
+        self._base = self._base._replace(memory=self._meter.read().memory)
+        self._limit_memory()
 
     def _limit_memory(self) -> None:
         """Raise the memory limit enough for the leak to grow and for its source line to be
