@@ -42,7 +42,8 @@ def for_extra(extra: str, farm: Installation | None = None) -> str:
     """Return the command that adds an extra to the farm, and keeps the installed ones."""
     farm = farm or _installation()
     if farm is None:
-        return _pip(sys.executable, sys.path, [f"{pathlib.Path(__file__).parents[2]}[{extra}]"])
+        checkout = pathlib.Path(sys.modules[FARM].__path__[0]).parent
+        return _pip(sys.executable, sys.path, [f"{checkout}[{extra}]"])
     return _into(farm, _extras(farm).get(extra, []), extra)
 
 

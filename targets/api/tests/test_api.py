@@ -272,7 +272,7 @@ def test_an_entry_is_checked_before_the_run(server, tmp_path, monkeypatch):
     entry(tmp_path, f'address = "{server.address}"', 'schema = "/doc"')
     assert "delete" in select(["api@mine"], registry.discover())[0].subject.changes
     monkeypatch.setattr(requirements, "installed", lambda _: None)
-    with pytest.raises(MissingError, match=r"fuzzfarm\[api\]"):
+    with pytest.raises(MissingError, match=r"install .*\[api\]"):
         select(["api@mine"], registry.discover())
 
 
