@@ -139,7 +139,8 @@ def _cipher(data: bytes, variables: tuple[str, ...], crash: str) -> bytes:
     Only someone who has these secrets can read it. The ID gives each fingerprint its own key.
     """
     known = masking.current().secrets  # the labels of other sources are not in the environment
-    key = json.dumps([crash, *(os.environ.get(it) or known.get(it, "") for it in variables)])
+    values = [os.environ.get(it, "") or known.get(it, "") for it in variables]
+    key = json.dumps([crash, *values])
     stream = hashlib.shake_256(key.encode()).digest(len(data))
     return bytes(one ^ other for one, other in zip(data, stream, strict=True))
 

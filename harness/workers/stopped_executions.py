@@ -101,7 +101,7 @@ def _computes(node: ast.AST) -> bool:
     if isinstance(node, ast.Raise):
         return False
     if isinstance(node, ast.Call):
-        name = getattr(node.func, "attr", None) or getattr(node.func, "id", "")
+        name: str = getattr(node.func, "attr", "") or getattr(node.func, "id", "")
         return _OUTPUT.fullmatch(name) is None or any(map(_computes, node.args))
     if isinstance(node, ast.Subscript | ast.BinOp | ast.comprehension):
         return True
