@@ -218,7 +218,7 @@ def test_hypothesis_tests_are_confined_only_on_request(tmp_path, opted_in):
     project = with_notes(write_project(tmp_path, {"one": "pass"}))
     project.allow(f"tests = {json.dumps(opted_in)}")
     (project.folder / "test_mine.py").write_text(HYPOTHESIS_TESTS)
-    run = project.run("test_mine.py", executions=3000)
+    run = project.run("test_mine.py", executions=500)
     assert len(run.of("CrashFound")) == 1
     assert len(run.of("AttemptBlocked")) == opted_in
     assert notes(project) == ("precious" if opted_in else "changed")

@@ -325,14 +325,15 @@ def test_repeats_are_bounded() -> None:
     assert 10 < len(found.frames) < 50
 
 
-def test_a_long_chain_keeps_both_ends() -> None:
+@pytest.mark.parametrize("size", [1000, pytest.param(20_000, marks=pytest.mark.nightly)])
+def test_a_long_chain_keeps_both_ends(size: int) -> None:
     """Of very many causes the nearest and the furthest are kept, in a moment."""
     header = 'Traceback (most recent call last):\n  File "bug.py", line 1, in f\n'
     between = "\n\nDuring handling of the above exception, another exception occurred:\n\n"
-    found = read(between.join(f"{header}E{number}" for number in range(20_000)))
+    found = read(between.join(f"{header}E{number}" for number in range(size)))
     assert found is not None
     kept = [found.type, *(link.type for link in found.chain)]
-    assert kept == [f"E{number}" for number in (*range(19_999, 19_994, -1), 3, 2, 1, 0)]
+    assert kept == [f"E{number}" for number in (*range(size - 1, size - 6, -1), 3, 2, 1, 0)]
 
 
 def test_the_command_names_every_file(
