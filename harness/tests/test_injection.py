@@ -167,6 +167,7 @@ def test_minimizing_keeps_the_crash_id(tmp_path: pathlib.Path) -> None:
     assert (after.id, after.data) == (before.id, canaries.CALL.encode())
 
 
+@pytest.mark.nightly
 def test_a_property_can_opt_in_and_a_fuzz_check_can_opt_out(tmp_path: pathlib.Path) -> None:
     code = (
         "import contextlib\nfrom hypothesis import strategies as st\n"

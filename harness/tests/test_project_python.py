@@ -105,6 +105,7 @@ def only_crash(project):
     return crash["id"]
 
 
+@pytest.mark.nightly
 def test_tests_run_in_the_project_and_so_does_triage(project):
     before = files_of(environment(project / ".venv", project / "src"))
     done = command(project, "fuzz run tests/ --executions 50 --seed 1")

@@ -90,6 +90,7 @@ def test_an_error_that_nobody_catches_in_a_thread_or_task_is_a_crash(farm: Farm)
         assert "this failure matches the stored crash" in farm.fuzz("replay", crash).stdout
 
 
+@pytest.mark.nightly
 def test_hangs_without_cpu_time_or_with_the_lock_held_are_ended(farm: Farm) -> None:
     """Waiting for ever, looping inside C code and catching what is raised are hangs, also when a
     job has only short turns; all jobs find bugs afterwards."""

@@ -71,6 +71,7 @@ def test_the_example_of_our_own_code_fails(case: Case) -> None:
 
 
 @pytest.mark.parametrize("case", OF_PACKAGES, ids=lambda case: case.name)
+@pytest.mark.nightly
 def test_the_example_fails_in_the_named_release_only(case: Case, envs: pathlib.Path) -> None:
     """Not in the release that has the bug fixed, or where nothing was planted."""
     assert example_fails(case, environment_of(case, OURS, envs))

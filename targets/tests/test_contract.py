@@ -18,7 +18,7 @@ from fuzzfarm.targets.toolkit import dictionaries, growth
 from fuzzfarm.targets.toolkit.kinds import Fuzz, Property, Subject, Target
 
 KNOWN = registry.discover(pathlib.Path(registry.__file__).parent)
-SLOW = ("formats", "kv", "mysql", "mysql_proxy", "path", "sqlite_cluster")
+SLOW = ("formats", "functions", "kv", "mysql", "mysql_proxy", "path", "sqlite_cluster")
 
 
 @pytest.mark.parametrize(

@@ -158,6 +158,7 @@ def test_bugs_stay_apart_without_symbols_or_a_symbolizer(build, runner_of, tmp_p
     assert "copy_key" in fingerprint(runner_of(path, preload=False).run(KEY, 5), ())
 
 
+@pytest.mark.nightly
 def test_a_run_continues_after_crashes_and_triage_works(farm, build):
     install(farm, build(), b"plain", b"cCc!", NULL, KEY * 9, b"lLl!")
     files = sorted(farm.project.rglob("*"))

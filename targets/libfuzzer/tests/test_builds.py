@@ -130,6 +130,7 @@ def test_coverage_does_not_repeat_a_build_that_names_the_project(farm):
     assert b"__llvm_covmap" not in (farm.project / "out/parse").read_bytes()
 
 
+@pytest.mark.nightly
 def test_bisect_skips_a_broken_revision_and_leaves_the_working_tree_alone(farm):
     require("clang")
     source = farm.project / "src/parse.c"

@@ -115,6 +115,7 @@ def test_queries_and_executions_are_counted_with_their_rows(rig):
 
 
 @BOTH
+@pytest.mark.nightly
 def test_right_proxies_pass_drawn_sessions(rig):
     run(machine(rig), examples=6, start=1)
 
