@@ -46,7 +46,7 @@ _UNSUPPORTED: Final = frozenset(
     """analyze_dict collect_data_flow data_flow_trace dump_coverage exit_on_item exit_on_src_pos
     features_dir focus_function fork_corpus_groups merge_control_file mutation_graph_file
     print_corpus_stats print_full_coverage purge_allocator_interval reduce_depth stop_file
-    trace_malloc""".split()  # noqa: SIM905 - shorter
+    trace_malloc""".split()  # noqa: SIM905 - a list would take one line for each flag
 )
 """libFuzzer's other flags, which must not be taken for arguments of a harness."""
 

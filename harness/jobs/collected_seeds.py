@@ -31,7 +31,7 @@ def folder_of(collect: Reference, subject: Subject, root: pathlib.Path) -> pathl
     draft = pathlib.Path(tempfile.mkdtemp(prefix=".new-", dir=root))
     try:
         for name, data in seeds.items():
-            with open(f"{draft}/{name}", "wb") as file:  # noqa: PTH123 - there may be many
+            with open(f"{draft}/{name}", "wb") as file:  # noqa: PTH123 - pathlib is slower
                 file.write(data)
         draft.rename(folder)
     except OSError:

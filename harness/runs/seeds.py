@@ -75,6 +75,6 @@ def _objection(path: str, status: os.stat_result, max_size_bytes: int) -> str:
         return "not a regular file"
     if status.st_size > max_size_bytes:
         return too_big(status.st_size, max_size_bytes)
-    with open(path, "rb", buffering=0) as file:  # noqa: PTH123 - there may be many
+    with open(path, "rb", buffering=0) as file:  # noqa: PTH123 - pathlib is slower for many seeds
         file.read(1)  # report an unreadable file here, not in a worker
     return ""

@@ -31,7 +31,7 @@ _REHEARSED: Final = (
 )
 _MAX_CHAIN: Final = 50
 _FILE, _FOLDER, _OTHER = range(3)
-"""What a setting would have to allow: a file, a new folder, or more than the attempt needs."""
+"""The scope of the setting that would allow an attempt: a file, a new folder, or a wider one."""
 
 Report = Callable[[str, str, str, str], None]
 """A function that takes the action, the resource, the setting and the scope of a blocked

@@ -86,12 +86,12 @@ def python_files(module):
 def test_a_python_project_needs_no_toolchain_and_is_left_as_it_is(project, tmp_path, monkeypatch):
     monkeypatch.setenv("PATH", str(tmp_path))
     project(FUNCTION, python_files("json"))
-    before = set(os.listdir())  # noqa: PTH208
+    before = set(os.listdir())  # noqa: PTH208 - only the names are compared
     assert examined() == (
         0,
         ["ok harnesses fuzz/fuzz_a.py", "ok functions fields_q:split", "ok tests test_a.py"],
     )
-    assert set(os.listdir()) - {"__pycache__"} == before  # noqa: PTH208
+    assert set(os.listdir()) - {"__pycache__"} == before  # noqa: PTH208 - only the names
 
 
 def test_each_kind_of_python_code_reports_its_missing_import(project):

@@ -1,4 +1,4 @@
-"""Reads Go corpus files that were edited by hand, and tells them from files of raw bytes."""
+"""Reads Go corpus files that were edited by hand, and distinguishes them from raw bytes."""
 
 from __future__ import annotations
 
