@@ -7,7 +7,7 @@ import time
 
 import psutil
 import pytest
-from distributed import Security
+from distributed import LocalCluster, Security
 
 import fuzzfarm
 from fuzzfarm.harness.cluster.coordinator import connection, dask_nodes, local_cluster
@@ -112,7 +112,7 @@ def test_a_local_cluster_listens_only_for_dask_and_its_failures_are_noticed(tmp_
         frozen.kill()
         assert str(pending.exception()) == "it left the cluster"
         assert nodes.members() == (second,)
-        until(lambda: not nodes._client.futures)
+        until(lambda: [*nodes._client.futures] == [nodes._demand.key])
         scheduler.kill()
         with pytest.raises(SchedulerLostError, match="closed the connection"):
             until(lambda: not nodes.members())
@@ -138,6 +138,45 @@ def test_each_unusable_scheduler_gets_its_own_advice(tmp_path, monkeypatch):
         request = RunRequest(cluster=str(address._replace(scheme="tcp")))
         with pytest.raises(MissingError, match="write tls://"), connect(request):
             pass
+
+
+def managed_cluster(folder):
+    """Return a cluster on loopback that has a manager and no nodes."""
+    return LocalCluster(
+        n_workers=0,
+        threads_per_worker=1,
+        host="127.0.0.1",
+        dashboard_address="127.0.0.1:0",
+        scheduler_kwargs={"dashboard": False},
+        local_directory=str(folder),
+    )
+
+
+@pytest.mark.nightly
+def test_an_adaptive_cluster_has_a_node_for_as_long_as_the_run_lasts(farm, tmp_path):
+    with managed_cluster(tmp_path / "dask") as cluster:
+        adaptive = cluster.adapt(minimum=0, maximum=2, interval="100ms", wait_count=2)
+        address = cluster.scheduler_address
+        done = farm.fuzz("run", "resp:parse", "--executions", "300", "--cluster", address)
+        assert done.code == 0, done.stderr
+        assert "1 node with 1 core took part" in done.stdout
+        until(lambda: not cluster.scheduler.workers and not cluster.scheduler.tasks)
+        assert [change["status"] for _, change in adaptive.log].count("up") == 1
+
+
+@pytest.mark.nightly
+def test_a_cluster_manager_gets_more_time_to_start_a_node(tmp_path, monkeypatch, capsys):
+    monkeypatch.setattr(connection, "NODES_S", 0.0)
+    with managed_cluster(tmp_path) as cluster:
+        request = RunRequest(cluster=cluster.scheduler_address)
+        with monkeypatch.context() as patch:
+            patch.setattr(connection, "MANAGED_NODES_S", 0.0)
+            with pytest.raises(MissingError, match="call `scale` or `adapt`"), connect(request):
+                pass
+        cluster.adapt(minimum=0, maximum=1, interval="100ms")
+        with connect(request) as nodes:
+            assert len(nodes.members()) == 1
+    assert "waiting up to 10 minutes for the cluster" in capsys.readouterr().err
 
 
 @pytest.mark.nightly

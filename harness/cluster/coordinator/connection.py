@@ -8,6 +8,7 @@ import os
 import pathlib
 import socket
 import ssl
+import sys
 import time
 import warnings
 from collections.abc import Iterator
@@ -25,6 +26,8 @@ if TYPE_CHECKING:
 
 NODES_S: Final = 6.0
 """The time to wait for the first node of a cluster, which may have been started just now."""
+MANAGED_NODES_S: Final = 600.0
+"""The further time for a cluster manager, which may have to boot a machine or wait in a queue."""
 PROBE_S: Final = 2.0
 _TLS_OPTIONS: Final = "--tls-ca-file, --tls-cert and --tls-key"
 
@@ -52,15 +55,36 @@ def connect(request: RunRequest) -> Iterator[Nodes]:
         except Exception as error:  # a server that is not a scheduler can cause any error in dask
             cause = _diagnosis(address, security) or one_line(error) or type(error).__name__
             raise MissingError(f"cannot use the scheduler at {address}: {cause}") from error
-        until_s = time.monotonic() + NODES_S
-        while not nodes.members():
-            if time.monotonic() > until_s:
-                raise MissingError(
-                    f"the cluster at {address} has no nodes: start one with `dask worker {address}`"
-                    " in an environment that has fuzzfarm with its extra `cluster`"
-                )
-            time.sleep(0.1)
+        _await_node(nodes, address, is_managed=nodes.is_managed)
         yield nodes
+
+
+def _await_node(nodes: Nodes, address: Address, *, is_managed: bool) -> None:
+    """Wait for the first node, and for longer if a cluster manager may be starting one."""
+    if _has_node_within(nodes, NODES_S):
+        return
+    fix = f"start one with `dask worker {address}`"
+    if is_managed:
+        limit = f"{MANAGED_NODES_S / 60:g} minutes"
+        print(
+            f"waiting up to {limit} for the cluster at {address} to start a node", file=sys.stderr
+        )
+        if _has_node_within(nodes, MANAGED_NODES_S):
+            return
+        fix = "call `scale` or `adapt` on its manager, and check that it can start a worker"
+    raise MissingError(
+        f"the cluster at {address} has no nodes: {fix} in an environment that has fuzzfarm with "
+        "its extra `cluster`"
+    )
+
+
+def _has_node_within(nodes: Nodes, limit_s: float) -> bool:
+    until_s = time.monotonic() + limit_s
+    while not nodes.members():
+        if time.monotonic() > until_s:
+            return False
+        time.sleep(0.1)
+    return True
 
 
 @contextlib.contextmanager

@@ -24,6 +24,8 @@ SILENCE_S: Final = 15.0
 CLOSE_S: Final = 1.0
 MAX_TEXT: Final = 1000
 """The most characters of a node's error message that are shown."""
+_MANAGER: Final = "cluster-manager-info"
+"""The key in the scheduler's metadata under which a cluster manager describes itself."""
 
 # A pickled function would need the same Python version on both sides, and a reference to one of
 # fuzzfarm's functions would need fuzzfarm on the scheduler. Source code for `eval` needs neither.
@@ -70,6 +72,9 @@ class DaskNodes:
         self._thread.start()
         self._client: Any = None
         self._members: Sequence[Member] = ()
+        self.is_managed = False
+        """Whether a cluster manager, such as dask-jobqueue, starts the nodes."""
+        self._demand: Any = None
         self._loss = ""
         self._calls: dict[asyncio.Task[Any], str] = {}
         """The calls in flight, with the addresses of their nodes."""
@@ -121,6 +126,12 @@ class DaskNodes:
             deserializers=["msgpack"],  # dask's own format for bytes contains a pickle
         )
         await self._client
+        # An adaptive cluster starts a node only for a waiting task, and stops it when none is left.
+        # No node has this resource, so the task waits for as long as the connection lasts.
+        key = f"fuzzfarm-demand-{uuid.uuid4().hex}"
+        self._demand = self._client.submit(int, key=key, resources={"fuzzfarm-demand": 1})
+        manager = await self._client.scheduler.get_metadata(keys=[_MANAGER], default=None)
+        self.is_managed = bool(manager)
         await self._list()
         self._watcher = asyncio.create_task(self._watch(address))
 
