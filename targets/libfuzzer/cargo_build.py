@@ -11,7 +11,7 @@ import re
 import sys
 from typing import TYPE_CHECKING, Final
 
-from fuzzfarm.targets.libfuzzer import cargo_folders, cargo_toolchain
+from fuzzfarm.targets.libfuzzer import cargo_folders, cargo_toolchain, content
 from fuzzfarm.targets.libfuzzer.build_settings import with_settings
 from fuzzfarm.targets.libfuzzer.cargo_folders import MANIFEST, Binary, Folder
 from fuzzfarm.targets.libfuzzer.cargo_toolchain import ENCODED, INSTALL, SEPARATOR, Toolchain
@@ -31,7 +31,6 @@ _FLAGS: Final = (
 """The compiler flags of `cargo fuzz build`, apart from the sanitizer."""
 _FRAME_POINTERS: Final = "-Cforce-frame-pointers=yes"
 """The flag without which LeakSanitizer's stacks end at the allocator."""
-_LINE_TABLES_SINCE: Final = (1, 71)
 _OPTIONS: Final = {
     "ASAN_OPTIONS": "detect_odr_violation=0",
     "TSAN_OPTIONS": "report_signal_unsafe=0",
@@ -57,10 +56,15 @@ class _Plan:
 def prepare(selected: Selected, home: pathlib.Path) -> Selected:
     """Build a cargo-fuzz target, and return its selection with the binary in the settings.
 
-    Raise MissingError if Rust is not installed, and BuildError if the build fails.
+    Raise MissingError if Rust is not installed, and BuildError if the build fails or uses LibAFL.
     """
     folder, binary = _target(selected)
-    path = _executable(_plan(folder, home), binary)
+    # The manifest saves a long build. A feature or the workspace shows only in the binary.
+    if folder.uses_libafl or content.is_libafl(path := _executable(_plan(folder, home), binary)):
+        raise builds.BuildError(
+            f"{portable(folder.path / MANIFEST)} {content.USES_LIBAFL}: replace the dependency "
+            'libafl_libfuzzer with `libfuzzer-sys = "0.4"`'
+        )
     return with_settings(selected, binary=str(path), environment=_OPTIONS, compiled=_sources(path))
 
 
@@ -113,7 +117,11 @@ def _plan(folder: Folder, home: pathlib.Path) -> _Plan:
     # cargo-fuzz passes its flags in RUSTFLAGS, which cannot hold spaces and which ENCODED hides.
     fits = ENCODED not in os.environ and not any(" " in flag for flag in flags)
     uses_cargo_fuzz = fits and cargo_toolchain.has_cargo_fuzz()
-    return _Plan(folder, home, toolchain, sanitizer, (_FRAME_POINTERS, *flags), uses_cargo_fuzz)
+    # With line tables only, an inlined method loses its type, so crashes would share a name. Only
+    # a flag overrides the profile that cargo-fuzz sets on cargo's command line.
+    debug = f"-Cdebuginfo={2 if cargo_toolchain.wants_full_debug_info(folder.path, flags) else 1}"
+    all_flags = (_FRAME_POINTERS, *flags, debug)
+    return _Plan(folder, home, toolchain, sanitizer, all_flags, uses_cargo_fuzz)
 
 
 @functools.cache
@@ -185,13 +193,12 @@ def _command(plan: _Plan, only: Binary | None, arguments: tuple[str, ...]) -> bu
 
 
 def _variables(plan: _Plan) -> dict[str, str]:
-    has_line_tables = plan.toolchain.version >= _LINE_TABLES_SINCE
     defaults = {
         # A workspace's release profile may strip the symbols that name a crash, or use link-time
         # optimization, which drops the coverage sections.
-        "CARGO_PROFILE_RELEASE_DEBUG": "line-tables-only" if has_line_tables else "1",
         "CARGO_PROFILE_RELEASE_STRIP": "none",
         "CARGO_PROFILE_RELEASE_LTO": "false",
+        "CARGO_PROFILE_RELEASE_DEBUG": "1",  # build scripts follow it when they compile C
         # cargo would remember that the compiler once rejected the sanitizer's flag.
         "CARGO_CACHE_RUSTC_INFO": "0",
     }

@@ -44,6 +44,8 @@ class Folder:
     package: str
     binaries: tuple[Binary, ...]
     settings: Settings
+    uses_libafl: bool = False
+    """Whether the manifest replaces libfuzzer-sys with LibAFL, whatever the features."""
 
     def binary(self, name: str) -> Binary | None:
         """Return the fuzz target with this name, if there is one."""
@@ -80,6 +82,7 @@ def read(path: pathlib.Path) -> Folder | None:
         str(table_in(manifest, "package").get("name", path.name)),
         tuple(sorted((_binary(path, it) for it in named), key=lambda it: it.name)),
         _settings(metadata.get("fuzzfarm", {}), path),
+        _uses_libafl(table_in(manifest, "dependencies")),
     )
 
 
@@ -112,6 +115,12 @@ def _binary(folder: pathlib.Path, table: dict[str, Any]) -> Binary:
     source = table.get("path") or next((it for it in usual if (folder / it).is_file()), usual[0])
     required = tuple(map(str, features)) if isinstance(features, list) else ()
     return Binary(name, _absolute(folder / str(source)), required)
+
+
+def _uses_libafl(dependencies: dict[str, Any]) -> bool:
+    tables = {name: table_in(dependencies, name) for name in dependencies}
+    crates = {str(it.get("package", name)): it for name, it in tables.items()}
+    return "libafl_libfuzzer" in crates and not crates["libafl_libfuzzer"].get("optional")
 
 
 def _settings(table: object, folder: pathlib.Path) -> Settings:

@@ -7,10 +7,10 @@ import os
 import pathlib
 import re
 import shutil
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from typing import Any, Final
 
-from fuzzfarm.targets.libfuzzer.cargo_folders import table_in
+from fuzzfarm.targets.libfuzzer.cargo_folders import MANIFEST, table_in
 from fuzzfarm.targets.toolkit import builds
 
 INSTALL: Final = "install Rust, for example with rustup"
@@ -34,11 +34,6 @@ class Toolchain:
     def tools(self) -> pathlib.Path:
         """The folder of the rustup component `llvm-tools`."""
         return self.sysroot / "lib" / "rustlib" / self.host / "bin"
-
-    @property
-    def version(self) -> tuple[int, ...]:
-        """The major and minor version."""
-        return tuple(map(int, re.findall(r"\d+", self.release)[:2]))
 
     @property
     def has_address_sanitizer(self) -> bool:
@@ -92,6 +87,31 @@ def user_flags(folder: pathlib.Path, host: str) -> list[str]:
     return _flags_in(for_target) or _flags_in(general)
 
 
+def wants_full_debug_info(folder: pathlib.Path, flags: Sequence[str]) -> bool:
+    """Return whether the user's compiler flags or release profile ask for `debug = 2`."""
+    documents = (*_configs(folder), _workspace_manifest(folder))
+    profiles = [table_in(it, "profile", "release") for it in documents]
+    profiles += [
+        table_in(it, "package", name) for it in profiles for name in table_in(it, "package")
+    ]
+    levels = [os.environ.get("CARGO_PROFILE_RELEASE_DEBUG"), *(it.get("debug") for it in profiles)]
+    levels += [flag.partition("debuginfo=")[2] for flag in flags]
+    return "-g" in flags or any(str(level).lower() in ("2", "true", "full") for level in levels)
+
+
+def _workspace_manifest(folder: pathlib.Path) -> dict[str, Any]:
+    """Return the manifest whose profiles apply to the package in a folder."""
+    for parent in (folder, *folder.parents):
+        manifest = _document(parent / MANIFEST)
+        excluded = table_in(manifest, "workspace").get("exclude", ())
+        names = excluded if isinstance(excluded, list) else ()
+        if "workspace" in manifest and not any(
+            folder.is_relative_to(parent / str(it)) for it in names
+        ):
+            return manifest
+    return _document(folder / MANIFEST)
+
+
 def _flags_in(tables: list[dict[str, Any]]) -> list[str]:
     values = (table.get("rustflags") for table in tables)
     lists = (value.split() if isinstance(value, str) else value for value in values)
@@ -100,16 +120,20 @@ def _flags_in(tables: list[dict[str, Any]]) -> list[str]:
 
 def _configs(folder: pathlib.Path) -> Iterator[dict[str, Any]]:
     """Yield cargo's configuration files, the nearest first."""
-    import tomllib
-
     parents = (*(it / ".cargo" for it in (folder, *folder.parents)), _cargo_home())
     for parent in dict.fromkeys(parents):
-        for name in ("config", "config.toml"):
-            try:
-                yield tomllib.loads((parent / name).read_text(encoding="utf-8"))
-            except (OSError, ValueError):  # cargo itself reports an invalid file
-                continue
-            break
+        if config := _document(parent / "config") or _document(parent / "config.toml"):
+            yield config
+
+
+def _document(path: pathlib.Path) -> dict[str, Any]:
+    """Return the content of a TOML file, or an empty table if it cannot be read."""
+    import tomllib
+
+    try:
+        return tomllib.loads(path.read_text(encoding="utf-8"))
+    except (OSError, ValueError):  # cargo itself reports an invalid file
+        return {}
 
 
 def _cargo_home() -> pathlib.Path:

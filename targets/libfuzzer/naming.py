@@ -9,7 +9,7 @@ from fuzzfarm.targets.discovery.harness_arguments import options_for
 from fuzzfarm.targets.discovery.hypothesis_files import is_foreign
 from fuzzfarm.targets.discovery.own_code import Options
 from fuzzfarm.targets.libfuzzer import build_settings
-from fuzzfarm.targets.libfuzzer.content import HOW_TO_BUILD, is_binary
+from fuzzfarm.targets.libfuzzer.content import HOW_TO_BUILD, USES_LIBAFL, is_binary, is_libafl
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.user_code import portable, with_options
 from fuzzfarm.targets.toolkit import companions
@@ -32,6 +32,8 @@ def recognize(text: str, options: Options) -> list[str]:
     elif is_binary(path):
         files = [path]
     elif os.access(path, os.X_OK):
+        if is_libafl(path):
+            raise FarmError(f"{text} {USES_LIBAFL}: link it with libFuzzer or libfuzzer-sys")
         raise FarmError(f"{text} is not a libFuzzer binary: {HOW_TO_BUILD}")
     else:  # it may be an input for a parser of executables
         return []

@@ -99,6 +99,53 @@ def test_the_flags_of_the_configuration_apply_unless_the_variable_is_set(server,
     assert cargo_toolchain.user_flags(server / "fuzz", "x") == ["--cfg", "other"]
 
 
+@pytest.mark.parametrize(
+    ("file", "text", "is_full"),
+    [
+        ("fuzz/Cargo.toml", "[profile.release]\ndebug = 1", False),
+        ("fuzz/Cargo.toml", "[profile.release]\ndebug = true", True),
+        ("fuzz/Cargo.toml", "[profile.release.package.server]\ndebug = 'full'", True),
+        ("Cargo.toml", "[profile.release]\ndebug = 2", False),
+        ("Cargo.toml", "[workspace]\n[profile.release]\ndebug = 2", True),
+        ("Cargo.toml", "[workspace]\nexclude = ['fuzz']\n[profile.release]\ndebug = 2", False),
+        (".cargo/config.toml", "profile.release.debug = 2", True),
+        (".cargo/config.toml", "build.rustflags = ['-C', 'debuginfo=2']", True),
+        (".cargo/config.toml", "build.rustflags = ['-Cdebuginfo=0']", False),
+    ],
+)
+def test_full_debug_information_is_kept_if_it_is_set(server, monkeypatch, file, text, is_full):
+    monkeypatch.setenv("CARGO_HOME", str(server / "none"))
+    (server / ".cargo").mkdir()
+    with (server / file).open("a") as opened:
+        opened.write(text)
+    flags = cargo_toolchain.user_flags(server / "fuzz", "x")
+    assert cargo_toolchain.wants_full_debug_info(server / "fuzz", flags) == is_full
+
+
+@pytest.mark.parametrize(
+    "dependency",
+    [
+        'libfuzzer-sys = { version = "0.15", package = "libafl_libfuzzer" }',
+        'libafl_libfuzzer = "0"',
+    ],
+)
+def test_a_folder_that_uses_libafl_is_rejected_before_the_build(server, dependency):
+    edit(server / "fuzz/Cargo.toml", 'libfuzzer-sys = { path = "libfuzzer-sys" }', dependency)
+    with pytest.raises(FarmError, match=r"^fuzz/Cargo\.toml uses LibAFL, .* `libfuzzer-sys = "):
+        built(server)
+
+
+@pytest.mark.nightly
+def test_libafl_is_recognized_in_the_binary(server):
+    require("cargo", "clang")
+    (server / "fuzz/fuzz_targets/header.rs").write_text('fn main() { panic!("libafl_bolts") }')
+    with pytest.raises(FarmError, match="uses LibAFL"):
+        built(server)
+    (binary,) = server.glob("fuzz/target/*/release/header")
+    with pytest.raises(FarmError, match="header uses LibAFL"):
+        selections_of(str(binary))
+
+
 def test_a_panic_is_found_located_and_fixed(tmp_path):
     require("cargo", "clang")
     farm = Farm(tmp_path / "home", rust_server.write(tmp_path / "server", ("header",)))
@@ -162,21 +209,44 @@ def test_a_toolchain_without_the_sanitizer_builds_with_a_warning(server, monkeyp
 
 CARGO_FUZZ = """#!/bin/sh
 echo "$@" >> "$(dirname "$0")/calls"
-export RUSTFLAGS="-Zsanitizer=$8 $RUSTFLAGS"
-exec cargo build --manifest-path "$4/Cargo.toml" --target "$6" --release --bins
+for name in level=4 inline-8bit-counters pc-table trace-compares; do
+    RUSTFLAGS="-Cllvm-args=-sanitizer-coverage-$name $RUSTFLAGS"
+done
+export RUSTFLAGS="-Cpasses=sancov-module -Cdebug-assertions -Zsanitizer=$8 $RUSTFLAGS"
+exec cargo build --manifest-path "$4/Cargo.toml" --target "$6" --release --bins \\
+    --config 'profile.release.debug="line-tables-only"'
 """
+
+
+def install_cargo_fuzz(folder, monkeypatch):
+    (folder / "cargo-fuzz").write_text(CARGO_FUZZ)
+    (folder / "cargo-fuzz").chmod(0o755)
+    monkeypatch.setenv("PATH", f"{folder}:{os.environ['PATH']}")
 
 
 @pytest.mark.nightly
 def test_cargo_fuzz_builds_all_targets_once_if_it_is_installed(server, monkeypatch, tmp_path):
     require("cargo", "clang")
-    (tmp_path / "cargo-fuzz").write_text(CARGO_FUZZ)
-    (tmp_path / "cargo-fuzz").chmod(0o755)
-    monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
+    install_cargo_fuzz(tmp_path, monkeypatch)
     for name in TARGETS:
         assert b"__asan_init" in pathlib.Path(built(server, name)["binary"]).read_bytes()
     (call,) = (tmp_path / "calls").read_text().splitlines()
     assert call.startswith(f"fuzz build --fuzz-dir {server / 'fuzz'} --target ")
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("has_cargo_fuzz", [False, True])
+def test_an_inlined_method_keeps_its_type(server, monkeypatch, tmp_path, has_cargo_fuzz):
+    require("cargo", "clang")
+    if has_cargo_fuzz:
+        install_cargo_fuzz(tmp_path, monkeypatch)
+    monkeypatch.setenv("CARGO_PROFILE_RELEASE_DEBUG", "0")
+    edit(server / "src/range.rs", "self.last.saturating_sub(self.first)", "self.last - self.first")
+    edit(server / "src/range.rs", "    pub fn", "    #[inline(always)] pub fn")
+    farm = Farm(tmp_path / "home", server)
+    assert farm.fuzz("run", "range", *FUZZ).code == 1
+    (crash,) = farm.crashes
+    assert "Range::length" in farm.triage("show", crash).stdout
 
 
 @pytest.mark.nightly
