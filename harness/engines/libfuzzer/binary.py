@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Mapping
 from typing import Any, Final
 
@@ -11,7 +12,10 @@ from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.toolkit.binaries import elf
 from fuzzfarm.targets.toolkit.kinds import Check
 
-_SANITIZERS: Final = ("ASAN", "UBSAN", "MSAN", "TSAN", "LSAN")
+_SANITIZERS: Final = ("ASAN", "MSAN", "TSAN", "LSAN", "UBSAN")
+"""The sanitizers, in the order in which a runtime reads the options that they have in common."""
+_OPTION: Final = re.compile(r"""(\w+)=(?:"([^"]*)"|'([^']*)'|([^\s:,]*))""")
+_FALSE: Final = ("0", "no", "false")
 _DEFAULTS: Final = {
     "ASAN": "detect_odr_violation=0:verify_asan_link_order=0",
     "UBSAN": "silence_unsigned_overflow=1",
@@ -40,20 +44,21 @@ class Binary:
         if found is None:
             raise MissingError(f"{self.path} is missing or damaged: build it again")
         self.elf = found
-        self.variables: Mapping[str, str] = {**os.environ, **settings.get("environment", {})}
+        self.variables: Mapping[str, str] = _joined(settings.get("environment", {}))
         self.prints_stacks = found.mentions(b"Sanitizer") and found.mentions(b"    #%n ")
         """Whether a sanitizer's runtime is linked in, without which libFuzzer prints no stack."""
         self.prints_stacks |= b"libclang_rt." in found.section(".dynstr")
-        options = ":".join(self.variables.get(f"{name}_OPTIONS", "") for name in _SANITIZERS)
-        self._has_suppressions = "suppressions=" in options or (
+        text = ":".join(self.variables.get(f"{name}_OPTIONS", "") for name in _SANITIZERS)
+        pairs = [(name, "".join(values)) for name, *values in _OPTION.findall(text)]
+        options = dict(pairs)
+        self._has_suppressions = any(name == "suppressions" and it for name, it in pairs) or (
             b"_default_suppressions\0" in found.section(".dynstr") and self._defines_suppressions()
         )
-        self.wants_leaks = bool(self.flags.get("detect_leaks", 1)) and not any(
-            f"detect_leaks={no}" in options for no in ("0", "false")
-        )
+        self.wants_leaks = options.get("detect_leaks") not in _FALSE
+        self.wants_leaks &= bool(self.flags.get("detect_leaks", 1))
         self.finds_leaks = self.wants_leaks
         """Whether leaks are wanted, and LeakSanitizer has not turned out to be unusable."""
-        self._may_return_null = "allocator_may_return_null=" in options
+        self._may_return_null = options.get("allocator_may_return_null", "0") not in _FALSE
         self.malloc_limit_mib = self.flags.get("malloc_limit_mb") or check.memory_mib
 
     def _defines_suppressions(self) -> bool:
@@ -95,3 +100,15 @@ class Binary:
             )
             variables[f"{name}_OPTIONS"] = ":".join(it for it in options if it)
         return variables
+
+
+def _joined(own: Mapping[str, str]) -> dict[str, str]:
+    """Return the user's environment with the variables of a target.
+
+    The target's sanitizer options follow the user's, as under cargo-fuzz and in OSS-Fuzz.
+    """
+    variables = {**os.environ, **own}
+    for name in (f"{it}_OPTIONS" for it in _SANITIZERS):
+        if own.get(name) and os.environ.get(name):
+            variables[name] = f"{os.environ[name]}:{own[name]}"
+    return variables
