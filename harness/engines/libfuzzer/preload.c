@@ -34,14 +34,16 @@ enum {
   MAX_FRAMES = 64,
   MAX_TRAPS = 256,
   MAX_HANGS = 64,
-  RECENT_BLOCKS = 4096,
-  LEAK_SITES = 4096,
+  RECENT_BLOCKS = 1 << 16,
+  LEAK_SITES = 1 << 16,
+  LEAK_FRAMES = 12, /* enough to get past the layers of Rust's and C++'s containers */
   MAX_LEAKED_FILES = 200,
   TICK_MS = 10,
   KNOWN_HANG_TICKS = 5,
   RED_ZONE = 128,
   MAX_STACK = 1 << 30,
   BREAKPOINT = 0xCC,
+  FREED = 0xFD, /* ASan's mark for freed memory */
   GIVE_UP = 79, /* the exit code that asks for a new process */
 };
 #define ASAN_SHADOW(address) ((volatile uint8_t *)(((address) >> 3) + 0x7fff8000))
@@ -57,6 +59,7 @@ struct shared { uint64_t executions, is_running, size, slowest_ms; uint8_t input
 static struct {
   uintptr_t mode, events, shared, requests, capacity, timeout_ms, finds_leaks, reports_signals;
   uintptr_t driver, coverage, clear_counters, reset_depth, access_error;
+  uintptr_t unpoison, skipped_frames, install_hooks, find_block, stack_id, stored_stack;
 } settings;
 
 static uintptr_t base;
@@ -72,6 +75,12 @@ static uintptr_t guard_frame;
 static void (*plain_longjmp)(sigjmp_buf, int);
 static void (*unpoison)(uintptr_t, size_t), (*skipped_frames)(void);
 static volatile sig_atomic_t is_running, is_unwinding;
+
+/* Returns a sanitizer's function from the binary, or else from a shared runtime. rustc exports
+ * none of them, so dlsym alone is not enough. */
+static void *runtime_function(uintptr_t offset, const char *name) {
+  return offset ? (void *)(base + offset) : dlsym(RTLD_DEFAULT, name);
+}
 
 /* Events */
 
@@ -270,7 +279,6 @@ static void on_tick(int number, siginfo_t *info, void *context) {
 
 static const void *recent_blocks[RECENT_BLOCKS];
 static size_t allocated, freed;
-static int (*is_allocated)(const void *);
 static size_t (*allocation_stack)(const void *, uintptr_t *, size_t, int *);
 
 static void on_malloc(const void *block, size_t size) {
@@ -279,23 +287,36 @@ static void on_malloc(const void *block, size_t size) {
 
 static void on_free(const void *block) { freed++; }
 
+/* Does the work of __asan_get_alloc_stack, which the linker removes from Rust programs. */
+static size_t stored_stack(const void *block, uintptr_t *pcs, size_t capacity, int *thread) {
+  struct trace { const uintptr_t *pcs; uint32_t depth, tag; } trace;
+  void *chunk = ((void *(*)(const void *))(base + settings.find_block))(block);
+  if (!chunk) return 0;
+  uint32_t id = ((uint32_t (*)(void **))(base + settings.stack_id))(&chunk);
+  trace = ((struct trace (*)(uint32_t))(base + settings.stored_stack))(id);
+  size_t depth = trace.depth < capacity ? trace.depth : capacity;
+  for (size_t i = 0; i < depth; i++) pcs[i] = trace.pcs[i] - 1;
+  return depth;
+}
+
 static void watch_allocations(void) {
   int (*install)(void (*)(const void *, size_t), void (*)(const void *));
-  install = dlsym(RTLD_DEFAULT, "__sanitizer_install_malloc_and_free_hooks");
-  is_allocated = dlsym(RTLD_DEFAULT, "__sanitizer_get_ownership");
+  install = runtime_function(settings.install_hooks, "__sanitizer_install_malloc_and_free_hooks");
   allocation_stack = dlsym(RTLD_DEFAULT, "__asan_get_alloc_stack");
-  if (install && is_allocated) install(on_malloc, on_free);
+  if (!allocation_stack && settings.find_block && settings.stack_id && settings.stored_stack)
+    allocation_stack = stored_stack;
+  if (install) install(on_malloc, on_free);
 }
 
 /* Reports where the oldest block that outlived the execution was allocated. It may belong to a
  * cache, so each site is reported only at its 1st, 2nd, 4th, 8th... occurrence. */
 static void report_survivor(void) {
   static uint32_t occurrences[LEAK_SITES];
-  uintptr_t pcs[6], site = 0;
+  uintptr_t pcs[LEAK_FRAMES], site = 0;
   size_t depth = 0, count = allocated < RECENT_BLOCKS ? allocated : RECENT_BLOCKS;
   int thread;
   for (size_t i = 0; i < count && allocation_stack && !depth; i++)
-    if (is_allocated(recent_blocks[i]))
+    if (*ASAN_SHADOW((uintptr_t)recent_blocks[i]) != FREED)
       depth = allocation_stack(recent_blocks[i], pcs, COUNT(pcs), &thread);
   for (size_t i = 0; i < depth; i++) site = site * 31 + (pcs[i] & 0xFFF);
   uint32_t seen = ++occurrences[site % LEAK_SITES];
@@ -329,8 +350,8 @@ static void begin_executing(void) {
   stack_t current;
   main_thread = syscall(SYS_gettid);
   plain_longjmp = dlsym(RTLD_NEXT, "siglongjmp");
-  unpoison = dlsym(RTLD_DEFAULT, "__asan_unpoison_memory_region");
-  skipped_frames = dlsym(RTLD_DEFAULT, "__asan_handle_no_return");
+  unpoison = runtime_function(settings.unpoison, "__asan_unpoison_memory_region");
+  skipped_frames = runtime_function(settings.skipped_frames, "__asan_handle_no_return");
   unwind(&unused); /* the unwinder initializes itself, which a signal handler must not do */
   dl_iterate_phdr(send_module, NULL);
   if (settings.mode == FUZZ || settings.reports_signals) {

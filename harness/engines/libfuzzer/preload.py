@@ -21,6 +21,15 @@ _DRIVER: Final = "_ZN6fuzzer12FuzzerDriverEPiPPPcPFiPKhmE"
 _COVERAGE: Final = ("_ZN6fuzzer3TPCE", "_ZN6fuzzer7TracePC19ClearInlineCountersEv")
 _RESET_DEPTH: Final = "_ZN6fuzzer7TracePC18RecordInitialStackEv"
 _ACCESS_ERROR: Final = "_ZN6__asan18ReportGenericErrorEmmmmbmjb"
+_SANITIZER: Final = (
+    "__asan_unpoison_memory_region",
+    "__asan_handle_no_return",
+    "__sanitizer_install_malloc_and_free_hooks",
+    "_ZN6__asan22FindHeapChunkByAddressEm",
+    "_ZNK6__asan13AsanChunkView15GetAllocStackIdEv",
+    "_ZN11__sanitizer13StackDepotGetEj",
+)
+"""The functions with which the library cleans the stack and locates leaks."""
 _ASAN_ERRORS: Final = re.compile(
     r"_ZN6__asan\d+Report(?:GenericError|DoubleFree|FreeNotMalloced|AllocTypeMismatch"
     r"|NewDeleteTypeMismatch|StringFunction\w+?|CallocOverflow|AllocationSizeTooBig)E\w+"
@@ -85,7 +94,7 @@ class Preload:
         # LD_PRELOAD cannot hold a path with a space or a colon, so it names this descriptor.
         self.fd = os.open(library, os.O_RDONLY)
         addresses = {symbol.name: symbol.address for symbol in binary.elf.symbols}
-        needed = (_DRIVER, *_COVERAGE, _RESET_DEPTH, _ACCESS_ERROR)
+        needed = (_DRIVER, *_COVERAGE, _RESET_DEPTH, _ACCESS_ERROR, *_SANITIZER)
         self._addresses = [addresses.get(name, 0) for name in needed]
         self._traps = {at for name, at in addresses.items() if _ASAN_ERRORS.fullmatch(name)}
         self.optional_traps = {
