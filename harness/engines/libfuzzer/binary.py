@@ -29,6 +29,8 @@ _FATAL: Final = {
     "TSAN": "halt_on_error=1",
 }
 """The options that end the process at the first report, even if it was built to continue."""
+NO_TIMEOUT: Final = 100_000_000
+"""A `-timeout` that never expires. With 0, libFuzzer would leave SIGALRM to end the process."""
 _LIBFUZZER_MIB: Final = 64
 """A bound for the blocks that libFuzzer itself allocates."""
 

@@ -7,7 +7,7 @@ import os
 import pathlib
 from collections.abc import Callable, Sequence
 
-from fuzzfarm.harness.engines.libfuzzer.binary import Binary
+from fuzzfarm.harness.engines.libfuzzer.binary import NO_TIMEOUT, Binary
 from fuzzfarm.harness.engines.libfuzzer.process import Process, Stopwatch
 from fuzzfarm.harness.engines.libfuzzer.runner import START_LIMIT_S, DoesNotStart
 
@@ -44,7 +44,7 @@ class Merge:
     def resume(self, *more_flags: str) -> tuple[int, str]:
         """Run libFuzzer until it ends or hangs, and return its exit code and output."""
         binary, control = self._binary, self._control
-        flags = ["-merge_inner=1", f"-merge_control_file={control}", "-timeout=0"]
+        flags = ["-merge_inner=1", f"-merge_control_file={control}", f"-timeout={NO_TIMEOUT}"]
         flags += [f"-max_len={self.max_size_bytes}", *more_flags]
         flags += [
             f"-{it}={binary.flags[it]}" for it in ("use_value_profile",) if it in binary.flags

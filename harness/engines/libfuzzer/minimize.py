@@ -9,6 +9,7 @@ from __future__ import annotations
 import json
 import mmap
 import pathlib
+from typing import Final
 
 from fuzzfarm.harness.engines.libfuzzer import driver
 from fuzzfarm.harness.engines.libfuzzer.binary import Binary
@@ -19,6 +20,8 @@ from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.messages import Other, Tried
 from fuzzfarm.harness.protocol.spec import Spec
 
+_CUSTOM_MUTATOR: Final = "LLVMFuzzerCustomMutator"
+
 
 class _Tester:
     def __init__(self, spec: Spec, channel: Channel, binary: Binary) -> None:
@@ -26,6 +29,8 @@ class _Tester:
         self._channel = channel
         self._runner = Runner(binary, folder, lambda: None)
         self._cancelled = folder / batches.CANCELLED
+        # A target with its own mutator may rightly fail on inputs that it would never make.
+        self._reports_others = all(it.name != _CUSTOM_MUTATOR for it in binary.elf.symbols)
         self.want = Want()
 
     def try_batch(self, batch: Batch) -> Tried:
@@ -37,7 +42,7 @@ class _Tester:
             count += 1
             name = self._name(data, is_apart=batch.order == batches.TRY_APART)
             is_wanted = name == self.want.fingerprint
-            if name and not is_wanted:
+            if name and not is_wanted and self._reports_others:
                 self._channel.say(Other(batch.number, index, name))
             if is_wanted == bool(batch.until):
                 return Tried(batch.number, index, count)

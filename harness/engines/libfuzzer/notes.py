@@ -10,13 +10,16 @@ from fuzzfarm.harness.engines.libfuzzer.binary import Binary
 from fuzzfarm.harness.engines.libfuzzer.symbolizer import find_llvm_symbolizer
 
 
-def note(binary: Binary, *, can_continue: bool) -> str:
-    """Return a remark for the job's summary, or "" if there is nothing to improve."""
-    return _note(binary, can_continue, binary.finds_leaks)
+def note(binary: Binary, *, can_continue: bool, fault: str) -> str:
+    """Return a remark for the job's summary, or "" if there is nothing to improve.
+
+    `fault` is a failure that has occurred only with the preloaded library.
+    """
+    return _note(binary, can_continue, fault, binary.finds_leaks)
 
 
 @functools.cache
-def _note(binary: Binary, can_continue: bool, finds_leaks: bool) -> str:
+def _note(binary: Binary, can_continue: bool, fault: str, finds_leaks: bool) -> str:
     if not binary.elf.symbols:
         return (
             "the binary is stripped, so every crash restarts it and crash IDs change with each "
@@ -25,6 +28,8 @@ def _note(binary: Binary, can_continue: bool, finds_leaks: bool) -> str:
     remarks = []
     if not can_continue:
         reason = preload.obstacle(binary.elf) or binary.settings.get("no-preload")
+        if fault:
+            reason = f"it failed only with the library that avoids this ({fault})"
         remarks.append(
             f"every crash restarts the binary, because {reason or 'continuing proved unreliable'}"
         )

@@ -7,7 +7,7 @@
  *   watch  changes nothing, but samples the stack, so that a hang can be located.
  *   serve  runs the shared input in a watched fork, for each byte on the request pipe.
  *
- * Nothing that it reports is trusted: the driver replays the input in a new process.
+ * Nothing that it reports is trusted: the driver replays the input without this library.
  * preload.py writes the settings and reads the events, and must agree with this file. */
 #define _GNU_SOURCE
 #include <dlfcn.h>
@@ -22,8 +22,8 @@
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/syscall.h>
-#include <sys/time.h>
 #include <sys/wait.h>
+#include <time.h>
 #include <ucontext.h>
 #include <unistd.h>
 #include <unwind.h>
@@ -44,8 +44,11 @@ enum {
   MAX_STACK = 1 << 30,
   BREAKPOINT = 0xCC,
   FREED = 0xFD, /* ASan's mark for freed memory */
+  HISTORY_BYTES = 1 << 19,
+  NO_PIPE = 78, /* the exit code after the target has closed the pipe for events */
   GIVE_UP = 79, /* the exit code that asks for a new process */
 };
+#define TICK_SIGNAL (SIGRTMAX - 3) /* SIGPROF and SIGALRM are left to the target */
 #define ASAN_SHADOW(address) ((volatile uint8_t *)(((address) >> 3) + 0x7fff8000))
 #define COUNT(array) (sizeof(array) / sizeof *(array))
 
@@ -53,13 +56,18 @@ typedef int (*Target)(const uint8_t *, size_t);
 typedef int (*Driver)(int *, char ***, Target);
 struct stack { uint32_t depth; uintptr_t pcs[MAX_FRAMES], functions[MAX_FRAMES]; };
 struct trap { uintptr_t address; uint8_t original; };
-struct shared { uint64_t executions, is_running, size, slowest_ms; uint8_t input[]; };
+struct shared {
+  uint64_t executions, is_running, size, slowest_ms, history_end;
+  uint8_t history[HISTORY_BYTES]; /* a ring of the latest inputs, each followed by its size */
+  uint8_t input[];
+};
 
 /* The settings, in the order in which they arrive. Addresses are relative to the binary. */
 static struct {
   uintptr_t mode, events, shared, requests, capacity, timeout_ms, finds_leaks, reports_signals;
   uintptr_t driver, coverage, clear_counters, reset_depth, access_error;
   uintptr_t unpoison, skipped_frames, install_hooks, find_block, stack_id, stored_stack;
+  uintptr_t segv_handler, upstream_handler, fatal_handlers[4];
 } settings;
 
 static uintptr_t base;
@@ -69,7 +77,8 @@ static struct sigaction previous[NSIG];
 static volatile struct shared *shared;
 static Target target;
 static long main_thread;
-static int first_free_file;
+static int first_free_file, timer = -1, has_abandoned;
+static sigset_t usual_mask;
 static sigjmp_buf after_execution, after_unwinding;
 static uintptr_t guard_frame;
 static void (*plain_longjmp)(sigjmp_buf, int);
@@ -89,7 +98,7 @@ static void write_all(const void *data, size_t size) {
   while (size) {
     long written = syscall(SYS_write, settings.events, data, size);
     if (written < 0 && errno == EINTR) continue;
-    if (written < 0) _exit(GIVE_UP);
+    if (written < 0) _exit(NO_PIPE);
     data = (const char *)data + written;
     size -= written;
   }
@@ -173,6 +182,8 @@ static void abandon(const greg_t *registers, enum event kind, uint32_t detail,
   send(kind, detail, pcs, depth, shared->input, shared->size);
   if (size > MAX_STACK) _exit(GIVE_UP); /* the target has switched to a stack of its own */
   if (unpoison) unpoison(lowest, size);
+  /* The failure may have happened in a handler of the target, which blocks its signal. */
+  syscall(SYS_rt_sigprocmask, SIG_SETMASK, &usual_mask, NULL, NSIG / 8);
   plain_longjmp(after_execution, 1);
 }
 
@@ -211,7 +222,8 @@ static void on_signal(int number, siginfo_t *info, void *context) {
     on_trap(trap, registers);
     return;
   }
-  if (settings.mode != FUZZ ? settings.reports_signals : is_running && is_main_thread()) {
+  if (settings.mode != FUZZ ? settings.reports_signals && getpid() == main_thread
+                            : is_running && is_main_thread()) {
     struct stack stack;
     uintptr_t distance = (uintptr_t)info->si_addr - registers[REG_RSP] + 4096;
     enum event kind = number == SIGSEGV && distance < 65536 ? OVERFLOW : SIGNAL;
@@ -263,9 +275,7 @@ static void check_for_hang(const greg_t *registers) {
 
 static void on_tick(int number, siginfo_t *info, void *context) {
   int saved_errno = errno;
-  if (!is_main_thread()) {
-    syscall(SYS_tgkill, getpid(), main_thread, SIGPROF);
-  } else if (!is_unwinding && settings.mode != FUZZ) {
+  if (!is_unwinding && settings.mode != FUZZ) {
     struct stack stack;
     unwind(&stack);
     send(SAMPLE, 0, stack.pcs, stack.depth, NULL, 0);
@@ -323,7 +333,7 @@ static void report_survivor(void) {
   if (!(seen & (seen - 1))) send(LEAK, 0, pcs, depth, shared->input, shared->size);
 }
 
-/* Modes */
+/* Signal handlers */
 
 static void handle(int number, void (*handler)(int, siginfo_t *, void *), int flags) {
   struct sigaction action = {.sa_sigaction = handler}, old;
@@ -331,9 +341,72 @@ static void handle(int number, void (*handler)(int, siginfo_t *, void *), int fl
   if (!sigaction(number, &action, &old) && old.sa_sigaction != handler) previous[number] = old;
 }
 
+/* Returns whether a handler only reports the crash, as those of libFuzzer and the sanitizers do.
+ * libFuzzer's handler for SIGSEGV calls the one that was installed before it. */
+static int is_fatal(void *handler) {
+  uintptr_t offset = (uintptr_t)handler - base;
+  Dl_info module;
+  if (handler == SIG_DFL || handler == on_signal) return 1;
+  if (handler == SIG_IGN) return 0;
+  if (offset == settings.segv_handler)
+    return settings.upstream_handler && is_fatal(*(void **)(base + settings.upstream_handler));
+  if (contains(settings.fatal_handlers, COUNT(settings.fatal_handlers), offset)) return 1;
+  return dladdr(handler, &module) && strstr(module.dli_fname, "/libclang_rt.");
+}
+
+/* Handles a signal, unless the target does: it may turn the signal into an ordinary result. */
+static int handle_if_fatal(int number, int flags) {
+  struct sigaction current;
+  if (sigaction(number, NULL, &current) || !is_fatal(current.sa_sigaction)) return 0;
+  handle(number, on_signal, flags);
+  return 1;
+}
+
+static void handle_failures(void) {
+  static char spare_stack[1 << 17];
+  static const int others[] = {SIGBUS, SIGABRT, SIGFPE, SIGILL};
+  stack_t current;
+  if (handle_if_fatal(SIGSEGV, SA_ONSTACK) && !sigaltstack(NULL, &current) &&
+      current.ss_flags & SS_DISABLE)
+    sigaltstack(&(stack_t){.ss_sp = spare_stack, .ss_size = sizeof spare_stack}, NULL);
+  for (size_t i = 0; i < COUNT(others); i++) handle_if_fatal(others[i], 0);
+  if (handle_if_fatal(SIGTRAP, 0)) return;
+  for (; trap_count; trap_count--) /* the breakpoints would reach the target's handler */
+    patch(traps[trap_count - 1].address, traps[trap_count - 1].original);
+}
+
+/* While fuzzing, only the main thread's time counts: the ticks then do not interrupt its waits,
+ * and no execution is abandoned while its threads keep running. */
 static void set_timer(int interval_ms) {
-  struct timeval tick = {0, interval_ms * 1000};
-  setitimer(ITIMER_PROF, &(struct itimerval){tick, tick}, NULL);
+  struct timespec tick = {0, interval_ms * 1000000L};
+  struct sigevent event = {.sigev_notify = SIGEV_THREAD_ID, .sigev_signo = TICK_SIGNAL};
+  clockid_t clock = settings.mode == FUZZ ? CLOCK_THREAD_CPUTIME_ID : CLOCK_PROCESS_CPUTIME_ID;
+  event._sigev_un._tid = main_thread;
+  if (timer < 0) syscall(SYS_timer_create, clock, &event, &timer);
+  syscall(SYS_timer_settime, timer, 0, &(struct itimerspec){tick, tick}, NULL);
+}
+
+/* Modes */
+
+/* A sanitizer's memcpy would check both blocks first. */
+static void copy(volatile void *to, const volatile void *from, size_t size) {
+  __asm__ volatile("rep movsb" : "+D"(to), "+S"(from), "+c"(size) : : "memory");
+}
+
+static void add_to_history(const volatile void *data, size_t size) {
+  size_t start = shared->history_end % HISTORY_BYTES;
+  size_t first = size < HISTORY_BYTES - start ? size : HISTORY_BYTES - start;
+  copy(shared->history + start, data, first);
+  if (first < size) copy(shared->history, (const volatile char *)data + first, size - first);
+  shared->history_end += size;
+}
+
+/* Keeps the inputs before a process's first failure, which may need the state that they left. */
+static void remember_input(void) {
+  uint32_t size = shared->size;
+  if (has_abandoned || size > HISTORY_BYTES) return;
+  add_to_history(shared->input, size);
+  add_to_history(&size, sizeof size);
 }
 
 static int lowest_free_file(void) {
@@ -344,25 +417,18 @@ static int lowest_free_file(void) {
 
 /* Runs before the first execution, when libFuzzer has installed its own signal handlers. */
 static void begin_executing(void) {
-  static char spare_stack[1 << 17];
-  static const int fatal[] = {SIGBUS, SIGABRT, SIGFPE, SIGILL, SIGTRAP};
   struct stack unused;
-  stack_t current;
   main_thread = syscall(SYS_gettid);
   plain_longjmp = dlsym(RTLD_NEXT, "siglongjmp");
   unpoison = runtime_function(settings.unpoison, "__asan_unpoison_memory_region");
   skipped_frames = runtime_function(settings.skipped_frames, "__asan_handle_no_return");
   unwind(&unused); /* the unwinder initializes itself, which a signal handler must not do */
   dl_iterate_phdr(send_module, NULL);
-  if (settings.mode == FUZZ || settings.reports_signals) {
-    if (!sigaltstack(NULL, &current) && current.ss_flags & SS_DISABLE)
-      sigaltstack(&(stack_t){.ss_sp = spare_stack, .ss_size = sizeof spare_stack}, NULL);
-    handle(SIGSEGV, on_signal, SA_ONSTACK);
-    for (size_t i = 0; i < COUNT(fatal); i++) handle(fatal[i], on_signal, 0);
-  }
+  if (settings.mode == FUZZ || settings.reports_signals) handle_failures();
+  sigprocmask(SIG_SETMASK, NULL, &usual_mask);
   if (settings.finds_leaks) watch_allocations();
   first_free_file = lowest_free_file();
-  handle(SIGPROF, on_tick, 0);
+  handle(TICK_SIGNAL, on_tick, 0);
   if (settings.mode == FUZZ) set_timer(TICK_MS);
 }
 
@@ -372,6 +438,7 @@ static void recover(void) {
   ((void (*)(void *))(base + settings.clear_counters))(coverage);
   if (settings.reset_depth) ((void (*)(void *))(base + settings.reset_depth))(coverage);
   if (skipped_frames) skipped_frames();
+  has_abandoned = 1;
   int file = lowest_free_file();
   if (file < 0 || file > first_free_file + MAX_LEAKED_FILES) _exit(GIVE_UP);
 }
@@ -380,7 +447,7 @@ static int run_guarded(const uint8_t *data, size_t size) {
   volatile int result = 0;
   if (!main_thread) begin_executing();
   shared->size = size < settings.capacity ? size : settings.capacity;
-  memcpy((void *)shared->input, data, shared->size);
+  copy(shared->input, data, shared->size);
   shared->executions++;
   shared->is_running = 1;
   allocated = freed = 0;
@@ -394,6 +461,7 @@ static int run_guarded(const uint8_t *data, size_t size) {
     if (ticked_execution == shared->executions && ticks * TICK_MS > shared->slowest_ms)
       shared->slowest_ms = ticks * TICK_MS;
     if (allocated > freed) report_survivor();
+    remember_input();
   }
   shared->is_running = 0;
   return result;
@@ -408,11 +476,11 @@ static int run_watched(const uint8_t *data, size_t size) {
 }
 
 static void run_shared_input(void) {
-  uint8_t *copy = malloc(shared->size); /* with the exact size, so that ASan sees an overflow */
+  uint8_t *data = malloc(shared->size); /* with the exact size, so that ASan sees an overflow */
   prctl(PR_SET_PDEATHSIG, SIGKILL);
   main_thread = syscall(SYS_gettid);
-  memcpy(copy, (const void *)shared->input, shared->size);
-  run_watched(copy, shared->size);
+  copy(data, shared->input, shared->size);
+  run_watched(data, shared->size);
   _exit(0);
 }
 

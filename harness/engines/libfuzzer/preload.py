@@ -16,6 +16,8 @@ from fuzzfarm.targets.toolkit.binaries.elf import Elf
 
 GIVE_UP: Final = 79
 """The exit code with which the library asks for a new process."""
+NO_PIPE: Final = 78
+"""The exit code of the library after the target has closed the pipe for its events."""
 _X86_64: Final = 62
 _DRIVER: Final = "_ZN6fuzzer12FuzzerDriverEPiPPPcPFiPKhmE"
 _COVERAGE: Final = ("_ZN6fuzzer3TPCE", "_ZN6fuzzer7TracePC19ClearInlineCountersEv")
@@ -30,6 +32,15 @@ _SANITIZER: Final = (
     "_ZN11__sanitizer13StackDepotGetEj",
 )
 """The functions with which the library cleans the stack and locates leaks."""
+_HANDLERS: Final = (
+    "_ZN6fuzzerL11SegvHandlerEiP9siginfo_tPv",
+    "_ZN6fuzzerL21upstream_segv_handlerE",
+    "_ZN6fuzzerL12CrashHandlerEiP9siginfo_tPv",
+    "_ZN6__asan18AsanOnDeadlySignalEiPvS0_",
+    "_ZN6__lsan18LsanOnDeadlySignalEiPvS0_",
+    "_ZN7__ubsanL19UBsanOnDeadlySignalEiPvS0_",
+)
+"""The symbols by which the library distinguishes a target's signal handlers from the usual ones."""
 _ASAN_ERRORS: Final = re.compile(
     r"_ZN6__asan\d+Report(?:GenericError|DoubleFree|FreeNotMalloced|AllocTypeMismatch"
     r"|NewDeleteTypeMismatch|StringFunction\w+?|CallocOverflow|AllocationSizeTooBig)E\w+"
@@ -39,7 +50,10 @@ _SUPPRESSIBLE_ERRORS: Final = re.compile(
 )
 """The functions that report an error which the binary may turn out to ignore or to catch."""
 _HEADER: Final = struct.Struct("<4I")
-_SHARED: Final = struct.Struct("<4Q")
+_SHARED: Final = struct.Struct("<5Q")
+_HISTORY_BYTES: Final = 1 << 19
+_INPUT: Final = _SHARED.size + _HISTORY_BYTES
+"""The position of the current input in the shared memory."""
 
 
 class Mode(enum.IntEnum):
@@ -94,7 +108,7 @@ class Preload:
         # LD_PRELOAD cannot hold a path with a space or a colon, so it names this descriptor.
         self.fd = os.open(library, os.O_RDONLY)
         addresses = {symbol.name: symbol.address for symbol in binary.elf.symbols}
-        needed = (_DRIVER, *_COVERAGE, _RESET_DEPTH, _ACCESS_ERROR, *_SANITIZER)
+        needed = (_DRIVER, *_COVERAGE, _RESET_DEPTH, _ACCESS_ERROR, *_SANITIZER, *_HANDLERS)
         self._addresses = [addresses.get(name, 0) for name in needed]
         self._traps = {at for name, at in addresses.items() if _ASAN_ERRORS.fullmatch(name)}
         self.optional_traps = {
@@ -134,13 +148,13 @@ class Shared:
 
     def __init__(self, capacity: int) -> None:
         self.fd = os.memfd_create("input")
-        os.ftruncate(self.fd, _SHARED.size + capacity)
+        os.ftruncate(self.fd, _INPUT + capacity)
         self._memory = mmap.mmap(self.fd, 0)
 
     def reset(self, data: bytes = b"") -> None:
         """Prepare the memory for a new process, which may take its input from there."""
-        _SHARED.pack_into(self._memory, 0, 0, 0, len(data), 0)
-        self._memory[_SHARED.size : _SHARED.size + len(data)] = data
+        _SHARED.pack_into(self._memory, 0, 0, 0, len(data), 0, 0)
+        self._memory[_INPUT : _INPUT + len(data)] = data
 
     @property
     def executions(self) -> int:
@@ -155,8 +169,23 @@ class Shared:
     @property
     def input(self) -> bytes | None:
         """The input that is running, or None between executions."""
-        _, is_running, size, _ = _SHARED.unpack_from(self._memory)
-        return self._memory[_SHARED.size : _SHARED.size + size] if is_running else None
+        _, is_running, size, *_ = _SHARED.unpack_from(self._memory)
+        return self._memory[_INPUT : _INPUT + size] if is_running else None
+
+    def history(self, most: int) -> list[bytes]:
+        """Return the latest inputs before the first failure of the process, the oldest first."""
+        total = _SHARED.unpack_from(self._memory)[4]
+        ring, start = self._memory[_SHARED.size : _INPUT], total % _HISTORY_BYTES
+        log = ring[:total] if total < _HISTORY_BYTES else ring[start:] + ring[:start]
+        inputs: list[bytes] = []
+        end = len(log) - 4
+        while end >= 0 and len(inputs) < most:
+            size = int.from_bytes(log[end : end + 4], "little")
+            if size > end:  # its start has been overwritten
+                break
+            inputs.append(log[end - size : end])
+            end -= size + 4
+        return inputs[::-1]
 
 
 def take_events(buffer: bytearray) -> Iterator[Event]:

@@ -11,7 +11,7 @@ import pathlib
 from collections.abc import Callable, Sequence
 
 from fuzzfarm.harness.engines.libfuzzer import driver, typed_input
-from fuzzfarm.harness.engines.libfuzzer.binary import Binary
+from fuzzfarm.harness.engines.libfuzzer.binary import NO_TIMEOUT, Binary
 from fuzzfarm.harness.engines.libfuzzer.engine import FAILURE_FILE
 from fuzzfarm.harness.engines.libfuzzer.process import Process, Stopwatch
 from fuzzfarm.harness.engines.libfuzzer.runner import DoesNotStart, Runner
@@ -48,7 +48,7 @@ def _passing(
     """
     if not files:
         return 0
-    command = binary.command(str(folder), "-timeout=0", *files)
+    command = binary.command(str(folder), f"-timeout={NO_TIMEOUT}", *files)
     with contextlib.closing(Process(command, binary.environment(leaks=True))) as process:
         watch = Stopwatch(process.pid)
         while (code := process.wait()) is None and watch.read() < binary.check.timeout_s:

@@ -6,12 +6,13 @@ import collections
 import contextlib
 import os
 import pathlib
+import shutil
 import signal
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import Final
 
-from fuzzfarm.harness.engines.libfuzzer.binary import Binary
-from fuzzfarm.harness.engines.libfuzzer.preload import Event, Kind, Mode, Preload, Shared
+from fuzzfarm.harness.engines.libfuzzer.binary import NO_TIMEOUT, Binary
+from fuzzfarm.harness.engines.libfuzzer.preload import NO_PIPE, Event, Kind, Mode, Preload, Shared
 from fuzzfarm.harness.engines.libfuzzer.process import Process, Stopwatch
 from fuzzfarm.harness.engines.libfuzzer.reports import Reports, last_words
 from fuzzfarm.harness.failures.exit_cause import cause_of
@@ -23,6 +24,8 @@ START_LIMIT_S: Final = 60.0
 """The time that a binary has to initialize itself."""
 REPORT_LIMIT_S: Final = 30.0
 """The time that a sanitizer has to write its report, or to search for leaks at the exit."""
+LOCATING_S: Final = 1.0
+"""The longest time for which a hang runs again with the library, which samples its stack."""
 _SAMPLES: Final = 24
 _STARTED: Final = b"Running: "
 _ENDING: Final = (b"\nExecuted ", b"==ERROR: ", b"== ERROR: ", b": runtime error: ")
@@ -91,28 +94,68 @@ class Runner:
         folder.mkdir(parents=True, exist_ok=True)
         self._input = folder / "candidate"
         # libFuzzer's limits use wall time and a thread, so the stopwatch replaces them.
-        flags = ("-timeout=0", "-rss_limit_mb=0")
-        self._command = binary.command(str(folder), *flags, str(self._input))
+        self._flags = (str(folder), f"-timeout={NO_TIMEOUT}", "-rss_limit_mb=0")
+        self._command = binary.command(*self._flags, str(self._input))
 
     def run(self, data: bytes, limit_s: float, *, leaks: bool = True) -> Failure | None:
-        """Return the failure of an input in a new process, or None if it passes."""
+        """Return the failure of an input in a new process, or None if it passes.
+
+        The unmodified binary decides. The library only adds a stack that its report lacks.
+        """
         self._input.write_bytes(data)
+        execution = self._execute(self._command, limit_s, None, leaks=leaks)
+        if not execution.has_started:
+            raise DoesNotStart(self._binary, execution.code or 0, execution.process.text)
+        if NO_PTRACE in execution.process.text and self._binary.finds_leaks:
+            self._binary.finds_leaks = False
+            return self.run(data, limit_s, leaks=leaks)
+        failure = self._failure(execution)
+        if failure is not None and (execution.is_late or not self._binary.prints_stacks):
+            failure = self._located(failure, limit_s)
+        self._on_poll()  # a request to stop also ends the binary and the symbolizer
+        return failure
+
+    def run_after(self, earlier: Sequence[bytes], data: bytes) -> Failure | None:
+        """Return the failure of the unmodified binary when it runs other inputs first, or None."""
+        folder = self._input.with_name("earlier")
+        folder.mkdir(exist_ok=True)
+        files = [folder / str(number) for number in range(len(earlier))]
+        try:
+            for path, content in zip((*files, self._input), (*earlier, data), strict=True):
+                path.write_bytes(content)
+            command = self._binary.command(*self._flags, *map(str, (*files, self._input)))
+            execution = self._execute(command, self._binary.check.timeout_s, None, leaks=False)
+        finally:
+            shutil.rmtree(folder)
+        return None if execution.is_late or not execution.has_started else self._failure(execution)
+
+    def _execute(
+        self, command: Sequence[str], limit_s: float, preload: Preload | None, *, leaks: bool
+    ) -> _Execution:
         variables = self._binary.environment(leaks=leaks)
         if self.preload is None and not self._binary.prints_stacks:
             variables["RUST_BACKTRACE"] = "1"
-        with contextlib.closing(Process(self._command, variables, self.preload)) as process:
-            execution = self._watch(_Execution(process, process.pid), limit_s, is_fork=False)
-        if not execution.has_started and self.preload is not None:
-            self.preload = None
-        elif not execution.has_started:
-            raise DoesNotStart(self._binary, execution.code or 0, process.text)
-        elif NO_PTRACE in process.text and self._binary.finds_leaks:
-            self._binary.finds_leaks = False
-        else:
-            failure = self._failure(execution)
-            self._on_poll()  # a request to stop also ends the binary and the symbolizer
+        with contextlib.closing(Process(command, variables, preload)) as process:
+            return self._watch(_Execution(process, process.pid), limit_s, is_fork=False)
+
+    def _located(self, failure: Failure, limit_s: float) -> Failure:
+        """Return a failure with the stack that the library finds, if it sees the same failure."""
+        if self.preload is None:
             return failure
-        return self.run(data, limit_s, leaks=leaks)
+        is_hang = failure.kind == "hang"
+        limit_s = min(limit_s, LOCATING_S) if is_hang else limit_s
+        execution = self._execute(self._command, limit_s, self.preload, leaks=False)
+        if not execution.has_started:
+            self.preload = None
+            return self.run(self._input.read_bytes(), limit_s) or failure
+        located = None if execution.code == NO_PIPE else self._failure(execution)
+        if located is None or (located.kind == "hang") != is_hang:
+            return failure
+        functions = {frame.function for frame in failure.frames}
+        if is_hang and functions and located.frames[-1:]:
+            # The shorter run may have ended before it reached the loop.
+            return located if located.frames[-1].function in functions else failure
+        return located
 
     def run_quickly(self, data: bytes, limit_s: float) -> Failure | None:
         """Run an input in a fork of a process that has initialized itself, if possible.
@@ -131,7 +174,7 @@ class Runner:
             execution = self._watch(_Execution(self._server, None), limit_s, is_fork=True)
             # A fork lacks the threads that the binary has started.
             threads = pathlib.Path(f"/proc/{self._server.pid}/task").glob("*")
-            if execution.has_started and len([*threads]) == 1:
+            if execution.has_started and execution.code != NO_PIPE and len([*threads]) == 1:
                 return self._failure(execution)
             self._can_fork = False
         return self.run(data, limit_s, leaks=False)

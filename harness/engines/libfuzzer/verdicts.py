@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 import functools
 import signal
 from collections.abc import Hashable, Iterable
@@ -19,12 +20,15 @@ LOCATING_S: Final = 0.3
 """The time for which an input that is known to hang runs again, to show where it hangs."""
 MAX_FALSE_ALARMS: Final = 3
 """The number of failures that do not reproduce after which every crash restarts the process."""
+MOST_EARLIER: Final = 2000
+"""The number of earlier inputs after which a failure that passes by itself is tried again."""
 _FREE_LEAK_CHECKS: Final = 20
 _EXECUTIONS_PER_LEAK_CHECK: Final = 50_000
 """The executions that pay for one more replay of an input that may only have filled a cache."""
 _CACHED_STACKS: Final = 10_000
 _TIMEOUT, _OUT_OF_MEMORY = 70, 71
 _NOT_REPLAYED: Final = "The run ended before it could replay this input for a report."
+_NEEDS_EARLIER: Final = "This input fails only after others have run in the same process."
 _HANG: Final = Failure("hang", "Hang", "the time limit was exceeded", text=_NOT_REPLAYED)
 
 
@@ -36,23 +40,41 @@ class Verdicts:
         self._false_alarms = self._fruitless_leak_checks = 0
         self._keys: dict[Hashable, Hashable] = {}
         self._latest_key: Hashable = None
+        self._doubted: tuple[Hashable, Failure] | None = None
+        """The key and the failure that the unmodified binary has not shown so far."""
+        self._stateful: dict[Hashable, Failure] = {}
+        """The doubted failures that the unmodified binary has shown later."""
+        self._fault = ""
         self.has_hung = False
 
     @property
     def can_continue(self) -> bool:
         """Whether a process may continue after a failure."""
-        return self._runner.preload is not None and self._false_alarms < MAX_FALSE_ALARMS
+        is_reliable = self._false_alarms < MAX_FALSE_ALARMS and not self.fault
+        return self._runner.preload is not None and is_reliable
 
-    def judge_event(self, session: Session, event: Event, executions: int) -> None:
-        """Handle a failure after which the process has continued."""
+    @property
+    def fault(self) -> str:
+        """The failure that has occurred only with the library, or "" if there is none."""
+        if self._doubted is None:
+            return self._fault
+        failure = self._doubted[1]
+        return " in ".join(filter(None, (failure.type, _function(failure))))
+
+    def blame_library(self, fault: str) -> None:
+        """Do without the library from now on, because it has disturbed the target."""
+        self._fault = fault
+
+    def judge_event(self, session: Session, event: Event, executions: int) -> bool:
+        """Handle a failure after which the process has continued, and return whether it is real."""
         key = self._latest_key = self._key(session, event)
         if event.kind == Kind.LEAK:
-            self._sightings.add(key, event.data, lambda: self._leak(event, executions))
-            return
-        name = functools.partial(self._reproduce, session, event)
-        if not self._sightings.add(key, event.data, name):
-            session.must_end = True
+            return self._sightings.add(key, event.data, lambda: self._leak(event, executions))
+        name = functools.partial(self._reproduce, session, event, key)
+        is_real = self._sightings.add(key, event.data, name)
+        session.must_end |= not is_real
         session.abandoned += 1
+        return is_real
 
     def _key(self, session: Session, event: Event) -> Hashable:
         raw = (session.process.pid, *event[:3])
@@ -72,7 +94,7 @@ class Verdicts:
         self._fruitless_leak_checks += failure is None
         return failure
 
-    def _reproduce(self, session: Session, event: Event) -> Failure | None:
+    def _reproduce(self, session: Session, event: Event, key: Hashable) -> Failure | None:
         if session.must_end:  # the process is already known to be damaged
             return None
         timeout_s = self._binary.check.timeout_s
@@ -90,12 +112,34 @@ class Verdicts:
         if preload and stack and stack[0].offset in preload.optional_traps:
             preload.optional_traps.remove(stack[0].offset)
             return None
-        self._false_alarms += 1
-        if session.abandoned or event.kind == Kind.HANG:
+        if event.kind == Kind.HANG:
+            self._false_alarms += 1
             return None
-        # Nothing had disturbed this process, so the failure is real but depends on earlier inputs.
         session.must_end = True
-        return seen
+        return self._explain(session, key, event.data, seen)
+
+    def _explain(
+        self, session: Session, key: Hashable, data: bytes, seen: Failure
+    ) -> Failure | None:
+        """Return a failure whose input passes by itself, if the unmodified binary has shown it.
+
+        Otherwise the library is in doubt, until the same failure occurs without it.
+        """
+        if session.shared is None:
+            if self._doubted and _function(self._doubted[1]) in ("", _function(seen)):
+                self._stateful[self._doubted[0]], self._doubted = seen, None
+            return seen
+        if key in self._stateful:
+            return self._stateful[key]
+        if session.abandoned:  # an abandoned execution may have left damage
+            self._false_alarms += 1
+            return None
+        in_time = session.executions * self._binary.check.timeout_s / max(session.clock.read(), 0.1)
+        earlier = session.shared.history(min(int(in_time), MOST_EARLIER))
+        if failure := self._runner.run_after(earlier, data):
+            return dataclasses.replace(failure, text=f"{failure.text}\n{_NEEDS_EARLIER}\n")
+        self._doubted = (key, seen)
+        return None
 
     def _replay(self, data: bytes, seen: Failure | None) -> Failure | None:
         self._sightings.announce(data, seen)
@@ -108,16 +152,24 @@ class Verdicts:
                 seen = None if event.kind == Kind.LEAK else _unnamed(event)
                 self._sightings.announce(event.data, seen)
 
-    def judge_stall(self, session: Session, data: bytes) -> None:
-        """Handle an execution that had to be killed, because it slept or ignored the timer."""
+    def judge_stall(self, session: Session, data: bytes) -> bool:
+        """Handle an execution that slept or ignored the timer, and return whether it is real."""
         replay = functools.partial(self._replay, data, _HANG)
-        if not self._sightings.add(("stall", data), data, replay) and session.abandoned:
-            self._false_alarms = MAX_FALSE_ALARMS  # an abandoned execution has kept a lock
+        is_real = self._sightings.add(("stall", data), data, replay)
+        if not is_real:  # an abandoned execution has probably kept a lock
+            self._false_alarms += MAX_FALSE_ALARMS if session.abandoned else 1
+        return is_real
 
-    def judge_exit(self, session: Session, code: int, data: bytes) -> None:
-        """Handle a failure that ended the process."""
+    def judge_suspect(self, data: bytes | None) -> None:
+        """Replay the input, if any, during which the library has lost its way to report."""
+        if data is not None:
+            self._sightings.add(("suspect", data), data, lambda: self._replay(data, None))
+
+    def judge_exit(self, session: Session, code: int, data: bytes) -> bool:
+        """Handle a failure that ended the process, and return whether it is real."""
         reports, output = self._runner.reports, session.process.text
         output = output[output.rfind("\tINITED ") + 1 :]
+        key = reports.key(output, code)
 
         def name() -> Failure | None:
             self._sightings.announce(data, Failure("death", cause_of(code), text=_NOT_REPLAYED))
@@ -126,13 +178,15 @@ class Verdicts:
             # libFuzzer's time limit includes pauses, and its memory limit includes earlier inputs.
             if failure is not None or code in (_TIMEOUT, _OUT_OF_MEMORY, -signal.SIGKILL):
                 return failure
-            if session.abandoned:
-                self._false_alarms += 1
-                return None
-            return seen
+            return self._explain(session, key, data, seen)
 
-        is_real = self._sightings.add(reports.key(output, code), data, name)
+        is_real = self._sightings.add(key, data, name)
         self.has_hung |= is_real and code == _TIMEOUT
+        return is_real
+
+
+def _function(failure: Failure) -> str:
+    return failure.frames[-1].function if failure.frames else ""
 
 
 def _unnamed(event: Event) -> Failure:

@@ -13,9 +13,9 @@ import time
 from typing import Final
 
 from fuzzfarm.harness.engines.libfuzzer import driver, measure, notes, words
-from fuzzfarm.harness.engines.libfuzzer.binary import Binary
+from fuzzfarm.harness.engines.libfuzzer.binary import NO_TIMEOUT, Binary
 from fuzzfarm.harness.engines.libfuzzer.inputs import Inputs
-from fuzzfarm.harness.engines.libfuzzer.preload import GIVE_UP, Event, Mode, Shared
+from fuzzfarm.harness.engines.libfuzzer.preload import GIVE_UP, NO_PIPE, Event, Mode, Shared
 from fuzzfarm.harness.engines.libfuzzer.process import Process
 from fuzzfarm.harness.engines.libfuzzer.reports import last_words
 from fuzzfarm.harness.engines.libfuzzer.runner import NO_PTRACE, DoesNotStart, Runner
@@ -51,6 +51,7 @@ _NO_TRACE: Final = (
     "the binary crashed without saving the input ({}), as after a stack overflow: build it with "
     "AddressSanitizer"
 )
+_EMPTY_INPUT: Final = "the binary fails on the empty input, which libFuzzer runs first"
 _INTERRUPTED: Final = 72
 _NO_INPUTS: Final = "no interesting inputs were found"
 
@@ -76,6 +77,7 @@ class _Worker:
         self._events = collections.deque[Event]()
         """The failures that the fuzzing process has reported, and that are not judged yet."""
         self._earlier_executions = self._logged_bytes = self._empty_starts = self._exchanged = 0
+        self._reported = 0
         self._is_whole = True
         self._reported_s = self._exchanged_s = 0.0
         self._load_s = self._credit_s = 0.0
@@ -90,7 +92,7 @@ class _Worker:
                 while not self._is_stopping and not 0 <= self._spec.executions <= self._executions:
                     self._fuzz_once()
         finally:
-            self._report()
+            self._report(is_last=True)
             self._inputs.remove()
             self._runner.close()
         if self._lost:
@@ -108,6 +110,7 @@ class _Worker:
         if is_whole:
             self._measure_finds()
             self._credit_s = 0.0
+        before = self._executions
         session = self._session = self._start(is_whole=is_whole)
         try:
             with contextlib.closing(session.process):
@@ -125,6 +128,9 @@ class _Worker:
         self._credit_s += max(session.clock.read() - (session.load_s or 0.0), QUICK_LOAD_S / 4)
         if not self._is_stopping:
             self._explain_end(session, code)
+            if session.shared and self._verdicts.fault and self._spec.executions >= 0:
+                # The unmodified binary gets as many executions to show the same failure.
+                self._earlier_executions = before
 
     def _start(self, *, is_whole: bool) -> Session:
         spec, binary, inputs = self._spec, self._binary, self._inputs
@@ -145,7 +151,7 @@ class _Worker:
             flags["detect_leaks"] = int(binary.finds_leaks)
             variables = binary.environment(leaks=True, asan="leak_check_at_exit=0")
         else:
-            flags |= {"timeout": 0, "detect_leaks": 0}
+            flags |= {"timeout": NO_TIMEOUT, "detect_leaks": 0}
             variables = binary.environment(leaks=False)
         arguments = [f"-{name}={value}" for name, value in flags.items()]
         arguments += [f"-dict={self._dictionary}"] if self._dictionary else []
@@ -184,8 +190,8 @@ class _Worker:
             if asleep_s > sleep_limit_s or stalled_s > 2 * timeout_s + 1:
                 data = self._shared.input or b""
                 session.process.send(signal.SIGKILL)
-                self._inputs.exclude(data)
-                self._verdicts.judge_stall(session, data)
+                if self._verdicts.judge_stall(session, data):
+                    self._inputs.exclude(data)
                 break
             if session.clock.resident_mib > 2 * self._binary.check.memory_mib:
                 session.process.send(signal.SIGKILL)  # libFuzzer checks only once a second
@@ -222,9 +228,9 @@ class _Worker:
         self._events += events
         while self._events and not self._is_stopping:
             event = self._events.popleft()
-            if session.load_s is None or session.abandoned < 1000:
+            is_real = self._verdicts.judge_event(session, event, self._executions)
+            if is_real and (session.load_s is None or session.abandoned < 1000):
                 self._inputs.exclude(event.data)
-            self._verdicts.judge_event(session, event, self._executions)
 
     def _hand_over(self, session: Session) -> None:
         """Leave the failures that came too late, and a slow execution, to the supervisor."""
@@ -241,24 +247,40 @@ class _Worker:
             return
         if session.shared is not None and not session.executions:
             self._runner.preload = None  # the next start shows whether the library was the cause
+        elif session.shared is not None and code == NO_PIPE:
+            self._verdicts.blame_library("the target closes files that it did not open")
+            self._verdicts.judge_suspect(data)
         elif not session.has_started:
             raise DoesNotStart(self._binary, code, output)
         elif NO_PTRACE in output and self._binary.finds_leaks:
             self._binary.finds_leaks = False
         elif data is not None and (code != GIVE_UP or session.shared is None):
-            self._inputs.exclude(data)
-            self._verdicts.judge_exit(session, code, data)
-            if not data and session.executions <= 1:
-                raise FarmError("the binary fails on the empty input, which libFuzzer runs first")
+            if self._verdicts.judge_exit(session, code, data) or self._is_unblamed(session):
+                self._inputs.exclude(data)
+                if not data and session.executions <= 1:
+                    raise FarmError(_EMPTY_INPUT)
         elif _NO_INPUTS in output:
             self._start_from_nothing()
         elif code != GIVE_UP and cause_of(code) not in EXTERNAL:
-            if session.load_s is None and code < 0:
-                raise FarmError(_NO_TRACE.format(cause_of(code)))
-            if session.load_s is None:
-                raise FarmError(f"libFuzzer ended with {cause_of(code)}: {last_words(output)}")
-            if not session.abandoned and "out-of-memory" not in output:
-                self._lost = cause_of(code)
+            self._explain_loss(session, code)
+
+    def _is_unblamed(self, session: Session) -> bool:
+        """Return whether the next process would run in the same way as this one."""
+        return session.shared is None or self._verdicts.can_continue
+
+    def _explain_loss(self, session: Session, code: int) -> None:
+        """Handle a process that has failed without leaving an input."""
+        output = session.process.text
+        if session.load_s is not None and (session.abandoned or "out-of-memory" in output):
+            return
+        if session.shared is not None:  # the next start shows whether the library was the cause
+            self._verdicts.blame_library(cause_of(code))
+        elif session.load_s is not None:
+            self._lost = cause_of(code)
+        elif code < 0:
+            raise FarmError(_NO_TRACE.format(cause_of(code)))
+        else:
+            raise FarmError(f"libFuzzer ended with {cause_of(code)}: {last_words(output)}")
 
     def _start_from_nothing(self) -> None:
         """Add random inputs, because libFuzzer needs one that passes."""
@@ -282,17 +304,22 @@ class _Worker:
             self._exchanged_s = now_s
             # Seeds take up to half of the executions, and none while libFuzzer reads no folder.
             is_reading = self._session is not None and self._is_whole
-            self._inputs.exchange(min(done // 2, MOST_SEEDS) if is_reading else 0)
+            self._inputs.exchange(min(max(done, 0) // 2, MOST_SEEDS) if is_reading else 0)
             if self._spec.store and (verdicts := self._inputs.take_verdicts()):
                 self._channel.say(Measured(verdicts, ()))
 
-    def _report(self) -> None:
+    def _report(self, *, is_last: bool = False) -> None:
         self._reported_s = time.monotonic()
-        note = notes.note(self._binary, can_continue=self._verdicts.can_continue)
+        self._reported = max(self._reported, self._executions)
+        if not is_last and self._reported >= self._spec.executions > 1:
+            # The supervisor would stop the worker while it is judging the last failures.
+            self._reported = self._spec.executions - 1
+        verdicts = self._verdicts
+        note = notes.note(self._binary, can_continue=verdicts.can_continue, fault=verdicts.fault)
         note = "; ".join(filter(None, (note, later_seeds.note(len(self._inputs.seeds)))))
         counts = self._sightings.take_counts()
         slowest_s = self._shared.slowest_s
-        self._channel.say(Progress(self._executions, slowest_s, counts, (), 0, 0, 0, note=note))
+        self._channel.say(Progress(self._reported, slowest_s, counts, (), 0, 0, 0, note=note))
 
 
 def main(arguments: list[str]) -> int:

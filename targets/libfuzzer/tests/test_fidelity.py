@@ -16,6 +16,35 @@ from fuzzfarm.targets.libfuzzer import TARGET
 from fuzzfarm.targets.libfuzzer.describing import describe
 from fuzzfarm.targets.libfuzzer.tests.rust_server import require
 
+SIGNALS = pathlib.Path(__file__).with_name("signals.c")
+MUTATOR = """\
+#include <stdlib.h>
+#include <string.h>
+
+static size_t framed(char *data, size_t size, size_t most) {
+  if (most < 4096) exit(1); /* libFuzzer does not limit the length for a custom mutator */
+  memset(data, '-', size);
+  data[0] = '<', data[size - 1] = '>';
+  return size;
+}
+
+size_t LLVMFuzzerCustomMutator(char *data, size_t size, size_t most, unsigned seed) {
+  return framed(data, 2 + seed % 50, most);
+}
+
+size_t LLVMFuzzerCustomCrossOver(const char *one, size_t size, const char *other,
+                                 size_t other_size, char *data, size_t most, unsigned seed) {
+  return framed(data, 100, most);
+}
+
+static void reject_frame(void) { abort(); }
+
+int LLVMFuzzerTestOneInput(const char *data, size_t size) {
+  if (size && (data[0] != '<' || data[size - 1] != '>')) reject_frame();
+  if (size == 100) abort();
+  return 0;
+}
+"""
 LEAKS = """\
 #![no_main]
 use std::hint::black_box;
@@ -101,3 +130,77 @@ def test_the_options_file_follows_the_users_options(monkeypatch, variables, sect
     options = binary.environment(leaks=True)["ASAN_OPTIONS"]
     assert f":{variables['ASAN_OPTIONS']}:{section}:" in options
     assert binary.wants_leaks == wants_leaks
+
+
+def build(*flags, source=SIGNALS, sanitizers="fuzzer,address"):
+    require("clang")
+    command = ["clang", "-g", f"-fsanitize={sanitizers}", *flags, source, "-o", "target"]
+    subprocess.run(command, check=True)
+
+
+def habits(letters):
+    return [f"{it}{it.upper()}{it}!".encode() for it in letters]
+
+
+def starts(farm):
+    (log,) = farm.home.glob("runs/*/jobs/*/0/log.txt")
+    return log.read_text(errors="replace").count("INFO: Seed: ")
+
+
+@pytest.mark.parametrize(
+    ("flag", "sanitizers"),
+    [
+        ("-DWHEN=INITIALIZATION", "fuzzer,address"),
+        pytest.param("-DWHEN=INITIALIZATION", "fuzzer", marks=pytest.mark.nightly),
+        pytest.param("-DWHEN=FIRST_USE", "fuzzer,address", marks=pytest.mark.nightly),
+        pytest.param("-DSTYLE=0", "fuzzer,address", marks=pytest.mark.nightly),
+    ],
+)
+def test_a_target_keeps_its_signal_handlers_and_the_library(farm, flag, sanitizers):
+    build(flag, sanitizers=sanitizers)
+    done = run(farm, 50, *habits("gbsdaptfz"))
+    assert crashes(farm) == [("real_bug", "confirmed")]
+    assert starts(farm) == 1, done.stdout
+
+
+@pytest.mark.nightly
+def test_a_target_that_takes_the_breakpoints_runs_without_the_library(farm):
+    build("-DWHEN=CONSTRUCTOR")
+    run(farm, 50, *habits("gbsz"))
+    assert crashes(farm) == [("real_bug", "confirmed")]
+
+
+def test_a_failure_that_needs_the_library_is_no_crash(farm):
+    build()
+    done = run(farm, 50, *habits("l"))
+    assert (done.code, farm.crashes) == (0, {})
+    assert done.stdout.count("failed only with the library") == 1
+    assert "in dislike_library" in done.stdout
+    assert farm.fuzz("replay", "target_seed_corpus/0", "./target").code == 0
+
+
+@pytest.mark.nightly
+def test_a_target_that_closes_the_librarys_pipe_loses_no_crash(farm):
+    build()
+    assert "closes files that it did not open" in run(farm, 50, *habits("c")).stdout
+    assert crashes(farm) == [("real_bug", "confirmed")]
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize(("lifetime", "executions"), [(40, 45), (5000, 5100)])
+def test_the_library_is_not_blamed_for_state_from_earlier_inputs(farm, lifetime, executions):
+    build(f"-DLIFETIME={lifetime}")
+    done = run(farm, executions, b"plain")
+    assert crashes(farm) == [("wear_out", "flaky")]
+    assert "library" not in done.stdout
+
+
+@pytest.mark.nightly
+def test_a_custom_mutator_makes_all_inputs(farm):
+    pathlib.Path("target.c").write_text(MUTATOR)
+    build(source="target.c")
+    run(farm, 3000, b"<>")
+    assert crashes(farm) == [("LLVMFuzzerTestOneInput", "confirmed")]
+    (crash,) = farm.crashes
+    assert farm.triage("minimize", crash).code == 0
+    assert [*farm.crashes] == [crash]
