@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any, Final
 from fuzzfarm.harness.engines.interface import Capabilities, Engine
 from fuzzfarm.harness.engines.libfuzzer import compiling
 from fuzzfarm.harness.engines.python_program import PythonProgram
+from fuzzfarm.targets.discovery.selection import resolved
 from fuzzfarm.targets.libfuzzer import content
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.toolkit.binaries import elf
@@ -61,6 +62,10 @@ def prepare(selected: Selected, home: pathlib.Path) -> Selected:
     """Build the binary if the subject names a builder, check it, and compile the library."""
     if reference := _settings(selected).get("build"):
         selected = load(reference)(selected, home)
+    if "build_command" in _settings(selected):
+        # The command may also have made the seeds, the dictionary and the options file.
+        spelling, version = selected.subject_name, selected.version
+        selected = resolved(selected.found, selected.check_name, spelling, version, selected.named)
     subject, settings = selected.subject, dict(_settings(selected))
     if subject.described is None:
         raise FarmError(f"{selected.name} names no binary: write fuzz run ./build/fuzz_parse")

@@ -8,6 +8,7 @@ import pathlib
 
 import pytest
 
+from fuzzfarm.harness.engines.libfuzzer import engine
 from fuzzfarm.harness.gate.affected import choose
 from fuzzfarm.harness.gate.changes import Changes
 from fuzzfarm.harness.tests.farm import Farm, git
@@ -60,6 +61,20 @@ def test_a_failed_build_is_one_line_with_its_log(farm, command, kind, message):
         build_settings.prepare(selected, farm.home)
     assert "\n" not in str(raised.value)
     assert pathlib.Path(str(raised.value).split()[-1]).read_text().startswith("$ sh")
+
+
+def test_the_first_build_provides_seeds_dictionary_and_options(farm):
+    require("clang")
+    (farm.project / "parse.options").write_text("[libfuzzer]\ntimeout=7\n[asan]\ndetect_leaks=0\n")
+    more = "cp parse.options out && touch out/parse.dict && mkdir out/parse_seed_corpus"
+    edit(farm.project / "pyproject.toml", COMMAND, f"{COMMAND} && {more}")
+    (selected,) = select(selections_of("out/parse"), discover())
+    built = engine.prepare(selected, farm.home)
+    settings = built.subject.described.settings
+    assert built.check.timeout_s == 7
+    assert built.subject.inputs.dictionary == str(farm.project / "out/parse.dict")
+    assert settings["seeds"] == [str(farm.project / "out/parse_seed_corpus")]
+    assert settings["environment"] == {"ASAN_OPTIONS": "detect_leaks=0"}
 
 
 def test_a_timeout_ends_the_children_of_a_build(tmp_path):
