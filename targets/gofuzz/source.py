@@ -15,6 +15,7 @@ from fuzzfarm.targets.support.errors import FarmError
 TAGS_ADVICE: Final = "if its file has a //go:build line, set GOFLAGS=-tags=TAG"
 MOST_WORDS: Final = 2000
 MOST_WORD_BYTES: Final = 32
+MOST_PATH_BYTES: Final = 256
 _NOT_CODE: Final = re.compile(
     r"""//[^\n]*|/\*.*?\*/|`[^`]*`|"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'""", re.DOTALL
 )
@@ -73,11 +74,21 @@ def words_in(folder: pathlib.Path) -> list[bytes]:
     return [word for word in words if 1 < len(word) <= MOST_WORD_BYTES][:MOST_WORDS]
 
 
+def path_names_in(folder: pathlib.Path) -> set[str]:
+    """Return the parts of all string literals in a package's tests, which may be paths."""
+    words = (word for file in folder.glob("*_test.go") for word in _strings(_text(file)))
+    return {name for word in words if len(word) < MOST_PATH_BYTES for name in word[1:-1].split("/")}
+
+
+def _strings(text: str) -> list[str]:
+    return [it for it in _NOT_CODE.findall(_IMPORTS.sub("", text)) if it[0] in '"`']
+
+
 def _literals(text: str) -> Iterator[bytes]:
     from fuzzfarm.targets.gofuzz.values import unquote
 
-    for token in _NOT_CODE.findall(_IMPORTS.sub("", text)):
-        if token[0] in '"`' and not re.search(r"%[#+]?[svdqw]", token):
+    for token in _strings(text):
+        if not re.search(r"%[#+]?[svdqw]", token):
             with contextlib.suppress(ValueError):  # the compiler reports it
                 yield unquote(token)
 

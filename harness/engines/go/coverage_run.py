@@ -11,7 +11,7 @@ import re
 from collections.abc import Collection, Mapping, Sequence
 from typing import Any, Final
 
-from fuzzfarm.harness.engines.go import launching, reports, scratch
+from fuzzfarm.harness.engines.go import launching, mirror, reports
 from fuzzfarm.harness.engines.libfuzzer.process import Process, Stopwatch
 from fuzzfarm.harness.protocol import answers
 from fuzzfarm.harness.protocol.spec import read
@@ -27,7 +27,7 @@ SET_UP_S: Final = 60.0
 """The time that the binary has to start, and that the hooks have in addition to their limit."""
 _EVENT: Final = re.compile(
     r"=== RUN +\w+/(?P<started>input\d+|seed#\d+)$|--- FAIL: \w+/(?P<failed>input\d+|seed#\d+) "
-    r'|"testdata/fuzz/\w+/(?P<unfit>input\d+)": |^(?P<verdict>PASS|FAIL)$|fuzzfarm: failed$',
+    r'|"[^"\n]*testdata/fuzz/\w+/(?P<unfit>input\d+)": |^(?P<verdict>PASS|FAIL)$|fuzzfarm: failed$',
     re.MULTILINE,
 )
 
@@ -61,13 +61,13 @@ class _Run:
 
     def __init__(self, settings: Mapping[str, Any], check: Check, folder: pathlib.Path) -> None:
         self._settings, self._check, self._folder = settings, check, folder
-        self._testdata = scratch.mirror(settings, folder)
+        self._package, self._testdata = mirror.create(settings, folder)
         self._profiles = (folder / f"{number}.profile" for number in itertools.count())
         self._ran, self._failed, self._lost = set[str](), set[str](), 0
 
     def result(self, inputs: Sequence[bytes]) -> dict[str, int]:
         """Run the seeds of `f.Add` and the inputs, and return the answer for the command."""
-        os.chdir(self._testdata.parents[2])
+        os.chdir(self._package)
         test, done = f"^{self._settings['function']}$", list[str]()
         while names := self._attempt(
             f"-test.run={test}", *([f"-test.skip={test}/^({'|'.join(done)})$"] if done else [])

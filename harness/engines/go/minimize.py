@@ -15,7 +15,8 @@ import tempfile
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
-from fuzzfarm.harness.engines.go import launching, reports, scratch
+from fuzzfarm.harness.engines.go import launching, mirror, reports
+from fuzzfarm.harness.engines.go.control import OVERFLOW, Control, Run
 from fuzzfarm.harness.protocol import batches
 from fuzzfarm.harness.protocol.batches import Batch, Want
 from fuzzfarm.harness.protocol.channel import Channel
@@ -25,7 +26,7 @@ from fuzzfarm.harness.protocol.subjects import check_and_subject
 from fuzzfarm.harness.workers import confinement, limits
 
 QUICK_STACK_MIB: Final = 8
-"""The stack limit of the quick search, whose result is confirmed with the usual limit."""
+"""The stack limit of the quick search, whose result is confirmed with Go's own limit."""
 SET_UP_S: Final = 60.0
 """The wall-clock time that the hooks get in addition to their own limit."""
 MOST_OUTPUT_BYTES: Final = 1 << 20
@@ -36,7 +37,8 @@ class Candidates:
 
     def __init__(self, settings: Mapping[str, Any], root: pathlib.Path) -> None:
         self._settings, self._root = settings, root
-        self._testdata = scratch.mirror(settings, root)
+        self.package, self._testdata = mirror.create(settings, root)
+        """The working directory that `name_of` needs, and the folder for its input."""
 
     def name_of(self, data: bytes, want: Want, *, is_quick: bool) -> str:
         """Run an input, and return the name of its failure, or "" if it passes."""
@@ -45,17 +47,20 @@ class Candidates:
         variables = {**os.environ, **launching.variables(settings, want.limit_s, self._root)}
         if is_quick:
             variables["FUZZFARM_STACK_MIB"] = str(QUICK_STACK_MIB)
-        command = [*launching.binary(settings), *launching.replay_flags(settings["function"])]
-        folder = self._testdata.parents[2]
+        command = launching.replay_command(settings)
         with tempfile.TemporaryFile(dir=self._root) as log:
             process = subprocess.Popen(
-                command, cwd=folder, env=variables, stdin=subprocess.DEVNULL, stdout=log, stderr=log
+                command, env=variables, stdin=subprocess.DEVNULL, stdout=log, stderr=log
             )
             code = _wait(process, want.limit_s + (SET_UP_S if settings["has_hooks"] else 0))
             if code == 0:
                 return ""
             log.seek(max(os.fstat(log.fileno()).st_size - MOST_OUTPUT_BYTES, 0))
             text = log.read().decode(errors="replace")
+        # A shorter input may recurse deeply enough for our stack limit, but not for Go's.
+        is_doubtful = OVERFLOW in text and settings["has_hooks"] and not is_quick
+        if is_doubtful and Control(command, variables).compare(text, Run(code, text))[1]:
+            return ""
         return want.name_of(reports.failure_of(text, code, settings), ())
 
     def answer(self, batch: Batch, want: Want, cancelled: pathlib.Path) -> Iterator[Message]:
@@ -93,6 +98,7 @@ def main(arguments: list[str]) -> int:
     candidates = Candidates(described.settings if described else {}, root)
     confinement.begin_loading(spec)
     confinement.begin_executing(spec, folder)
+    os.chdir(candidates.package)
     channel.say_ready()
     memory, header, want = mmap.mmap(-1, batches.CAPACITY), bytearray(batches.HEADER.size), Want()
     while batches.read_into(memoryview(header), 0):

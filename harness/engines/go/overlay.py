@@ -24,12 +24,15 @@ _EDITS: Final = {
         ("var inputC chan fuzzInput", "c.farmPrint(false); {}"),
         ("warmup:  c.warmupRun()", "{} || farmIsDeferred(entry)"),
         ("defer c.logStats()", "{}; defer c.farmPrint(true)"),
+        ("type fuzzResult struct {", "{} farmKey string; farmWasAnnounced, farmIsFalse bool"),
     ),
     "internal/fuzz/worker.go": (
         ("10*time.Second", "farmDeadline({})"),
         ("canMinimize = false", "{}; resp.Err = farmDied(resp.Err)"),
         ("setWorkerComm(cmd, ", "farmStartWorker(cmd); {}"),
-        ("args fuzzArgs) (resp fuzzResponse) {", "{} farmLimit(&args);"),
+        ("args fuzzArgs) (resp fuzzResponse) {", "{} farmBeginBatch(args);"),
+        ("w.client.fuzz(ctx, input.entry, args)", "w.farmFuzz(ctx, input.entry, args)"),
+        ("canMinimize:   canMinimize,\n\t\t\t}", "{}; w.farmCheck(&result)"),
     ),
 }
 """For each file, a text that must occur once, and its replacement. Line numbers stay the same."""
@@ -46,6 +49,7 @@ def write(goroot: pathlib.Path, folder: pathlib.Path) -> pathlib.Path | None:
         "testing/fuzzfarm.go": "testing.go",
         "testing/fuzzfarm_exit.go": "exit_hook.go" if has_exit_hooks else "no_exit_hook.go",
         "internal/fuzz/fuzzfarm.go": "fuzz.go",
+        "internal/fuzz/fuzzfarm_batch.go": "batch.go",
     }
     texts = {name: (_HOOKS / file).read_text(encoding="utf-8") for name, file in added.items()}
     for name, edits in _EDITS.items():

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import abc
 import collections
 import contextlib
 import hashlib
@@ -11,14 +10,16 @@ import pathlib
 import re
 import shutil
 import signal
+import sys
 import tempfile
 import time
 import weakref
 from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
+from fuzzfarm.harness import early_start
 from fuzzfarm.harness.engines.external_program import ExternalProgram
-from fuzzfarm.harness.engines.go import launching, reports, scratch
+from fuzzfarm.harness.engines.go import launching, mirror, reports, scratch
 from fuzzfarm.harness.engines.interface import Command, Setting
 from fuzzfarm.harness.failures.failure import Failure, to_record
 from fuzzfarm.harness.failures.fingerprint import fingerprint
@@ -33,9 +34,18 @@ from fuzzfarm.targets.toolkit import dictionaries
 
 DEFER_S: Final = 3.0
 """The time at the start of a job in which slow inputs are postponed instead of awaited."""
+HOOKS_OFF: Final = (
+    "an input failed only under fuzzfarm's hooks or with GOMAXPROCS=1, and is no crash; the worker "
+    "went on as under go test -fuzz, without the dictionary and the limits"
+)
 _STATUS: Final = "fuzzfarm: {"
 _EXECUTIONS: Final = re.compile(r"fuzz: elapsed: \S+, execs: (\d+) ")
 _SEED: Final = re.compile(r"failure while testing seed corpus entry: \S+/(\S+)")
+
+
+def _python(module: str) -> list[str]:
+    """Return the command that runs a module of this package."""
+    return [sys.executable, "-P", "-c", early_start.CODE, f"{__package__}.{module}"]
 
 
 class _GoProgram(ExternalProgram):
@@ -46,30 +56,24 @@ class _GoProgram(ExternalProgram):
         described = setting.selected.subject.described
         self.settings = described.settings if described else {}
         self.function: str = self.settings["function"]
-        self.root = self.testdata = pathlib.Path()
-        """The scratch folder, and the mirror's `testdata/fuzz/NAME`. `command` creates them."""
-
-    @abc.abstractmethod
-    def flags(self, spec: Spec) -> Sequence[str]:
-        """Put the inputs in place, and return the test binary's flags."""
+        self.root = self.package = self.testdata = pathlib.Path()
+        """The scratch folder, and the folders of its mirror. `command` creates them."""
 
     def variables(self, spec: Spec) -> dict[str, str]:
         """Return the environment variables that control the hooks."""
         del spec
         return launching.variables(self.settings, self.setting.selected.check.timeout_s, self.root)
 
-    def arguments(self, spec: Spec) -> Sequence[str]:
-        """Return a command that runs the binary in the mirror of its package."""
-        binary = [*launching.binary(self.settings), *self.flags(spec)]
-        return ["/bin/sh", "-c", 'cd "$0" && exec "$@"', str(self.testdata.parents[2]), *binary]
-
     def command(self, spec: Spec, spec_file: pathlib.Path) -> Command:
         """Create the scratch folder, and return the command."""
         self.root = pathlib.Path(tempfile.mkdtemp(prefix=".go-", dir=spec.folder)).absolute()
         weakref.finalize(self, shutil.rmtree, self.root, ignore_errors=True)
-        self.testdata = scratch.mirror(self.settings, self.root)
-        arguments, variables = super().command(spec, spec_file)
+        self.package, self.testdata = mirror.create(self.settings, self.root)
+        arguments, variables = self._launch(spec, spec_file)
         return Command(arguments, {**variables, **self.variables(spec)})
+
+    def _launch(self, spec: Spec, spec_file: pathlib.Path) -> Command:
+        return super().command(spec, spec_file)
 
     def failure(self, spec: Spec, code: int) -> Failure | None:
         """Return the failure in the output."""
@@ -91,17 +95,23 @@ class Replay(_GoProgram):
     abort_signal = signal.SIGQUIT
     _has_run = False
 
-    def flags(self, spec: Spec) -> Sequence[str]:
-        """Put the input into `testdata`, and select it."""
+    def arguments(self, spec: Spec) -> Sequence[str]:
+        """Put the input in place, and return the command that runs it."""
         data = pathlib.Path(spec.inputs[0]).read_bytes()
         (self.testdata / launching.INPUT).write_bytes(edited_files.repaired(data))
-        return launching.replay_flags(self.function)
+        return launching.replay_command(self.settings)
+
+    def _launch(self, spec: Spec, spec_file: pathlib.Path) -> Command:
+        arguments = [*_python("replay"), str(spec_file), str(self.package), *self.arguments(spec)]
+        return Command(arguments, early_start.variables(sys.executable))
 
     def messages(self, line: str) -> Iterator[Message]:
         """Extend the deadline while the hooks watch the time, and reject an input that is unfit."""
         self._has_run |= line.endswith(f"=== RUN   {self.function}/{launching.INPUT}")
         if line.endswith("fuzzfarm: running"):
             yield Progress(1, 0.0, {}, (), 0, 0, 0)
+        elif line == launching.WITHOUT_HOOKS:
+            self._lines.clear()
         elif line in ("PASS", "FAIL") and not self._has_run:
             yield self.refusal("did not run the input")
 
@@ -134,13 +144,15 @@ class Fuzzer(_GoProgram):
         self._marks: dict[int, str] = {}
         """The fingerprint of each of the coordinator's groups of failures."""
         self._smallest: dict[str, int] = {}
+        self._deferred = 0
+        """The number of postponed inputs that the end of the run has to hand over."""
 
     @property
     def _cache(self) -> pathlib.Path:
         return self.root / "cache" / self.function
 
-    def flags(self, spec: Spec) -> Sequence[str]:
-        """Stage the initial inputs and the dictionary, and return the flags for fuzzing."""
+    def arguments(self, spec: Spec) -> Sequence[str]:
+        """Stage the initial inputs and the dictionary, and return the command for fuzzing."""
         self._spec = spec
         self._unmeasured = scratch.stage(spec, self._cache, everything=self.measures_all)
         words = source.words_in(pathlib.Path(self.settings["folder"]))
@@ -149,6 +161,8 @@ class Fuzzer(_GoProgram):
         text = "" if spec.plain_mutations else "\n".join(word.hex() for word in words)
         (self.root / "words").write_text(text, encoding="ascii")
         return [
+            *("/bin/sh", "-c", 'cd "$0" && exec "$@"', str(self.package)),
+            *launching.binary(self.settings),
             *("-test.run=^$", f"-test.fuzz=^{self.function}$", "-test.parallel=1"),
             # Go's minimizer accepts any failure, so it would slip from one bug to another.
             *(f"-test.fuzzcachedir={self._cache.parent}", "-test.fuzzminimizetime=0x"),
@@ -159,7 +173,9 @@ class Fuzzer(_GoProgram):
         """Return the variables of the coordinator's hooks, too."""
         # A run with a number of executions must not end while a slow input is postponed.
         defers = spec.executions < 0 and not spec.steady
+        control = [*_python("control"), *launching.replay_command(self.settings)]
         return super().variables(spec) | {
+            "FUZZFARM_CONTROL": "\n".join(control),
             "FUZZFARM_DEFER_UNTIL_MS": str(round(1000 * (time.time() + DEFER_S)) * defers),
             "FUZZFARM_FOLDER": str(self.root),
             "FUZZFARM_SEED": str(spec.seed),
@@ -181,6 +197,10 @@ class Fuzzer(_GoProgram):
             # The test's own code can print anything.
             with contextlib.suppress(ValueError, KeyError, TypeError, OSError):
                 yield from self._status(json.loads(line.removeprefix(_STATUS[:-1])))
+        elif line == "fuzzfarm: judging":
+            yield messages.Judging(str(self.root / "current"), None)
+        elif line == "fuzzfarm: hooks off":
+            self._progress = self._progress._replace(note=HOOKS_OFF)
         elif line in ("PASS", "FAIL"):
             self._export()
             yield from self._refusals()
@@ -199,6 +219,11 @@ class Fuzzer(_GoProgram):
             self._export()
         for group, number in status.get("reports", ()):
             yield from self._sighting(group, self.root / f"failure-{int(number)}")
+        if status.get("judged") or status["deferred"] != self._deferred:
+            yield messages.Judged()
+            self._deferred = int(status["deferred"])
+            for number in range(self._deferred):
+                yield messages.Judging(str(self.root / f"deferred-{number}"), None)
         counts = collections.Counter[str]()
         for group, count in status.get("counts", {}).items():
             if mark := self._marks.get(int(group)):

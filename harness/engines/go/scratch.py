@@ -1,4 +1,4 @@
-"""Lays out the scratch folder in which a Go test binary runs."""
+"""Exchanges inputs with the cache folder of Go's fuzzer."""
 
 from __future__ import annotations
 
@@ -6,33 +6,14 @@ import contextlib
 import hashlib
 import os
 import pathlib
-from collections.abc import Iterator, Mapping
-from typing import Any, Final
+from collections.abc import Iterator
+from typing import Final
 
 from fuzzfarm.harness.protocol.corpus_index import IDLE, NEEDED, SPENT, Ledger
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.targets.gofuzz import edited_files
 
 _PREFIX: Final = "initial-"
-
-
-def mirror(settings: Mapping[str, Any], root: pathlib.Path) -> pathlib.Path:
-    """Mirror a module with symbolic links, and return the empty `testdata/fuzz/NAME` in it.
-
-    Tests then find their files by relative paths, and Go writes failing inputs to the mirror.
-    """
-    module, into = pathlib.Path(settings["module"]), root / "module"
-    inputs = pathlib.Path(settings["folder"], "testdata", "fuzz", settings["function"])
-    for part in inputs.relative_to(module).parts:
-        into.mkdir()
-        with contextlib.suppress(FileNotFoundError, NotADirectoryError):
-            for entry in module.iterdir():
-                # A link to the state directory would make a cycle.
-                if entry.name != part and not into.is_relative_to(entry):
-                    (into / entry.name).symlink_to(entry)
-        module, into = module / part, into / part
-    into.mkdir()
-    return into
 
 
 def stage(spec: Spec, cache: pathlib.Path, *, everything: bool) -> dict[str, tuple[str, bool]]:

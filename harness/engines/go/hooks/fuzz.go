@@ -12,10 +12,13 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"sort"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"time"
+	_ "unsafe" // for go:linkname
 )
 
 const (
@@ -27,6 +30,9 @@ const (
 	farmSmallStackMiB = 8
 	// Messages may quote the input, so only a few of them count as new for each stack.
 	farmMessagesPerStack = 8
+	// Each postponed input that the end of a run hands over can take the whole time limit.
+	farmMostHandedOver = 3
+	farmStackOverflow  = "fatal error: stack overflow"
 )
 
 // A farmFailure is a group of failures that look alike. Their crash ID is computed by fuzzfarm.
@@ -44,6 +50,9 @@ type farmStatus struct {
 	Slowest    float64     `json:"slowest_s"`
 	Reports    [][2]int    `json:"reports,omitempty"`
 	Counts     map[int]int `json:"counts,omitempty"`
+	// Whether the announced input has its result, and the number of postponed inputs on disk.
+	Judged   bool `json:"judged,omitempty"`
+	Deferred int  `json:"deferred"`
 	// The features that each initial input has added, or -1 if it failed.
 	Added map[string]int `json:"added,omitempty"`
 }
@@ -52,14 +61,20 @@ var (
 	farmFolder   = os.Getenv("FUZZFARM_FOLDER")
 	farmIsSteady = os.Getenv("FUZZFARM_STEADY") != ""
 	farmWords    [][]byte
+	// The end of the time in which slow inputs are postponed.
+	farmDeferUntil, _ = strconv.ParseInt(os.Getenv("FUZZFARM_DEFER_UNTIL_MS"), 10, 64)
 
 	farmNext     = farmStatus{Counts: map[int]int{}, Added: map[string]int{}}
 	farmPrinted  time.Time
 	farmReports  int
 	farmFailures = map[string]*farmFailure{}
-	farmMessages = map[string]int{}
 	farmDeferred []CorpusEntry
+	// The calls in which the stored ones of those inputs were stopped.
+	farmSlowCalls = map[string]bool{}
 )
+
+//go:linkname farmDefers testing.farmDefers
+var farmDefers atomic.Bool
 
 // These belong to the goroutine that starts the workers, and not to the coordinator's loop.
 var (
@@ -67,6 +82,8 @@ var (
 	farmStarts   int
 	farmHangs    = map[string]int{}
 	farmOverflow bool
+	farmKeys     = map[string]bool{}
+	farmMessages = map[string]int{}
 )
 
 // A farmTail keeps the end of a worker's stderr, which Go discards.
@@ -130,23 +147,14 @@ func farmDeadline(usual time.Duration) time.Duration {
 	return 1000 * time.Hour
 }
 
-// farmLimit runs in the worker before each batch of executions.
-func farmLimit(args *fuzzArgs) {
-	if farmFolder != "" {
-		os.Setenv("FUZZFARM_DEFER", strconv.FormatBool(!args.Warmup && farmIsEarly()))
-	}
-	if farmIsSteady {
-		args.Timeout = 0
-		if args.Limit == 0 || args.Limit > farmSteadyExecutions {
-			args.Limit = farmSteadyExecutions
-		}
-	}
+// farmBeginBatch runs in the worker before each batch of executions.
+func farmBeginBatch(args fuzzArgs) {
+	farmDefers.Store(!args.Warmup && farmIsEarly())
 }
 
 // farmIsEarly returns whether slow inputs are postponed, so that a hang cannot hide quick finds.
 func farmIsEarly() bool {
-	until, _ := strconv.ParseInt(os.Getenv("FUZZFARM_DEFER_UNTIL_MS"), 10, 64)
-	return time.Now().UnixMilli() < until
+	return time.Now().UnixMilli() < farmDeferUntil
 }
 
 // farmIsDeferred returns whether an entry of the queue must run unchanged, and only once.
@@ -171,23 +179,31 @@ func farmStartWorker(cmd *exec.Cmd) {
 	}
 	cmd.Env = append(cmd.Env, "FUZZFARM_KNOWN_HANGS="+known,
 		fmt.Sprintf("GODEBUG=fuzzseed=%d,%s", seed+7919*farmStarts, os.Getenv("GODEBUG")))
-	if farmOverflow {
+	if farmIsDeep {
+		cmd.Env = append(cmd.Env, "FUZZFARM_STACK_MIB=0")
+	} else if farmOverflow {
 		cmd.Env = append(cmd.Env, fmt.Sprint("FUZZFARM_STACK_MIB=", farmSmallStackMiB))
+	}
+	if farmIsPlain {
+		cmd.Env = farmWithoutHooks(cmd.Env)
 	}
 	farmStarts++
 }
 
-// farmDied returns the report of a worker that has died, and remembers hangs and overflows.
+// farmDied returns the report of a worker that has died.
 func farmDied(message string) string {
 	if farmFolder == "" {
 		return message
 	}
-	text := string(farmOutput.data) + "\n" + message
-	farmOverflow = farmOverflow || strings.Contains(text, "fatal error: stack overflow")
+	return string(farmOutput.data) + "\n" + message
+}
+
+// farmRemember records hangs and overflows, which later workers then end sooner.
+func farmRemember(text string) {
+	farmOverflow = farmOverflow || strings.Contains(text, farmStackOverflow)
 	if path := farmHangIn(text); path != "" {
 		farmHangs[path]++
 	}
-	return text
 }
 
 // farmHangIn returns the calls of the hang in a report, or "" if there is none.
@@ -207,24 +223,30 @@ func (c *coordinator) farmResult(result *fuzzResult) {
 		return
 	}
 	added := 0
-	if !result.canMinimize && strings.Contains(result.crasherMsg, "\nfuzzfarm: deferred") {
-		result.entry.Parent, result.crasherMsg = "deferred", ""
-		farmDeferred = append(farmDeferred, result.entry)
+	farmNext.Judged = farmNext.Judged || result.farmWasAnnounced
+	if farmWasDeferred(result) {
+		farmDefer(result)
+		result.crasherMsg = ""
 	} else if result.crasherMsg != "" {
 		added = -1
 		c.farmFailed(result)
 		result.crasherMsg, result.coverageData = "", nil
+	} else if result.farmIsFalse {
+		added = 1 // its coverage is unknown, so a stored input must stay
 	} else if c.warmupRun() && result.coverageData != nil {
 		added = countNewCoverageBits(c.coverageMask, result.coverageData)
 	} else if result.entry.Data == nil { // a deferred input may have passed
 		result.coverageData = nil
 	}
-	if farmDeferred != nil && !farmIsEarly() {
+	if farmDeferred != nil && !farmIsEarly() && !c.warmupRun() {
 		c.inputQueue.clear()
 		for _, entry := range farmDeferred {
 			c.inputQueue.enqueue(entry)
 		}
 		farmDeferred = nil
+	}
+	if farmNext.Deferred > 0 && !c.farmHasDeferred() {
+		farmNext.Deferred = 0
 	}
 	if seconds := result.entryDuration.Seconds(); seconds > farmNext.Slowest {
 		farmNext.Slowest = seconds
@@ -233,6 +255,32 @@ func (c *coordinator) farmResult(result *fuzzResult) {
 		farmNext.Added[filepath.Base(farmWarming[0])] = added
 		farmWarming = farmWarming[1:]
 	}
+}
+
+func farmWasDeferred(result *fuzzResult) bool {
+	return !result.canMinimize && strings.Contains(result.crasherMsg, "\nfuzzfarm: deferred")
+}
+
+// farmDefer postpones an input. A few are stored, in case the run ends before their turn.
+func farmDefer(result *fuzzResult) {
+	result.entry.Parent = "deferred"
+	farmDeferred = append(farmDeferred, result.entry)
+	_, calls, _ := strings.Cut(result.crasherMsg, "\nfuzzfarm: deferred")
+	calls, _, _ = strings.Cut(calls, "\n")
+	if farmSlowCalls[calls] || farmNext.Deferred == farmMostHandedOver {
+		return
+	}
+	path := filepath.Join(farmFolder, fmt.Sprint("deferred-", farmNext.Deferred))
+	if os.WriteFile(path, result.entry.Data, 0o600) == nil {
+		farmSlowCalls[calls], farmPrinted = true, time.Unix(0, 0)
+		farmNext.Deferred++
+	}
+}
+
+// farmHasDeferred returns whether a postponed input still waits for its turn.
+func (c *coordinator) farmHasDeferred() bool {
+	next, exists := c.inputQueue.peek()
+	return farmDeferred != nil || exists && farmIsDeferred(next)
 }
 
 // farmWarming holds the paths of the initial inputs that have no result yet, in their order.
@@ -249,6 +297,7 @@ func (c *coordinator) farmPrint(isForced bool) {
 		}
 	}
 	isDue := time.Since(farmPrinted) > farmStatusInterval || len(farmNext.Added) > 200
+	isDue = isDue || farmNext.Judged
 	if !isForced && !isDue && farmNext.Reports == nil && farmNext.Warming == c.warmupRun() {
 		return
 	}
@@ -266,26 +315,16 @@ func (c *coordinator) farmPrint(isForced bool) {
 		syscall.Exit(0)
 	}
 	farmPrinted = time.Now()
-	farmNext = farmStatus{Warming: status.Warming, Slowest: status.Slowest,
+	farmNext = farmStatus{Warming: status.Warming, Slowest: status.Slowest, Deferred: status.Deferred,
 		Counts: map[int]int{}, Added: map[string]int{}}
 }
 
 var farmPatterns struct{ location, variable *regexp.Regexp }
 
 func (c *coordinator) farmFailed(result *fuzzResult) {
-	if farmPatterns.location == nil {
-		farmPatterns.location = regexp.MustCompile(`\.go:\d+`)
-		farmPatterns.variable = regexp.MustCompile(`"(\\.|[^"\\])*"|0x[0-9a-f]+|\d+`)
-	}
-	text, key := result.crasherMsg, ""
-	if !result.canMinimize { // the worker has died
-		if c.warmupRun() {
-			c.farmDrop(result.entry.Parent)
-		}
-		key = farmHangIn(text)
-	}
-	if key == "" {
-		key = farmKey(text)
+	text, key := result.crasherMsg, result.farmKey
+	if !result.canMinimize && c.warmupRun() { // the worker has died
+		c.farmDrop(result.entry.Parent)
 	}
 	failure := farmFailures[key]
 	if failure == nil {
@@ -306,9 +345,20 @@ func (c *coordinator) farmFailed(result *fuzzResult) {
 }
 
 // farmKey returns a cheap key for a report: its distinct source lines and its message.
-func farmKey(text string) string {
+func farmKey(text string, hasDied bool) string {
+	if farmPatterns.location == nil {
+		farmPatterns.location = regexp.MustCompile(`\.go:\d+`)
+		farmPatterns.variable = regexp.MustCompile(`"(\\.|[^"\\])*"|0x[0-9a-f]+|\d+`)
+	}
+	if path := farmHangIn(text); hasDied && path != "" {
+		return path
+	}
+	locations := farmPatterns.location.FindAllString(text, 64)
+	if hasDied && strings.Contains(text, farmStackOverflow) {
+		return farmCycle(locations[:len(locations)*3/4])
+	}
 	stack, seen := "", map[string]bool{}
-	for _, location := range farmPatterns.location.FindAllString(text, 64) {
+	for _, location := range locations {
 		if !seen[location] {
 			seen[location] = true
 			stack += location
@@ -317,12 +367,26 @@ func farmKey(text string) string {
 	_, message, _ := strings.Cut(text, ".go:")
 	message, _, _ = strings.Cut(message, "\n")
 	key := stack + farmPatterns.variable.ReplaceAllString(message, "")
-	if farmFailures[key] == nil {
+	if !farmKeys[key] {
 		if farmMessages[stack]++; farmMessages[stack] > farmMessagesPerStack {
 			return stack
 		}
+		farmKeys[key] = true
 	}
 	return key
+}
+
+// farmCycle returns the source lines of a recursion, wherever in it the stack has overflowed.
+func farmCycle(locations []string) string {
+	var repeated []string
+	counts := map[string]int{}
+	for _, location := range locations {
+		if counts[location]++; counts[location] == 2 {
+			repeated = append(repeated, location)
+		}
+	}
+	sort.Strings(repeated)
+	return farmStackOverflow + strings.Join(repeated, "")
 }
 
 // farmDrop removes an initial input that kills the worker, as most of its mutations would too.

@@ -16,6 +16,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
+	_ "unsafe" // for go:linkname
 )
 
 const (
@@ -33,6 +34,8 @@ var (
 	farmTimeout = time.Duration(farmNumber("FUZZFARM_TIMEOUT_MS")) * time.Millisecond
 	farmMemory  = farmNumber("FUZZFARM_MEMORY_MIB") << 20
 	farmKnown   = strings.Fields(os.Getenv("FUZZFARM_KNOWN_HANGS"))
+	farmStack   = farmNumber("FUZZFARM_STACK_MIB") << 20
+	farmFolder  = os.Getenv("FUZZFARM_FOLDER")
 
 	farmStart  sync.Once
 	farmSaving sync.Once
@@ -44,6 +47,19 @@ var (
 	farmHeap      = []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
 )
 
+// The inputs lie outside the package, so that a test which lists its testdata does not meet them.
+func init() {
+	if folder := os.Getenv("FUZZFARM_INPUTS"); folder != "" {
+		corpusDir = folder
+		os.Unsetenv("FUZZFARM_INPUTS")
+	}
+}
+
+// farmDefers is true while a slow execution is postponed. The package internal/fuzz sets it.
+//
+//go:linkname farmDefers
+var farmDefers atomic.Bool
+
 func farmNumber(name string) int64 {
 	number, _ := strconv.ParseInt(os.Getenv(name), 10, 64)
 	return number
@@ -54,14 +70,16 @@ func farmBegin() {
 		return
 	}
 	farmStart.Do(func() {
-		debug.SetMaxStack(int(farmNumber("FUZZFARM_STACK_MIB") << 20))
+		if farmStack > 0 {
+			debug.SetMaxStack(int(farmStack))
+		}
 		if *isFuzzWorker {
 			farmMemory += farmMutatorBytes
 		}
 		// Garbage must be collected before it can count against the limit.
 		debug.SetMemoryLimit(farmMemory / 4 * 3)
 		farmWatchExit()
-		go farmWatch()
+		go farmStartWatching()
 	})
 	farmHasFailed.Store(false)
 	farmExecution.Add(1)
@@ -73,7 +91,7 @@ func farmEnd(t *T) {
 	}
 	if !farmHasTested && *isFuzzWorker && !t.Skipped() { // the health check looks for this file
 		farmHasTested = true
-		os.WriteFile(os.Getenv("FUZZFARM_FOLDER")+"/tested", nil, 0o600)
+		os.WriteFile(farmFolder+"/tested", nil, 0o600)
 	}
 	// A huge slice that is never written to does not show in the resident memory.
 	metrics.Read(farmHeap)
@@ -118,6 +136,12 @@ func farmSaveCoverage() {
 	}
 }
 
+// Go takes a goroutine that starts in a function "runtime.X" for one of its own, and omits it from
+// runtime.Stack, runtime.NumGoroutine and profiles. Leak checkers therefore do not see the watcher.
+//
+//go:linkname farmStartWatching runtime.fuzzfarmWatch
+func farmStartWatching() { farmWatch() }
+
 // farmWatch ends the process if an execution hangs or uses too much memory.
 // It counts CPU time and its own ticks, so a paused or starved process does not look like a hang.
 func farmWatch() {
@@ -150,8 +174,8 @@ func farmWatch() {
 		if len(farmKnown) > 0 && spent >= farmKnownAfter && spent < farmTimeout/2 {
 			farmAbandonIfKnown()
 		}
-		if spent >= farmDeferAfter && os.Getenv("FUZZFARM_DEFER") == "true" {
-			farmReport("deferred", nil)
+		if spent >= farmDeferAfter && farmDefers.Load() {
+			farmReport("deferred "+farmPath(farmCalls()), nil)
 		}
 		if spent >= farmTimeout/2 {
 			common = farmCommonCalls(common, farmCalls())
