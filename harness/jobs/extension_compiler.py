@@ -15,6 +15,7 @@ from fuzzfarm.targets.support.uv_program import find_uv
 from fuzzfarm.targets.toolkit import builds
 
 FLAGS: Final = (
+    "-gdwarf-4",  # with version 5, llvm-addr2line repeats a relative folder in a file's path
     *("-O1", "-gline-tables-only", "-fno-omit-frame-pointer", "-fno-optimize-sibling-calls"),
     "-fsanitize=address,fuzzer-no-link",
     # The depth of the stack depends on the caller, and cannot be forgotten after a failure.

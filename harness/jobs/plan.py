@@ -117,7 +117,10 @@ class Job:
             return {}
         from fuzzfarm.harness.jobs import sanitizer_runtime
 
-        return sanitizer_runtime.variables(found, self.selected.check.memory_mib)
+        described = self.selected.subject.described
+        flags = described.settings.get("flags", {}) if described else {}
+        limit_mib = flags.get("malloc_limit_mb") or self.selected.check.memory_mib
+        return sanitizer_runtime.variables(found, limit_mib)
 
     @property
     def is_reference(self) -> bool:

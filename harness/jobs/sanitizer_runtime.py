@@ -38,12 +38,13 @@ MIN_ALLOCATION_MIB: Final = 64
 """The lowest limit for one allocation, which libFuzzer's own tables need."""
 
 
-def variables(extensions: Sequence[str], memory_mib: int) -> dict[str, str]:
+def variables(extensions: Sequence[str], allocation_mib: int) -> dict[str, str]:
     """Return the variables for a process that loads these extensions.
 
+    `allocation_mib` is the limit for one allocation.
     Raise MissingError if there is no runtime for them.
     """
-    limit = f"max_allocation_size_mb={max(memory_mib, MIN_ALLOCATION_MIB)}"
+    limit = f"max_allocation_size_mb={max(allocation_mib, MIN_ALLOCATION_MIB)}"
     libraries = _libraries(extensions)
     # The loader splits LD_PRELOAD at spaces, but not its search path.
     folders = [str(path.parent) for path in libraries if " " in str(path)]

@@ -61,6 +61,7 @@ static PyObject *run(PyObject *self, PyObject *arguments) {
         case 'c': copy_name(data, size); break;
         case 'n': read_null(); break;
         case 't': reserve_table(); break;
+        case 'm': Py_DECREF(PyBytes_FromStringAndSize(NULL, 100 << 20)); break;
         case 'f': fill_memory(); break;
         case 'a': give_up(); break;
         case 'l': kept = malloc(20000); break;

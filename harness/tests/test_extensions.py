@@ -248,6 +248,34 @@ def test_each_kind_of_failure_is_confirmed_and_the_run_continues(farm: Farm) -> 
 
 
 @pytest.mark.nightly
+def test_one_allocation_has_a_limit_of_its_own(farm: Farm) -> None:
+    """The flag applies as it does under atheris."""
+    name = only_seeds(farm, b"m")
+    assert farm.fuzz("run", name, "-runs=0").code == 0
+    done = farm.fuzz("run", name, "-runs=0", "-malloc_limit_mb=64")
+    assert (done.code, "out-of-memory in run" in done.stdout) == (1, True), done.stdout
+
+
+@pytest.mark.nightly
+def test_a_release_is_located_by_its_package_and_file(
+    tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The source distribution comes from a folder that stands for the index."""
+    require_clang()
+    index = tmp_path / "index"
+    shutil.make_archive(
+        str(index / "records-1.0"), "gztar", tmp_path, write_package(tmp_path / "records-1.0").name
+    )
+    monkeypatch.setitem(FEW_PLUGINS, "UV_NO_BUILD_ISOLATION", "1")
+    (tmp_path / "project").mkdir()
+    variables = {"UV_FIND_LINKS": str(index), "UV_OFFLINE": "1"}
+    farm = Farm(tmp_path / "home", tmp_path / "project", variables=variables)
+    done = farm.fuzz("instrument", "records==1.0")
+    assert done.code == 0, done.stderr
+    assert " records/records.c:" in farm.fuzz("run", only_seeds(farm, b"n"), "-runs=0").stdout
+
+
+@pytest.mark.nightly
 @pytest.mark.parametrize("leaks", [False, True])
 def test_only_real_leaks_are_reported(farm: Farm, leaks: bool) -> None:
     """The freed memory that the sanitizer holds back is no leak."""
