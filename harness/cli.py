@@ -22,7 +22,7 @@ def _main() -> int:
     from fuzzfarm.harness import early_start
 
     try:
-        if sys.argv[1:2] == ["run"]:
+        if sys.argv[1:2] == ["run"] and not early_start.names_program(sys.argv[2:3]):
             early_start.begin()
         from fuzzfarm.harness.workers import startup
 

@@ -32,6 +32,15 @@ def begin() -> None:
     first.append(start(sys.executable))
 
 
+def names_program(arguments: list[str]) -> bool:
+    """Return whether the first argument is a compiled program, which needs no fork server."""
+    path = arguments[0] if arguments else ""
+    if not (os.path.isfile(path) and os.access(path, os.R_OK | os.X_OK)):  # noqa: PTH113
+        return False
+    with open(path, "rb") as file:  # noqa: PTH123 - pathlib is slow to import
+        return file.read(4) == b"\x7fELF"
+
+
 def end() -> None:
     """Kill the first fork server if no run has taken it over."""
     while first:

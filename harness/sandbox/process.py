@@ -80,6 +80,11 @@ class Sandbox:
         """Return the real path that a private copy or a path in a scratch folder stands for."""
         return self._folders.original(self.copies.original(path))
 
+    def run_unwatched(self, function: Callable[[], int]) -> int:
+        """Call the farm's own code without the checks in Python. The kernel's rules still apply."""
+        with self._unguarded():
+            return unredirected(function)
+
     def _unguarded(self) -> contextlib.AbstractContextManager[None]:
         return contextlib.nullcontext() if self._guard is None else self._guard.suspended()
 

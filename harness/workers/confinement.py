@@ -58,6 +58,14 @@ def begin_executing(spec: Spec, folder: pathlib.Path) -> None:
         _announce(_sandbox, spec, folder)
 
 
+def run_driver(function: Callable[[], int]) -> int:
+    """Call a function that runs the code under test only in other programs, and return its result.
+
+    The checks in Python cannot confine those, and cost several times as much as writing a file.
+    """
+    return function() if _sandbox is None else _sandbox.run_unwatched(function)
+
+
 def can_fork() -> bool:
     """Return whether forks of this process would lack no thread, and share no database."""
     return threading.active_count() == 1 and (_sandbox is None or _sandbox.copies.can_fork())

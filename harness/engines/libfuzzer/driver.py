@@ -36,7 +36,7 @@ def main(arguments: list[str], task: Callable[[Spec, Channel, Binary], int]) -> 
         confinement.begin_executing(spec, pathlib.Path(spec.folder))
         channel.say(Begun(os.getpid()))
         settings = subject.described.settings if subject.described else {}
-        return task(spec, channel, Binary(settings, check))
+        return confinement.run_driver(lambda: task(spec, channel, Binary(settings, check)))
     except FarmError as error:
         channel.say(Refused(str(error), error.exit_code))
         return 0

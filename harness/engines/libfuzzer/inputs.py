@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import hashlib
+import os
 import pathlib
 import random
 import shutil
@@ -17,6 +18,7 @@ from fuzzfarm.harness.protocol.spec import Spec
 
 ADOPTION_S: Final = 3.0
 """The time within which the supervisor moves a published input to the corpus."""
+_SHA1_DIGITS: Final = 40
 
 
 class Inputs:
@@ -71,9 +73,9 @@ class Inputs:
 
     def exchange(self, seeds: int = 0) -> None:
         """Publish libFuzzer's new inputs. Give it the finds of other workers, and so many seeds."""
-        for path in self.found.glob("?" * 40):
-            if path.name not in self._published:
-                self.publish(path)
+        for file in sorted(self._found_names() - self._published.keys()):
+            if len(file) == _SHA1_DIGITS:
+                self.publish(self.found / file)
         if self._index is not None:
             if self._has_copied:
                 # libFuzzer rescans only a folder that changed in a later second than its last scan.
@@ -99,7 +101,7 @@ class Inputs:
 
     def take_verdicts(self) -> dict[str, str]:
         """Return the new verdicts on published inputs: whether libFuzzer has replaced them."""
-        present = {path.name for path in self.found.iterdir()}
+        present = self._found_names()
         # A verdict must not arrive before the supervisor has added the input to the corpus.
         latest_s = time.monotonic() - ADOPTION_S
         verdicts = {
@@ -119,6 +121,9 @@ class Inputs:
     def remove(self) -> None:
         """Delete the folders."""
         shutil.rmtree(self._root, ignore_errors=True)
+
+    def _found_names(self) -> set[str]:
+        return set(os.listdir(self.found))  # noqa: PTH208 - it runs each second, on many files
 
     def _copy(self, files: Iterable[pathlib.Path], folder: pathlib.Path) -> None:
         for path in files:

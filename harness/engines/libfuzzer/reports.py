@@ -15,7 +15,6 @@ from fuzzfarm.harness.engines.libfuzzer.preload import Event, Kind
 from fuzzfarm.harness.engines.libfuzzer.stacks import Location
 from fuzzfarm.harness.failures.exit_cause import cause_of
 from fuzzfarm.harness.failures.failure import MAX_TEXT, Failure
-from fuzzfarm.harness.failures.native_reports import failure_from_output
 
 _DEADLY: Final = re.compile(r"==\d+== ?ERROR: libFuzzer: deadly signal\n")
 _ERROR: Final = re.compile(r"SUMMARY: \w+: [\w-]+|panicked at \S+|: Assertion .*")
@@ -89,6 +88,9 @@ class Reports:
 
 
 def _parsed(text: str, code: int) -> Failure:
+    # Most workers see no failure, and the parsers take long to import.
+    from fuzzfarm.harness.failures.native_reports import failure_from_output
+
     return failure_from_output(text) or Failure("death", cause_of(code), text=text[-MAX_TEXT:])
 
 

@@ -32,6 +32,7 @@ class Session:
         """The number of executions that were cut short, each of which may have left damage."""
         self.must_end = False
         self._printed_executions = 0
+        self._coverage: tuple[object, ...] = ()
         self._rest = b""
         self._stall = (0, 0.0, 0.0)
         """The latest execution count, and the total and the sleeping time when it was reached."""
@@ -51,7 +52,10 @@ class Session:
         coverage: list[Coverage] = []
         for status in _STATUS.finditer(lines):
             self._printed_executions = int(status[1])
-            coverage += libfuzzer_output.parse(status[0])
+            for message in libfuzzer_output.parse(status[0]):
+                if message[:3] != self._coverage:  # many lines only report a smaller input
+                    self._coverage = message[:3]
+                    coverage.append(message)
             if self.load_s is None and b"\tINITED " in status[0]:
                 self.load_s = self.clock.read()
         if total := _TOTAL.search(lines):

@@ -107,6 +107,7 @@ class _Worker:
         """Run one process to its end, with the whole corpus if there is time for that."""
         is_slow = self._load_s > 2 * QUICK_LOAD_S and not self._spec.steady
         is_whole = self._is_whole = not is_slow or self._credit_s >= LOAD_FACTOR * self._load_s
+        self._inputs.keep([*self._inputs.found.iterdir()])
         if is_whole:
             self._measure_finds()
             self._credit_s = 0.0
@@ -122,7 +123,6 @@ class _Worker:
         finally:
             self._session, self._earlier_executions = None, self._executions
             self._inputs.exchange()
-        self._inputs.keep([*self._inputs.found.iterdir()])
         if is_whole and session.load_s is not None:
             self._load_s = session.load_s
         self._credit_s += max(session.clock.read() - (session.load_s or 0.0), QUICK_LOAD_S / 4)
