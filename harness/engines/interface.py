@@ -146,6 +146,12 @@ class Capabilities(NamedTuple):
     """
     shrinks_failures: bool = False
     """Whether a worker shrinks failures while it fuzzes, which it can skip for stored crashes."""
+    stays_for_replays: bool = False
+    """Whether the replay program may outlive its input, because it runs each in a new process.
+
+    It then sends `Ended` with its exit code. For a line of JSON with further `inputs` on its stdin,
+    it either sends `Begun` and runs them, or exits.
+    """
     tests_project: bool = False
     """Whether all of the user's project is under test. The subject's argument then names tests."""
     memory_limit: Literal["address-space", "resident", "engine"] = "address-space"

@@ -15,7 +15,7 @@ from fuzzfarm.harness.failures.fingerprint import fingerprint
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import GRACE_S, START_LIMIT_S, Outcome, Replayer
 from fuzzfarm.harness.jobs.worker import NUDGE_S, Worker, starved_s
-from fuzzfarm.harness.protocol.messages import Begun, Broke, Progress, Refused
+from fuzzfarm.harness.protocol.messages import Begun, Broke, Ended, Progress, Refused
 from fuzzfarm.harness.protocol.outlines import Outline
 from fuzzfarm.harness.protocol.spec import PASSED, UNLOADABLE
 
@@ -30,6 +30,14 @@ class ProcessReplayer(Replayer):
         self._deadline_s = 0.0
         self._is_late = False
         self._refusal: Outcome | None = None
+        self._offered: Sequence[bytes] = ()
+        """The inputs that a waiting program has been sent, until it begins to run them."""
+
+    def turn_to(self, job: Job) -> None:
+        """Run later inputs through the check of this job, which has the same subject."""
+        if job is not self._job:
+            self.close()
+        super().turn_to(job)
 
     def prepare(self) -> None:
         """Do nothing, because the program needs its input when it starts."""
@@ -40,28 +48,37 @@ class ProcessReplayer(Replayer):
 
     def submit_any(self, inputs: Sequence[bytes]) -> None:
         """Start a process for the inputs. Most programs run only the first."""
-        self.close()
-        shutil.rmtree(self._folder, ignore_errors=True)
-        self._folder.mkdir(parents=True)
+        if self._worker is None or self._busy:
+            self.close()
+            shutil.rmtree(self._folder, ignore_errors=True)
+            self._folder.mkdir(parents=True)
         paths = [self._folder / f"input{number or ''}" for number in range(len(inputs))]
         for path, data in zip(paths, inputs, strict=True):
             path.write_bytes(data)
-        job = self._job
-        spec = dataclasses.replace(job.spec(self._folder), inputs=tuple(map(str, paths)))
-        spec = dataclasses.replace(spec, sandbox=self._sandbox or spec.sandbox)
-        self._worker = Worker(job.usual_engine.replay(job.setting), spec)
+        self._offered = () if self._worker is None else inputs
+        if self._worker is None:
+            job, engine = self._job, self._job.usual_engine
+            spec = dataclasses.replace(job.spec(self._folder), inputs=tuple(map(str, paths)))
+            spec = dataclasses.replace(spec, sandbox=self._sandbox or spec.sandbox)
+            stays = engine.capabilities.stays_for_replays
+            self._worker = Worker(engine.replay(job.setting), spec, requests=stays)
+        else:
+            self._worker.request({"inputs": [*map(str, paths)]})
         self._deadline_s = time.monotonic() + START_LIMIT_S
         self._busy, self._is_late, self._refusal = True, False, None
 
     def poll(self) -> Outcome | None:
-        """Return the outcome once the process has ended, without blocking."""
+        """Return the outcome once the input has ended, without blocking."""
         worker, check = self._worker, self._job.selected.check
-        if worker is None:
+        if worker is None or not self._busy:
             return None
-        code = worker.ended()
+        code = exit_code = worker.ended()
         for message in worker.messages():
             if isinstance(message, Begun | Progress):  # a program with progress times itself
                 self._deadline_s = time.monotonic() + check.timeout_s + GRACE_S
+                self._offered = ()
+            elif isinstance(message, Ended):
+                code = message.code
             elif isinstance(message, Refused):
                 self._refusal = Outcome(refused=message.message, exit_code=message.exit_code)
             elif isinstance(message, Broke):
@@ -70,8 +87,12 @@ class ProcessReplayer(Replayer):
             worker.limit_resident_memory(check.memory_mib)
             self._end_if_late(worker)
             return None
-        outcome = self._refusal or self._outcome(worker, code)
-        self.close()
+        if self._offered:
+            self.submit_any(self._offered)
+            return None
+        outcome, self._busy = self._refusal or self._outcome(worker, code), False
+        if exit_code is not None or self._is_late:
+            self.close()
         passed = self._folder / PASSED
         count = int(passed.read_text(encoding="ascii")) if passed.is_file() else 0
         is_unloadable = (self._folder / UNLOADABLE).exists()

@@ -1,7 +1,6 @@
 """The minimizer's child process, which tests whether candidates fail with the wanted fingerprint.
 
-Each candidate runs in its own process and gets a full crash ID, so a candidate that hits another
-bug is never accepted.
+Each failing candidate gets a full crash ID, so one that hits another bug is never accepted.
 """
 
 from __future__ import annotations

@@ -5,7 +5,8 @@
  *   fuzz   wraps the fuzz target. A failing execution is reported and abandoned, and libFuzzer
  *          continues as if the input had reached nothing.
  *   watch  changes nothing, but samples the stack, so that a hang can be located.
- *   serve  runs the shared input in a watched fork, for each byte on the request pipe.
+ *   serve  runs the shared input for each byte on the request pipe, in a watched fork that is
+ *          replaced when it fails.
  *
  * Nothing that it reports is trusted: the driver replays the input without this library.
  * preload.py writes the settings and reads the events, and must agree with this file. */
@@ -29,7 +30,7 @@
 #include <unwind.h>
 
 enum mode { FUZZ, WATCH, SERVE };
-enum event { MODULE, TRAP, SIGNAL, OVERFLOW, HANG, LEAK, SAMPLE, FORKED, EXITED };
+enum event { MODULE, TRAP, SIGNAL, OVERFLOW, HANG, LEAK, SAMPLE, BEGAN, ENDED };
 enum {
   MAX_FRAMES = 64,
   MAX_TRAPS = 256,
@@ -38,6 +39,7 @@ enum {
   LEAK_SITES = 1 << 16,
   LEAK_FRAMES = 12, /* enough to get past the layers of Rust's and C++'s containers */
   MAX_LEAKED_FILES = 200,
+  INPUTS_PER_FORK = 100,
   TICK_MS = 10,
   KNOWN_HANG_TICKS = 5,
   RED_ZONE = 128,
@@ -475,28 +477,39 @@ static int run_watched(const uint8_t *data, size_t size) {
   return result;
 }
 
-static void run_shared_input(void) {
-  uint8_t *data = malloc(shared->size); /* with the exact size, so that ASan sees an overflow */
+static int await_request(void) {
+  char request;
+  return syscall(SYS_read, settings.requests, &request, 1) == 1;
+}
+
+/* Runs in a fork, which takes further requests because forking costs more than most inputs. */
+static void run_shared_inputs(void) {
+  int left = INPUTS_PER_FORK;
   prctl(PR_SET_PDEATHSIG, SIGKILL);
   main_thread = syscall(SYS_gettid);
-  copy(data, shared->input, shared->size);
-  run_watched(data, shared->size);
+  do {
+    uint8_t *data = malloc(shared->size); /* with the exact size, so that ASan sees an overflow */
+    copy(data, shared->input, shared->size);
+    send(BEGAN, main_thread, NULL, 0, NULL, 0);
+    run_watched(data, shared->size);
+    free(data);
+    if (!--left || !is_main_thread()) break;
+    send(ENDED, 0, NULL, 0, NULL, 0);
+  } while (await_request());
   _exit(0);
 }
 
 /* Takes the place of the first execution, when the binary has initialized itself. */
 static int serve(const uint8_t *data, size_t size) {
-  char request;
   begin_executing();
-  while (syscall(SYS_read, settings.requests, &request, 1) == 1) {
+  while (await_request()) {
     int status;
     pid_t child = fork();
     if (child < 0) break;
-    if (!child) run_shared_input();
-    send(FORKED, child, NULL, 0, NULL, 0);
+    if (!child) run_shared_inputs();
     while (waitpid(child, &status, 0) < 0)
       if (errno != EINTR) _exit(GIVE_UP);
-    send(EXITED, status, NULL, 0, NULL, 0);
+    send(ENDED, status, NULL, 0, NULL, 0);
   }
   _exit(GIVE_UP);
 }

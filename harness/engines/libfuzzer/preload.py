@@ -74,8 +74,8 @@ class Kind(enum.IntEnum):
     HANG = 4
     LEAK = 5
     SAMPLE = 6
-    FORKED = 7
-    EXITED = 8
+    BEGAN = 7
+    ENDED = 8
 
 
 class Event(NamedTuple):

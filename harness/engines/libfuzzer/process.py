@@ -99,8 +99,8 @@ class Process:
         """The latest output."""
         return self.output.decode("utf-8", "replace")
 
-    def request_fork(self) -> None:
-        """Ask a serving process to fork. The request is dropped if the process has ended."""
+    def request_run(self) -> None:
+        """Ask a serving process to run the shared input, unless the process has ended."""
         self.output.clear()
         with contextlib.suppress(BrokenPipeError):
             os.write(self._requests, b"\0")

@@ -1,14 +1,19 @@
 """The process that runs one input in a binary, and stores the failure for the supervisor.
 
-Given several inputs, it first skips those that pass, all in one process.
+Given several inputs, it first skips those that pass, all in one process. It then waits
+briefly for further inputs, because starting it costs ten times as much as starting the binary.
 """
 
 from __future__ import annotations
 
 import contextlib
 import json
+import os
 import pathlib
+import select
+import sys
 from collections.abc import Callable, Sequence
+from typing import Final
 
 from fuzzfarm.harness.engines.libfuzzer import driver, typed_input
 from fuzzfarm.harness.engines.libfuzzer.binary import NO_TIMEOUT, Binary
@@ -17,24 +22,55 @@ from fuzzfarm.harness.engines.libfuzzer.process import Process, Stopwatch
 from fuzzfarm.harness.engines.libfuzzer.runner import DoesNotStart, Runner
 from fuzzfarm.harness.failures.failure import to_record
 from fuzzfarm.harness.protocol.channel import Channel
+from fuzzfarm.harness.protocol.messages import Begun, Ended
 from fuzzfarm.harness.protocol.spec import PASSED, UNLOADABLE, Spec
 
+IDLE_S: Final = 5.0
+"""The time after which a process without a request exits, and frees its symbolizer's memory."""
 
-def _replay(spec: Spec, channel: Channel, binary: Binary) -> int:
+
+def _serve(spec: Spec, channel: Channel, binary: Binary) -> int:
     folder, heartbeat = pathlib.Path(spec.folder), driver.Heartbeat(channel)
-    passed = _passing(binary, spec.inputs[:-1], folder, heartbeat)
+    files, clean = spec.inputs, _surroundings(binary)
+    with contextlib.closing(Runner(binary, folder, heartbeat)) as runner:
+        while True:
+            code = _replay(files, runner, binary, folder, heartbeat)
+            channel.say(Ended(code))
+            line = sys.stdin.readline() if select.select([sys.stdin], [], [], IDLE_S)[0] else ""
+            if not line or _surroundings(binary) != clean:
+                return code
+            files = json.loads(line)["inputs"]
+            channel.say(Begun(os.getpid()))
+
+
+def _surroundings(binary: Binary) -> list[int]:
+    """Return a value that changes when the binary is rebuilt, or leaves a file in its folders."""
+    try:
+        paths = (binary.path, os.curdir, os.environ.get("TMPDIR", os.curdir))
+        return [pathlib.Path(path).stat().st_ctime_ns for path in paths]
+    except OSError:
+        return []
+
+
+def _replay(
+    files: Sequence[str],
+    runner: Runner,
+    binary: Binary,
+    folder: pathlib.Path,
+    on_poll: Callable[[], None],
+) -> int:
+    (folder / FAILURE_FILE).unlink(missing_ok=True)
+    passed = _passing(binary, files[:-1], folder, on_poll)
     (folder / PASSED).write_text(str(passed), encoding="ascii")
-    runner = Runner(binary, folder, heartbeat)
-    data = pathlib.Path(spec.inputs[passed]).read_bytes()
-    with contextlib.closing(runner):
-        try:
-            failure = runner.run(data, binary.check.timeout_s)
-        except DoesNotStart:
-            (folder / UNLOADABLE).touch()
-            raise
-        if failure is None:
-            return 0
-        failure = typed_input.added_to(failure, data, binary, runner, folder)
+    data = pathlib.Path(files[passed]).read_bytes()
+    try:
+        failure = runner.run(data, binary.check.timeout_s)
+    except DoesNotStart:
+        (folder / UNLOADABLE).touch()
+        raise
+    if failure is None:
+        return 0
+    failure = typed_input.added_to(failure, data, binary, runner, folder)
     (folder / FAILURE_FILE).write_text(json.dumps(to_record(failure)), encoding="utf-8")
     return 1
 
@@ -66,4 +102,4 @@ def _passing(
 
 def main(arguments: list[str]) -> int:
     """Replay the input of the specification file that is the only argument."""
-    return driver.main(arguments, _replay)
+    return driver.main(arguments, _serve)

@@ -21,6 +21,7 @@ _ERROR: Final = re.compile(r"SUMMARY: \w+: [\w-]+|panicked at \S+|: Assertion .*
 _NAMED_FRAME: Final = re.compile(r"#\d+ 0x[0-9a-f]+ in (.+)")
 """A frame that the sanitizer has symbolized by itself, in order to apply suppressions."""
 _NAMED_FRAMES: Final = 12
+_CACHED_FAILURES: Final = 200
 _ADVICE: Final = re.compile(r"(?m)^(?:MS: \d+ |artifact_prefix=|stat::)(?s:.*)")
 """The lines that libFuzzer prints after a report, which name files that do not last."""
 
@@ -32,6 +33,7 @@ class Reports:
         self._binary = binary
         self.functions = stacks.Functions(binary.path, binary.elf)
         self._symbolizer = symbolizer.Symbolizer(binary.path, self.functions)
+        self._parsed: dict[object, Failure] = {}
 
     def key(self, output: str, code: int) -> tuple[object, ...]:
         """Return a value that is equal for repeats of one failure, without symbolizing."""
@@ -43,6 +45,21 @@ class Reports:
     def of_exit(self, output: str, code: int) -> Failure:
         """Return the failure that the output of an ended process describes."""
         return _parsed(self._symbolizer.symbolized(_ADVICE.sub("", output)), code)
+
+    def like_exit(self, output: str, code: int) -> Failure:
+        """Return the failure of an ended process, or that of an earlier one with the same stacks.
+
+        Parsing a report takes longer than running a fork. Only the name is sure to be right.
+        """
+        frames = tuple(it.group("module", "offset") for it in stacks.FRAME.finditer(output))
+        if not frames:
+            return self.of_exit(output, code)
+        key = (self.key(output, code), frames)
+        if key not in self._parsed:
+            if len(self._parsed) > _CACHED_FAILURES:
+                self._parsed.clear()
+            self._parsed[key] = self.of_exit(output, code)
+        return self._parsed[key]
 
     def of_event(self, output: str, event: Event, stack: Sequence[Location]) -> Failure:
         """Return the failure for a stack from the preloaded library, in a sanitizer's words."""

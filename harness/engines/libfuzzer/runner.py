@@ -8,12 +8,13 @@ import os
 import pathlib
 import shutil
 import signal
+import time
 from collections.abc import Callable, Sequence
 from typing import Final
 
 from fuzzfarm.harness.engines.libfuzzer.binary import NO_TIMEOUT, Binary
 from fuzzfarm.harness.engines.libfuzzer.preload import NO_PIPE, Event, Kind, Mode, Preload, Shared
-from fuzzfarm.harness.engines.libfuzzer.process import Process, Stopwatch
+from fuzzfarm.harness.engines.libfuzzer.process import POLL_S, Process, Stopwatch
 from fuzzfarm.harness.engines.libfuzzer.reports import Reports, last_words
 from fuzzfarm.harness.failures.exit_cause import cause_of
 from fuzzfarm.harness.failures.failure import Failure
@@ -59,9 +60,9 @@ class _Execution:
         self.code = self.process.wait(for_events=is_fork)
         output, events = self.process.read()
         for event in events:
-            if event.kind == Kind.FORKED:
+            if event.kind == Kind.BEGAN:
                 self.pid, self.has_started = event.detail, True
-            elif event.kind == Kind.EXITED:
+            elif event.kind == Kind.ENDED:
                 self.code = os.waitstatus_to_exitcode(event.detail)
                 output += self.process.read()[0]
             elif event.kind == Kind.SAMPLE:
@@ -160,24 +161,32 @@ class Runner:
     def run_quickly(self, data: bytes, limit_s: float) -> Failure | None:
         """Run an input in a fork of a process that has initialized itself, if possible.
 
-        It finds no leaks, because LeakSanitizer does not recognize the thread of a fork.
+        The fork may have run other inputs that passed. It finds no leaks, because LeakSanitizer
+        does not recognize the thread of a fork.
         """
-        if self.preload is not None and self._can_fork and len(data) <= self._capacity:
-            if self._server is None:
-                self._input.write_bytes(b"")
-                variables = self._binary.environment(leaks=False)
-                self._server = Process(
-                    self._command, variables, self.preload, Mode.SERVE, self._shared.fd
-                )
-            self._shared.reset(data)
-            self._server.request_fork()
-            execution = self._watch(_Execution(self._server, None), limit_s, is_fork=True)
-            # A fork lacks the threads that the binary has started.
-            threads = pathlib.Path(f"/proc/{self._server.pid}/task").glob("*")
-            if execution.has_started and execution.code != NO_PIPE and len([*threads]) == 1:
-                return self._failure(execution)
+        if self.preload is None or not self._can_fork or len(data) > self._capacity:
+            return self.run(data, limit_s, leaks=False)
+        server, is_first = self._server or self._start_server(), self._server is None
+        self._server = server
+        self._shared.reset(data)
+        server.request_run()
+        execution = self._watch(_Execution(server, None), limit_s, is_fork=True)
+        # A fork lacks the threads that the binary has started.
+        threads = [*pathlib.Path(f"/proc/{server.pid}/task").glob("*")] if is_first else []
+        if not execution.has_started or execution.code == NO_PIPE or len(threads) > 1:
             self._can_fork = False
-        return self.run(data, limit_s, leaks=False)
+            return self.run(data, limit_s, leaks=False)
+        if execution.is_late and not execution.code:  # the signal has hit the fork after its input
+            server.close()
+            self._server = None
+        if execution.code and not execution.is_late and execution.signal is None:
+            return self.reports.like_exit(server.text, execution.code)
+        return self._failure(execution)
+
+    def _start_server(self) -> Process:
+        self._input.write_bytes(b"")
+        variables = self._binary.environment(leaks=False)
+        return Process(self._command, variables, self.preload, Mode.SERVE, self._shared.fd)
 
     def close(self) -> None:
         """End the helper processes."""
@@ -187,12 +196,14 @@ class Runner:
 
     def _watch(self, execution: _Execution, limit_s: float, *, is_fork: bool) -> _Execution:
         """Wait for the end of an execution, and end it if it exceeds a limit."""
-        phase, watch = None, None
+        phase, watch, began_s = None, None, time.monotonic()
         while True:
             execution.observe(is_fork=is_fork)
             self._on_poll()
             if execution.code is not None:
                 return execution
+            if time.monotonic() - began_s < POLL_S / 2:  # most forks end before a measurement would
+                continue
             now = (execution.pid, execution.has_started, execution.is_ending or execution.is_late)
             if watch is None or now != phase:
                 phase, watch = now, Stopwatch(execution.pid or execution.process.pid)

@@ -24,6 +24,7 @@ def added_to(
     if not binary.elf.mentions(VARIABLE.encode()):
         return failure
     path, usual = folder / "typed-input", binary.variables
+    path.unlink(missing_ok=True)
     binary.variables = {**usual, VARIABLE: str(path)}
     try:
         runner.run(data, _LIMIT_S, leaks=False)

@@ -18,6 +18,9 @@ from fuzzfarm.harness.engines.libfuzzer import compiling, engine
 from fuzzfarm.harness.engines.libfuzzer.binary import Binary
 from fuzzfarm.harness.engines.libfuzzer.runner import DoesNotStart, Runner
 from fuzzfarm.harness.failures.fingerprint import fingerprint
+from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.jobs.plan import make_jobs
+from fuzzfarm.harness.jobs.replayers import replayer_for
 from fuzzfarm.harness.tests import farm as farms
 from fuzzfarm.harness.tests.farm import Farm
 from fuzzfarm.targets.discovery.own_code import selections_of, short_form
@@ -148,6 +151,25 @@ def test_every_way_to_run_an_input_gives_the_same_name(build, runner_of, tmp_pat
         for runner in (usual, plain):
             failure = runner.run(data, 0.1)
             assert (failure.kind, failure.frames[-1].function) == ("hang", function)
+
+
+def test_quick_runs_give_each_input_its_own_verdict(build, runner_of):
+    runner = runner_of(build())
+    inputs = [*[b"plain"] * 150, KEY, b"plain", VALUE, KEY, b"hHh!", b"plain"]
+    failures = [runner.run_quickly(data, 0.2) for data in inputs]
+    found = [failure and failure.frames[-1].function for failure in failures]
+    assert found == [*[None] * 150, "copy_key", None, "copy_value", "copy_key", "spin", None]
+
+
+def test_replays_share_a_driver_until_the_binary_changes(farm, build):
+    install(farm, build())
+    (job,), _ = make_jobs(selections_of("./commands"), discover(), Home(farm.home), (), 1)
+    with contextlib.closing(replayer_for(job, farm.home / "replays")) as replayer:
+        names = [replayer.run(data).fingerprint for data in (KEY, b"plain", VALUE)]
+        assert ("copy_key" in names[0], names[1], "copy_value" in names[2]) == (True, None, True)
+        (farm.project / "commands").unlink()
+        install(farm, build("-s"))
+        assert "function_at_" in replayer.run(KEY).fingerprint
 
 
 def test_bugs_stay_apart_without_symbols_or_a_symbolizer(build, runner_of, tmp_path, monkeypatch):
