@@ -15,6 +15,7 @@ from fuzzfarm.harness.engines.libfuzzer.preload import Event, Kind
 from fuzzfarm.harness.engines.libfuzzer.stacks import Location
 from fuzzfarm.harness.failures.exit_cause import cause_of
 from fuzzfarm.harness.failures.failure import MAX_TEXT, Failure
+from fuzzfarm.harness.failures.fingerprint import where
 
 _DEADLY: Final = re.compile(r"==\d+== ?ERROR: libFuzzer: deadly signal\n")
 _ERROR: Final = re.compile(r"SUMMARY: \w+: [\w-]+|panicked at \S+|: Assertion .*")
@@ -41,6 +42,20 @@ class Reports:
         is_overflow = any(error.endswith("stack-overflow") for error in errors)
         stack = self.functions.key(stacks.first_stack(output), is_overflow=is_overflow)
         return code, errors, stack or tuple(_NAMED_FRAME.findall(output)[:_NAMED_FRAMES])
+
+    def deepen_key(self, stack: Sequence[Location], failure: Failure) -> bool:
+        """Extend the key of a stack to the frame that names its failure. Return whether it grew.
+
+        Otherwise the first bug that fails through several helpers would hide all others.
+        """
+        frame = where(failure, ())
+        if frame is None or not frame.line or "stack-overflow" in failure.type:
+            return False
+        source = re.compile(rf"(?:^|/){re.escape(frame.file.rpartition('/')[2])}:{frame.line}\b")
+        for depth, location in enumerate(stack, 1):
+            if any(source.search(call.source) for call in self._symbolizer.calls(location)):
+                return self.functions.deepen(stack, depth)
+        return False
 
     def of_exit(self, output: str, code: int) -> Failure:
         """Return the failure that the output of an ended process describes."""

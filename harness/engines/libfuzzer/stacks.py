@@ -62,6 +62,8 @@ class Functions:
     def __init__(self, path: str, elf: Elf) -> None:
         self._path, self._elf = path, elf
         self.are_unnamed = not elf.addresses(".symtab") and not elf.section(".gnu_debuglink")
+        self._depths: dict[tuple[Location, ...], int] = {}
+        """The length that a key needs, for each one that has turned out to be too short."""
 
     def names_at(self, offset: int) -> list[str]:
         """Return the mangled names of the function that contains an offset."""
@@ -85,7 +87,17 @@ class Functions:
         if is_overflow:
             return tuple(sorted(it for it, n in collections.Counter(stack).items() if n > 2))
         own = [index for index, location in enumerate(stack) if self.is_own(location)]
-        return tuple(stack[: own[_OWN_FRAMES - 1] + 1] if len(own) >= _OWN_FRAMES else stack)
+        key = tuple(stack[: own[_OWN_FRAMES - 1] + 1] if len(own) >= _OWN_FRAMES else stack)
+        while key in self._depths and len(key) < len(stack):
+            key = tuple(stack[: self._depths[key]])
+        return key
+
+    def deepen(self, stack: Sequence[Location], depth: int) -> bool:
+        """Make the keys of stacks like this one `depth` frames long. Return whether they grow."""
+        key = self.key(stack, is_overflow=False)
+        if depth > len(key):
+            self._depths[key] = depth
+        return depth > len(key)
 
 
 def first_stack(report: str) -> list[Location]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import dataclasses
 import functools
 import signal
-from collections.abc import Hashable, Iterable
+from collections.abc import Hashable, Iterable, Sequence
 from typing import Final
 
 from fuzzfarm.harness.engines.libfuzzer.binary import Binary
@@ -13,6 +13,7 @@ from fuzzfarm.harness.engines.libfuzzer.preload import Event, Kind
 from fuzzfarm.harness.engines.libfuzzer.runner import Runner
 from fuzzfarm.harness.engines.libfuzzer.session import Session
 from fuzzfarm.harness.engines.libfuzzer.sightings import Sightings
+from fuzzfarm.harness.engines.libfuzzer.stacks import Location, first_stack
 from fuzzfarm.harness.failures.exit_cause import cause_of
 from fuzzfarm.harness.failures.failure import Failure
 
@@ -68,13 +69,25 @@ class Verdicts:
     def judge_event(self, session: Session, event: Event, executions: int) -> bool:
         """Handle a failure after which the process has continued, and return whether it is real."""
         key = self._latest_key = self._key(session, event)
-        if event.kind == Kind.LEAK:
-            return self._sightings.add(key, event.data, lambda: self._leak(event, executions))
-        name = functools.partial(self._reproduce, session, event, key)
+        is_leak = event.kind == Kind.LEAK
+
+        def name() -> Failure | None:
+            failure = (
+                self._leak(event, executions) if is_leak else self._reproduce(session, event, key)
+            )
+            return self._with_key(session.process.modules.locate(event.stack), failure)
+
         is_real = self._sightings.add(key, event.data, name)
-        session.must_end |= not is_real
-        session.abandoned += 1
+        if not is_leak:
+            session.must_end |= not is_real
+            session.abandoned += 1
         return is_real
+
+    def _with_key(self, stack: Sequence[Location], failure: Failure | None) -> Failure | None:
+        """Return a new failure, after making sure that its key will not match other bugs."""
+        if failure is not None and self._runner.reports.deepen_key(stack, failure):
+            self._keys.clear()
+        return failure
 
     def _key(self, session: Session, event: Event) -> Hashable:
         raw = (session.process.pid, *event[:3])
@@ -180,7 +193,9 @@ class Verdicts:
                 return failure
             return self._explain(session, key, data, seen)
 
-        is_real = self._sightings.add(key, data, name)
+        is_real = self._sightings.add(
+            key, data, lambda: self._with_key(first_stack(output), name())
+        )
         self.has_hung |= is_real and code == _TIMEOUT
         return is_real
 

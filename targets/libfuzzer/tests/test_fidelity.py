@@ -45,6 +45,23 @@ int LLVMFuzzerTestOneInput(const char *data, size_t size) {
   return 0;
 }
 """
+HELPERS = """\
+#include <stdlib.h>
+
+static void die(void) { abort(); }
+static void fatal(void) { die(); }
+static void assert_failed(void) { fatal(); }
+static void my_assert(int holds) { if (!holds) assert_failed(); }
+
+static void read_header(size_t size) { my_assert(size != 1); }
+static void read_body(size_t size) { my_assert(size != 2); }
+
+int LLVMFuzzerTestOneInput(const char *data, size_t size) {
+  read_header(size);
+  read_body(size);
+  return 0;
+}
+"""
 LEAKS = """\
 #![no_main]
 use std::hint::black_box;
@@ -193,6 +210,15 @@ def test_the_library_is_not_blamed_for_state_from_earlier_inputs(farm, lifetime,
     done = run(farm, executions, b"plain")
     assert crashes(farm) == [("wear_out", "flaky")]
     assert "library" not in done.stdout
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("variables", [{}, {"FUZZ_NO_PRELOAD": "1"}], ids=["library", "plain"])
+def test_a_bug_does_not_hide_another_that_fails_through_the_same_helpers(farm, variables):
+    pathlib.Path("target.c").write_text(HELPERS)
+    build(source="target.c")
+    run(dataclasses.replace(farm, variables=variables), 10, b"a", b"ab", b"abc")
+    assert crashes(farm) == [("read_body", "confirmed"), ("read_header", "confirmed")]
 
 
 @pytest.mark.nightly
