@@ -162,5 +162,13 @@ def _errors(side: Side) -> Iterator[tuple[Failure, str]]:
 
 def _steps(side: Side) -> list[Step]:
     failure = resolved(side.failure)
+    if culprit := failure.culprit:
+        lines = [(frame.module, frame.line) for frame in failure.frames]
+        end = max(
+            (at for at, it in enumerate(lines) if it == (culprit.module, culprit.line)),
+            default=len(lines) - 1,
+        )
+        helpers = (Step(frame, "a helper or a library") for frame in failure.frames[end + 1 :])
+        return [*map(Step, failure.frames[:end]), Step(culprit), *helpers]
     sieve = Sieve(failure, side.own)
     return sieve.steps(origin(failure, sieve).frames)

@@ -6,6 +6,7 @@ import pathlib
 from collections.abc import Iterator, Sequence
 
 from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.failures import unnamed
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.targets.cluster import evidence
 from fuzzfarm.targets.support.masking import mask
@@ -57,6 +58,7 @@ def explanation(entry: Entry, root: pathlib.Path, *, with_input: bool = True) ->
         *(_sent(crash) if with_input else ()),
         *_observed(crash.example.failure),
         *_location(entry, root),
+        *unnamed.notice(crash.example.failure),
     ]
     # Masking comes first, because a secret that is cut or escaped would not be recognized.
     return [_cut(safe(line)) for line in mask("\n".join(lines)).split("\n")]

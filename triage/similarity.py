@@ -22,7 +22,7 @@ def likenesses(crashes: Iterable[Crash]) -> Iterator[Likeness]:
     """Yield at most one merge suggestion for each crash. Crashes from `triage split` get none."""
     firsts: dict[tuple[object, ...], tuple[str, str]] = {}
     for crash in sorted(crashes, key=lambda crash: (crash.first_s, crash.id)):
-        if crash.kind != "exception" or SPLIT in crash.fingerprint:
+        if crash.kind != "exception" or crash.example.failure.tool or SPLIT in crash.fingerprint:
             continue
         if site := site_of(crash):
             call, place, cause = site.frame, site.place, site.cause

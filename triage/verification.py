@@ -3,15 +3,17 @@
 from __future__ import annotations
 
 import dataclasses
+import functools
 import time
 from collections.abc import Sequence
 
 from fuzzfarm.harness.crashes import rulings
 from fuzzfarm.harness.crashes import store as crashes
-from fuzzfarm.harness.crashes.crash import Crash, Trial, of, tried
+from fuzzfarm.harness.crashes.crash import Crash, Trial, tried, with_sample
 from fuzzfarm.harness.engines.interface import PASSES_FOR_A_FIX
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import replay_cases
+from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay_cases import Case
 from fuzzfarm.targets.discovery.registry import Registry
 
@@ -37,6 +39,33 @@ def verify(home: Home, registry: Registry, crash: Crash, case: Case, times: int)
     Raise FarmError or MissingError if it cannot be run.
     """
     job = replay_cases.job_of(case, registry, home)
+    crash, by_process, others = _replayed(home, job, crash, case.data, times)
+    # An unnamed crash may be several bugs, so it is fixed only if all its samples pass.
+    for sample in () if any(map(any, by_process)) else crash.other_samples:
+        crash, results, more = _replayed(home, job, crash, sample.data, times)
+        others += more
+        if any(map(any, results)):
+            crashes.change(home, crash.id, functools.partial(with_sample, data=sample.data))
+            by_process = results
+            break
+    failed = sum(map(sum, by_process))
+    times = sum(map(len, by_process))
+    reason = suspected(crash.kind, by_process)
+    if reason and job.usual_engine.capabilities.repeats_trials:
+        reason = "the result depends on the timing of the nodes"
+    trial = Trial(job.subject_version, time.time(), failed, times, reason, job.source)
+    known = crashes.change(home, crash.id, lambda stored: tried(stored, trial))
+    return Verified(known, trial, tuple(dict.fromkeys(others)))
+
+
+def _replayed(
+    home: Home, job: Job, crash: Crash, data: bytes, times: int
+) -> tuple[Crash, list[list[bool]], list[str]]:
+    """Replay an input of a crash, and store the other crashes that it shows.
+
+    Return the crash under its current ID, whether each replay of each process showed it, and the
+    IDs of the others.
+    """
     decided = rulings.read(rulings.place(job.selected.found))
     run = f"verify-{time.strftime('%Y%m%d-%H%M%S', time.gmtime())}"
     others: list[str] = []
@@ -49,25 +78,22 @@ def verify(home: Home, registry: Registry, crash: Crash, case: Case, times: int)
         same: list[bool] = []
         with replay_cases.replaying(home, job) as replays:
             for _ in range(share):
-                failure = replays.run(case.data).failure
-                seen = failure and replay_cases.sighting(job, failure, case.data, run, time.time())
-                found = seen and decided.ruled(of(seen))
-                name = found and (crash.id if crash.is_older_form_of(found) else found.id)
+                failure = replays.run(data).failure
+                if failure is None:
+                    same.append(False)
+                    continue
+                seen = replay_cases.sighting(job, failure, data, run, time.time())
+                seen = dataclasses.replace(seen, failed=1, tries=1)
+                found, continued = crashes.identified(home, seen)
+                found = decided.ruled(found)
+                if continued == crash.id:
+                    crash, _ = crashes.record(home, seen, decided)
+                name = crash.id if crash.is_older_form_of(found) else found.id
                 same.append(name == crash.id)
-                if seen and name not in (crash.id, *others):
-                    known, _ = crashes.record(
-                        home, dataclasses.replace(seen, failed=1, tries=1), decided
-                    )
-                    others.append(known.id)
+                if name not in (crash.id, *others):
+                    others.append(crashes.record(home, seen, decided)[0].id)
         by_process.append(same)
-    failed = sum(map(sum, by_process))
-    times = sum(map(len, by_process))
-    reason = suspected(crash.kind, by_process)
-    if reason and is_random:
-        reason = "the result depends on the timing of the nodes"
-    trial = Trial(job.subject_version, time.time(), failed, times, reason, job.source)
-    known = crashes.change(home, crash.id, lambda stored: tried(stored, trial))
-    return Verified(known, trial, tuple(others))
+    return crash, by_process, others
 
 
 def suspected(kind: str, by_process: Sequence[Sequence[bool]]) -> str:

@@ -8,15 +8,19 @@ its facts.
 from __future__ import annotations
 
 import dataclasses
+import hashlib
 import json
 from collections.abc import Iterable, Mapping
 from typing import Any, TypeVar
 
+from fuzzfarm.harness.crashes import samples
 from fuzzfarm.harness.crashes.facts import Bisection, Example, Issue, Seen
 from fuzzfarm.harness.crashes.lifecycle import STATES, Trial, state
+from fuzzfarm.harness.crashes.samples import Sample
 from fuzzfarm.harness.failures import fingerprint
 from fuzzfarm.harness.failures.failure import Failure, plain, to_record
 from fuzzfarm.harness.failures.masked import Scope, exact_line, ids_of, line_of, masked, with_part
+from fuzzfarm.harness.failures.unnamed import is_unnamed
 from fuzzfarm.targets.support.masking import mask
 
 __all__ = ["FORMAT", "STATES", "Bisection", "Example", "Issue", "Seen", "Trial"]
@@ -68,12 +72,19 @@ class Sighting:
     """The addresses that stand for this server in the IDs of older crashes."""
     former_ids: tuple[str, ...] = ()
     """The IDs that the crash had before its code was renamed."""
+    taken_ids: tuple[str, ...] = ()
+    """The IDs of the regression inputs, each of which belongs to the bug of that input."""
 
     @property
     def crash(self) -> str:
         """The ID of the crash that this is an occurrence of."""
         line = fingerprint.fingerprint(self.failure, self.own)
         return fingerprint.crash_id(self.target, self.package, line)
+
+    @property
+    def sha256(self) -> str:
+        """The SHA-256 of the input, in hexadecimal."""
+        return hashlib.sha256(self.data).hexdigest()
 
 
 _Fact = TypeVar("_Fact", Trial, Issue, Bisection)
@@ -104,6 +115,8 @@ class Crash:
     """The issues filed for this crash, by repository (`OWNER/NAME`)."""
     bisections: Mapping[str, Bisection] = dataclasses.field(default_factory=dict)
     """The bisections, by the history that was searched: `package NAME` or `git PATH`."""
+    samples: tuple[Sample, ...] = ()
+    """The distinct inputs of an unnamed crash, which may be several bugs."""
 
     @property
     def scope(self) -> Scope:
@@ -172,6 +185,11 @@ class Crash:
         return self.target == REPORT_TARGET and self.package == REPORT_PACKAGE
 
     @property
+    def other_samples(self) -> tuple[Sample, ...]:
+        """The samples apart from the example."""
+        return tuple(sample for sample in self.samples if sample.data != self.data)
+
+    @property
     def has_address(self) -> bool:
         """Whether the crash was stored under the address and port of its server."""
         return self.package.startswith("tcp://") and self.package.rpartition(":")[2].isdigit()
@@ -225,7 +243,25 @@ def of(sighting: Sighting) -> Crash:
         ),
         trials={trial.key: trial} if sighting.tries else {},
     )
-    return without_secrets(named(crash))
+    crash = without_secrets(named(crash))
+    example = crash.example
+    is_kept = example.failed and not example.has_secret and example.size_bytes <= samples.MAX_BYTES
+    if not (is_kept and is_unnamed(example.failure)):
+        return crash
+    sample = Sample(example.data, example.failure.text[-samples.MAX_OUTPUT :])
+    return dataclasses.replace(crash, samples=(sample,))
+
+
+def with_sample(crash: Crash, data: bytes) -> Crash:
+    """Return an unnamed crash with its sample `data` as the example, because the old one passes."""
+    sample = next((it for it in crash.other_samples if it.data == data), None)
+    if sample is None:
+        return crash
+    failure = dataclasses.replace(crash.example.failure, text=sample.output)
+    example = dataclasses.replace(
+        crash.example, data=sample.data, failure=failure, original_bytes=None
+    )
+    return dataclasses.replace(crash, example=example)
 
 
 def named(crash: Crash) -> Crash:
@@ -320,6 +356,7 @@ def merge(a: Crash, b: Crash) -> Crash:
         trials=_newest(a.trials, b.trials),
         issues=_newest(a.issues, b.issues),
         bisections=_newest(a.bisections, b.bisections),
+        samples=samples.distinct((*a.samples, *b.samples)),
     )
 
 
@@ -416,6 +453,7 @@ def to_json(crash: Crash) -> dict[str, Any]:
         "issues": _records(crash.issues),
         "bisections": _records(crash.bisections),
         "example": example_record(crash.example),
+        **({"samples": list(map(samples.to_record, crash.samples))} if crash.samples else {}),
     }
 
 

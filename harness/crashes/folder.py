@@ -19,7 +19,7 @@ import tempfile
 from collections.abc import Collection, Mapping
 from typing import Any, TypeVar
 
-from fuzzfarm.harness.crashes import migration
+from fuzzfarm.harness.crashes import migration, samples
 from fuzzfarm.harness.crashes.crash import (
     FORMAT,
     Bisection,
@@ -111,6 +111,15 @@ def failed_on(folder: pathlib.Path, names: Collection[str]) -> bool:
     return not looks_whole or re.search(wanted, facts) is not None
 
 
+def mentions(folder: pathlib.Path, texts: Collection[str]) -> bool:
+    """Return whether the crash's record contains one of the texts, without parsing it."""
+    try:
+        facts = OnDisk(folder).facts()
+    except (OSError, ValueError):
+        return False
+    return any(text.encode() in facts for text in texts)
+
+
 def _read(files: Files) -> Crash | Problem:
     folder = files.folder
     path = folder / "crash.json"
@@ -139,6 +148,7 @@ def create(home: Home, crash: Crash) -> None:
         _write(staging / "input", crash.data)
         _write(staging / "trace.txt", _trace(crash))
         _write(staging / "crash.json", _encoded(crash))
+        _copy_samples(staging, crash)
         staging.rename(home.crash(crash.id))
     except BaseException:
         shutil.rmtree(staging, ignore_errors=True)
@@ -160,6 +170,16 @@ def update(home: Home, known: Crash, crash: Crash) -> None:
         counts_only = dataclasses.replace(crash, runs=known.runs) == known
         write_atomic(folder / "crash.json", _encoded(crash), durable=not counts_only)
         scrub(folder / "trace.txt")  # it may be from a version that did not mask secrets
+    if crash.samples != known.samples:
+        _copy_samples(folder, crash)
+
+
+def _copy_samples(folder: pathlib.Path, crash: Crash) -> None:
+    """Make the crash's folder of samples hold exactly their inputs."""
+    shutil.rmtree(folder / samples.FOLDER, ignore_errors=True)
+    for sample in crash.samples:
+        (folder / samples.FOLDER).mkdir(exist_ok=True)
+        (folder / samples.FOLDER / sample.name).write_bytes(sample.data)
 
 
 def _write(path: pathlib.Path, data: bytes) -> None:
@@ -197,6 +217,8 @@ def _decoded(record: dict[str, Any], files: Files) -> Crash:
         example = migration.named_by_project(example, str(record["target"]))
     if version < 9:
         example = migration.with_native_report(example)
+    if version < 10:
+        example = migration.with_current_title(example)
     crash = Crash(
         id=str(record["id"]),
         target=str(record["target"]),
@@ -212,6 +234,7 @@ def _decoded(record: dict[str, Any], files: Files) -> Crash:
         issues=_facts(Issue, record["issues"]),
         bisections=_facts(Bisection, record["bisections"]),
         example=example,
+        samples=samples.distinct(map(samples.from_record, record.get("samples", ())[:100])),
     )
     if not crash.runs:
         raise ValueError("the field `runs` is empty")

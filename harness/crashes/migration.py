@@ -10,7 +10,8 @@ from collections.abc import Iterator
 from fuzzfarm.harness.crashes.facts import Example
 from fuzzfarm.harness.early_start import ROOT
 from fuzzfarm.harness.failures.failure import TYPES, Failure, Frame, with_project
-from fuzzfarm.harness.failures.fingerprint import coarser, title
+from fuzzfarm.harness.failures.fingerprint import coarser, ninth, title
+from fuzzfarm.harness.failures.unnamed import is_unnamed
 from fuzzfarm.targets.support.moved import current_name
 
 NAME = "fuzzfarm"
@@ -57,12 +58,19 @@ def with_native_report(example: Example) -> Example:
     if "Sanitizer " not in old.type or old.type.endswith("ABRT") or old.masking:
         return example
     # Few stored crashes need the parsers, and importing them would delay every start.
-    from fuzzfarm.harness.failures.native_reports import failure_from_output
+    from fuzzfarm.harness.failures.native_reports import parsed_output
 
-    failure = failure_from_output(old.text)
+    failure = parsed_output(old.text)
     if failure is None or not failure.tool:
         return example
     return dataclasses.replace(example, failure=failure, title=title(failure, example.own))
+
+
+def with_current_title(example: Example) -> Example:
+    """Return an example from before fingerprint version 10 with the title that it has now."""
+    failure, own = example.failure, example.own
+    is_outdated = is_unnamed(failure) or ninth(failure, own)
+    return dataclasses.replace(example, title=title(failure, own)) if is_outdated else example
 
 
 def _frames(failure: Failure) -> Iterator[Frame]:

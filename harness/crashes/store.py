@@ -11,7 +11,7 @@ import re
 import shutil
 from collections.abc import Callable, Collection, Iterator
 
-from fuzzfarm.harness.crashes import pending, rulings, store_lock
+from fuzzfarm.harness.crashes import pending, rulings, store_lock, succession
 from fuzzfarm.harness.crashes.crash import (
     STATES,
     Crash,
@@ -53,6 +53,7 @@ __all__ = [
     "bring_up_to_date",
     "change",
     "crashes",
+    "identified",
     "include",
     "join",
     "load",
@@ -77,7 +78,23 @@ def record(
     This is safe while other processes use the store, even suspended ones. An unreadable folder is
     left untouched, and `warn` receives a warning line about it.
     """
+    sighting, before = succession.settle(home, sighting, _ids_when_needed(home))
+    if before is not None:
+        with store_lock.if_free(home) as blocker:
+            if not blocker:
+                _catch_up(home)
+                _succeed(home, before.id, of(sighting))
     return _stored(home, decided.ruled(of(sighting)), _counted, warn)
+
+
+def identified(home: Home, sighting: Sighting) -> tuple[Crash, str]:
+    """Return an occurrence's crash without storing it, and the ID of any crash it continues."""
+    sighting, before = succession.settle(home, sighting, _ids_when_needed(home))
+    return of(sighting), before.id if before else ""
+
+
+def _ids_when_needed(home: Home) -> Iterator[str]:
+    yield from _ids(home)
 
 
 def include(home: Home, crash: Crash, warn: Callable[[str], object] = str) -> Crash:
@@ -330,25 +347,35 @@ def _adopted(home: Home, crash: Crash) -> Crash | None:
     for alias in crash.aliases:
         known = read(home.crash(alias))
         if isinstance(known, Crash) and known.id == alias and not _is_another(known, crash):
-            example = dataclasses.replace(
-                known.example, failure=crash.example.failure, title=crash.example.title
-            )
-            if known.has_address:  # the server's name outlasts its port
-                subject = crash.example.selection.partition("@")[2]
-                selection = f"{example.selection.partition('@')[0]}@{subject}"
-                example = dataclasses.replace(example, selection=selection)
-            aliases = tuple(sorted({alias, *known.aliases, *crash.aliases} - {crash.id}))
-            finer = dataclasses.replace(
-                known,
-                id=crash.id,
-                package=crash.package,
-                kind=crash.kind,
-                fingerprint=crash.fingerprint,
-                aliases=aliases,
-                example=example,
-            )
-            return _renamed(home, alias, finer)
+            return _succeed(home, alias, crash)
     return None
+
+
+def _succeed(home: Home, before: str, crash: Crash) -> Crash | None:
+    """Give a stored crash the ID and the failure of `crash`, and keep its old ID as an alias."""
+    known = read(home.crash(before))
+    if not isinstance(known, Crash):
+        return None
+    example = dataclasses.replace(
+        known.example, failure=crash.example.failure, title=crash.example.title
+    )
+    if known.has_address:  # the server's name outlasts its port
+        subject = crash.example.selection.partition("@")[2]
+        selection = f"{example.selection.partition('@')[0]}@{subject}"
+        example = dataclasses.replace(example, selection=selection)
+    finer = dataclasses.replace(
+        known,
+        id=crash.id,
+        package=crash.package,
+        kind=crash.kind,
+        fingerprint=crash.fingerprint,
+        aliases=tuple(sorted({before, *known.aliases, *crash.aliases} - {crash.id})),
+        example=example,
+    )
+    if before != crash.id:
+        return _renamed(home, before, finer)
+    update(home, known, finer)
+    return finer
 
 
 def _is_another(known: Crash, crash: Crash) -> bool:

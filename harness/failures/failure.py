@@ -90,6 +90,9 @@ class Failure:
     - `text`: the traceback or report for display.
     - `tool`: the sanitizer, fuzzer or language that reported a native failure (see `native`).
     - `server`: for the failure of a server, the key that it would have without the server's report.
+    - `culprit`: the user's frame of a native failure, with its statement (see `native.blame`).
+    - `former`: the fingerprint of version 9, if it cannot be derived from the other fields.
+    - `is_split_off`: whether the IDs of older versions belong to another crash.
     """
 
     kind: str
@@ -105,6 +108,9 @@ class Failure:
     """The facts that masking its secrets has to preserve (see `masked`)."""
     tool: str = ""
     server: str = ""
+    culprit: Frame | None = None
+    former: str = ""
+    is_split_off: bool = False
 
 
 def to_record(failure: Failure) -> dict[str, Any]:
@@ -115,7 +121,8 @@ def to_record(failure: Failure) -> dict[str, Any]:
     record["members"] = tuple(map(to_record, failure.members))
     if masking := record.pop("masking"):
         record["masking"] = masking._asdict()
-    for name in ("tool", "server"):
+    record["culprit"] = failure.culprit and plain(failure.culprit)
+    for name in ("tool", "server", "culprit", "former", "is_split_off"):
         if not record[name]:
             del record[name]
     return record
@@ -148,6 +155,9 @@ def from_record(record: dict[str, Any]) -> Failure:
         masking=masking_note.from_record(record["masking"]) if "masking" in record else None,
         tool=str(record.get("tool", "")),
         server=str(record.get("server", "")),
+        culprit=_frame(record["culprit"]) if "culprit" in record else None,
+        former=str(record.get("former", "")),
+        is_split_off=bool(record.get("is_split_off", False)),
     )
 
 

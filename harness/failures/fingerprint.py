@@ -20,6 +20,7 @@ import re
 from collections.abc import Sequence
 from types import ModuleType
 
+from fuzzfarm.harness.failures import databases
 from fuzzfarm.harness.failures.failure import ENDLESS_IN, Failure, Frame
 from fuzzfarm.harness.failures.frames import (
     ASSERTER,
@@ -41,9 +42,10 @@ from fuzzfarm.harness.failures.statement import (
     shape,
     surroundings,
 )
+from fuzzfarm.harness.failures.unnamed import is_unnamed
 from fuzzfarm.targets.support.moved import original_name
 
-VERSION = 9
+VERSION = 10
 """The version of the fingerprint rules.
 
 It increases whenever some failure would get a different fingerprint.
@@ -61,6 +63,8 @@ Older crash IDs stay valid as aliases, so the differences between the later vers
 - Version 8 names the function that called a failing library, and the function that raised an
   exception group whose members have no traceback.
 - Version 9 names the reports of native programs by the rules in `native.naming`.
+- Version 10 adds their failing statement (see `native.blame`), reads the stacks of Node.js, Java
+  and PHP, and names an error in a database driver by the code that sent the query.
 """
 TITLE_MESSAGE = 80
 """The maximum number of characters of a message in a title."""
@@ -78,6 +82,7 @@ _UNKNOWN_NAME = re.compile(r"name '(\w+)' is not defined")
 SYNTAX = ("SyntaxError", "IndentationError", "TabError")
 _NOT_COMPILED = re.compile(r"\(([^()]+)\.py, line \d+\)$")
 _NOT_SET = re.compile(r"\w+ assignment index|'\w+' object does not support item assignment")
+_RUST_TYPE = re.compile(r"\.\w+::")
 _TEMPLATE = re.compile(rf"(?:(?!{_VALUE}).)*")
 
 
@@ -94,7 +99,7 @@ class Parts:
     detail: str = ""
 
 
-def fingerprint(failure: Failure, own: tuple[str, ...]) -> str:
+def fingerprint(failure: Failure, own: tuple[str, ...], version: int = VERSION) -> str:
     """Return a readable line that is equal for all occurrences of the same crash.
 
     `own` lists the prefixes of the subject's modules, and is empty if they are unknown. The parts
@@ -104,7 +109,7 @@ def fingerprint(failure: Failure, own: tuple[str, ...]) -> str:
     >>> fingerprint(Failure("exception", "ValueError", "…", frames=(read,)), ("redis._parsers",))
     'v2|exception|ValueError|resp2._read_response|int(_)'
     """
-    return _line(parts(failure, own))
+    return _line(parts(failure, own, version))
 
 
 def _line(found: Parts) -> str:
@@ -116,6 +121,21 @@ def former(failure: Failure, own: tuple[str, ...]) -> tuple[str, ...]:
     """Return the different fingerprints that older versions gave this failure, newest first (see
     `FORM`).
     """
+    if failure.is_split_off:
+        return ()
+    return tuple(dict.fromkeys((*ninth(failure, own), *_before_ninth(failure, own))))
+
+
+def ninth(failure: Failure, own: tuple[str, ...]) -> tuple[str, ...]:
+    """Return the fingerprints that version 9 may have given this failure, if they differ."""
+    lines = [failure.former or ("" if failure.tool else fingerprint(failure, own, 9))]
+    if failure.culprit and failure.culprit.file.endswith(".rs"):
+        lines.append(_RUST_TYPE.sub(".", failure.former))  # its builds had only line tables
+    now = fingerprint(failure, own)
+    return tuple(line for line in dict.fromkeys(lines) if line not in ("", now))
+
+
+def _before_ninth(failure: Failure, own: tuple[str, ...]) -> tuple[str, ...]:
     if failure.server:
         line = fingerprint(Failure("oracle", "Violation", about=failure.server), own)
         return () if line == fingerprint(failure, own) else (line,)
@@ -124,7 +144,7 @@ def former(failure: Failure, own: tuple[str, ...]) -> tuple[str, ...]:
     whole = resolved(failure)
     fifth = parts(failure, own, 5)
     lines = [_line(parts(failure, own, 7)), _line(parts(failure, own, 6)), _line(fifth)]
-    name = origin(whole, Sieve(whole, own, libraries=False)).type
+    name = origin(whole, Sieve(whole, own, libraries=False, databases=False)).type
     if name in _FORMER or name.startswith(OURS):
         then = _FORMER.get(name) or _type(original_name(name).removeprefix(OURS))
         lines.append(_line(dataclasses.replace(fifth, type=then)))
@@ -174,7 +194,7 @@ def _parts(failure: Failure, own: tuple[str, ...], version: int) -> tuple[Parts,
     The name is needed because many tests have the same assertions.
     """
     failure, fifth = resolved(failure), version == 5
-    sieve = Sieve(failure, own, asserters=not fifth, libraries=version > 7)
+    sieve = Sieve(failure, own, asserters=not fifth, libraries=version > 7, databases=version > 9)
     link = origin(failure, sieve)
     whole = with_group_calls(failure, link)
     if not sieve.names(link.frames) and sieve.calls_library(whole.frames):
@@ -203,6 +223,9 @@ def _parts(failure: Failure, own: tuple[str, ...], version: int) -> tuple[Parts,
         raisers = sieve.names(whole.frames) if sieve.knows_code else []
         there = place(raisers[-1]) if raisers else "-"
         return dataclasses.replace(found, place=there, detail=template(link.message)), ""
+    if version > 9 and (sender := databases.sender(link, names)):
+        detail = databases.detail(link, sender)
+        return dataclasses.replace(found, place=place(sender), detail=detail), test_of(sender)
     found = _of_statement(found, link, names, sieve, version)
     if sieve.calls_library(link.frames):  # different mistakes often call a library alike
         found = dataclasses.replace(found, place=place(names[-1]))
@@ -380,7 +403,7 @@ def where(failure: Failure, own: tuple[str, ...]) -> Frame | None:
     if failure.kind == "hang":
         # The outer frames of a hang are stable.
         return _endless(failure, sieve) or next(iter(names), None)
-    return names[-1] if names else None
+    return databases.sender(failure, names) or (names[-1] if names else None)
 
 
 def blamed(failure: Failure, own: tuple[str, ...]) -> Frame | None:
@@ -434,6 +457,7 @@ def title(failure: Failure, own: tuple[str, ...]) -> str:
         head = f"hang{there}"
     else:
         head = f"{_type(failure.type)}{there}"
+    head = f"unnamed {head}" if is_unnamed(failure) else head
     first = message.strip().partition("\n")[0]
     head, message = _plain(head, also=""), _plain(first[: 2 * TITLE_MESSAGE], also="")
     return f"{head}: {_shortened(message, TITLE_MESSAGE)}" if message else head

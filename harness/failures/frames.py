@@ -14,6 +14,7 @@ import itertools
 import re
 from collections.abc import Iterator, Sequence
 
+from fuzzfarm.harness.failures.databases import is_driver
 from fuzzfarm.harness.failures.failure import Failure, Frame
 from fuzzfarm.harness.failures.ownership import INSTALLED_FILE, TEST_FILE, is_standard
 from fuzzfarm.harness.failures.statement import (
@@ -87,6 +88,7 @@ class Sieve:
         *,
         asserters: bool = True,
         libraries: bool = True,
+        databases: bool = True,
     ) -> None:
         """Classify the frames of a failure.
 
@@ -95,6 +97,7 @@ class Sieve:
         self._own = own
         self._asserters = asserters
         self._libraries = libraries
+        self._skips_databases = databases
         self._has_project = False
         self._drivers = frozenset[str]()
         links = list(_all_links(failure))
@@ -188,6 +191,8 @@ class Sieve:
             return "made at run time"
         if tier == 1 and root in _CARRIERS:
             return "runs what it is given"
+        if tier == 1 and self._skips_databases and is_driver(frame):
+            return "database driver"
         if tier == 1 and frame.file in self._drivers:
             return DRIVER
         return ""

@@ -147,8 +147,8 @@ def _cipher(data: bytes, variables: tuple[str, ...], crash: str) -> bytes:
 
 def _texts(failure: Failure) -> Iterator[str]:
     for link in links(failure):
-        yield from (link.type, link.about, link.message, link.text)
-        for frame in link.frames:
+        yield from (link.type, link.about, link.message, link.text, link.former)
+        for frame in (*link.frames, *filter(None, [link.culprit])):
             yield from (frame.module, frame.function, frame.file, frame.statement, frame.source)
 
 
@@ -170,6 +170,8 @@ def _replaced(failure: Failure, masker: Masker) -> Failure:
         message=masker.text(failure.message, cut=len(failure.message) >= MAX_MESSAGE),
         text=masker.text(failure.text, cut=len(failure.text) >= MAX_TEXT),
         frames=tuple(frames[frame] for frame in failure.frames),
+        culprit=failure.culprit and _replaced_frame(failure.culprit, masker),
+        former=masker.text(failure.former),
         chain=tuple(_replaced(link, masker) for link in failure.chain),
         members=tuple(_replaced(link, masker) for link in failure.members),
     )

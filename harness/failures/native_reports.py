@@ -14,6 +14,7 @@ from collections.abc import Sequence
 from fuzzfarm.harness.failures.failure import NATIVE, Failure, from_death
 from fuzzfarm.harness.failures.frames import DRIVER, LIBRARY, RUNNER, Sieve, is_library
 from fuzzfarm.harness.failures.log_prefixes import MAX_LINE, plain_lines, shape, stripped
+from fuzzfarm.harness.failures.native.blame import blamed
 from fuzzfarm.harness.failures.native.sanitizers import EXITED, LIBFUZZER
 from fuzzfarm.harness.failures.native.scanning import last_report
 
@@ -50,6 +51,12 @@ def failure_from_output(text: str) -> Failure | None:
     Reports come from sanitizers, libFuzzer, C's `assert`, the runtimes of C++, Rust and Go,
     faulthandler and gdb. Colours, log prefixes and other output around a report are ignored.
     """
+    failure = parsed_output(text)
+    return failure and blamed(failure)
+
+
+def parsed_output(text: str) -> Failure | None:
+    """Return the failure like `failure_from_output`, but without reading any source code."""
     found = last_death([line[:MAX_LINE].rstrip() for line in plain_lines(text)])
     return found[1] if found else None
 

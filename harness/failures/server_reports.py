@@ -8,14 +8,20 @@ from typing import Final
 
 from fuzzfarm.harness.failures import server_output
 from fuzzfarm.harness.failures.exit_cause import cause_of
-from fuzzfarm.harness.failures.failure import MAX_TEXT, Failure
+from fuzzfarm.harness.failures.failure import MAX_TEXT, Failure, with_project
+from fuzzfarm.harness.failures.fingerprint import fingerprint
 from fuzzfarm.harness.failures.native import report
-from fuzzfarm.harness.failures.tracebacks.text import read
+from fuzzfarm.harness.failures.native.blame import blamed
+from fuzzfarm.harness.failures.native.traces import last_trace
+from fuzzfarm.harness.failures.origin import links
+from fuzzfarm.harness.failures.tracebacks.text import parsed
+from fuzzfarm.harness.failures.unnamed import is_unnamed
 from fuzzfarm.targets.toolkit.oracles import KEY_NOTE
-from fuzzfarm.targets.toolkit.servers import failures
+from fuzzfarm.targets.toolkit.servers import failures, reports
 from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
 
 TOOL: Final = "server"
+_STARTERS: Final = ("<module>", "main", "run", "serve")
 _ASSERTIONS: Final = (
     re.compile(r"==> \S+:\d+ '(.+)' is not true"),  # Redis, Valkey
     re.compile(r"assert '(.+)' failed @ "),  # twemproxy
@@ -43,7 +49,7 @@ def named(error: ServerFailure, plain: Failure) -> Failure:
     if error.summary == failures.TOO_BIG:
         found = report.failure(TOOL, report.OUT_OF_MEMORY, error.summary, ())
     elif is_dead or error.summary == failures.REPORTED:
-        found = _own_report(error.output) or read(error.output) or _last_words(error)
+        found = _of_output(error)
     if found is None:
         return dataclasses.replace(plain, type="Violation", server=error.oracle)
     text = f"{error.summary}\n{error.output.strip()[-(MAX_TEXT // 2) :]}\n"
@@ -52,6 +58,28 @@ def named(error: ServerFailure, plain: Failure) -> Failure:
     notes = "\n".join(it for it in getattr(error, "__notes__", ()) if not it.startswith(own))
     text += f"{notes[-(MAX_TEXT // 3) :]}\n" if notes else ""
     return dataclasses.replace(found, text=text, server=error.oracle)
+
+
+def _of_output(error: ServerFailure) -> Failure:
+    """Return the failure in a server's output, with the fingerprint that version 9 gave it."""
+    before = _own_report(error.output) or parsed(error.output) or _last_words(error, error.output)
+    output = reports.without_disconnects(error.output)
+    if error.code == 1 and reports.ends_with_traceback(error.output):
+        output = error.output  # the server did not survive the client's hanging up
+    found = before if output == error.output else _own_report(output) or parsed(output)
+    if found is None or is_unnamed(found):
+        is_signal = error.code is not None and error.code < 0
+        trace = None if is_signal else last_trace(output)
+        found = trace or (found if found and found.tool != TOOL else _last_words(error, output))
+    found = blamed(found) if found.tool else _with_own_code(found)
+    return dataclasses.replace(found, former=fingerprint(before, (), 9))
+
+
+def _with_own_code(failure: Failure) -> Failure:
+    """Mark the frames of a Python server that are not in libraries, unless they only start it."""
+    marked = with_project(failure)
+    own = (frame for link in links(marked) for frame in link.frames if frame.project)
+    return marked if any(it.function not in _STARTERS for it in own) else failure
 
 
 def _own_report(output: str) -> Failure | None:
@@ -66,10 +94,10 @@ def _own_report(output: str) -> Failure | None:
     return None
 
 
-def _last_words(error: ServerFailure) -> Failure:
+def _last_words(error: ServerFailure, output: str) -> Failure:
     cause = "crash" if error.code is None else cause_of(error.code)
     # A fault gives no time for last words, so an ordinary line before it is unrelated.
     is_sudden = cause.startswith("SIG") and cause != "SIGABRT"
-    line = server_output.of(_OF_WRAPPER.sub("", error.output), only_fatal=is_sudden)
+    line = server_output.of(_OF_WRAPPER.sub("", output), only_fatal=is_sudden)
     line = re.sub(r"_(?:[.,:-]?_)+", "_", line)  # a long number has several parts
     return report.failure(TOOL, cause, line, (), line)

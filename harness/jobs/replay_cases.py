@@ -8,6 +8,7 @@ from collections.abc import Iterator, Sequence
 
 from fuzzfarm.harness.crashes.crash import Crash, Sighting, exact_fingerprint
 from fuzzfarm.harness.crashes.lifecycle import is_local
+from fuzzfarm.harness.crashes.succession import is_edited
 from fuzzfarm.harness.failures.extension_reports import PYTHON_STACK
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.fingerprint import former
@@ -44,10 +45,13 @@ class Case:
     def is_shown_by(self, outcome: Outcome) -> bool:
         """Return whether a replay failed with the expected fingerprint.
 
-        An older crash of a server has the fingerprint of its exit code, without its report.
+        The input of a stored crash may have got another fingerprint from newer rules, or from an
+        edit of the failing statement.
         """
         failure = outcome.failure
-        older = former(failure, ()) if failure and failure.server else ()
+        if failure and self.crash and is_edited(self.crash.example.failure, failure):
+            return True
+        older = former(failure, ()) if failure and (failure.server or failure.tool) else ()
         # A fingerprint may contain a secret that only the replay has made known.
         exact = self.crash and exact_fingerprint(self.crash)
         lines = (outcome.fingerprint, *older)

@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from typing import Final
 
 from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.failures import unnamed
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.fingerprint import blamed, title
 from fuzzfarm.harness.failures.origin import causes, with_group_calls
@@ -42,10 +43,11 @@ def told(crash: Crash, job: Job, suffix: str = "") -> CrashTold:
     example = crash.example
     frame = blamed(example.failure, example.own)
     location = f"{short_path(frame.file)}:{frame.line}" if frame and frame.file else ""
+    location = location.removesuffix(":0")  # optimized code may have no line
     package = job.selected.subject.package
     is_bytes = not job.usual_engine.inputs.is_choices
     of_cluster = evidence.brief(example.failure.text)
-    details = _details(example.failure, crash.title)
+    details = (*_details(example.failure, crash.title), *_about_samples(crash, suffix))
     return CrashTold(
         crash=crash.id,
         title=crash.title,
@@ -65,6 +67,14 @@ def told(crash: Crash, job: Job, suffix: str = "") -> CrashTold:
         details=() if of_cluster else details,
         checked_at="" if location or of_cluster else _checked_at(example.failure),
     )
+
+
+def _about_samples(crash: Crash, suffix: str) -> tuple[str, ...]:
+    """Return the lines that explain an unnamed crash, and point to its other inputs."""
+    count = len(crash.other_samples)
+    inputs = f"{count} different input{'' if count == 1 else 's'} with this ID"
+    more = [f"  `triage show {crash.id}{suffix}` lists {inputs}"] if count else []
+    return (*unnamed.notice(crash.example.failure), *more)
 
 
 def _checked_at(failure: Failure) -> str:

@@ -14,12 +14,14 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 
 from fuzzfarm.harness.crashes import regressions, rulings, withheld
 from fuzzfarm.harness.crashes import store as crashes
-from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.crashes.crash import Crash, with_sample
 from fuzzfarm.harness.crashes.rulings import Accepted, Rulings
 from fuzzfarm.harness.crashes.store import Sighting
+from fuzzfarm.harness.crashes.succession import shared_ids
 from fuzzfarm.harness.failures.exit_cause import EXTERNAL
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.fingerprint import title
+from fuzzfarm.harness.failures.unnamed import Variety, is_unnamed
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import replay_cases
 from fuzzfarm.harness.jobs.plan import Job
@@ -75,6 +77,9 @@ class Findings:
         self._unrepeated: set[tuple[str, str]] = set()
         """The failures that their workers have reported, but not tried again yet."""
         self._jobs: dict[str, Job] = {}
+        self._kept: dict[str, tuple[str, ...]] = {}
+        """The names of each selection's regression inputs."""
+        self._variety = Variety()
         self._rulings: dict[str, Rulings] = {}
         self.found: dict[str, CrashFound] = {}
         """The event that was reported for each crash, by crash ID."""
@@ -100,16 +105,18 @@ class Findings:
     ) -> None:
         """Queue a failure for reproduction.
 
-        A known failure is queued again only if its input is much smaller, or if its replays showed
-        another fingerprint.
+        A known failure is queued again only if its input is much smaller, if its replays showed
+        another fingerprint, or if it is unnamed and unlike its earlier occurrences.
         `recent` is a file that may contain the inputs that the worker ran just before.
         """
         key = (job.selected.name, fingerprint)
         if self.trusts_store and key not in self._known:
             self._trust(job, fingerprint, failure)
-        known = self._known.get(key)
+        known, is_sample = self._known.get(key), self._variety.admits(key, failure, data)
         if known is None:
             self._known[key] = _Known(len(data))
+        elif is_sample:
+            known.smallest_bytes = min(known.smallest_bytes, len(data))
         elif known.differs and known.others < OTHERS:
             known.others += 1
         elif not is_worth_it(len(data), known.smallest_bytes, known.improvements < IMPROVEMENTS):
@@ -220,6 +227,7 @@ class Findings:
             if job.lane > 1:
                 continue
             kept = {**options.inherited.get(job.name, {}), **dict(regressions.of(job.selected))}
+            self._kept[job.selected.name] = tuple(kept)
             for crash, data in kept.items():
                 self._trials.add(Suspect(job, "", UNSEEN, data, crash))
             for old in rechecks.due(known, job) if job.name not in options.resting else ():
@@ -329,10 +337,14 @@ class Findings:
             replay_cases.sighting(job, verdict.failure, suspect.data, self._run, time.time()),
             failed=verdict.failed,
             tries=verdict.tries,
+            taken_ids=self._kept.get(job.selected.name, ()),
         )
         decided = self._decided(job)
-        if _is_accepted_elsewhere(suspect, sighting, decided):
+        is_older_id = suspect.regression and suspect.regression in shared_ids(sighting)
+        if is_older_id or _is_accepted_elsewhere(suspect, sighting, decided):
             sighting = dataclasses.replace(sighting, former_ids=(suspect.regression,))
+        if suspect.stored and suspect.regression == sighting.crash and is_unnamed(verdict.failure):
+            crashes.add(self._home, sighting.crash, lambda it: with_sample(it, suspect.data))
         crash, new = self._record(sighting, decided)
         new = new and not withheld.has(self._home, crash)
         for warning in corpus_secrets.warnings(crash, self._home.crash(crash.id)):
@@ -367,6 +379,11 @@ class Findings:
 
     def _passed(self, suspect: Suspect, tries: int) -> Iterator[tuple[Job, Noticed]]:
         """Record that a stored crash passed on this code, and yield a notice if it is now fixed."""
+        if (
+            sample := rechecks.next_sample(self._home, suspect.regression, suspect.data)
+        ) is not None:
+            self._trials.add(dataclasses.replace(suspect, data=sample))
+            return
         crash = rechecks.passed(self._home, suspect.job, suspect.regression, tries)
         if crash.state == "fixed":
             self.fixed.append(crash.id)

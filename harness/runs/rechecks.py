@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import itertools
 import time
 from collections.abc import Sequence
 from typing import Final
@@ -9,6 +10,7 @@ from typing import Final
 from fuzzfarm.harness.crashes import pending
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.crash import Crash, Trial, tried
+from fuzzfarm.harness.crashes.succession import is_outdated
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.plan import Job
 
@@ -27,7 +29,8 @@ def names_of(job: Job) -> list[str]:
 
 
 def due(stored: Sequence[Crash], job: Job) -> list[Crash]:
-    """Return the crashes of the job's check and subject that were never replayed on this code.
+    """Return the crashes of the job's check and subject that were never replayed on this code,
+    or not under the current fingerprint rules.
 
     Hangs that were replayed before are left to `triage verify`, because each one would take its
     whole time limit.
@@ -39,7 +42,7 @@ def due(stored: Sequence[Crash], job: Job) -> list[Crash]:
         if crash.example.selection.partition("==")[0] in names
         and not crash.example.requirements
         and (crash.kind != "hang" or not crash.trials)
-        and not any(_is_of(trial, job) for trial in crash.trials.values())
+        and not (_was_replayed(crash, job) and (crash.state == "fixed" or not is_outdated(crash)))
     ]
     return sorted(mine, key=lambda crash: (len(crash.data), crash.id))[:MOST]
 
@@ -64,6 +67,19 @@ def passed(home: Home, job: Job, crash: str, tries: int) -> Crash:
     """Record that the crash did not reproduce on the job's code, and return the updated crash."""
     trial = Trial(job.subject_version, time.time(), 0, tries, source=job.source)
     return crashes.add(home, crash, lambda known: tried(known, trial))
+
+
+def next_sample(home: Home, crash: str, data: bytes) -> bytes | None:
+    """Return the input of an unnamed crash to replay after `data` has passed, or None."""
+    known = pending.known(home, (crash,))
+    inputs = (
+        [known.data, *(it.data for it in known.other_samples)] if isinstance(known, Crash) else []
+    )
+    return dict(itertools.pairwise(inputs)).get(data)
+
+
+def _was_replayed(crash: Crash, job: Job) -> bool:
+    return any(_is_of(trial, job) for trial in crash.trials.values())
 
 
 def _is_of(trial: Trial, job: Job) -> bool:

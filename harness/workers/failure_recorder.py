@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 
 from fuzzfarm.harness.failures.failure import Failure, to_record
 from fuzzfarm.harness.failures.fingerprint import fingerprint
+from fuzzfarm.harness.failures.unnamed import Variety
 from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.messages import Blocked, Sighting
 from fuzzfarm.harness.workers import confinement, leaks, servers
@@ -57,6 +58,7 @@ class Keeper:
         self._fingerprint_of: dict[object, str] = {}
         self._smallest: dict[str, int] = {}
         self._reports: dict[str, int] = {}
+        self._variety = Variety()
         self._blocked = self._blocked_reported = 0
         self._aftermath: Aftermath | None = None
         confinement.on_block(self._follow_block)
@@ -85,7 +87,10 @@ class Keeper:
         key = path_of(error)
         known = self._fingerprint_of.get(key)
         # `mark_of` may have cached a fingerprint for which no input has been reported yet.
-        if known in self._smallest and not self._improves(known, len(data)):
+        is_sample = servers.is_failure(error) and self._variety.admits(
+            key, servers.failure_of(error), data
+        )
+        if known in self._smallest and not is_sample and not self._improves(known, len(data)):
             self.latest = known
             self.counts[known] = self.counts.get(known, 0) + 1
             return None
@@ -95,7 +100,7 @@ class Keeper:
         mark = self.latest = self._mark(key, failure)
         self.counts[mark] = self.counts.get(mark, 0) + 1
         new = mark not in self._smallest
-        if new or self._improves(mark, len(data)):
+        if new or is_sample or self._improves(mark, len(data)):
             self._report(mark, failure, data)
         return mark if new else None
 
@@ -145,7 +150,7 @@ class Keeper:
         return is_worth_it(size, self._smallest[mark], self._reports[mark] <= IMPROVEMENTS)
 
     def _report(self, mark: str, failure: Failure, data: bytes) -> None:
-        self._smallest[mark] = len(data)
+        self._smallest[mark] = min(len(data), self._smallest.get(mark, len(data)))
         self._reports[mark] = self._reports.get(mark, 0) + 1
         path = self._folder / f"sighting-{hashlib.sha256(data).hexdigest()[:16]}"
         path.write_bytes(data)

@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 import json
+import os
 import pathlib
+import shlex
 from collections.abc import Iterator
 
 import click
 
 from fuzzfarm.harness import completion
+from fuzzfarm.harness.crashes import samples
 from fuzzfarm.harness.crashes.crash import AS, Crash, to_json
 from fuzzfarm.harness.crashes.store import load
 from fuzzfarm.harness.grouping.groups import Group, groups_of
@@ -132,3 +135,16 @@ def _lines(
     yield "input, with its secrets masked" if example.has_secret else "input"
     yield from (f"  {text}" for text in hex_dump(example.shown))
     yield f"  {literal(example.shown)}"
+    yield from _sample_lines(crash, folder)
+
+
+def _sample_lines(crash: Crash, folder: pathlib.Path) -> Iterator[str]:
+    """Yield the other inputs of an unnamed crash, each with its last line of output."""
+    selection = shlex.quote(crash.example.selection)
+    for sample in crash.other_samples:
+        file = shlex.quote(os.path.relpath(folder / samples.FOLDER / sample.name))
+        yield ""
+        yield "different input with this ID, which may be another bug"
+        yield f"  {literal(sample.data)}"
+        yield f"  {safe(sample.output.strip().rpartition(chr(10))[2])}"
+        yield f"  fuzz replay {file} {selection}"

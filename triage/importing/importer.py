@@ -158,7 +158,7 @@ class Intake:
                 run = run_of(job, data)
                 if run in known and _covers(known[run][1], entry.time_s):
                     account.tell(known[run][0])
-                elif found := crash_of(job, replayer, entry, data):
+                elif found := crash_of(self._home, job, replayer, entry, data):
                     known |= _occurrences(self._merged(found))
                 else:
                     account.passed.append(entry.label)
@@ -171,7 +171,7 @@ class Intake:
         A report of a crash that the job already has is not stored.
         """
         data = report.data
-        if data is not None and (found := crash_of(job, replayer, report.entry, data)):
+        if data is not None and (found := crash_of(self._home, job, replayer, report.entry, data)):
             self._merged(found)
             return
         name = sighting(job, report.failure, b"", report.run, report.entry.time_s).crash

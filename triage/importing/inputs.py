@@ -8,7 +8,8 @@ from __future__ import annotations
 import dataclasses
 import hashlib
 
-from fuzzfarm.harness.crashes.crash import Crash, of
+from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.crashes.store import identified
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import replay_cases
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
@@ -37,7 +38,7 @@ def run_of(job: Job, data: bytes) -> str:
     return f"import-{hashlib.sha256(text).hexdigest()[:12]}"
 
 
-def crash_of(job: Job, replayer: Replayer, entry: Entry, data: bytes) -> Crash | None:
+def crash_of(home: Home, job: Job, replayer: Replayer, entry: Entry, data: bytes) -> Crash | None:
     """Replay an input and return its crash, or None if it passes.
 
     Raise FarmError if it cannot be run.
@@ -46,5 +47,5 @@ def crash_of(job: Job, replayer: Replayer, entry: Entry, data: bytes) -> Crash |
         failure = replayer.run(data).failure
         if failure is not None:
             seen = replay_cases.sighting(job, failure, data, run_of(job, data), entry.time_s)
-            return of(dataclasses.replace(seen, failed=1, tries=tries))
+            return identified(home, dataclasses.replace(seen, failed=1, tries=tries))[0]
     return None

@@ -24,6 +24,7 @@ from fuzzfarm.harness.crashes.crash import (
     without_secrets,
 )
 from fuzzfarm.harness.crashes.rulings import Rulings
+from fuzzfarm.harness.crashes.succession import is_outdated
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.fingerprint import title
 from fuzzfarm.harness.failures.masked import exact_line
@@ -95,14 +96,17 @@ def minimize_crash(
 
 
 def _renamed(home: Home, crash: Crash, job: Job, decided: Rulings) -> Crash:
-    """Return an older crash of a server under the ID of its report, which takes a replay."""
+    """Return a crash of a server or a native program under its current ID, which takes a replay."""
     old = crash.example.failure
-    if old.server or not old.about.startswith("wire: the server died"):
+    if not (old.tool or is_outdated(crash) or old.about.startswith("wire: the server died")):
+        return crash
+    if old.kind == "hang":  # its ID has no statement, and its replay is slow
         return crash
     with replay_cases.replaying(home, job) as replays:
         failure = replays.run(crash.data).failure
-    if failure is not None:
-        crashes.record(home, _sighting(job, failure, crash.data, f"minimize-{crash.id}"), decided)
+    seen = failure and _sighting(job, failure, crash.data, f"minimize-{crash.id}")
+    if seen and seen.crash != crash.id:
+        crashes.record(home, seen, decided)
     return crashes.load(home, crash.id)
 
 

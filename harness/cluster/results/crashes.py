@@ -18,7 +18,7 @@ from fuzzfarm.harness.cluster.results.parcel import ELSEWHERE, CrashNews
 from fuzzfarm.harness.cluster.results.paths import Translator
 from fuzzfarm.harness.crashes import folder as crash_folder
 from fuzzfarm.harness.crashes import pending, rulings, store, withheld
-from fuzzfarm.harness.crashes.crash import Crash, Seen, Sighting, Trial, merge, of
+from fuzzfarm.harness.crashes.crash import Crash, Seen, Sighting, Trial, merge
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.masking_note import Masking
 from fuzzfarm.harness.home import write_atomic
@@ -164,7 +164,7 @@ class Crashes:
             source=example.source,
             former_packages=job.server_names[1:],
         )
-        latest = of(sighting)
+        latest, _ = store.identified(self._home, sighting)
         ruled = self.rulings[sighting.target].ruled(latest)
         return job, dataclasses.replace(ruled, runs=latest.runs, trials={})
 

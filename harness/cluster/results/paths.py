@@ -50,13 +50,14 @@ class Translator:
         """Return the failure with the user's folders in place of the node's."""
         frames = {
             it: dataclasses.replace(it, file=self.text(it.file), module=self.text(it.module))
-            for it in set(failure.frames)
+            for it in {*failure.frames, *filter(None, [failure.culprit])}
         }
         return dataclasses.replace(
             failure,
             message=self.text(failure.message),
             text=self.text(failure.text),
             frames=tuple(frames[frame] for frame in failure.frames),
+            culprit=failure.culprit and frames[failure.culprit],
             chain=tuple(map(self.failure, failure.chain)),
             members=tuple(map(self.failure, failure.members)),
         )

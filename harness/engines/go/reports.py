@@ -15,7 +15,8 @@ from typing import Any, Final
 from fuzzfarm.harness.failures.exit_cause import cause_of
 from fuzzfarm.harness.failures.failure import MAX_TEXT, Failure, Frame
 from fuzzfarm.harness.failures.native import go, report
-from fuzzfarm.harness.failures.native_reports import failure_from_output
+from fuzzfarm.harness.failures.native.blame import blamed
+from fuzzfarm.harness.failures.native_reports import parsed_output
 
 _REASON: Final = re.compile(r"^\s+(\S+\.go:\d+: .+|fuzzing process .+)|^(panic: .+)", re.MULTILINE)
 _HOOK: Final = re.compile(r"^ *fuzzfarm: (hang|memory|exit|failed)\b.*\n", re.MULTILINE)
@@ -40,11 +41,9 @@ def failure_of(text: str, code: int, settings: Mapping[str, Any]) -> Failure:
     # The parser drops the frames of the standard library, to which the package may belong.
     disguised = f"{package}/./"
     failure = _parsed(text.replace(f"{package}/", disguised), code, function)
-    return dataclasses.replace(
-        failure,
-        frames=tuple(_located(frame, package) for frame in failure.frames),
-        text=_TEST_RUNNER.sub("", failure.text.replace(disguised, f"{package}/"))[-MAX_TEXT:],
-    )
+    frames = tuple(_located(frame, package) for frame in failure.frames)
+    text = _TEST_RUNNER.sub("", failure.text.replace(disguised, f"{package}/"))[-MAX_TEXT:]
+    return blamed(dataclasses.replace(failure, frames=frames, text=text))
 
 
 def reason_in(text: str) -> str:
@@ -54,7 +53,7 @@ def reason_in(text: str) -> str:
 
 
 def _parsed(text: str, code: int, function: str) -> Failure:
-    failure = failure_from_output(text)
+    failure = parsed_output(text)
     if failure is not None and failure.type != go.TEST_FAILURE:
         return failure
     hooks = list(_HOOK.finditer(text))
@@ -73,7 +72,7 @@ def _test_failure(log: str, stack: str, function: str) -> Failure:
     """Return the failure for the last message in a test's log."""
     lines = [it for it in log.splitlines() if not re.match(r"\s*--- FAIL: |FAIL$", it)][-200:]
     text = "\n".join((f"--- FAIL: {function} (0.00s)", *lines))
-    failure = failure_from_output(text) or report.failure(go.GO, go.TEST_FAILURE, "", ())
+    failure = parsed_output(text) or report.failure(go.GO, go.TEST_FAILURE, "", ())
     return dataclasses.replace(failure, text=f"{text}\n\n{stack}".rstrip())
 
 
@@ -84,7 +83,7 @@ def _ended(kind: str, log: str, stack: str, code: int) -> Failure:
         "memory": (report.OUT_OF_MEMORY, "the execution exceeded its memory limit"),
         "exit": (cause_of(code), "the code called os.Exit"),
     }[kind]
-    parsed = failure_from_output(f"panic: {message}\n\n{stack}")
+    parsed = parsed_output(f"panic: {message}\n\n{stack}")
     failure = report.failure(go.GO, type_, message, parsed.frames if parsed else ())
     last_lines = "\n".join(log.strip().splitlines()[-10:])
     return dataclasses.replace(failure, text=f"{last_lines}\n{message}\n\n{stack}".lstrip())

@@ -10,6 +10,7 @@ from collections.abc import Callable, Hashable
 
 from fuzzfarm.harness.failures.failure import Failure, to_record
 from fuzzfarm.harness.failures.fingerprint import fingerprint
+from fuzzfarm.harness.failures.unnamed import MAX_REPORTED, Variety
 from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.messages import Judged, Judging, Sighting
 from fuzzfarm.harness.workers.failure_recorder import is_worth_it
@@ -31,6 +32,7 @@ class Sightings:
         self._numbers = itertools.count()
         self._counts = collections.Counter[str]()
         self._announced = 0
+        self._variety = Variety()
 
     def is_known(self, key: Hashable) -> bool:
         """Return whether the failure with this key has been named."""
@@ -48,20 +50,23 @@ class Sightings:
 
         `name` is called for an unknown key. Return False if it finds no failure.
         """
-        if key not in self._named and (failure := name()) is not None:
+        is_new = key not in self._named
+        if is_new and (failure := name()) is not None:
             self._named[key] = _Named(fingerprint(failure, ()), failure)
         if key in self._named:
-            self._count(self._named[key], data)
+            self._count(self._named[key], data, is_new=is_new)
         if self._announced:
             self._announced = 0
             self._channel.say(Judged())
         return key in self._named
 
-    def _count(self, named: _Named, data: bytes) -> None:
+    def _count(self, named: _Named, data: bytes, *, is_new: bool) -> None:
         mark = named.fingerprint
         self._counts[mark] += 1
-        if mark not in self._smallest or self._is_better(named, len(data)):
-            self._smallest[mark] = len(data)
+        is_compared = is_new or self._counts[mark] <= MAX_REPORTED  # comparing is slow
+        is_sample = is_compared and self._variety.admits(mark, named.failure, data)
+        if mark not in self._smallest or is_sample or self._is_better(named, len(data)):
+            self._smallest[mark] = min(len(data), self._smallest.get(mark, len(data)))
             path = self._folder / f"failure-{next(self._numbers)}"
             path.write_bytes(data)
             self._channel.say(Sighting(mark, to_record(named.failure), str(path)))

@@ -9,6 +9,7 @@ from collections.abc import Sequence
 from fuzzfarm.harness.failures.failure import NATIVE, Failure, Frame
 from fuzzfarm.harness.failures.native import report
 from fuzzfarm.harness.failures.native.stacks import UNKNOWN, is_harness
+from fuzzfarm.targets.toolkit.servers.stack_traces import ANONYMOUS, NODE, TOP_LEVEL
 
 MIN_REPEATS = 4
 """The number of times that a function must be on the stack to count as part of a recursion."""
@@ -21,6 +22,11 @@ The deeper a frame is, the more it depends on the moment at which the loop was i
 _DEPENDENCY = re.compile(
     r"/registry/src/|/git/checkouts/|/pkg/mod/|@v\d+\.\d+|(?:^|/)vendor/.*\.(?:go|rs)$"
 )
+_THIRD_PARTY = re.compile(
+    r"^/usr/(?:local/)?(?:include|lib|share)/|/(?:third[_-]?party|3rdparty|vendor|_deps|\.conan2?"
+    r"|vcpkg\w*)/"
+)
+"""The folders of libraries that fingerprint version 9 took for the user's code."""
 _ALLOCATOR = re.compile(
     r"(?i)\w*(?:malloc|calloc|realloc|strn?dup|memdup)\w*|_*(?:\w+_|[xz])?alloc(?:ate)?"
 )
@@ -45,13 +51,15 @@ _COMMON_METHOD = re.compile(
 
 def culprit(failure: Failure) -> Frame | None:
     """Return the frame that identifies a native failure, or None if it has no frames."""
+    if failure.culprit:
+        return failure.culprit
     if cycle := _cycle(failure):
-        return min(cycle, key=lambda it: (not _DISPATCHER.search(_bare(it)), _place(it)))
+        return min(cycle, key=lambda it: (not _DISPATCHER.search(bare(it)), _place(it)))
     frames = _without_dependencies(failure.frames)
     if failure.kind == "hang":
         entry = max((at + 1 for at, frame in enumerate(frames) if is_harness(frame)), default=0)
         frames = frames[: entry + HANG_DEPTH]
-    while len(frames) > 1 and _is_helper(frames[-1], failure.kind):
+    while len(frames) > 1 and is_helper(frames[-1], failure.kind):
         frames.pop()
     return frames[-1] if frames else None
 
@@ -61,16 +69,19 @@ def location(failure: Failure) -> str:
     frame = culprit(failure)
     if frame is None:
         return "-"
+    if failure.culprit and frame.function != UNKNOWN:
+        return f"{frame.module}.{frame.function}"
     return f"recursion in {_place(frame)}" if _cycle(failure) else _place(frame)
 
 
 def detail(failure: Failure) -> str:
-    """Return the detail in the fingerprint: what failed, and in which dependency if in any."""
-    frames = failure.frames
-    inside = len(_without_dependencies(frames)) < len(frames)
-    if inside and failure.kind == "death" and not _cycle(failure):
-        return f"{failure.about} in {_place(frames[-1]).removeprefix(NATIVE)}".lstrip()
-    return failure.about
+    """Return the detail in the fingerprint: what failed, in which dependency, and the statement."""
+    frames, text = failure.frames, failure.about
+    own = own_frames(frames) if failure.culprit else _without_dependencies(frames)
+    if len(own) < len(frames) and failure.kind == "death" and not _cycle(failure):
+        text = f"{text} in {_place(frames[-1]).removeprefix(NATIVE)}".lstrip()
+    statement = failure.culprit.statement if failure.culprit else ""
+    return " at ".join(filter(None, (text, statement)))
 
 
 def headline(failure: Failure) -> str:
@@ -79,7 +90,7 @@ def headline(failure: Failure) -> str:
     frame = culprit(failure)
     if frame is None:
         return f"{type_} in the server" if failure.server else type_
-    if frame.function == UNKNOWN:
+    if frame.function in (UNKNOWN, ANONYMOUS, TOP_LEVEL):
         return f"{type_} in {frame.file.rpartition('/')[2]}"
     if frame.file.endswith(".go") and failure.type != "test failure":
         return f"{type_} in {frame.module.removeprefix(NATIVE)}.{frame.function}"
@@ -103,27 +114,38 @@ def _cycle(failure: Failure) -> list[Frame]:
         return []
     counts = collections.Counter(map(_place, failure.frames))
     least = max(MIN_REPEATS, max(counts.values(), default=0) // 8)
+    if failure.tool == NODE:  # it prints only ten frames
+        least = 2
     return list({_place(it): it for it in failure.frames if counts[_place(it)] >= least}.values())
 
 
-def _without_dependencies(frames: Sequence[Frame]) -> list[Frame]:
+def own_frames(frames: Sequence[Frame]) -> list[Frame]:
+    """Return a stack without the libraries at its inner end."""
+    return _without_dependencies(_without_dependencies(frames), _THIRD_PARTY)
+
+
+def _without_dependencies(
+    frames: Sequence[Frame], files: re.Pattern[str] = _DEPENDENCY
+) -> list[Frame]:
     """Remove the innermost frames in third-party crates or modules that the user's code called.
 
     If the harness calls a dependency directly, the dependency is the code under test.
     """
-    own = [at for at, frame in enumerate(frames) if not _DEPENDENCY.search(frame.file)]
+    own = [at for at, frame in enumerate(frames) if not files.search(frame.file)]
     return list(frames[: own[-1] + 1] if own and not is_harness(frames[own[-1]]) else frames)
 
 
-def _is_helper(frame: Frame, kind: str) -> bool:
-    name = _bare(frame)
+def is_helper(frame: Frame, kind: str) -> bool:
+    """Return whether a function's name shows that it is not at fault for this kind of failure."""
+    name = bare(frame)
     if kind == "hang":
         return _ACCESSOR.fullmatch(name) is not None
     return (_ALLOCATOR if kind in ("leak", "memory") else _HELPER).fullmatch(name) is not None
 
 
-def _bare(frame: Frame) -> str:
-    return re.split(r"::|\.", frame.function)[-1]
+def bare(frame: Frame) -> str:
+    """Return the name of a frame's function without its namespace and class."""
+    return re.split(r"::|\.|->", frame.function)[-1]
 
 
 def _place(frame: Frame) -> str:

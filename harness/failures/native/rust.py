@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 import re
 from collections.abc import Sequence
 
@@ -18,6 +19,7 @@ from fuzzfarm.harness.failures.native.stacks import (
 )
 
 RUST = "Rust"
+FUZZ_TARGET = "fuzz_target!"
 MAX_MESSAGE_LINES = 50
 """The number of lines in which the end of a quoted message is looked for."""
 
@@ -80,6 +82,34 @@ def _located(frames: tuple[Frame, ...], source: Frame) -> tuple[Frame, ...]:
         if (frames[at - 1].module, frames[at - 1].line) == (source.module, source.line):
             return frames[:at]
     return frames
+
+
+def located(failure: Failure) -> tuple[Frame, ...]:
+    """Return the frames of a failure. Those of a panic end at the location in its message.
+
+    The compiler merges the calls that start panics, so the stack may have another line or none.
+    """
+    first, *rest = failure.text.split("\n", MAX_MESSAGE_LINES)
+    found = PANIC.search(first) if failure.tool == RUST else None
+    source = _message(found["rest"], rest)[1] if found else None
+    call = Call(UNKNOWN, source["file"], int(source["line"])) if source else None
+    if call is None or is_system(call):
+        return failure.frames
+    frames, file = failure.frames, re.sub(r"^(?:\.\.?/)+", "", call.file)
+    in_file = [at for at, it in enumerate(frames) if f"/{it.file}".endswith(f"/{file.lstrip('/')}")]
+    exact = [at for at in in_file if frames[at].line == call.line]
+    if not exact and (not in_file or in_file[-1] < len(frames) - 1):
+        return (*frames, frame_of(call)) if frames[-1].module != frame_of(call).module else frames
+    at = (exact or in_file)[-1]
+    return (*frames[:at], dataclasses.replace(frames[at], line=call.line))
+
+
+def unwrapped_error(failure: Failure) -> str:
+    """Return the name of the error in the message of `unwrap` or `expect`, or ""."""
+    found = (
+        re.search(r": ([A-Z]\w+)(?: \{|\(|$)", failure.message) if failure.tool == RUST else None
+    )
+    return found[1] if found and found[1] not in failure.about else ""
 
 
 def _message(rest: str, following: Sequence[str]) -> tuple[str, re.Match[str] | None]:

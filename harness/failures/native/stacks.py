@@ -61,7 +61,7 @@ _SYSTEM_BINARY = re.compile(
     r"(?:[-.\d].*)?|ld-.*|libclang_rt.*|\w+_with_fuzzer\.so|core_with(?:out)?_libfuzzer.*"
 )
 _HARNESS = re.compile(
-    r"LLVMFuzzer\w+|main|rust_fuzzer_test_input|.*__libfuzzer_sys_run|.*\b_::run"
+    r"LLVMFuzzer\w+|main|fuzz_target!|rust_fuzzer_test_input|.*__libfuzzer_sys_run|.*\b_::run"
     r"|(?:Fuzz|Test)(?:[A-Z_]\w*)?"
 )
 

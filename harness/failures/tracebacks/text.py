@@ -25,6 +25,8 @@ from fuzzfarm.harness.failures.failure import (
 from fuzzfarm.harness.failures.fingerprint import SYNTAX, before_values
 from fuzzfarm.harness.failures.frames import knows_subject
 from fuzzfarm.harness.failures.log_prefixes import MAX_LINE, plain_lines, shape, stripped
+from fuzzfarm.harness.failures.native.blame import blamed
+from fuzzfarm.harness.failures.native.traces import last_trace
 from fuzzfarm.harness.failures.native_reports import hung, last_death
 from fuzzfarm.harness.failures.statement import failing
 from fuzzfarm.harness.failures.tracebacks.error_line import ERROR, MAX_FOREIGN, error_index
@@ -77,6 +79,12 @@ _KINDS = {"MemoryError": "memory", "Hang": "hang", "Violation": "oracle"}
 
 def read(text: str) -> Failure | None:
     """Return the failure of the last complete traceback or native stack in the text, or None."""
+    failure = parsed(text)
+    return blamed(failure) if failure else last_trace(text)
+
+
+def parsed(text: str) -> Failure | None:
+    """Return a failure of Python, C, C++, Rust or Go like `read`, without reading source code."""
     texts = [text]
     while len(texts) <= MAX_WRAPS and (inner := unwrapped(texts[-1])) is not None:
         texts.append(inner)

@@ -8,8 +8,20 @@ from collections.abc import Sequence
 from typing import Final
 
 from fuzzfarm.targets.toolkit.processes.log import Log
+from fuzzfarm.targets.toolkit.servers import stack_traces
 
-_HINTS: Final = (b"Sanitizer", b"panic", b"runtime error", b"Traceback", b"signal", b"SIG", b"RACE")
+_HINTS: Final = (
+    b"Sanitizer",
+    b"panic",
+    b"runtime error",
+    b"Traceback",
+    b"signal",
+    b"SIG",
+    b"RACE",
+    b"at ",
+    b"PHP",
+    b"trace",
+)
 _SANITIZER: Final = re.compile(r"(?:==\d+== ?(?:ERROR|WARNING)|WARNING): \w+Sanitizer: (?!failed)")
 _LOST_WORKER: Final = re.compile(
     r"(?i:worker|child|process)\b[^\n]{0,60}?"
@@ -22,6 +34,13 @@ _START: Final = re.compile(
     r"|(?i:panic)(?s:.{0,2000}?)goroutine \d+ \[running\]"
 )
 TRACEBACK: Final = "Traceback (most recent call last):"
+_CHAIN: Final = re.compile(
+    rf"(?s){re.escape(TRACEBACK)}(?:(?:exception occurred|following exception):\s+Traceback"
+    rf"|(?!{re.escape(TRACEBACK)}).)*+"
+)
+"""A traceback with those that are chained to it, and the output up to the next one."""
+_BANNER: Final = re.compile(r"(?m)^(?:-{40}|Exception occurred during processing of request .*)$")
+"""The lines that `socketserver` prints around a traceback."""
 _DISCONNECTED: Final = re.compile(
     r"\b(?:BrokenPipeError|Connection(?:Reset|Aborted)Error|ClientDisconnect\w*"
     r"|KeyboardInterrupt)(?::.*)?$",
@@ -67,6 +86,7 @@ class Reports:
                 if any(hint in lines for hint in _HINTS):
                     text = lines.decode(errors="replace")
                     self._has_begun |= TRACEBACK in text or bool(_START.search(text))
+                    self._has_begun |= bool(stack_traces.HINT.search(text))
         return self._has_begun
 
     def pass_execution(self) -> None:
@@ -95,8 +115,23 @@ def is_unfinished(text: str) -> bool:
 
 def shows_bug(text: str) -> bool:
     """Return whether the output has a complete report that is not about a client hanging up."""
-    chains = re.sub(r"(?:another exception occurred|following exception):\s+Traceback", "", text)
-    return bool(_START.search(text)) or any(map(_is_bug, chains.split(TRACEBACK)[1:]))
+    has_traceback = any(map(_is_bug, _CHAIN.findall(text)))
+    return has_traceback or bool(_START.search(text) or stack_traces.last_bug(text))
+
+
+def without_disconnects(text: str) -> str:
+    """Return the output without the tracebacks that a client has caused by hanging up."""
+    return _BANNER.sub("", _CHAIN.sub(_other_output, text))
+
+
+def ends_with_traceback(text: str) -> bool:
+    """Return whether the last line of the output is the exception of a traceback."""
+    return re.search(r"(?m)^  .*\n[\w.]+(?::.*)?\s*\Z", text) is not None and TRACEBACK in text
+
+
+def _other_output(chain: re.Match[str]) -> str:
+    end = [*_DISCONNECTED.finditer(chain[0])][-1:]
+    return chain[0][end[0].end() :] if end else chain[0]
 
 
 def lost_worker(text: str) -> str:

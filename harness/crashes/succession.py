@@ -1,0 +1,90 @@
+"""Decides which stored crash an occurrence continues, when its ID is not the stored one.
+
+An ID changes when newer rules divide a crash, and when the failing statement is edited. The old ID,
+with its issue and its triage decisions, then stays with the bug of the stored input.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+from collections.abc import Iterable, Iterator
+
+from fuzzfarm.harness.crashes.crash import SPLIT, Crash, Sighting
+from fuzzfarm.harness.crashes.folder import mentions, read
+from fuzzfarm.harness.failures import fingerprint
+from fuzzfarm.harness.failures.failure import Failure
+from fuzzfarm.harness.home import Home
+
+
+def shared_ids(sighting: Sighting) -> tuple[str, ...]:
+    """Return the IDs that fingerprint version 9 gave this bug, and perhaps other bugs too."""
+    lines = fingerprint.ninth(sighting.failure, sighting.own)
+    return tuple(fingerprint.crash_id(sighting.target, sighting.package, line) for line in lines)
+
+
+def is_outdated(crash: Crash) -> bool:
+    """Return whether only a replay can show the crash's current ID."""
+    failure = crash.example.failure
+    return bool(failure.tool or failure.server) and not failure.former and failure.kind != "oracle"
+
+
+def settle(home: Home, sighting: Sighting, ids: Iterable[str]) -> tuple[Sighting, Crash | None]:
+    """Return an occurrence with only the older IDs that are its own, and the crash it continues.
+
+    `ids` are those of all stored crashes. The crash is None unless its record has to change.
+    """
+    shared = shared_ids(sighting)
+    if not shared and not sighting.failure.former:
+        return sighting, None
+    stored = read(home.crash(sighting.crash))
+    known = [stored] if isinstance(stored, Crash) else []
+    related = list(_related(home, sighting, shared if known else ids))
+    before = next((it for it in (*related, *known) if _continues(sighting, it)), None)
+    own = [it for it in (*related, *known) if it is before or it.id == sighting.crash]
+    claims = {name for it in own or related for name in (it.id, *it.aliases)}
+    # An older ID that nothing claims goes to the first bug that is seen.
+    is_heir = bool(claims & {*shared}) if own else not {*claims, *sighting.taken_ids} & {*shared}
+    if shared and not is_heir and not {*sighting.former_ids} & {*shared}:
+        failure = dataclasses.replace(sighting.failure, is_split_off=True)
+        sighting = dataclasses.replace(sighting, failure=failure)
+    return sighting, before
+
+
+def _related(home: Home, sighting: Sighting, ids: Iterable[str]) -> Iterator[Crash]:
+    """Yield the other crashes that have the occurrence's input or one of its older IDs."""
+    marks = (*shared_ids(sighting), sighting.sha256)
+    for name in ids:
+        folder = home.crash(name)
+        crash = read(folder) if name != sighting.crash and mentions(folder, marks) else None
+        is_alike = isinstance(crash, Crash) and crash.package == sighting.package
+        if isinstance(crash, Crash) and is_alike and crash.target == sighting.target:
+            yield crash
+
+
+def _continues(sighting: Sighting, crash: Crash) -> bool:
+    """Return whether an occurrence is the bug of a stored crash whose name is out of date."""
+    old, new = crash.example.failure, sighting.failure
+    if crash.id == sighting.crash:
+        return is_outdated(crash) and crash.data == sighting.data
+    if SPLIT in crash.fingerprint or crash.id != crash.scope.id_of(crash.fingerprint):
+        return False  # a user has chosen its ID
+    if not is_outdated(crash):
+        return crash.data == sighting.data and is_edited(old, new)
+    if crash.id not in shared_ids(sighting):
+        return False
+    return crash.data == sighting.data or _ends_alike(old, new)
+
+
+def is_edited(old: Failure, new: Failure) -> bool:
+    """Return whether two failures of one input differ only in what the source code shows."""
+    if not old.former or old.former != new.former or old.type != new.type:
+        return False
+    functions = [it.culprit and (it.culprit.module, it.culprit.function) for it in (old, new)]
+    has_both_sources = all(it.culprit and it.culprit.source for it in (old, new))
+    return not has_both_sources or (functions[0] == functions[1] and old.about == new.about)
+
+
+def _ends_alike(old: Failure, new: Failure) -> bool:
+    """Return whether two stacks end in the same two lines, which gets past a checking helper."""
+    pairs = list(zip(old.frames[:-3:-1], new.frames[:-3:-1], strict=False))
+    return bool(pairs) and all((a.module, a.line) == (b.module, b.line) for a, b in pairs)

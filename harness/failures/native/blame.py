@@ -1,0 +1,128 @@
+"""Finds the user's frame of a native failure and its statement. See docs/crash-ids.md.
+
+This happens once, when the failure is seen, because the source code may be missing later.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import itertools
+import re
+from collections.abc import Sequence
+from typing import Final
+
+from fuzzfarm.harness.failures.failure import Failure, Frame
+from fuzzfarm.harness.failures.fingerprint import fingerprint
+from fuzzfarm.harness.failures.native import go, go_tests, naming, report, rust
+from fuzzfarm.harness.failures.native.stacks import is_harness
+from fuzzfarm.harness.failures.sources.sites import Site, site_of
+
+_DELIBERATE: Final = re.compile(
+    r"SIG(?:ABRT|ILL|TRAP)|.*Sanitizer (?:ABRT|ILL|TRAP)|deadly signal|fuzz target exited|exit \d+"
+    r"|assertion failure|test failure|panic|uncaught .*"
+)
+"""The types of the failures that a program can ask for."""
+_FAILING: Final = re.compile(
+    r"(?i)\w*(?:abort|exit|trap|assert|panic|unreachable|fatal|fail|error|exception|die|raise"
+    r"|terminate|check|verify|ensure|require)\w*|(?:No|Not)?(?:Equal|Nil|True|False)\w*"
+)
+_CHECKER: Final = re.compile(
+    r"(?i)_*(?:[a-z]+_)?(?:(?:assert|expect)\w*|invariant|(?:check|verify|ensure|require|compare)"
+    r"(?:_?(?:eq|ne|equals?|same|that|true|false|ok|state|argument|not_?null|results?|fail\w*))?)"
+)
+"""The names of checking helpers, which decide if the source code cannot."""
+_LOGGER: Final = re.compile(r"(?:google|absl)::.*|.*\bLogMessage\w*::.*")
+_FUZZ_TARGET: Final = re.compile(r"rust_fuzzer_test_input|.*__libfuzzer_sys_run|.*\b_::run")
+
+
+def blamed(failure: Failure) -> Failure:
+    """Return a parsed failure with its culprit, and with the fingerprint that it had without."""
+    if not failure.tool or failure.former:
+        return failure
+    failure = dataclasses.replace(failure, former=fingerprint(failure, ()))
+    if failure.type == go.TEST_FAILURE:
+        failure = go_tests.explained(failure)
+    is_spread = failure.type in (report.HANG, report.STACK_OVERFLOW, report.DATA_RACE)
+    if is_spread or not failure.frames:  # no single statement is at fault
+        return failure
+    frames = naming.own_frames(rust.located(failure))
+    at = len(frames) - 1
+    while at and _acts_for_caller(failure, frames[at], frames[at - 1]):
+        at -= 1
+    if failure.kind == "leak" and (owner := _owner_of_callback(frames[: at + 1])):
+        return dataclasses.replace(failure, culprit=dataclasses.replace(_read(owner), statement=""))
+    culprit = _read(frames[at])
+    # The condition of an `assert` is its statement, and a limit on all memory has none.
+    is_stated = failure.type == "assertion failure" and at == len(frames) - 1
+    if is_stated or failure.message.startswith("used: "):
+        culprit = dataclasses.replace(culprit, statement="")
+    if is_harness(culprit) and (error := rust.unwrapped_error(failure)):
+        failure = dataclasses.replace(failure, about=f"{failure.about} {error}")
+    return dataclasses.replace(failure, culprit=culprit)
+
+
+def _acts_for_caller(failure: Failure, frame: Frame, caller: Frame) -> bool:
+    """Return whether a function only allocates, checks or fails on behalf of its caller."""
+    site = _site(frame)
+    is_known = naming.is_helper(frame, failure.kind)
+    if failure.kind in ("leak", "memory"):
+        if site is None:
+            return is_known
+        # All leaks of a constructor's objects may be one bug, whichever caller made the object.
+        if failure.kind == "leak" and site.function.constructs(site.statements):
+            return False
+        return is_known or site.function.allocates_for_caller(site.statements)
+    if is_known or _LOGGER.fullmatch(frame.function):
+        return True
+    if failure.kind != "exception" and not _DELIBERATE.fullmatch(failure.type):
+        return False
+    is_checker = _CHECKER.fullmatch(naming.bare(frame)) is not None
+    if site is None:
+        return is_checker
+    if not site.function.name or not site.calls(_FAILING):
+        return False
+    if site.function.only_checks():
+        return is_checker or site.has_several_callers(caller.file)
+    return is_checker and site.function.fails_in_one_place(_FAILING)
+
+
+def _owner_of_callback(frames: Sequence[Frame]) -> Frame | None:
+    """Return the function that has another file call back into its own, if the stack shows one.
+
+    That function owns what the callbacks allocate, as when a parser's events build a tree.
+    """
+    inside = [at for at, frame in enumerate(frames) if frame.file == frames[-1].file]
+    gaps = [(before, at) for before, at in itertools.pairwise(inside) if at > before + 1]
+    if not gaps or is_harness(owner := frames[gaps[-1][0]]):
+        return None
+    site = _site(frames[gaps[-1][1]])
+    return owner if site and site.function.is_static else None
+
+
+def _site(frame: Frame) -> Site | None:
+    # An optimized Rust program may show the wrong function for the location of a panic.
+    is_certain = frame.file.endswith(".rs") or not frame.function[:1].isidentifier()
+    return site_of(frame.file, frame.line, "" if is_certain else frame.function)
+
+
+def _read(frame: Frame) -> Frame:
+    """Return a frame with its statement, and with the function's name as the source has it."""
+    site, function = _site(frame), frame.function
+    if frame.file.endswith(".rs"):
+        function = _rust_name(function, site)
+    elif site and site.function.name and not function[:1].isidentifier():
+        function = site.function.name
+    if site is None:
+        return dataclasses.replace(frame, function=function)
+    return Frame(frame.module, function, frame.line, site.path, site.key, site.text)
+
+
+def _rust_name(symbol: str, site: Site | None) -> str:
+    """Return `Type::method` or a function's name. An inlined method's symbol may lack its type."""
+    *owners, name = symbol.split("::")
+    owner = owners[-1] if owners and owners[-1][:1].isupper() else ""
+    if site and site.function.name:
+        owner, name = site.function.owner or owner, site.function.name
+    elif _FUZZ_TARGET.fullmatch(symbol):
+        owner, name = "", rust.FUZZ_TARGET
+    return f"{owner}::{name}" if owner else name

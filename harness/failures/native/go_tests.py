@@ -1,0 +1,130 @@
+"""Finds the failed assertion in the log of a Go test, and the constant words of its message."""
+
+from __future__ import annotations
+
+import dataclasses
+import re
+from collections.abc import Iterator, Sequence
+from typing import Final, NamedTuple
+
+from fuzzfarm.harness.failures.failure import MAX_MESSAGE, NATIVE, Failure, Frame
+from fuzzfarm.harness.failures.native import go, report
+from fuzzfarm.harness.failures.sources.files import written_words
+from fuzzfarm.harness.failures.sources.sites import Site, site_of
+
+MAX_WORDS: Final = 8
+"""The number of words of an error that distinguish two failures of one assertion."""
+MAX_ENTRIES: Final = 200
+
+_FIELD: Final = re.compile(r"(?P<name>Error Trace|Error|Test|Messages):\s*(?P<rest>.*)")
+"""A field of testify's messages."""
+_FAILING: Final = re.compile(r"(?:Error|Fatal)f?|Fail(?:Now)?")
+_LOGGING: Final = re.compile(r"Logf?")
+_ABOUT_ERROR: Final = re.compile(r"Received unexpected error|Unexpected error|Expected success")
+_PLACE: Final = re.compile(r"(?P<file>\S+\.go):(?P<line>\d{1,9})")
+
+
+class _Entry(NamedTuple):
+    """One message of a test's log."""
+
+    file: str
+    line: int
+    lines: list[str]
+
+
+def explained(failure: Failure) -> Failure:
+    """Return a test's failure with the frames and the message of its first failed assertion."""
+    log, _, stack = failure.text.partition("\n\ngoroutine ")
+    if not failure.frames:
+        return failure
+    test, calls = failure.frames[-1], go.stack_in(stack.partition("\n")[2])
+    folder = test.file.rpartition("/")[0]
+    entries = list(_entries(log, folder))[-MAX_ENTRIES:]
+    entry = next((it for it in entries if _has_failed(it)), entries[-1] if entries else None)
+    if entry is None or (calls and _is_log(_site(entry.file, entry.line))):
+        # `t.Fail` has no message, so only the stack shows it.
+        return dataclasses.replace(failure, frames=calls or failure.frames, message="", about="")
+    fields = _fields(entry.lines)
+    lines = fields.get("Error") or [line for line in entry.lines if line] or [""]
+    is_about_error = bool(_ABOUT_ERROR.match(lines[0]))
+    message = " ".join(lines[: 1 + is_about_error])
+    site = _site(entry.file, entry.line)
+    # A message that the test words itself is part of its statement.
+    heading = report.leading_words(f"{lines[0]}:", 3) if fields else ""
+    if site is None:
+        about = heading or report.leading_words(message, 3)
+    else:
+        words = written_words(message, ".go")[:MAX_WORDS]
+        about = " ".join([heading, *words, *_inside_helper(fields, entry, folder)]).strip()
+    frames = _frames(entry, site, test, calls)
+    return dataclasses.replace(failure, message=message[:MAX_MESSAGE], about=about, frames=frames)
+
+
+def _entries(log: str, folder: str) -> Iterator[_Entry]:
+    entry = None
+    for line in map(str.strip, log.splitlines()):
+        if found := go.LOGGED.fullmatch(line):
+            yield from filter(None, [entry])
+            entry = _Entry(
+                _path(found["file"], folder), int(found["line"]), [found["message"] or ""]
+            )
+        elif entry and not line.startswith(("--- ", "FAIL", "Failing input ")):
+            entry.lines.append(line)
+    yield from filter(None, [entry])
+
+
+def _path(file: str, folder: str) -> str:
+    return f"{folder}/{file}" if folder and "/" not in file else file
+
+
+def _site(file: str, line: int) -> Site | None:
+    """Return a location's site. The log has only the file's name, which may be in any package."""
+    return site_of(file, line) or site_of(file.rpartition("/")[2], line)
+
+
+def _has_failed(entry: _Entry) -> bool:
+    """Return whether a message is known to report a failure. Those of `t.Log` look the same."""
+    site = _site(entry.file, entry.line)
+    return "Error" in _fields(entry.lines) or bool(site and site.calls(_FAILING))
+
+
+def _is_log(site: Site | None) -> bool:
+    return site is not None and site.calls(_LOGGING) and not site.calls(_FAILING)
+
+
+def _fields(lines: Sequence[str]) -> dict[str, list[str]]:
+    fields, current = dict[str, list[str]](), list[str]()
+    for line in lines:
+        if (found := _FIELD.fullmatch(line)) and found["name"] not in fields:
+            current = fields[found["name"]] = [found["rest"]]
+        else:
+            current.append(line)
+    return fields if "Error Trace" in fields else {}
+
+
+def _inside_helper(fields: dict[str, list[str]], entry: _Entry, folder: str) -> list[str]:
+    """Return the assertion's own statement if `t.Helper` has made the log show a caller's line."""
+    places = filter(None, map(_PLACE.fullmatch, fields.get("Error Trace", ())))
+    first = next(places, None)
+    if first is None or int(first["line"]) == entry.line:
+        return []
+    site = _site(_path(first["file"], folder), int(first["line"]))
+    return [f"in {site.key}"] if site else []
+
+
+def _frames(
+    entry: _Entry, site: Site | None, test: Frame, calls: Sequence[Frame]
+) -> tuple[Frame, ...]:
+    """Return the stack down to a message's location. Without a stack, return only that location."""
+    name = entry.file.rpartition("/")[2]
+    function = site.function.name if site and site.function.name else test.function
+    file = site.path if site else entry.file
+    own = [
+        dataclasses.replace(it, module=_module(it.file)) for it in calls if it.file.endswith(".go")
+    ]
+    ends = [at for at, it in enumerate(own) if (it.module, it.line) == (_module(name), entry.line)]
+    return (*own[: ends[-1] if ends else 0], Frame(_module(name), function, entry.line, file))
+
+
+def _module(file: str) -> str:
+    return NATIVE + file.rpartition("/")[2].removesuffix(".go")

@@ -1,0 +1,163 @@
+"""Recognizes the function around a statement, and whether it only acts for its caller."""
+
+from __future__ import annotations
+
+import dataclasses
+import itertools
+import re
+from collections.abc import Sequence
+from typing import Final
+
+from fuzzfarm.harness.failures.sources.statements import GO, PHP, RUST, C, Statement
+
+MAX_HELPER_STATEMENTS: Final = 10
+NAME: Final = re.compile(r"[$A-Za-z_][$\w]*")
+
+_KEYWORDS: Final = {GO: "func", RUST: "fn", PHP: "function"}
+_NO_FUNCTION: Final = re.compile(
+    r"if|else|for|foreach|while|do|switch|case|catch|try|return|new|synchronized|function|async"
+    r"|noexcept|throw|decltype|sizeof|alignas|__\w+__|[A-Z_\d]+_[A-Z_\d]+"
+)
+_LOOP: Final = frozenset(("for", "foreach", "while", "loop", "goto"))
+_CONDITION: Final = re.compile(r"(?i)if|else|\w*(?:assert|check|verify|ensure|require)\w*")
+_REPORTING: Final = re.compile(
+    r"(?i)\w*(?:print|puts|putc|flush|log|dump|trace|error|fatal|fail|panic|abort|exit|trap|die"
+    r"|unreachable|terminate|exception|format|assert|check|verify|ensure|require|expect)\w*"
+    r"|raise|throw|write|va_\w+|if|else|return|Helper|c_str|to_?string|string"
+)
+"""The calls with which a function reports a failure."""
+_COMPARING: Final = re.compile(
+    r"(?i)\w*(?:cmp|equals?|compare)|eq|f?abs[fl]?|(?:str)?len|size|data|is_\w+|(?:un)?likely"
+    r"|__builtin_expect"
+)
+_NEUTRAL: Final = re.compile(r"0|\d*e|null|NULL|nullptr|nil|None|undefined|true|false|std|bytes")
+"""The constants that a general condition may compare with."""
+_ALLOCATING: Final = re.compile(r"(?i)\w*(?:alloc|strn?dup|memdup|memalign)\w*|new")
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Function:
+    """A function's definition. `name` is empty if the header is not understood."""
+
+    header: Statement
+    name: str = ""
+    owner: str = ""
+    """The type of a method in Rust."""
+
+    @property
+    def is_static(self) -> bool:
+        """Whether other files can call this C function only through a pointer."""
+        return "static" in self.header.tokens
+
+    def only_checks(self) -> bool:
+        """Return whether the function only reports a failure, or checks what its caller passes.
+
+        A function that compares with a constant or looks into its data has a rule of its own.
+        """
+        statements = self._few_statements()
+        return bool(statements) and all(map(self._is_check, statements))
+
+    def fails_in_one_place(self, failing: re.Pattern[str]) -> bool:
+        """Return whether only one statement calls a function whose name matches `failing`."""
+        return sum(any(map(failing.fullmatch, called(it.tokens))) for it in self.header.walk()) == 1
+
+    def allocates_for_caller(self, statements: Sequence[Statement]) -> bool:
+        """Return whether the statements allocate an amount of memory that the caller chooses."""
+        tokens = [token for it in statements for token in it.tokens]
+        arguments = list(itertools.dropwhile(lambda it: not _ALLOCATING.fullmatch(it), tokens))
+        is_returned = any("return" in it.tokens for it in self._few_statements())
+        is_typed = "sizeof" in arguments or "->" in arguments
+        return is_returned and not is_typed and not self._parameters().isdisjoint(arguments)
+
+    def constructs(self, statements: Sequence[Statement]) -> bool:
+        """Return whether the statements allocate one object of a fixed type."""
+        tokens = [token for it in statements for token in it.tokens]
+        arguments = list(itertools.dropwhile(lambda it: not _ALLOCATING.fullmatch(it), tokens))
+        return "sizeof" in arguments and self._parameters().isdisjoint(
+            name for name, after in itertools.pairwise(arguments) if after in ("*", "+")
+        )
+
+    def _parameters(self) -> set[str]:
+        """Return the names in the parameter list, which include those of types."""
+        tokens = self.header.tokens
+        return set(
+            filter(NAME.fullmatch, tokens[tokens.index(self.name) + 1 :] if self.name else ())
+        )
+
+    def _few_statements(self) -> list[Statement]:
+        statements = list(itertools.islice(self.header.walk(), MAX_HELPER_STATEMENTS + 1))
+        is_simple = all(_LOOP.isdisjoint(it.tokens) for it in statements)
+        return statements if is_simple and len(statements) <= MAX_HELPER_STATEMENTS else []
+
+    def _is_check(self, statement: Statement) -> bool:
+        tokens = statement.tokens
+        if not tokens or tokens[0] == "va_list" or "<<" in tokens:
+            return True
+        calls = [it for it in called(tokens) if not _COMPARING.fullmatch(it)]
+        if not all(map(_REPORTING.fullmatch, calls)):
+            return False
+        if not _CONDITION.fullmatch(tokens[0]):
+            return bool(calls) or tokens[0] == "throw" or len(tokens) <= 2
+        condition = _condition(tokens)
+        known = {*self._parameters(), *called(condition), "reflect", "length"}
+        operands = (it for it in condition if re.match(r"[$\w']", it))
+        return "[" not in condition and all(
+            it in known or _NEUTRAL.fullmatch(it) for it in operands
+        )
+
+
+def called(tokens: Sequence[str]) -> list[str]:
+    """Return the names of the functions and macros that the tokens call."""
+    plain = (token for token in tokens if token != "!")
+    return [it for it, after in itertools.pairwise(plain) if after == "(" and NAME.fullmatch(it)]
+
+
+def _condition(tokens: Sequence[str]) -> list[str]:
+    """Return the condition of an `if`, or the arguments of an assertion before its message."""
+    rest = list(itertools.dropwhile(lambda it: it in ("if", "else", "!"), tokens[1:]))
+    if rest[:1] == ["("]:
+        depths = itertools.accumulate((it == "(") - (it == ")") for it in rest)
+        rest = rest[: next((at for at, depth in enumerate(depths) if not depth), len(rest))]
+    is_if = tokens[0] in ("if", "else")
+    return rest if is_if else list(itertools.takewhile(lambda it: it[0] != '"', rest))
+
+
+def around(statement: Statement, language: str) -> Function:
+    """Return the named function that contains a statement, or else its outermost block."""
+    blocks = [it for it in statement.ancestors() if it.body is not None and it.parent is not None]
+    # In C, a macro for a loop looks like a function inside a function.
+    for header in reversed(blocks) if language == C else blocks:
+        if name := _name(header.tokens, language):
+            return Function(header, name, _owner(header.parent) if language == RUST else "")
+    return Function(blocks[-1] if blocks else statement.parent or statement)
+
+
+def _name(tokens: Sequence[str], language: str) -> str:
+    """Return the name of the function that a block's header defines, or ""."""
+    depths = itertools.accumulate((it == "(") - (it == ")") for it in tokens)
+    outside = [it for it, depth in zip(tokens, depths, strict=True) if depth == (it == "(")]
+    text = " ".join(outside)
+    if keyword := _KEYWORDS.get(language):
+        receiver = r"(?:\( \) )?" if language == GO else ""
+        found = re.search(rf"\b{keyword} (?:& )?{receiver}({NAME.pattern}) [(<\[]", text)
+        return found[1] if found else ""
+    if found := re.search(rf"({NAME.pattern}) [=:] (?:async )?(?:function \( \)|\( \) =>)$", text):
+        return found[1]
+    text = re.split(r" (?::|throws) ", text)[0]
+    names = [
+        it for it in re.findall(rf"({NAME.pattern}) \( \)", text) if not _NO_FUNCTION.fullmatch(it)
+    ]
+    is_expression = re.search(
+        r"^(?:if|else|for|while|switch|case|return)\b|\b(?:new|operator)\b| = ", text
+    )
+    return names[-1] if names and not is_expression else ""
+
+
+def _owner(block: Statement | None) -> str:
+    """Return the type or trait that an `impl` or `trait` block of Rust is about, or ""."""
+    tokens = block.tokens if block else []
+    depths = itertools.accumulate((it == "<") - (it == ">") for it in tokens)
+    text = " ".join(it for it, depth in zip(tokens, depths, strict=True) if not depth and it != ">")
+    found = re.search(r"\b(?:impl|trait) (?:.* for )?(.+?)(?: where .*| : .*)?$", text)
+    names = re.findall(r"(?<![$\w])(?<!' )[A-Za-z_]\w*", found[1]) if found else []
+    return names[-1] if names else ""
