@@ -1,0 +1,103 @@
+"""When an ID splits or a failing statement is edited, the ID stays with the bug of its input."""
+
+import dataclasses
+import json
+
+import pytest
+
+from fuzzfarm.harness.crashes import rulings, store
+from fuzzfarm.harness.crashes.crash import Issue, Sighting
+from fuzzfarm.harness.failures.native_reports import failure_from_output, parsed_output
+from fuzzfarm.harness.home import open_home
+
+SOURCE = """\
+int read_row(const char *text) {
+  int first = text[20];
+  return first + lookup(text)->size;
+}
+"""
+FIRST, SECOND = 2, 3
+
+
+@pytest.fixture
+def home(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "rows.c").write_text(SOURCE)
+    return open_home(tmp_path / "home")
+
+
+def seen(line, data, parse=failure_from_output, **changes):
+    report = (
+        "==1==ERROR: AddressSanitizer: SEGV on unknown address 0x10\n"
+        f"    #0 0x1 in read_row /elsewhere/rows.c:{line}:3\n"
+    )
+    failure = parse(report)
+    sighting = Sighting("libfuzzer", "fuzz", "s", "native", None, failure, (), data, "run", 1.0)
+    return dataclasses.replace(sighting, failed=1, tries=1, **changes)
+
+
+@pytest.fixture
+def old(home):
+    """The ID of a crash of fingerprint version 9 that has an issue. Its input shows `SECOND`."""
+    crash, _ = store.record(home, seen(SECOND, b"stored", parsed_output))
+    issues = {"owner/name": Issue(7, "url", 1.0)}
+    store.change(home, crash.id, lambda it: dataclasses.replace(it, issues=issues))
+    file = home.crash(crash.id) / "crash.json"
+    file.write_text(json.dumps(json.loads(file.read_text()) | {"fingerprint_version": 9}))
+    return crash.id
+
+
+def accepting(crash):
+    return rulings.Rulings(accepted=(rulings.Accepted(crash, "native", "", "known"),))
+
+
+@pytest.mark.parametrize("order", [(FIRST, SECOND), (SECOND, FIRST)])
+@pytest.mark.parametrize("data", [b"stored", b"another input"])
+def test_an_old_id_keeps_its_issue_and_decisions_with_the_bug_of_its_input(home, old, order, data):
+    inputs = {FIRST: b"new bug", SECOND: data}
+    found = {line: store.record(home, seen(line, inputs[line])) for line in (*order, *order[::-1])}
+    new, heir = found[FIRST][0], found[SECOND][0]
+    assert {crash.id for crash in store.crashes(home)} == {new.id, heir.id}
+    assert store.load(home, old).id == heir.id
+    assert (list(heir.issues), list(new.issues)) == (["owner/name"], [])
+    assert accepting(old).acceptance(heir)
+    assert not accepting(old).acceptance(new)
+
+
+def test_only_the_other_bug_is_new(home, old):
+    assert store.record(home, seen(FIRST, b"new bug"))[1]
+    assert not store.record(home, seen(SECOND, b"stored"))[1]
+
+
+def test_a_merge_decision_does_not_swallow_the_other_bug(home, old):
+    decided = rulings.Rulings(merged=(rulings.Merged(old, "crash-000000000000"),))
+    assert store.record(home, seen(FIRST, b"new bug"), decided)[0].id != "crash-000000000000"
+
+
+def test_without_a_stored_input_an_old_id_goes_to_one_bug(home):
+    old = seen(FIRST, b"", parsed_output).crash
+    crashes = [store.record(home, seen(line, b"%d" % line))[0] for line in (FIRST, SECOND)]
+    assert [old in crash.aliases for crash in crashes] == [True, False]
+
+
+def test_the_id_of_a_regression_input_is_not_taken_by_another_bug(home):
+    old = seen(FIRST, b"", parsed_output).crash
+    other, _ = store.record(home, seen(FIRST, b"new bug", taken_ids=(old,)))
+    heir, _ = store.record(home, seen(SECOND, b"kept", taken_ids=(old,), former_ids=(old,)))
+    assert (old in other.aliases, old in heir.aliases) == (False, True)
+
+
+@pytest.mark.parametrize("edit", [SOURCE.replace("text[20]", "*(text + 20)"), ""])
+def test_a_crash_follows_its_input_when_the_statement_is_edited_or_missing(home, tmp_path, edit):
+    before, _ = store.record(home, seen(FIRST, b"stored"))
+    (tmp_path / "rows.c").write_text(edit)
+    after, is_new = store.record(home, seen(FIRST, b"stored"))
+    assert after.id != before.id
+    assert not is_new
+    assert store.load(home, before.id).id == after.id
+
+
+def test_a_fixed_input_that_reaches_a_known_bug_does_not_merge_the_two(home):
+    first, second = (store.record(home, seen(line, b"%d" % line))[0] for line in (FIRST, SECOND))
+    store.record(home, seen(SECOND, first.data))
+    assert {crash.id for crash in store.crashes(home)} == {first.id, second.id}
