@@ -245,11 +245,11 @@ def of(sighting: Sighting) -> Crash:
     )
     crash = without_secrets(named(crash))
     example = crash.example
-    is_kept = example.failed and not example.has_secret and example.size_bytes <= samples.MAX_BYTES
+    is_kept = example.failed and example.size_bytes <= samples.MAX_BYTES
     if not (is_kept and is_unnamed(example.failure)):
         return crash
     sample = Sample(example.data, example.failure.text[-samples.MAX_OUTPUT :])
-    return dataclasses.replace(crash, samples=(sample,))
+    return dataclasses.replace(crash, samples=samples.without_secrets([sample]))
 
 
 def with_sample(crash: Crash, data: bytes) -> Crash:
@@ -305,6 +305,8 @@ def exact_fingerprint(crash: Crash) -> str:
 
 def without_secrets(crash: Crash) -> Crash:
     """Return the crash with its texts masked. Its ID, its aliases and its input stay the same."""
+    if crash.samples:
+        crash = dataclasses.replace(crash, samples=samples.without_secrets(crash.samples))
     example = crash.example
     failure, line = masked(example.failure, crash.scope, example.data), crash.fingerprint
     if failure is example.failure:

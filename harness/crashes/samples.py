@@ -10,6 +10,7 @@ from collections.abc import Iterable
 from typing import Any, Final
 
 from fuzzfarm.harness.failures import unnamed
+from fuzzfarm.targets.support import masking
 
 MOST: Final = 8
 """The number of samples that one crash keeps."""
@@ -44,6 +45,12 @@ def distinct(samples: Iterable[Sample]) -> tuple[Sample, ...]:
         pairs = itertools.combinations(kept, 2)
         del kept[min(pairs, key=lambda pair: kept[pair[0]].distance(kept[pair[1]]))[1]]
     return tuple(kept)
+
+
+def without_secrets(samples: Iterable[Sample]) -> tuple[Sample, ...]:
+    """Return the samples whose inputs have no secret, with their outputs masked."""
+    kept = (it for it in samples if masking.hidden(it.data) == it.data)
+    return tuple(Sample(it.data, masking.mask(it.output)) for it in kept)
 
 
 def to_record(sample: Sample) -> dict[str, str]:

@@ -63,6 +63,12 @@ def test_the_smallest_input_of_each_sort_is_kept_in_any_order():
     assert len(samples.distinct(many)) == samples.MOST
 
 
+def test_a_sample_shows_no_secret(monkeypatch):
+    monkeypatch.setenv("SHOP_TOKEN", secret := "k3y-8f2a91c4d7e6b5a0")
+    kept = samples.without_secrets([Sample(secret.encode(), ""), Sample(b"a", f"bad {secret}")])
+    assert kept == (Sample(b"a", "bad ***"),)
+
+
 @pytest.mark.nightly
 @pytest.mark.parametrize("command", ["verify", "run"])
 def test_an_unnamed_crash_is_fixed_only_when_all_its_samples_pass(tmp_path, command):

@@ -166,7 +166,7 @@ class Crashes:
         )
         latest, _ = store.identified(self._home, sighting)
         ruled = self.rulings[sighting.target].ruled(latest)
-        return job, dataclasses.replace(ruled, runs=latest.runs, trials={})
+        return job, dataclasses.replace(ruled, runs=latest.runs, trials={}, samples=theirs.samples)
 
     def _job_of(self, selection: str) -> tuple[Job, str | None]:
         """Return the job of this run that a selection names, and the version that was tested."""
