@@ -29,7 +29,7 @@ Stack trace:
 #3 {main}
   thrown in /srv/vendor/db/Db.php on line 7
 """
-LARAVEL = """local.ERROR: bad {"exception":"[object] (TypeError(code: 0): bad at /srv/app/Cart.php:12)
+LARAVEL = """ERROR: bad {"exception":"[object] (TypeError(code: 0): bad at /srv/app/Cart.php:12)
 [stacktrace]
 #0 /srv/vendor/laravel/Route.php(260): App\\\\Cart->release()
 #1 {main}

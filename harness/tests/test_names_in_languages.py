@@ -66,6 +66,7 @@ def inputs_of(bugs):
 C_BUGS = {
     **{name: name for name in ("add", "multiply", "width", "height", "header", "body")},
     **{"first": "both", "second": "both", "name": "copy", "label": "copy"},
+    **{"row": "drop_row", "cell": "drop_cell", "number": "number"},
     "rows columns": "set_count",
     "list map": "value_alloc",
     **{"key": "key_leak", "path": "path_leak"},
@@ -114,6 +115,7 @@ def test_go_with_testify_and_helpers(versions, monkeypatch):
         require("golang-github-stretchr-testify-dev")
     bugs = dict.fromkeys(("soft", "softer", "open reopen", "close", "write", "read"), "TestBugs")
     bugs |= {"sum": "checkSum", "size": "TestBugs", "alice bobby": "TestBugs", "a b": "TestBugs"}
+    bugs |= {"nil": "TestBugs", "one two": "TestBugs"}
     names = []
     for folder in versions:
         monkeypatch.chdir(folder)

@@ -26,7 +26,7 @@ def stack(*functions: str) -> tuple[Frame, ...]:
             Failure("hang", "Hang", "…", frames=stack("f", "g")),
             "hang in subject.f: …",
         ),
-        (Failure("death", "SIGSEGV"), "SIGSEGV"),
+        (Failure("death", "SIGSEGV"), "unnamed SIGSEGV"),
         (
             Failure("exception", "ValueError", "a\tb\x1b[31m\udc80" + "x" * 99 + "\nmore"),
             "ValueError: a\\tb\\x1b[31m\\udc80" + "x" * 61 + "…",

@@ -42,6 +42,9 @@ def blamed(failure: Failure) -> Failure:
     failure = dataclasses.replace(failure, former=fingerprint(failure, ()))
     if failure.type == go.TEST_FAILURE:
         failure = go_tests.explained(failure)
+    # Debian's sanitizers name an object file in place of a source file.
+    frames = [frame for frame in failure.frames if not frame.file.endswith("_interceptors.cpp.o")]
+    failure = dataclasses.replace(failure, frames=tuple(frames))
     is_spread = failure.type in (report.HANG, report.STACK_OVERFLOW, report.DATA_RACE)
     if is_spread or not failure.frames:  # no single statement is at fault
         return failure
@@ -72,7 +75,7 @@ def _acts_for_caller(failure: Failure, frame: Frame, caller: Frame) -> bool:
         if failure.kind == "leak" and site.function.constructs(site.statements):
             return False
         return is_known or site.function.allocates_for_caller(site.statements)
-    if is_known or _LOGGER.fullmatch(frame.function):
+    if is_known or _LOGGER.fullmatch(frame.function) or (site and site.function.wraps_memory()):
         return True
     if failure.kind != "exception" and not _DELIBERATE.fullmatch(failure.type):
         return False

@@ -92,8 +92,7 @@ def race(found: re.Match[str], lines: Sequence[str]) -> Failure:
 
 def failed_test(found: re.Match[str], lines: Sequence[str]) -> Failure:
     """Parse a call of `t.Fatal` or `t.Error`, or the fuzzer's note that its worker died."""
-    ends = (at for at, it in enumerate(lines) if at and re.match(r"FAIL\b|=== RUN |--- PASS", it))
-    end = next(ends, len(lines))
+    end = end_of_test(lines)
     logged = [match for line in lines[:end] if (match := LOGGED.fullmatch(line))]
     if not logged:
         message = next((line for line in lines[1:end] if line.startswith("fuzzing process")), "")
@@ -104,6 +103,12 @@ def failed_test(found: re.Match[str], lines: Sequence[str]) -> Failure:
     module = NATIVE + file.rpartition("/")[2].removesuffix(".go")
     frame = Frame(module, found["test"], int(last["line"]), file)
     return report.failure(GO, TEST_FAILURE, message, [frame], report.leading_words(message, 3))
+
+
+def end_of_test(lines: Sequence[str]) -> int:
+    """Return the index after the output of the failed test with which the lines begin."""
+    ends = (at for at, it in enumerate(lines) if at and re.match(r"FAIL\b|=== RUN |--- PASS", it))
+    return next(ends, len(lines))
 
 
 def logged_before(found: re.Match[str], lines: Sequence[str]) -> Sequence[str]:

@@ -21,6 +21,9 @@ _FIELD: Final = re.compile(r"(?P<name>Error Trace|Error|Test|Messages):\s*(?P<re
 _FAILING: Final = re.compile(r"(?:Error|Fatal)f?|Fail(?:Now)?")
 _LOGGING: Final = re.compile(r"Logf?")
 _ABOUT_ERROR: Final = re.compile(r"Received unexpected error|Unexpected error|Expected success")
+_VALUE: Final = re.compile(r"(?:expected|actual) *: ")
+_TYPED: Final = re.compile(r"[-+]\s*(?:(?:\w+|\(\w+\) .*?): )?\((?P<type>[\w.*\[\] {}]+)\)[ (]")
+"""A line of testify's difference, such as `- Zone: (*time.Location)(<nil>)`."""
 _PLACE: Final = re.compile(r"(?P<file>\S+\.go):(?P<line>\d{1,9})")
 
 
@@ -46,16 +49,20 @@ def explained(failure: Failure) -> Failure:
         return dataclasses.replace(failure, frames=calls or failure.frames, message="", about="")
     fields = _fields(entry.lines)
     lines = fields.get("Error") or [line for line in entry.lines if line] or [""]
-    is_about_error = bool(_ABOUT_ERROR.match(lines[0]))
-    message = " ".join(lines[: 1 + is_about_error])
+    text = " ".join(lines[: 1 + bool(_ABOUT_ERROR.match(lines[0]))])
+    values = [" ".join(it.split()) for it in lines[1:3] if _VALUE.match(it)]
+    difference = _difference(lines) if values else []
+    message = " ".join([text, *(f"{it};" for it in difference), *values])
     site = _site(entry.file, entry.line)
     # A message that the test words itself is part of its statement.
     heading = report.leading_words(f"{lines[0]}:", 3) if fields else ""
     if site is None:
-        about = heading or report.leading_words(message, 3)
+        about = heading or report.leading_words(text, 3)
     else:
-        words = written_words(message, ".go")[:MAX_WORDS]
-        about = " ".join([heading, *words, *_inside_helper(fields, entry, folder)]).strip()
+        words = written_words(text, ".go")[:MAX_WORDS]
+        about = " ".join(
+            [heading, *difference, *words, *_inside_helper(fields, entry, folder)]
+        ).strip()
     frames = _frames(entry, site, test, calls)
     return dataclasses.replace(failure, message=message[:MAX_MESSAGE], about=about, frames=frames)
 
@@ -100,6 +107,13 @@ def _fields(lines: Sequence[str]) -> dict[str, list[str]]:
         else:
             current.append(line)
     return fields if "Error Trace" in fields else {}
+
+
+def _difference(lines: Sequence[str]) -> list[str]:
+    """Return the type of the first part in which two compared structures differ, if it is shown."""
+    changed = next((it for it in lines if re.match(r"[-+](?!--|\+\+)", it)), "")
+    found = _TYPED.match(changed) if '"' not in lines[1][:11] else None  # a string has any lines
+    return [f"differs in {found['type']}"] if found else []
 
 
 def _inside_helper(fields: dict[str, list[str]], entry: _Entry, folder: str) -> list[str]:

@@ -140,7 +140,8 @@ def _parsed(start: _Start, lines: Sequence[str], end: int) -> Failure | None:
             continue
         failure = start.parser(start.match, bare)
         last = max((at for at, line in enumerate(bare) if _OF_STACK.match(line)), default=0)
-        text = "\n".join(shown[: last + 1 + TRAILING_LINES])
+        is_test = start.parser is go.failed_test  # its last message may have many lines
+        text = "\n".join(shown[: go.end_of_test(bare) if is_test else last + 1 + TRAILING_LINES])
         failures.append(dataclasses.replace(failure, text=text[:MAX_TEXT]))
         if len(failure.frames) > 1:
             break

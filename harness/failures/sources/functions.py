@@ -32,6 +32,7 @@ _COMPARING: Final = re.compile(
 )
 _NEUTRAL: Final = re.compile(r"0|\d*e|null|NULL|nullptr|nil|None|undefined|true|false|std|bytes")
 """The constants that a general condition may compare with."""
+_MEMORY: Final = re.compile(r"free|realloc|mem(?:cpy|move|set)")
 _ALLOCATING: Final = re.compile(r"(?i)\w*(?:alloc|strn?dup|memdup|memalign)\w*|new")
 
 
@@ -56,6 +57,14 @@ class Function:
         """
         statements = self._few_statements()
         return bool(statements) and all(map(self._is_check, statements))
+
+    def wraps_memory(self) -> bool:
+        """Return whether the function only passes its parameters on to `free` or its like."""
+        tokens = [token for it in self._few_statements() for token in it.tokens]
+        calls = [name for name in called(tokens) if name != "if"]
+        known = {*self._parameters(), *calls, "if", "return", "NULL", "nullptr"}
+        is_plain = known.issuperset(filter(NAME.fullmatch, tokens))
+        return is_plain and len(calls) == 1 and _MEMORY.fullmatch(calls[0]) is not None
 
     def fails_in_one_place(self, failing: re.Pattern[str]) -> bool:
         """Return whether only one statement calls a function whose name matches `failing`."""

@@ -49,6 +49,11 @@ KEEP int copy(const char *text, bool is_name) {
   return 0;
 }
 
+KEEP static void give_back(void *user, void *block) { free(block); }
+KEEP void drop_row(void *row) { free(row); give_back(0, row); sink = 0; }
+KEEP void drop_cell(void *cell) { free(cell); give_back(0, cell); sink = 0; }
+KEEP long number(char *digit) { *digit = '1'; return 1 + strtol(digit, 0, 10); }
+
 struct Value { int number; };
 KEEP static Value *value_alloc(int number) {
   Value *value = (Value *)malloc(sizeof(*value));
@@ -86,6 +91,9 @@ KEEP void run(const std::string &bug, int x) {
   if (bug == "rows") rows(x);
   if (bug == "columns") columns(x);
   if (bug == "name" || bug == "label") copy(bug.c_str(), bug == "name");
+  if (bug == "row") drop_row(malloc(1));
+  if (bug == "cell") drop_cell(malloc(1));
+  if (bug == "number") number((char *)malloc(1));
   if (bug == "list") list_leak();
   if (bug == "map") map_leak();
   if (bug == "key") key_leak();

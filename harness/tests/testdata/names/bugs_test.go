@@ -47,6 +47,10 @@ func TestBugs(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	rows := map[string]map[string]any{"nil": {"a": []int(nil)}, "one": {"a": 1}, "two": {"a": 2}}
+	if row, isThere := rows[bug]; isThere {
+		require.Equal(t, row, map[string]any{"a": 0})
+	}
 	roundTrip(t, bug)
 	checkSum(t, bug)
 	same(t, bug == "size", false)
