@@ -102,6 +102,36 @@ func FuzzDeep(f *testing.F) {
 	})
 }
 
+func FuzzChatty(f *testing.F) {
+	f.Add("a")
+	f.Add("bb")
+	f.Fuzz(func(t *testing.T, text string) {
+		for line := 0; line < 70; line++ {
+			t.Log("checking")
+		}
+		if text == "a" {
+			t.Fatal("cannot encode")
+		}
+		if text == "bb" {
+			t.Fatal("totals differ")
+		}
+	})
+}
+
+var signs int
+
+func FuzzLong(f *testing.F) {
+	f.Add(make([]byte, 3000))
+	f.Fuzz(func(t *testing.T, data []byte) {
+		for _, it := range data {
+			if it > 127 {
+				signs++
+				break
+			}
+		}
+	})
+}
+
 func FuzzSpin(f *testing.F) {
 	f.Add(SPIN_SEED)
 	f.Fuzz(func(t *testing.T, number int) {
@@ -181,6 +211,20 @@ def test_a_recursion_that_fits_the_stack_of_go_is_no_crash(farm):
     done = farm.fuzz("run", "./p:FuzzDeep", "--executions", "8", "--jobs", "1")
     assert (done.code, farm.crashes) == (0, {})
     assert replay(farm, "FuzzDeep", values.Value("bool", "true")).code == 0
+
+
+@pytest.mark.nightly
+def test_a_long_log_does_not_merge_two_failures(farm):
+    farm.fuzz("run", "./p:FuzzChatty", "--executions", "2", "--jobs", "1")
+    titles = sorted(it["title"].rpartition(": ")[2] for it in farm.crashes.values())
+    assert titles == ["cannot encode", "totals differ"]
+
+
+@pytest.mark.nightly
+def test_a_new_input_loses_what_its_coverage_does_not_need(farm):
+    assert farm.fuzz("run", "./p:FuzzLong", "--executions", "1000", "--jobs", "1").code == 0
+    kept = [values.read(it.read_bytes()) for it in farm.home.glob("corpus/gofuzz/fuzz*/*")]
+    assert any(len(it.content) < 32 and max(it.content, default=0) > 127 for (it,) in kept)
 
 
 @pytest.mark.nightly

@@ -26,7 +26,12 @@ _EDITS: Final = {
         ("defer c.logStats()", "{}; defer c.farmPrint(true)"),
         ("type fuzzResult struct {", "{} farmKey string; farmWasAnnounced, farmIsFalse bool"),
     ),
+    "internal/fuzz/coverage.go": (
+        ("func SnapshotCoverage() {", "{} farmSnapshot(); return;"),
+        ("snapshot []byte) int {", "{} return farmNewBits(base, snapshot);"),
+    ),
     "internal/fuzz/worker.go": (
+        ("type fuzzArgs struct {", "{} FarmTrims bool"),
         ("10*time.Second", "farmDeadline({})"),
         ("canMinimize = false", "{}; resp.Err = farmDied(resp.Err)"),
         ("setWorkerComm(cmd, ", "farmStartWorker(cmd); {}"),
@@ -49,7 +54,7 @@ def write(goroot: pathlib.Path, folder: pathlib.Path) -> pathlib.Path | None:
         "testing/fuzzfarm.go": "testing.go",
         "testing/fuzzfarm_exit.go": "exit_hook.go" if has_exit_hooks else "no_exit_hook.go",
         "internal/fuzz/fuzzfarm.go": "fuzz.go",
-        "internal/fuzz/fuzzfarm_batch.go": "batch.go",
+        **{f"internal/fuzz/fuzzfarm_{it}": it for it in ("batch.go", "counters.go", "trim.go")},
     }
     texts = {name: (_HOOKS / file).read_text(encoding="utf-8") for name, file in added.items()}
     for name, edits in _EDITS.items():

@@ -35,7 +35,7 @@ var (
 	farmIsAnnounced         bool
 )
 
-// farmFuzz runs a batch of executions, and announces the input of one that takes long.
+// farmFuzz runs a batch of executions.
 func (w *worker) farmFuzz(
 	ctx context.Context, entry CorpusEntry, args fuzzArgs,
 ) (CorpusEntry, fuzzResponse, bool, error) {
@@ -48,16 +48,26 @@ func (w *worker) farmFuzz(
 			args.Limit = farmSteadyExecutions
 		}
 	}
+	var it farmOutcome
+	if farmPending != nil && !args.Warmup {
+		it, farmPending = *farmPending, nil
+	} else if it = w.farmRun(ctx, entry, args); it.response.CoverageData != nil && !args.Warmup {
+		it = w.farmTrim(ctx, it, args)
+	}
+	return it.entry, it.response, it.isInternal, it.err
+}
+
+// farmRun calls the worker once, and announces the input of an execution that takes long.
+func (w *worker) farmRun(ctx context.Context, entry CorpusEntry, args fuzzArgs) (it farmOutcome) {
 	client, stop, stopped := w.client, make(chan bool), make(chan bool)
 	go func() {
 		client.farmWatch(w.coordinator, args.Warmup, stop)
 		close(stopped)
 	}()
-	defer func() {
-		close(stop)
-		<-stopped
-	}()
-	return client.fuzz(ctx, entry, args)
+	it.entry, it.response, it.isInternal, it.err = client.fuzz(ctx, entry, args)
+	close(stop)
+	<-stopped
+	return it
 }
 
 func (wc *workerClient) farmWatch(c *coordinator, isUnchanged bool, stop chan bool) {

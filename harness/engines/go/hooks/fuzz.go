@@ -149,7 +149,7 @@ func farmDeadline(usual time.Duration) time.Duration {
 
 // farmBeginBatch runs in the worker before each batch of executions.
 func farmBeginBatch(args fuzzArgs) {
-	farmDefers.Store(!args.Warmup && farmIsEarly())
+	farmDefers.Store((!args.Warmup || args.FarmTrims) && farmIsEarly())
 }
 
 // farmIsEarly returns whether slow inputs are postponed, so that a hang cannot hide quick finds.
@@ -319,7 +319,7 @@ func (c *coordinator) farmPrint(isForced bool) {
 		Counts: map[int]int{}, Added: map[string]int{}}
 }
 
-var farmPatterns struct{ location, variable *regexp.Regexp }
+var farmPatterns struct{ location, variable, entry, end *regexp.Regexp }
 
 func (c *coordinator) farmFailed(result *fuzzResult) {
 	text, key := result.crasherMsg, result.farmKey
@@ -348,11 +348,14 @@ func (c *coordinator) farmFailed(result *fuzzResult) {
 func farmKey(text string, hasDied bool) string {
 	if farmPatterns.location == nil {
 		farmPatterns.location = regexp.MustCompile(`\.go:\d+`)
+		farmPatterns.entry = regexp.MustCompile(`(?m)^ +\S+\.go:\d+: `)
+		farmPatterns.end = regexp.MustCompile(`fuzzfarm: failed|testing\.go:\d+: panic: `)
 		farmPatterns.variable = regexp.MustCompile(`"(\\.|[^"\\])*"|0x[0-9a-f]+|\d+`)
 	}
 	if path := farmHangIn(text); hasDied && path != "" {
 		return path
 	}
+	text = farmWithoutLog(text)
 	locations := farmPatterns.location.FindAllString(text, 64)
 	if hasDied && strings.Contains(text, farmStackOverflow) {
 		return farmCycle(locations[:len(locations)*3/4])
@@ -364,7 +367,10 @@ func farmKey(text string, hasDied bool) string {
 			stack += location
 		}
 	}
-	_, message, _ := strings.Cut(text, ".go:")
+	_, message, _ := strings.Cut(text, ": ")
+	if _, rest, isFound := strings.Cut(message, "\tError: "); isFound { // as testify writes it
+		message = rest
+	}
 	message, _, _ = strings.Cut(message, "\n")
 	key := stack + farmPatterns.variable.ReplaceAllString(message, "")
 	if !farmKeys[key] {
@@ -374,6 +380,21 @@ func farmKey(text string, hasDied bool) string {
 		farmKeys[key] = true
 	}
 	return key
+}
+
+// farmWithoutLog returns a report from the message of its failure on. A test may log much before.
+func farmWithoutLog(text string) string {
+	end := farmPatterns.end.FindStringIndex(text)
+	if end == nil {
+		return text
+	}
+	start := end[0]
+	if strings.HasSuffix(text[:end[1]], "failed") {
+		for _, entry := range farmPatterns.entry.FindAllStringIndex(text[:end[0]], -1) {
+			start = entry[0]
+		}
+	}
+	return text[start:]
 }
 
 // farmCycle returns the source lines of a recursion, wherever in it the stack has overflowed.

@@ -175,13 +175,13 @@ func farmWatch() {
 			farmAbandonIfKnown()
 		}
 		if spent >= farmDeferAfter && farmDefers.Load() {
-			farmReport("deferred "+farmPath(farmCalls()), nil)
+			farmReport("deferred "+farmPath(farmWithoutCallers(farmCalls())), nil)
 		}
 		if spent >= farmTimeout/2 {
 			common = farmCommonCalls(common, farmCalls())
 		}
 		if spent >= farmTimeout && farmExecution.Load() == watched {
-			farmReport("hang "+farmPath(common), common)
+			farmReport("hang "+farmPath(farmWithoutCallers(common)), common)
 		}
 	}
 }
@@ -261,10 +261,23 @@ func farmPath(calls []string) (path string) {
 	return path
 }
 
+// farmWithoutCallers returns the calls from the innermost one outside the standard library on.
+// One hang may have many callers, and each would otherwise take the whole time limit.
+func farmWithoutCallers(calls []string) []string {
+	_, file, _, _ := runtime.Caller(0)
+	library := "\t" + strings.TrimSuffix(file, "testing/fuzzfarm.go")
+	for at := len(calls) - 1; at >= 0; at-- {
+		if !strings.HasPrefix(farmLine(calls[at]), library) {
+			return calls[at:]
+		}
+	}
+	return calls
+}
+
 func farmAbandonIfKnown() {
-	path := farmPath(farmCalls())
+	path := ";" + farmPath(farmCalls())
 	for _, known := range farmKnown {
-		if strings.HasPrefix(path, known) {
+		if strings.Contains(path, ";"+known) {
 			farmReport("known "+known, nil)
 		}
 	}
