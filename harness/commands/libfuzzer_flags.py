@@ -21,11 +21,6 @@ _SAME: Final = {
     **dict.fromkeys(("jobs", "workers", "fork"), "--jobs"),
 }
 """The flags that have an option with the same meaning. libFuzzer reads 0 or -1 as "not set"."""
-_ALWAYS: Final = frozenset(
-    """ignore_crashes ignore_timeouts ignore_ooms print_final_stats verbosity close_fd_mask reload
-    print_funcs print_pcs report_slow_units create_missing_dirs""".split()  # noqa: SIM905 - shorter
-)
-"""The flags that ask for what the farm does anyway, or that only change libFuzzer's own output."""
 _IGNORED: Final = {
     "artifact_prefix": "crashes are stored in the state directory; see `triage list` and --home",
     "exact_artifact_path": "crashes are stored in the state directory; see `triage export`",
@@ -163,15 +158,15 @@ def _after_dashes(
 
 def _is_of_libfuzzer(name: str) -> bool:
     """Return whether a name is that of a libFuzzer flag, or a likely misspelling of one."""
-    from fuzzfarm.targets.toolkit.companions import FLAGS
+    from fuzzfarm.targets.toolkit.companions import FLAGS, NEEDLESS_FLAGS
 
-    names = (*FLAGS, *_SAME, *_RUNS, *_ALWAYS, *_IGNORED, *_COMMANDS, *_UNSUPPORTED)
+    names = (*FLAGS, *_SAME, *_RUNS, *NEEDLESS_FLAGS, *_IGNORED, *_COMMANDS, *_UNSUPPORTED)
     is_near = bool(difflib.get_close_matches(name, names, n=1, cutoff=0.85))
     return is_near or name.startswith(("handle_", "entropic_"))
 
 
 def _options_for(name: str, value: str, warn: Callable[[str], None]) -> list[str]:
-    from fuzzfarm.targets.toolkit.companions import FLAGS
+    from fuzzfarm.targets.toolkit.companions import FLAGS, NEEDLESS_FLAGS
 
     if name in FLAGS:
         return [f"--libfuzzer={name}={value}"]
@@ -185,7 +180,7 @@ def _options_for(name: str, value: str, warn: Callable[[str], None]) -> list[str
         warn(f"-{name} is ignored: {_IGNORED[name]}")
     elif name in _COMMANDS and value != "0":
         raise FarmError(f"-{name}={value} is not part of a run: {_COMMANDS[name]}")
-    elif name not in (*_ALWAYS, *_COMMANDS) and not name.startswith("handle_"):
+    elif name not in (*NEEDLESS_FLAGS, *_COMMANDS) and not name.startswith("handle_"):
         near = difflib.get_close_matches(name, (*FLAGS, *_SAME, *_RUNS), n=1)
         fix = f"did you mean -{near[0]}?" if near else "leave it out"
         raise FarmError(f"-{name}={value}: the farm does not support this libFuzzer flag: {fix}")

@@ -10,7 +10,9 @@ from typing import Final, Literal
 from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.messages import LeftOut
 
-Kind = Literal["test", "package", "module", "function", "guidance", "server", "provider"]
+Kind = Literal[
+    "test", "package", "module", "function", "guidance", "server", "provider", "argument"
+]
 _channel: Channel | None = None
 _reported: Final[list[LeftOut]] = []
 

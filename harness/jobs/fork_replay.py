@@ -65,6 +65,8 @@ class ForkReplayer(Replayer):
         self._spec = dataclasses.replace(job.spec(folder), steady=steady, probe=probe)
         self._spec = dataclasses.replace(self._spec, sandbox=sandbox or self._spec.sandbox)
         self._own = selected.subject.instrument
+        self._computed: messages.Limits | None = None
+        """The limits that a harness has reported, which replace those of its check."""
         self.turn_to(job)
         self._home = folder
         self._input = self._folder = folder / "0"
@@ -90,12 +92,15 @@ class ForkReplayer(Replayer):
         super().turn_to(job)
         check = job.selected.check
         self._spec = dataclasses.replace(self._spec, job=job.name, check=job.selected.check_name)
-        self._limit_s = check.timeout_s + GRACE_S
-        self._watchdog_limit_s = (SWALLOWED + 1) * check.timeout_s
+        self._adopt(self._computed or messages.Limits(check.timeout_s, check.memory_mib))
+
+    def _adopt(self, limits: messages.Limits) -> None:
+        self._limit_s = limits.timeout_s + GRACE_S
+        self._watchdog_limit_s = (SWALLOWED + 1) * limits.timeout_s
         """The CPU seconds after which the child's own watchdog has stopped trying to end a hang."""
-        self._memory_bytes = 2 * check.memory_mib << 20
+        self._memory_bytes = 2 * limits.memory_mib << 20
         if self._spec.variables:
-            self._memory_bytes = check.memory_mib + SANITIZER_MIB << 20
+            self._memory_bytes = limits.memory_mib + SANITIZER_MIB << 20
 
     def poll_loaded(self) -> bool | None:
         """Return whether the child from `prepare` loaded the job, or None while it is loading."""
@@ -245,6 +250,9 @@ class ForkReplayer(Replayer):
             case Begun(pid=pid):
                 self._pid, self._began_s, self._starved_s = pid, time.monotonic(), 0.0
                 self._nudges = [*_NUDGES]
+            case messages.Limits():
+                self._computed = message
+                self._adopt(message)
             case Loading(is_active=is_active):
                 self._is_loading = is_active
                 if self._pid is not None:

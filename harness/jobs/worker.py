@@ -19,8 +19,9 @@ from typing import TYPE_CHECKING, Any, Protocol
 from fuzzfarm.harness.jobs import confinement, strays
 from fuzzfarm.harness.jobs.logs import Log
 from fuzzfarm.harness.jobs.pipe import Pipe
-from fuzzfarm.harness.protocol.messages import Begun, Environment, Message, from_line
+from fuzzfarm.harness.protocol.messages import Begun, Environment, Limits, Message, from_line
 from fuzzfarm.harness.protocol.spec import Spec
+from fuzzfarm.harness.workers.limits import SANITIZER_MIB
 from fuzzfarm.targets.support import masking
 
 if TYPE_CHECKING:
@@ -146,6 +147,8 @@ class Worker:
         self._hung = False
         self._used_too_much = False
         self._fork: int | None = None
+        self._limits = Limits(0.0, 0)
+        """The limits that the child has reported. They can only raise those of the supervisor."""
 
     @property
     def pid(self) -> int:
@@ -179,6 +182,8 @@ class Worker:
             self._process.hear(message)
             if isinstance(message, Begun):
                 self._fork = message.pid
+            elif isinstance(message, Limits):
+                self._limits = message
             elif isinstance(message, Environment):
                 masking.current().learn(message.variables.items(), message.folders)
         if received:
@@ -250,7 +255,7 @@ class Worker:
         A child that sleeps first gets the wake signal, with which it can report a hang and go on.
         One that stays silent, or was busy all the time, gets the abort signal and then SIGKILL.
         """
-        now = time.monotonic()
+        now, limit_s = time.monotonic(), max(limit_s, 2 * self._limits.timeout_s)
         wake, abort = self._program.wake_signal, self._program.abort_signal
         if abort is None or self.paused or now - self.heard_s < limit_s:
             return
@@ -284,6 +289,8 @@ class Worker:
     def limit_resident_memory(self, limit_mib: int) -> None:
         """Kill a child that exceeds the limit, if its engine leaves that to the supervisor."""
         is_watched = self._spec.memory_limit == "resident"
+        if self._limits.memory_mib:
+            limit_mib = max(limit_mib, self._limits.memory_mib + SANITIZER_MIB)
         if is_watched and resident_bytes(self._fork or self.pid) > limit_mib << 20:
             self._used_too_much = True
             self.send(signal.SIGKILL)

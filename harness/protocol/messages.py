@@ -26,6 +26,13 @@ class Ready(NamedTuple):
     at_s: float
 
 
+class Limits(NamedTuple):
+    """The limits that a process enforces. A harness may compute its own when it is loaded."""
+
+    timeout_s: float
+    memory_mib: int
+
+
 class Apart(NamedTuple):
     """The job needs a process of its own, because it cannot run in the fork server or its forks."""
 
@@ -260,6 +267,7 @@ class Other(NamedTuple):
 Message = (
     Begun
     | Ready
+    | Limits
     | Apart
     | Refused
     | Broke

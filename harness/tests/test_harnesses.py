@@ -180,12 +180,15 @@ def test_a_custom_mutator_makes_every_input(farm):
     assert titles(farm) == ["AssertionError in fuzz_x.feed: own"]
 
 
-def test_a_result_of_a_custom_crossover_is_truncated_to_the_size_limit(farm):
+def test_an_oversized_result_of_a_custom_crossover_is_dropped(farm):
     code = """
     def feed(data):
-        assert data != b"long", "crossed"
+        assert data != b"long", "truncated"
+        assert data != b"fit", "crossed"
+    def cross(data, other, max_size, seed):
+        return b"fit" if seed % 3 == 0 else b"longer"
     """
-    options = "custom_mutator=lambda *_: b'a', custom_crossover=lambda *_: b'longer'"
+    options = "custom_mutator=lambda *_: b'a', custom_crossover=cross"
     end = f"atheris.Setup(sys.argv, feed, {options})\natheris.Fuzz()"
     assert farm.fuzz("run", harness(farm, code, end=end), "-max_len=4", *QUICK, "300").code == 1
     assert titles(farm) == ["AssertionError in fuzz_x.feed: crossed"]

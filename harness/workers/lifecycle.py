@@ -39,7 +39,7 @@ from fuzzfarm.harness.workers import (
     server_guidance,
     startup,
 )
-from fuzzfarm.harness.workers.loading import Loaded, load_job
+from fuzzfarm.harness.workers.loading import Loaded, load_job, say_limits
 from fuzzfarm.targets.discovery.registry import BUILT_IN
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.toolkit import cpu_time, remarks, vocabulary
@@ -79,6 +79,7 @@ def work(drive: Drive, spec: Spec, channel: Channel, loaded: Loaded) -> int:
     The engine normally exits the process; if fuzzing cannot start or continue, return an exit code.
     """
     channel.say(Begun(os.getpid()))
+    say_limits(loaded, channel)
     omissions.connect(channel)
     import_time.connect(channel)
     expect_imports(spec)

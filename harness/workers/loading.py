@@ -13,13 +13,15 @@ from fuzzfarm.harness.instrumentation import code_cache, import_hook
 from fuzzfarm.harness.instrumentation.import_hook import Rewrite
 from fuzzfarm.harness.instrumentation.patch_cache import CALLS, Hooks
 from fuzzfarm.harness.protocol import last_input
-from fuzzfarm.harness.protocol.channel import say_environment
+from fuzzfarm.harness.protocol.channel import Channel, say_environment
+from fuzzfarm.harness.protocol.messages import Limits
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.protocol.subjects import check_and_subject
 from fuzzfarm.harness.workers import detectors, forks, limits, uncaught_errors
 from fuzzfarm.targets.support import old_names, subject_environment
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.toolkit import awaiting, faults, resource
+from fuzzfarm.targets.toolkit.callbacks import Callback
 from fuzzfarm.targets.toolkit.kinds import (
     Check,
     Inputs,
@@ -122,6 +124,8 @@ def load_job(
     name = spec.package.rpartition(".")[2]
     watch = subject_environment.begin(spec.started_in, say_environment, last_input.running)
     adapter = _adapter(subject, chosen.argument, f"subject {spec.subject} of {name}")
+    if isinstance(adapter, Callback):
+        check = _with_flags(check, adapter)
     inputs = check.inputs(subject)
     loader: Loader = load(spec.loader or BYTES_LOADER)
     request = LoadRequest(f"check {spec.check} of {name}", instrumented, rewrite, hooks, on_project)
@@ -134,6 +138,22 @@ def load_job(
         uncaught_errors.listen()  # again, because a user's check may have imported asyncio
     forks.remember_handlers()
     return detectors.install(spec, loaded)
+
+
+def say_limits(loaded: Loaded, channel: Channel) -> None:
+    """Send a harness's limits to the supervisor, which knows only those in its source text."""
+    if isinstance(loaded.adapter, Callback):
+        channel.say(Limits(loaded.check.timeout_s, loaded.check.memory_mib))
+
+
+def _with_flags(check: Check, harness: Callback) -> Check:
+    """Return the check with the limits that a harness has computed, and report unused flags."""
+    from fuzzfarm.harness.instrumentation import omissions
+    from fuzzfarm.targets.toolkit import companions
+
+    reason = "fuzzfarm cannot take this from atheris.Setup; give it to `fuzz run` instead"
+    omissions.report("argument", harness.unused, reason)
+    return dataclasses.replace(check, **companions.limits_of(harness.flags))
 
 
 def _instrumenting_on_demand(loaded: Loaded, hooks: Hooks) -> Loaded:

@@ -86,6 +86,7 @@ class Warden:
         self._loaded, self._spec, self._channel = loaded, spec, channel
         self._orders = orders
         check, subject = check_and_subject(spec)
+        check = loaded.check if loaded else check  # a harness may have computed its limits
         self._own = subject.instrument
         self._memory_mib = check.memory_mib
         # A client sleeps until its server answers, and while the server is restarted.

@@ -42,7 +42,7 @@ from fuzzfarm.harness.workers import (
 )
 from fuzzfarm.harness.workers.doubts import Doubts
 from fuzzfarm.harness.workers.failure_recorder import let_go
-from fuzzfarm.harness.workers.loading import Loaded, Tells, load_job
+from fuzzfarm.harness.workers.loading import Loaded, Tells, load_job, say_limits
 from fuzzfarm.harness.workers.watchdog import Watch
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.toolkit import input_sequences, notes, remarks, resource
@@ -196,6 +196,7 @@ def serve(spec: Spec, channel: Channel, orders: int) -> None:
         else:
             loaded = load_job(dataclasses.replace(spec, check=check), instrumented=False)
         startup.loaded()
+        say_limits(loaded, channel)
         return loaded
 
     import_time.connect(channel)

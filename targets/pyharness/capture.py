@@ -16,12 +16,13 @@ from typing import Any, Final
 from fuzzfarm.targets.pyharness import (
     drained_providers,
     provided_values,
+    setup_flags,
     source,
     start_errors,
     suspending,
 )
 from fuzzfarm.targets.support.errors import MissingError, one_line
-from fuzzfarm.targets.toolkit import companions, large_growth
+from fuzzfarm.targets.toolkit import large_growth
 from fuzzfarm.targets.toolkit.callbacks import Callback
 
 PORT_ATTEMPTS: Final = 300
@@ -38,7 +39,7 @@ def load(settings: Mapping[str, Any]) -> Callback:
     tree = source.parse(path)
     module = types.ModuleType("__main__")
     module.__file__ = str(path)
-    recorder = _Recorder(settings["flags"])
+    recorder = _Recorder(settings)
     # The harness's classes must stay importable from `__main__`, for example for pickle.
     recorder.kept.append(sys.modules["__main__"])
     sys.modules["__main__"], sys.argv = module, [str(path), *settings.get("arguments", ())]
@@ -101,8 +102,8 @@ def check(data: bytes, harness: Callback) -> object:
 class _Recorder:
     """Stand-ins for the functions of atheris that instrument code and start libFuzzer."""
 
-    def __init__(self, flags: Mapping[str, int]) -> None:
-        self._flags = flags
+    def __init__(self, settings: Mapping[str, Any]) -> None:
+        self._settings = settings
         self._include: list[str] = []
         self._exclude: list[str] = []
         self._is_restricted = True
@@ -144,15 +145,12 @@ class _Recorder:
     def _setup(
         self, args: Sequence[str], test_one_input: Callable[[bytes], object], **options: Any
     ) -> list[str]:
-        pairs = (str(it)[1:].partition("=") for it in args[1:] if str(it).startswith("-"))
-        flags = {
-            name: companions.number(name, value, "atheris.Setup")
-            for name, _, value in pairs
-            if name in companions.SEARCH_FLAGS
-        }
+        flags, words, unused = setup_flags.read(args, self._settings)
         self.callback = Callback(
             function=test_one_input,
-            flags={**flags, **self._flags},
+            flags=flags,
+            words=words,
+            unused=unused,
             mutator=options.get("custom_mutator"),
             crossover=options.get("custom_crossover"),
             include=tuple(self._include) if self._is_restricted else (),

@@ -80,6 +80,7 @@ def _described(argument: str, root: pathlib.Path) -> Subject:
                 "tested": [it for it in tested if it not in sys.stdlib_module_names],
                 "scaffolding": sorted(_scaffolding(module, files[1:]) - {main} | {module}),
                 "arguments": options.get(harness_arguments.OPTION, []),
+                "given": sorted(given),
                 **found.settings(),
                 **_reading(sources),
             },

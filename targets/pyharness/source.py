@@ -25,7 +25,8 @@ _HEAD_READERS: Final = {
 }
 """The provider's methods that read a fixed number of bytes at the start. Ranges read at the end."""
 _SERVERS: Final = frozenset(("bind", "create_server", "serve_forever", "make_server"))
-_FLAG: Final = re.compile(r"-([a-z_]+)=(\S+)")
+_FLAG: Final = re.compile(r"-([a-z_]+)=([^\s%{]+)")
+"""A flag with its value, and not a template for one."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -61,6 +62,7 @@ def read(path: pathlib.Path) -> Source:
             uses[node.arg] += 1
         elif isinstance(node, ast.Constant) and isinstance(node.value, str):
             flags += [(it[1], it[2]) for it in [_FLAG.fullmatch(node.value)] if it]
+            uses["custom_mutator"] += node.value == "custom_mutator"  # a key of `**options`
             has_fixed_file |= node.value.startswith(("/tmp/", "/var/tmp/", "/dev/shm/"))
     marked = {name for block in _instrumented_blocks(tree) for name, _ in _imports(block)}
     counts = collections.Counter[str]()
@@ -69,7 +71,7 @@ def read(path: pathlib.Path) -> Source:
     imports = sorted(counts, key=lambda name: (name not in marked, -counts[name]))
     return Source(
         imports=tuple(imports),
-        names=frozenset(uses),
+        names=frozenset(+uses),
         flags=tuple(flags),
         entry=_entry(tree),
         head_bytes=_head_bytes(tree),

@@ -18,7 +18,11 @@ class Callback:
 
     function: Callable[[bytes], object]
     flags: Mapping[str, int]
-    """libFuzzer's flags by name. The engine uses those that change the search."""
+    """libFuzzer's flags by name, including those that the harness has computed."""
+    words: tuple[bytes, ...] | None = None
+    """The entries of the dictionary that the harness has named when it ran, if any."""
+    unused: tuple[str, ...] = ()
+    """The harness's arguments for libFuzzer that cannot be applied."""
     mutator: Callable[[bytes, int, int], bytes] | None = None
     crossover: Callable[[bytes, bytes, int, int], bytes] | None = None
     include: tuple[str, ...] = ()

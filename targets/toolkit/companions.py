@@ -40,6 +40,11 @@ SEED_PARENTS: Final = ("corpus", "corpora", "seeds", "seed_corpus")
 LIMIT_FLAGS: Final = ("timeout", "rss_limit_mb", "malloc_limit_mb", "detect_leaks")
 FLAGS: Final = (*SEARCH_FLAGS, *LIMIT_FLAGS, "dict")
 """The libFuzzer flags that belong to one fuzz target, and not to the run."""
+NEEDLESS_FLAGS: Final = frozenset(
+    """ignore_crashes ignore_timeouts ignore_ooms print_final_stats verbosity close_fd_mask reload
+    print_funcs print_pcs report_slow_units create_missing_dirs""".split()  # noqa: SIM905 - shorter
+)
+"""The flags that ask for what the farm does anyway, or that only change libFuzzer's own output."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -55,18 +60,23 @@ class Companions:
 
     def limits(self) -> dict[str, Any]:
         """Return the values for a check's fields that the flags ask for."""
-        limits: dict[str, Any] = {
-            "max_size_bytes": max(self.flags.get("max_len", 0), LARGEST_BYTES),
-            "memory_mib": self.flags.get("rss_limit_mb", MEMORY_MIB) or NO_LIMIT,
-        }
-        if "timeout" in self.flags:
-            limits["timeout_s"] = float(self.flags["timeout"] or NO_LIMIT)
-        return limits
+        return limits_of(self.flags)
 
     def settings(self) -> dict[str, Any]:
         """Return the seeds and flags as JSON data for `Described.settings`."""
         seeds = [*map(str, self.seeds)]
         return {"seeds": seeds, "flags": dict(self.flags), "companions_of": str(self.path)}
+
+
+def limits_of(flags: Mapping[str, int]) -> dict[str, Any]:
+    """Return the values for a check's fields that libFuzzer's flags ask for."""
+    limits: dict[str, Any] = {
+        "max_size_bytes": max(flags.get("max_len", 0), LARGEST_BYTES),
+        "memory_mib": flags.get("rss_limit_mb", MEMORY_MIB) or NO_LIMIT,
+    }
+    if "timeout" in flags:
+        limits["timeout_s"] = float(flags["timeout"] or NO_LIMIT)
+    return limits
 
 
 def of(path: pathlib.Path, *given: Mapping[str, str]) -> Companions:

@@ -25,6 +25,7 @@ from fuzzfarm.targets.toolkit import dictionaries, input_sequences
 from fuzzfarm.targets.toolkit.references import load
 from fuzzfarm.triage.minimize.clean_replays import Clean
 from fuzzfarm.triage.minimize.formats.inputs import Rows
+from fuzzfarm.triage.minimize.own_mutator import OwnMutator, has_own_mutator
 from fuzzfarm.triage.minimize.pool import Pool, Way
 from fuzzfarm.triage.minimize.problem import Hints, Pass
 from fuzzfarm.triage.minimize.reducer import passes
@@ -164,6 +165,10 @@ class _Work:
         self._clean = Clean(job, folder / "clean")
         stack.callback(self._clean.close)
         self._job = job
+        self._mutator: OwnMutator | None = None
+        if has_own_mutator(job):
+            self._mutator = OwnMutator(job, folder / "mutator", self._is_search_late)
+            stack.callback(self._mutator.close)
         self._passes: tuple[Pass[bytes], ...] = ()
         self._want = Want(splits=options.splits, by_kind=options.by_kind)
         self._wanted = ""
@@ -210,10 +215,15 @@ class _Work:
     def _is_late(self) -> bool:
         return self._clock() > self._began_s + self._options.seconds
 
+    def _is_search_late(self) -> bool:
+        return self._clock() > self._pool.until_s
+
     def _read(self, inputs: Sequence[bytes], outline: Outlines | None) -> Order | None:
         """Choose the passes for these inputs, and return their sort key, or None for shortlex."""
         cases = _cases(self._job, inputs[-1], outline)
         self._passes = passes(_hints(self._job)) if cases is None else cases.passes()
+        if self._mutator is not None:
+            self._passes = (self._mutator.reduce,)
         order = None if cases is None else cases.order
         if len(inputs) == 1:
             return order

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+import dataclasses
 import os
 import pathlib
 from collections.abc import Callable
 from typing import Any, Final
 
 from fuzzfarm.harness.engines.atheris.mutator import Seeded
-from fuzzfarm.harness.instrumentation import branch_counts, traced_counts
+from fuzzfarm.harness.instrumentation import branch_counts, code_words, traced_counts
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.targets.support.errors import FarmError, one_line
 from fuzzfarm.targets.toolkit import companions
@@ -20,8 +21,19 @@ LEN_CONTROL: Final = 10
 """The default of `-len_control`. With libFuzzer's 100, inputs stay too short for whole words."""
 STEPPING_EVERY: Final = 3
 """The rarity of mutations that start from a rejected input: one call in this many."""
+MOST_OVERSIZED: Final = 10_000
+"""The number of oversized results in a row after which a mutator counts as broken."""
 RECENT_STONES: Final = 4
 """The number of latest rejected inputs that get half of those mutations."""
+
+
+def with_dictionary(spec: Spec, adapter: object) -> Spec:
+    """Return the specification with the dictionary that a harness has named when it ran, if any."""
+    if not isinstance(adapter, Callback) or adapter.words is None:
+        return spec
+    path = pathlib.Path(spec.folder, "harness.dict")
+    path.write_text(code_words.to_dictionary(adapter.words), encoding="utf-8")
+    return dataclasses.replace(spec, dictionary=str(path))
 
 
 class HarnessSearch:
@@ -39,10 +51,16 @@ class HarnessSearch:
         atheris, which ignores the callback's result, harnesses rely on that.
         """
 
+    @property
+    def has_mutator(self) -> bool:
+        """Whether the harness has a mutator, and so may get no input that the farm has made."""
+        return self._callback.mutator is not None
+
     def flags(self) -> list[str]:
         """Return the flags to append to libFuzzer's command line."""
         flags = {
-            "len_control": LEN_CONTROL,
+            # As in libFuzzer, a custom mutator gets the whole of `max_len` from the start.
+            "len_control": 0 if self.has_mutator else LEN_CONTROL,
             **self._callback.flags,
             "max_len": self.max_len,
         }
@@ -73,28 +91,40 @@ class HarnessSearch:
             # The low bits of the seed choose among the usual mutations.
             if stones and (not data.strip(b"\n") or (seed >> 8) % STEPPING_EVERY == 0):
                 among = min(RECENT_STONES, len(stones)) if seed >> 12 & 1 else len(stones)
-                data = stones[-1 - (seed >> 13) % among][:max_size] or data
+                stone = stones[-1 - (seed >> 13) % among]
+                if own is None or len(stone) <= max_size:
+                    data = stone[:max_size] or data
             return mutate(data, max_size, seed)
 
         return choose
 
     def setup_options(self) -> dict[str, Any]:
-        """Return the further keyword arguments for `atheris.Setup`."""
-        crossover = self._callback.crossover
-        return {} if crossover is None else {"custom_crossover": _checked(crossover, "crossover")}
+        """Return the harness's mutator and crossover as keyword arguments for `atheris.Setup`."""
+        own = {"mutator": self._callback.mutator, "crossover": self._callback.crossover}
+        return {f"custom_{role}": _checked(it, role) for role, it in own.items() if it is not None}
 
 
 def _checked(make: Callable[..., bytes], role: str) -> Callable[..., bytes]:
-    """Wrap a harness's mutator or crossover to truncate its results and to report its errors."""
+    """Wrap a harness's mutator or crossover to drop oversized results and to report its errors."""
+    oversized = 0
 
     def checked(*arguments: Any) -> bytes:
-        *_inputs, max_size, _seed = arguments
+        nonlocal oversized
+        data, *_other, max_size, _seed = arguments
         try:
-            return bytes(make(*arguments))[:max_size]
+            made = bytes(make(*arguments))
         except Exception as error:  # the harness's author needs one line, not a traceback
             raise FarmError(
                 f"the harness's custom {role} raised {type(error).__name__}: {one_line(error)}; "
                 "make it return bytes for every input"
             ) from error
+        oversized = oversized + 1 if len(made) > max_size else 0
+        if oversized == MOST_OVERSIZED:
+            raise FarmError(
+                f"the harness's custom {role} keeps returning more than max_size, such as "
+                f"{len(made)} bytes for {max_size}: return less, or raise -max_len"
+            )
+        # A truncated result would have a form that the harness never gets from atheris.
+        return data if oversized else made
 
     return checked

@@ -57,15 +57,25 @@ class _Failure:
 
 
 class Repeats:
-    """The known failures of one worker. `fatal` are inputs that crashed its predecessors."""
+    """The known failures of one worker. `fatal` are inputs that crashed its predecessors.
+
+    With `keeps_form`, the mutator gets only whole inputs that have passed, as from libFuzzer.
+    """
 
     def __init__(
-        self, effort: Effort, reached: Callable[[], int], seed: int, fatal: Sequence[bytes] = ()
+        self,
+        effort: Effort,
+        reached: Callable[[], int],
+        seed: int,
+        fatal: Sequence[bytes] = (),
+        *,
+        keeps_form: bool = False,
     ) -> None:
         self._effort, self._reached = effort, reached
         self._rng = random.Random(seed)
         self._fatal = [*map(outline, fatal)]
-        self._is_active = bool(fatal)
+        self._keeps_form = keeps_form
+        self._is_active = bool(fatal) or keeps_form
         self._predicted = Share(effort, PREDICTED)
         if fatal:  # this process has used its effort so far for starting again
             self._predicted.spent = EXPENSIVE if effort.is_steady else RESTART_S + effort.now()
@@ -88,7 +98,8 @@ class Repeats:
         """Record that an input has failed with the fingerprint `mark`."""
         self._is_active = True
         is_new = mark not in self._failures
-        if is_new or (data == self._made and self._reached() > self._branches):
+        is_worth_mutating = is_new or (data == self._made and self._reached() > self._branches)
+        if is_worth_mutating and not self._keeps_form:
             self._kept.append(data)
             self._turns += NEIGHBOUR_TURNS
         if is_new:
@@ -108,7 +119,7 @@ class Repeats:
             if not self._is_active:
                 return usual(data, max_size, seed)
             now = self._effort.now()
-            parent = self._parent = self._choose_parent(data, now)[:max_size]
+            parent = self._parent = self._fitted(self._choose_parent(data, now), max_size) or data
             made = usual(parent, max_size, seed)
             self._rule = None
             if self._rules and not self._is_neighbour:
@@ -117,7 +128,7 @@ class Repeats:
                     if self._rule is None or self._predicted.is_left(now):
                         break
                     # The parent itself may match, and then nearly all of its children do.
-                    self._parent = self._harmless[:max_size] or parent
+                    self._parent = self._fitted(self._harmless, max_size) or parent
                     made = usual(self._parent, max_size, self._rng.getrandbits(32))
                 else:
                     self._rule = self._rule_for(made)
@@ -137,6 +148,10 @@ class Repeats:
         self._made, self._began, self._branches = data, now, self._reached()
         self._rule, self._parent = rule, b""
         return True
+
+    def _fitted(self, parent: bytes, max_size: int) -> bytes:
+        """Return a parent within the size limit, or b"" if it may not be truncated."""
+        return b"" if self._keeps_form and len(parent) > max_size else parent[:max_size]
 
     def _conclude(self) -> None:
         if self._is_neighbour:

@@ -64,18 +64,19 @@ class SideSearch:
         self._spec, self._loaded, self._worker = spec, loaded, worker
         effort = Effort(worker.count, is_steady=spec.steady)
         fatal = [*map(bytes.fromhex, spec.fatal_inputs)]
-        self._repeats = Repeats(effort, _reached, spec.seed, fatal)
+        harness = loaded.adapter if isinstance(loaded.adapter, Callback) else None
+        keeps_form = bool(harness and harness.mutator)
+        self._repeats = Repeats(effort, _reached, spec.seed, fatal, keeps_form=keeps_form)
         self._rng = random.Random(spec.seed)
         self._marks: set[str] = set()
         self._has_failed = False
         self._found: collections.deque[bytes] = collections.deque(maxlen=64)
         """Inputs with a new branch, which the fuzzer gets in place of its next mutations."""
         self._steps: list[Callable[[bytes], None]] = []
-        harness = loaded.adapter if isinstance(loaded.adapter, Callback) else None
         flags = harness.flags if harness else {}
         if not isinstance(check := loaded.check, Fuzz):
             return
-        if flags.get("only_ascii") or (harness and harness.mutator):
+        if flags.get("only_ascii") or keeps_form:
             return  # the harness relies on the form of its inputs
         # Without a clock, nothing would keep a large input from looking like a hang.
         is_limited = spec.steady or bool(flags.get("max_len"))

@@ -20,7 +20,7 @@ from typing import Any, cast
 
 from fuzzfarm.harness.engines.atheris import libfuzzer_options, server_feedback, side_search
 from fuzzfarm.harness.engines.atheris.corpus_intake import Intake
-from fuzzfarm.harness.engines.atheris.harness_search import HarnessSearch
+from fuzzfarm.harness.engines.atheris.harness_search import HarnessSearch, with_dictionary
 from fuzzfarm.harness.engines.atheris.hooks import run_with_hooks
 from fuzzfarm.harness.engines.atheris.mutator import Bytewise, Seeded, completed, mixed, steered
 from fuzzfarm.harness.engines.atheris.word_mutations import WordMutator
@@ -72,7 +72,7 @@ class Engine:
         if not self._has_atheris and sys_monitoring.finds_atheris():
             # The supervisor has chosen atheris's corpus index, for which our verdicts do not hold.
             spec = dataclasses.replace(spec, measure=False)
-        self._spec = spec
+        self._spec = with_dictionary(spec, loaded.adapter)
         self._channel = channel
         self._loaded = loaded
         self._folder = pathlib.Path(spec.folder)
@@ -377,8 +377,8 @@ class Engine:
         import atheris
 
         os.dup2(self._spec.stats_fd, 2)
-        custom = {} if self._spec.plain_mutations else {"custom_mutator": self._mutator()}
-        custom |= self._harness.setup_options() if self._harness else {}
+        custom = self._harness.setup_options() if self._harness else {}
+        custom |= {} if self._spec.plain_mutations else {"custom_mutator": self._mutator()}
         atheris.Setup(self._arguments(), self._execute, **completed(custom))
         atheris.Fuzz()
 
@@ -423,6 +423,8 @@ class Engine:
             entries = dictionaries.read(pathlib.Path(path)) if path else ()
             usual = WordMutator(self._loaded.own, self._spec.seed, head, entries).mixed_with(usual)
         usual = self._harness.mutator(usual) if self._harness else usual
+        if self._harness and self._harness.has_mutator:  # probes would not have its form
+            return self._side.around(usual)
         usual = self._side.around(server_feedback.replacing(usual))
         return steered(usual, self._execute, self._max_len, self._leave_at_limit)
 
