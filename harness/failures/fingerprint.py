@@ -22,6 +22,7 @@ from types import ModuleType
 
 from fuzzfarm.harness.failures import databases
 from fuzzfarm.harness.failures.failure import ENDLESS_IN, Failure, Frame
+from fuzzfarm.harness.failures.fingerprint_line import Parts, printable
 from fuzzfarm.harness.failures.frames import (
     ASSERTER,
     OURS,
@@ -49,11 +50,7 @@ VERSION = 10
 """The version of the fingerprint rules.
 
 It increases whenever some failure would get a different fingerprint.
-"""
-FORM = "v2"
-"""The prefix of every fingerprint. The layout of the parts has been the same since version 2.
-
-Older crash IDs stay valid as aliases, so the differences between the later versions matter:
+Older crash IDs stay valid as aliases, so the differences between the versions matter:
 
 - Version 5 omits the module of the farm's own classes.
 - Version 6 names the function that hangs, the caller of an assertion helper, and the check whose
@@ -86,19 +83,6 @@ _RUST_TYPE = re.compile(r"\.\w+::")
 _TEMPLATE = re.compile(rf"(?:(?!{_VALUE}).)*")
 
 
-@dataclasses.dataclass(frozen=True, slots=True)
-class Parts:
-    """The readable parts of a fingerprint. A part that does not apply is empty.
-
-    `place` is a module or `module.function`, and `detail` describes what failed there.
-    """
-
-    kind: str
-    type: str
-    place: str = ""
-    detail: str = ""
-
-
 def fingerprint(failure: Failure, own: tuple[str, ...], version: int = VERSION) -> str:
     """Return a readable line that is equal for all occurrences of the same crash.
 
@@ -109,17 +93,12 @@ def fingerprint(failure: Failure, own: tuple[str, ...], version: int = VERSION) 
     >>> fingerprint(Failure("exception", "ValueError", "…", frames=(read,)), ("redis._parsers",))
     'v2|exception|ValueError|resp2._read_response|int(_)'
     """
-    return _line(parts(failure, own, version))
-
-
-def _line(found: Parts) -> str:
-    fields = (found.kind, found.type, found.place, found.detail)
-    return "|".join(_plain(part) for part in (FORM, *fields) if part)
+    return parts(failure, own, version).line
 
 
 def former(failure: Failure, own: tuple[str, ...]) -> tuple[str, ...]:
     """Return the different fingerprints that older versions gave this failure, newest first (see
-    `FORM`).
+    `VERSION`).
     """
     if failure.is_split_off:
         return ()
@@ -143,11 +122,11 @@ def _before_ninth(failure: Failure, own: tuple[str, ...]) -> tuple[str, ...]:
         return tuple(filter(None, [coarser(failure, own)]))
     whole = resolved(failure)
     fifth = parts(failure, own, 5)
-    lines = [_line(parts(failure, own, 7)), _line(parts(failure, own, 6)), _line(fifth)]
+    lines = [parts(failure, own, 7).line, parts(failure, own, 6).line, fifth.line]
     name = origin(whole, Sieve(whole, own, libraries=False, databases=False)).type
     if name in _FORMER or name.startswith(OURS):
         then = _FORMER.get(name) or _type(original_name(name).removeprefix(OURS))
-        lines.append(_line(dataclasses.replace(fifth, type=then)))
+        lines.append(dataclasses.replace(fifth, type=then).line)
     now = fingerprint(failure, own)
     return tuple(line for line in dict.fromkeys(lines) if line != now)
 
@@ -163,7 +142,7 @@ def coarser(failure: Failure, own: tuple[str, ...]) -> str:
         from fuzzfarm.harness.failures.native_reports import as_version_8
 
         older = as_version_8(failure)
-    line = _line(parts(older, own, 7)) if older else ""
+    line = parts(older, own, 7).line if older else ""
     return "" if line == fingerprint(failure, own) else line
 
 
@@ -172,8 +151,8 @@ def parts(failure: Failure, own: tuple[str, ...], version: int = VERSION) -> Par
     5.
     """
     if failure.tool:
-        naming = _native_naming()
-        return Parts(failure.kind, failure.type, naming.location(failure), naming.detail(failure))
+        native: Parts = _native_naming().parts(failure)
+        return native
     found, test = _parts(failure, own, version)
     last = found.type.rpartition(".")[2]
     if version > 6 and last.lower() != "error":  # rich, IPython and Django omit the module
@@ -443,7 +422,7 @@ def title(failure: Failure, own: tuple[str, ...]) -> str:
         message = message.partition(ENDLESS_IN)[0]
     there = f" in {qualified_place(call)}" if call else ""
     if failure.kind == "oracle" and not _begins_with_key(failure):
-        summary = _plain(message.partition("\n")[0], also="")
+        summary = printable(message.partition("\n")[0], also="")
         return _shortened(summary, 2 * TITLE_MESSAGE) + there
     if failure.tool:
         head = _native_naming().headline(failure)
@@ -459,7 +438,7 @@ def title(failure: Failure, own: tuple[str, ...]) -> str:
         head = f"{_type(failure.type)}{there}"
     head = f"unnamed {head}" if is_unnamed(failure) else head
     first = message.strip().partition("\n")[0]
-    head, message = _plain(head, also=""), _plain(first[: 2 * TITLE_MESSAGE], also="")
+    head, message = printable(head, also=""), printable(first[: 2 * TITLE_MESSAGE], also="")
     return f"{head}: {_shortened(message, TITLE_MESSAGE)}" if message else head
 
 
@@ -476,15 +455,3 @@ def _shortened(text: str, length: int) -> str:
 def _type(name: str) -> str:
     name = _RENAMED.get(name, name.replace(".<locals>", ""))
     return name.rpartition(".")[2] if name.startswith(OURS) else name.removeprefix("__main__.")
-
-
-def _plain(text: str, also: str = "|") -> str:
-    """Return the text on one line, with unprintable characters and those in `also` escaped."""
-    return "".join(
-        character if character.isprintable() and character not in also else _escaped(character)
-        for character in text
-    )
-
-
-def _escaped(character: str) -> str:
-    return "\\x7c" if character == "|" else character.encode("unicode_escape").decode("ascii")

@@ -9,7 +9,8 @@ from typing import Final
 
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.failures.failure import Frame
-from fuzzfarm.harness.failures.fingerprint import Parts, blamed, parts
+from fuzzfarm.harness.failures.fingerprint import blamed, parts
+from fuzzfarm.harness.failures.fingerprint_line import Parts
 from fuzzfarm.harness.failures.frames import Sieve
 from fuzzfarm.harness.failures.origin import origin, resolved
 from fuzzfarm.harness.runs.crash_description import preview

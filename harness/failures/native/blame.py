@@ -12,7 +12,6 @@ from collections.abc import Sequence
 from typing import Final
 
 from fuzzfarm.harness.failures.failure import Failure, Frame
-from fuzzfarm.harness.failures.fingerprint import fingerprint
 from fuzzfarm.harness.failures.native import go, go_tests, naming, report, rust
 from fuzzfarm.harness.failures.native.stacks import is_harness
 from fuzzfarm.harness.failures.sources.sites import Site, site_of
@@ -39,7 +38,7 @@ def blamed(failure: Failure) -> Failure:
     """Return a parsed failure with its culprit, and with the fingerprint that it had without."""
     if not failure.tool or failure.former:
         return failure
-    failure = dataclasses.replace(failure, former=fingerprint(failure, ()))
+    failure = dataclasses.replace(failure, former=naming.parts(failure).line)
     if failure.type == go.TEST_FAILURE:
         failure = go_tests.explained(failure)
     # Debian's sanitizers name an object file in place of a source file.

@@ -63,7 +63,7 @@ class Function:
         tokens = [token for it in self._few_statements() for token in it.tokens]
         calls = [name for name in called(tokens) if name != "if"]
         known = {*self._parameters(), *calls, "if", "return", "NULL", "nullptr"}
-        is_plain = known.issuperset(filter(NAME.fullmatch, tokens))
+        is_plain = all(token in known for token in tokens if NAME.fullmatch(token))
         return is_plain and len(calls) == 1 and _MEMORY.fullmatch(calls[0]) is not None
 
     def fails_in_one_place(self, failing: re.Pattern[str]) -> bool:
