@@ -17,6 +17,8 @@ from fuzzfarm.targets.toolkit import builds
 FLAGS: Final = (
     "-gdwarf-4",  # with version 5, llvm-addr2line repeats a relative folder in a file's path
     *("-O1", "-gline-tables-only", "-fno-omit-frame-pointer", "-fno-optimize-sibling-calls"),
+    # Two failures could share one call to abort, which has no line and no inlined frames.
+    *("-mllvm", "-enable-tail-merge=0"),
     "-fsanitize=address,fuzzer-no-link",
     # The depth of the stack depends on the caller, and cannot be forgotten after a failure.
     "-fno-sanitize-coverage=stack-depth",

@@ -39,6 +39,16 @@ static void give_up(void) {
     abort();
 }
 
+static void reject_bytes(int size) {
+    fprintf(stderr, "%d bytes", size);
+    abort();
+}
+
+static void reject_digits(int size) {
+    fprintf(stderr, "%d digits", size);
+    abort();
+}
+
 static PyObject *parse(PyObject *self, PyObject *arguments) {
     const char *data;
     Py_ssize_t size;
@@ -64,6 +74,8 @@ static PyObject *run(PyObject *self, PyObject *arguments) {
         case 'm': Py_DECREF(PyBytes_FromStringAndSize(NULL, 100 << 20)); break;
         case 'f': fill_memory(); break;
         case 'a': give_up(); break;
+        case 'b': reject_bytes(size); break;
+        case 'd': reject_digits(size); break;
         case 'l': kept = malloc(20000); break;
         case 'h': for (;;) turns++;
     }

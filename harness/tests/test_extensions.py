@@ -248,6 +248,14 @@ def test_each_kind_of_failure_is_confirmed_and_the_run_continues(farm: Farm) -> 
 
 
 @pytest.mark.nightly
+def test_the_compiler_does_not_join_two_aborts(farm: Farm) -> None:
+    """A shared call would have neither a line nor an inlined function."""
+    done = farm.fuzz("run", only_seeds(farm, b"b", b"d"), "-runs=0")
+    assert " in reject_bytes" in done.stdout
+    assert " in reject_digits" in done.stdout
+
+
+@pytest.mark.nightly
 def test_one_allocation_has_a_limit_of_its_own(farm: Farm) -> None:
     """The flag applies as it does under atheris."""
     name = only_seeds(farm, b"m")

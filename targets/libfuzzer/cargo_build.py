@@ -31,6 +31,8 @@ _FLAGS: Final = (
 """The compiler flags of `cargo fuzz build`, apart from the sanitizer."""
 _FRAME_POINTERS: Final = "-Cforce-frame-pointers=yes"
 """The flag without which LeakSanitizer's stacks end at the allocator."""
+_NO_TAIL_MERGING: Final = "-Cllvm-args=-enable-tail-merge=0"
+"""The flag without which two panics may share one call, which has no line and no inlined frames."""
 _OPTIONS: Final = {
     "ASAN_OPTIONS": "detect_odr_violation=0",
     "TSAN_OPTIONS": "report_signal_unsafe=0",
@@ -120,7 +122,9 @@ def _plan(folder: Folder, home: pathlib.Path) -> _Plan:
     # With line tables only, an inlined method loses its type, so crashes would share a name. Only
     # a flag overrides the profile that cargo-fuzz sets on cargo's command line.
     debug = f"-Cdebuginfo={2 if cargo_toolchain.wants_full_debug_info(folder.path, flags) else 1}"
-    all_flags = (_FRAME_POINTERS, *flags, debug)
+    # Older versions of LLVM reject an option that is repeated.
+    merging = () if any("enable-tail-merge" in flag for flag in flags) else (_NO_TAIL_MERGING,)
+    all_flags = (_FRAME_POINTERS, *merging, *flags, debug)
     return _Plan(folder, home, toolchain, sanitizer, all_flags, uses_cargo_fuzz)
 
 

@@ -249,6 +249,31 @@ def test_an_inlined_method_keeps_its_type(server, monkeypatch, tmp_path, has_car
     assert "Range::length" in farm.triage("show", crash).stdout
 
 
+SAME_PANIC = """
+use std::ptr::copy_nonoverlapping;
+
+unsafe fn left(at: *mut u8, size: usize) { copy_nonoverlapping(at.add(1), at, size + 2) }
+unsafe fn right(at: *mut u8, size: usize) { copy_nonoverlapping(at, at.add(2), size + 3) }
+
+pub fn header(data: &[u8]) -> usize {
+    let mut room = [0u8; 64];
+    let (at, size) = (std::hint::black_box(room.as_mut_ptr()), data.len() % 8);
+    unsafe { if data.starts_with(b"L") { left(at, size) } else { right(at, size) } }
+    size
+}
+"""
+
+
+@pytest.mark.nightly
+def test_the_compiler_does_not_join_two_panics(server, tmp_path):
+    require("cargo", "clang")
+    edit(server / "src/lib.rs", "pub fn header", f"{SAME_PANIC}pub fn unused")
+    (server / "fuzz/corpus/header/left").write_text("L")
+    done = Farm(tmp_path / "home", server).fuzz("run", "header", "-runs=0")
+    assert "in server::left" in done.stdout
+    assert "in server::right" in done.stdout
+
+
 @pytest.mark.nightly
 def test_a_crash_shows_the_typed_input(server, tmp_path):
     require("cargo", "clang")
