@@ -38,7 +38,9 @@ def settle(home: Home, sighting: Sighting, ids: Iterable[str]) -> tuple[Sighting
         return sighting, None
     stored = read(home.crash(sighting.crash))
     known = [stored] if isinstance(stored, Crash) else []
-    related = list(_related(home, sighting, shared if known else ids))
+    related = list(
+        _related(home, sighting, shared if known and not _is_logged(sighting.failure) else ids)
+    )
     before = next((it for it in (*related, *known) if _continues(sighting, it)), None)
     own = [it for it in (*related, *known) if it is before or it.id == sighting.crash]
     claims = {name for it in own or related for name in (it.id, *it.aliases)}
@@ -68,6 +70,8 @@ def _continues(sighting: Sighting, crash: Crash) -> bool:
         return is_outdated(crash) and crash.data == sighting.data
     if SPLIT in crash.fingerprint or crash.id != crash.scope.id_of(crash.fingerprint):
         return False  # a user has chosen its ID
+    if crash.kind == "oracle" and _is_logged(new):  # the log explains a wrong reply
+        return crash.data == sighting.data
     if not is_outdated(crash):
         return crash.data == sighting.data and is_edited(old, new)
     if crash.id not in shared_ids(sighting):
@@ -82,6 +86,11 @@ def is_edited(old: Failure, new: Failure) -> bool:
     functions = [it.culprit and (it.culprit.module, it.culprit.function) for it in (old, new)]
     has_both_sources = all(it.culprit and it.culprit.source for it in (old, new))
     return not has_both_sources or (functions[0] == functions[1] and old.about == new.about)
+
+
+def _is_logged(failure: Failure) -> bool:
+    """Return whether a server has logged a stack trace that version 9 did not notice."""
+    return failure.kind == "exception" and bool(failure.tool and failure.server)
 
 
 def _ends_alike(old: Failure, new: Failure) -> bool:

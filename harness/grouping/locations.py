@@ -7,7 +7,8 @@ from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
 from fuzzfarm.harness.crashes.crash import Crash
-from fuzzfarm.harness.failures.failure import Frame
+from fuzzfarm.harness.failures import databases
+from fuzzfarm.harness.failures.failure import NATIVE, Frame
 from fuzzfarm.harness.failures.fingerprint import blamed, template
 from fuzzfarm.harness.failures.frames import Sieve, qualified_place
 from fuzzfarm.harness.failures.origin import origin, resolved
@@ -35,7 +36,7 @@ class Site(NamedTuple):
     @property
     def place(self) -> str:
         """The qualified name of the function."""
-        return qualified_place(self.frame)
+        return qualified_place(self.frame).removeprefix(NATIVE)
 
     @property
     def cause(self) -> str | None:
@@ -54,7 +55,8 @@ def site_of(crash: Crash) -> Site | None:
     sieve = Sieve(failure, own)
     link = origin(failure, sieve)
     names = sieve.names(link.frames)
-    return Site(names[-1], link.type, template(link.message)) if names else None
+    frame = databases.sender(link, names) or next(reversed(names), None)
+    return Site(frame, link.type, template(link.message)) if frame else None
 
 
 def same_location(crashes: Sequence[Crash]) -> Iterator[Clue]:

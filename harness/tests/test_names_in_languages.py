@@ -135,7 +135,8 @@ def test_go_with_testify_and_helpers(versions, monkeypatch):
         (
             ("node", "bugs.js"),
             {"width": "width", "height": "Shape.height", "head": "Shape.parts"}
-            | {"tail": "Shape.parts", "decode load logged json": "decode", "list item": "item"},
+            | {"tail": "Shape.parts", "decode load logged json": "decode", "list item": "item"}
+            | {path: f"app.get('{path}')" for path in ("/rows", "/cells")},
         ),
         (
             ("php", "-d", "memory_limit=64M", "-d", "log_errors=1", "bugs.php"),

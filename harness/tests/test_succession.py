@@ -7,8 +7,11 @@ import pytest
 
 from fuzzfarm.harness.crashes import rulings, store
 from fuzzfarm.harness.crashes.crash import Issue, Sighting
+from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.native_reports import failure_from_output, parsed_output
 from fuzzfarm.harness.home import open_home
+from fuzzfarm.harness.workers.servers import failure_of
+from fuzzfarm.targets.toolkit.servers.failures import of_report
 
 SOURCE = """\
 int read_row(const char *text) {
@@ -95,6 +98,16 @@ def test_a_crash_follows_its_input_when_the_statement_is_edited_or_missing(home,
     assert after.id != before.id
     assert not is_new
     assert store.load(home, before.id).id == after.id
+
+
+def test_a_wrong_reply_keeps_its_id_when_the_log_explains_it(home):
+    log = "TypeError: no\n    at release (/srv/cart.js:2:4)\n"
+    logged = seen(FIRST, b"stored", failure=failure_of(of_report(log)))
+    before, _ = store.record(home, seen(FIRST, b"stored", failure=Failure("oracle", "", "", "500")))
+    store.record(home, dataclasses.replace(logged, data=b"found first"))
+    after, _ = store.record(home, logged)
+    assert [crash.id for crash in store.crashes(home)] == [after.id]
+    assert before.id in after.aliases
 
 
 def test_a_fixed_input_that_reaches_a_known_bug_does_not_merge_the_two(home):

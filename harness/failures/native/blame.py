@@ -112,8 +112,8 @@ def _read(frame: Frame) -> Frame:
     site, function = _site(frame), frame.function
     if frame.file.endswith(".rs"):
         function = _rust_name(function, site)
-    elif site and site.function.name and not function[:1].isidentifier():
-        function = site.function.name
+    elif site and not function[:1].isidentifier():
+        function = site.function.label or function
     if site is None:
         return dataclasses.replace(frame, function=function)
     return Frame(frame.module, function, frame.line, site.path, site.key, site.text)

@@ -32,6 +32,7 @@ _COMPARING: Final = re.compile(
 )
 _NEUTRAL: Final = re.compile(r"0|\d*e|null|NULL|nullptr|nil|None|undefined|true|false|std|bytes")
 """The constants that a general condition may compare with."""
+_REGISTERING: Final = re.compile(r"""[$\w.:>-]+\((?:'[^']{1,80}'|"[^"]{1,80}")(?=,)""")
 _MEMORY: Final = re.compile(r"free|realloc|mem(?:cpy|move|set)")
 _ALLOCATING: Final = re.compile(r"(?i)\w*(?:alloc|strn?dup|memdup|memalign)\w*|new")
 
@@ -49,6 +50,12 @@ class Function:
     def is_static(self) -> bool:
         """Whether other files can call this C function only through a pointer."""
         return "static" in self.header.tokens
+
+    @property
+    def label(self) -> str:
+        """Its name, or else the call that a callback is passed to, such as `app.get('/rows')`."""
+        found = _REGISTERING.match("".join(self.header.tokens))
+        return self.name or (f"{found[0]})" if found else "")
 
     def only_checks(self) -> bool:
         """Return whether the function only reports a failure, or checks what its caller passes.

@@ -26,6 +26,13 @@ function load (text) {
 function list (depth) { return item(depth) + 1 }
 function item (depth) { return list(depth) + 1 }
 
+const app = { get: (path, handler) => path === bug && handler({}) }
+app.get('/rows', (request) => {
+  return request.query.size
+})
+app.get('/cells', function (request) {
+  return request.query.size
+})
 if (bug === 'width') width(bug)
 if (bug === 'height') new Shape().height(bug)
 if (bug === 'head' || bug === 'tail') new Shape().parts(bug)
