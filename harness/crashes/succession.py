@@ -38,9 +38,8 @@ def settle(home: Home, sighting: Sighting, ids: Iterable[str]) -> tuple[Sighting
         return sighting, None
     stored = read(home.crash(sighting.crash))
     known = [stored] if isinstance(stored, Crash) else []
-    related = list(
-        _related(home, sighting, shared if known and not _is_logged(sighting.failure) else ids)
-    )
+    is_searched = not known or _is_logged(sighting.failure)
+    related = list(_related(home, sighting, ids if is_searched else shared))
     before = next((it for it in (*related, *known) if _continues(sighting, it)), None)
     own = [it for it in (*related, *known) if it is before or it.id == sighting.crash]
     claims = {name for it in own or related for name in (it.id, *it.aliases)}

@@ -112,7 +112,13 @@ def test_a_hang_up_that_ends_a_server_is_a_finding():
     assert failure_of(of_exit(1, python)).type == "BrokenPipeError"
 
 
-@pytest.mark.parametrize("log", [f"{HANG_UP}out of cups\n", f"out of cups\n{HANG_UP}"])
+@pytest.mark.parametrize(
+    "log",
+    [
+        f"{HANG_UP}out of cups\n",
+        *("".join(["out of cups\n", *HANG_UP.splitlines(True)[:end]]) for end in range(8)),
+    ],
+)
 def test_a_hang_up_that_a_server_survives_does_not_name_its_death(log):
     assert fingerprint(failure_of(of_exit(3, log)), ()) == "v2|death|exit 3|-|out of cups"
 

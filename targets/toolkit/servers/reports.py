@@ -39,6 +39,7 @@ _CHAIN: Final = re.compile(
     rf"|(?!{re.escape(TRACEBACK)}).)*+"
 )
 """A traceback with those that are chained to it, and the output up to the next one."""
+_EXCEPTION: Final = re.compile(r"(?m)^(?:  [|+] )?[\w.<>]+(?::|$)")
 _BANNER: Final = re.compile(r"(?m)^(?:-{40}|Exception occurred during processing of request .*)$")
 """The lines that `socketserver` prints around a traceback."""
 _DISCONNECTED: Final = re.compile(
@@ -120,7 +121,7 @@ def shows_bug(text: str) -> bool:
 
 
 def without_disconnects(text: str) -> str:
-    """Return the output without the tracebacks that a client has caused by hanging up."""
+    """Return the output without tracebacks that are cut off, or about a client hanging up."""
     return _BANNER.sub("", _CHAIN.sub(_other_output, text))
 
 
@@ -130,8 +131,11 @@ def ends_with_traceback(text: str) -> bool:
 
 
 def _other_output(chain: re.Match[str]) -> str:
-    end = [*_DISCONNECTED.finditer(chain[0])][-1:]
-    return chain[0][end[0].end() :] if end else chain[0]
+    if ends := list(_DISCONNECTED.finditer(chain[0])):
+        return chain[0][ends[-1].end() :]
+    is_cut_off = chain[0].startswith(f"{TRACEBACK}\n  ") and not _EXCEPTION.search(chain[0])
+    is_cut_off |= chain[0].strip() == TRACEBACK
+    return re.sub(r"(?m)^  .*\n?", "", chain[0][len(TRACEBACK) :]) if is_cut_off else chain[0]
 
 
 def lost_worker(text: str) -> str:
