@@ -96,8 +96,10 @@ def _passing(
     output = process.text
     done = (at for at in range(len(files), 0, -1) if f"Executed {files[at - 1]} in " in output)
     count = next(done, 0)
-    # A report at the exit, such as one of a leak, may be about any of the files.
-    return 0 if count == len(files) and code != 0 else count
+    if code == 0:
+        return count
+    # Some leaks show only at the exit, and a report there may be about any of the files.
+    return 0 if count == len(files) else _passing(binary, files[:count], folder, on_poll)
 
 
 def main(arguments: list[str]) -> int:

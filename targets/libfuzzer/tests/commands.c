@@ -13,7 +13,7 @@
 #define START
 #endif
 
-static char *volatile block;
+static char *volatile block, *volatile spare;
 static volatile int number = INT_MAX;
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 
@@ -23,6 +23,7 @@ BUG copy_value(const uint8_t *data, size_t size) { memcpy(block = malloc(1), dat
 BUG add_one(void) { number = number + 1; }
 BUG check_version(size_t size) { assert(size == 0); }
 BUG forget(void) { block = malloc(40), block = NULL; }
+BUG replace(void) { free(spare), spare = NULL, forget(); }
 BUG reserve(void) { block = malloc((size_t)3 << 30); }
 BUG spin(void) { while (number) {} }
 BUG doze(void) { for (;;) pause(); }
@@ -34,6 +35,7 @@ BUG wear_out(void) { static int uses; if (++uses > 1) abort(); }
 BUG work(void) { usleep(2000); }
 
 int LLVMFuzzerInitialize(int *argc, char ***argv) {
+  spare = malloc(1);
   START;
   return 0;
 }
@@ -58,6 +60,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
       case 'u': add_one(); break;
       case 'a': check_version(size); break;
       case 'l': forget(); break;
+      case 'e': replace(); break; /* as many frees as mallocs hide the leak until the exit */
       case 'm': reserve(); break;
       case 'h': spin(); break;
       case 's': doze(); break;

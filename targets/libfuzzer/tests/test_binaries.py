@@ -172,6 +172,14 @@ def test_replays_share_a_driver_until_the_binary_changes(farm, build):
         assert "function_at_" in replayer.run(KEY).fingerprint
 
 
+@pytest.mark.nightly
+def test_a_later_crash_does_not_hide_a_leak_in_a_folder(farm, build):
+    install(farm, build(), b"plain", b"eEe!", b"plain too", NULL, b"last")
+    done = farm.fuzz("replay", "commands_seed_corpus", "./commands", "--json")
+    results = [it["result"] for it in json.loads(done.stdout)["inputs"]]
+    assert results == ["passed", "failed", "passed", "failed", "passed"]
+
+
 def test_bugs_stay_apart_without_symbols_or_a_symbolizer(build, runner_of, tmp_path, monkeypatch):
     stripped = runner_of(build("-s"))
     assert len({fingerprint(stripped.run(data, 5), ()) for data in (KEY, VALUE)}) == 2
