@@ -30,6 +30,7 @@ def versions(request, tmp_path):
 
 
 def run(*command, **variables):
+    """Return the failure in the output of a command."""
     done = subprocess.run(
         command,
         capture_output=True,
@@ -38,7 +39,7 @@ def run(*command, **variables):
         timeout=120,
         check=False,
     )
-    return done.stdout + done.stderr
+    return read(done.stdout + done.stderr)
 
 
 def build(*command, **variables):
@@ -49,7 +50,7 @@ def check_names(bugs, outputs):
     """Check that the inputs of each bug, in all outputs, share one name in the right function."""
     names = {}
     for inputs, function in bugs.items():
-        failures = [read(output[name]) for output in outputs for name in inputs.split()]
+        failures = [output[name] for output in outputs for name in inputs.split()]
         assert all(failures), inputs
         names[inputs] = {fingerprint(failure, ()) for failure in failures}
         assert len(names[inputs]) == 1, names[inputs]
@@ -67,6 +68,7 @@ C_BUGS = {
     **{name: name for name in ("add", "multiply", "width", "height", "header", "body")},
     **{"first": "both", "second": "both", "name": "copy", "label": "copy"},
     **{"row": "drop_row", "cell": "drop_cell", "number": "number"},
+    **{"encode": "encode", "decode": "decode", "push insert": "append"},
     "rows columns": "set_count",
     "list map": "value_alloc",
     **{"key": "key_leak", "path": "path_leak"},
@@ -116,17 +118,15 @@ def test_go_with_testify_and_helpers(versions, monkeypatch):
     bugs = dict.fromkeys(("soft", "softer", "open reopen", "close", "write", "read"), "TestBugs")
     bugs |= {"sum": "checkSum", "size": "TestBugs", "alice bobby": "TestBugs", "a b": "TestBugs"}
     bugs |= {"nil": "TestBugs", "one two": "TestBugs"}
-    names = []
+    outputs = []
     for folder in versions:
         monkeypatch.chdir(folder)
         for file in folder.glob("*.cc"):
             file.unlink()
         build("go", "test", "-c", "-o", "bugs", GO111MODULE="off", GOPATH=str(GO_PACKAGES))
         for flags in ((), ("-test.v",)):
-            output = {it: run("./bugs", *flags, BUG=it) for it in inputs_of(bugs)}
-            check_names(bugs, [output])
-            names.append([fingerprint(read(text), ()) for text in output.values()])
-    assert all(it == names[0] for it in names)
+            outputs.append({it: run("./bugs", *flags, BUG=it) for it in inputs_of(bugs)})
+    check_names(bugs, outputs)
 
 
 @pytest.mark.parametrize(
@@ -160,9 +160,7 @@ def test_fatal_and_logged_stack_traces(versions, command, bugs, monkeypatch):
         if command[0] == "java":
             build("javac", "-d", "classes", "Bugs.java")
         outputs.append({it: run(*command, it) for it in inputs_of(bugs)})
-        check_names(bugs, outputs[-1:])
-        outputs[-1] = {it: fingerprint(read(text), ()) for it, text in outputs[-1].items()}
-    assert outputs[0] == outputs[-1]
+    check_names(bugs, outputs)
 
 
 def test_python_errors_in_a_database_driver(versions):

@@ -22,7 +22,7 @@ _DELIBERATE: Final = re.compile(
 )
 """The types of the failures that a program can ask for."""
 _FAILING: Final = re.compile(
-    r"(?i)\w*(?:abort|exit|trap|assert|panic|unreachable|fatal|fail|error|exception|die|raise"
+    r"(?i)\w*(?:abort|exit|trap|assert|panic|unreachable|fatal|fail|error|throw|die|raise"
     r"|terminate|check|verify|ensure|require)\w*|(?:No|Not)?(?:Equal|Nil|True|False)\w*"
 )
 _CHECKER: Final = re.compile(
@@ -30,7 +30,10 @@ _CHECKER: Final = re.compile(
     r"(?:_?(?:eq|ne|equals?|same|that|true|false|ok|state|argument|not_?null|results?|fail\w*))?)"
 )
 """The names of checking helpers, which decide if the source code cannot."""
-_LOGGER: Final = re.compile(r"(?:google|absl)::.*|.*\bLogMessage\w*::.*")
+_LOGGER: Final = re.compile(r".*\b(?:Log(?:Message|Finisher)\w*|\w*log_internal|logging_fail)\b.*")
+"""The functions through which glog, Abseil and Protocol Buffers abort."""
+_ACCIDENT: Final = re.compile(r"NullPointer|TypeError|(?i:out ?of ?(?:range|bounds))|unwrap|nil ")
+"""The failures that a function does not ask for, whatever its name."""
 _FUZZ_TARGET: Final = re.compile(r"rust_fuzzer_test_input|.*__libfuzzer_sys_run|.*\b_::run")
 
 
@@ -80,7 +83,7 @@ def _acts_for_caller(failure: Failure, frame: Frame, caller: Frame) -> bool:
         return False
     is_checker = _CHECKER.fullmatch(naming.bare(frame)) is not None
     if site is None:
-        return is_checker
+        return is_checker and not _ACCIDENT.search(f"{failure.type} {failure.about}")
     if not site.function.name or not site.calls(_FAILING):
         return False
     if site.function.only_checks():
@@ -102,9 +105,8 @@ def _owner_of_callback(frames: Sequence[Frame]) -> Frame | None:
 
 
 def _site(frame: Frame) -> Site | None:
-    # An optimized Rust program may show the wrong function for the location of a panic.
-    is_certain = frame.file.endswith(".rs") or not frame.function[:1].isidentifier()
-    return site_of(frame.file, frame.line, "" if is_certain else frame.function)
+    has_name = frame.function[:1].isidentifier() and not _FUZZ_TARGET.fullmatch(frame.function)
+    return site_of(frame.file, frame.line, frame.function if has_name else "")
 
 
 def _read(frame: Frame) -> Frame:

@@ -10,7 +10,7 @@ from typing import Final
 
 from fuzzfarm.harness.failures.sources.statements import GO, PHP, RUST, C, Statement
 
-MAX_HELPER_STATEMENTS: Final = 10
+MAX_HELPER_STATEMENTS: Final = 12
 NAME: Final = re.compile(r"[$A-Za-z_][$\w]*")
 
 _KEYWORDS: Final = {GO: "func", RUST: "fn", PHP: "function"}
@@ -28,9 +28,9 @@ _REPORTING: Final = re.compile(
 """The calls with which a function reports a failure."""
 _COMPARING: Final = re.compile(
     r"(?i)\w*(?:cmp|equals?|compare)|eq|f?abs[fl]?|(?:str)?len|size|data|is_\w+|(?:un)?likely"
-    r"|__builtin_expect"
+    r"|__builtin_expect|for|while|sizeof|iter|zip|enumerate|count"
 )
-_NEUTRAL: Final = re.compile(r"0|\d*e|null|NULL|nullptr|nil|None|undefined|true|false|std|bytes")
+_NEUTRAL: Final = re.compile(r"0|\d*e|null|NULL|nullptr|nil|None|undefined|true|false")
 """The constants that a general condition may compare with."""
 _REGISTERING: Final = re.compile(r"""[$\w.:>-]+\((?:'[^']{1,80}'|"[^"]{1,80}")(?=,)""")
 _MEMORY: Final = re.compile(r"free|realloc|mem(?:cpy|move|set)")
@@ -60,10 +60,16 @@ class Function:
     def only_checks(self) -> bool:
         """Return whether the function only reports a failure, or checks what its caller passes.
 
-        A function that compares with a constant or looks into its data has a rule of its own.
+        Such a function has no other effect. One that compares with a constant has its own rule.
         """
-        statements = self._few_statements()
-        return bool(statements) and all(map(self._is_check, statements))
+        statements = self._few_statements(with_loops=True)
+        known = {*self._parameters(), *(name for it in statements for name in _assigned(it.tokens))}
+        has_result = re.search(r"\) -> (?!!)", " ".join(self.header.tokens))
+        return (
+            bool(statements)
+            and not has_result
+            and all(_is_check(it.tokens, known) for it in statements)
+        )
 
     def wraps_memory(self) -> bool:
         """Return whether the function only passes its parameters on to `free` or its like."""
@@ -100,32 +106,48 @@ class Function:
             filter(NAME.fullmatch, tokens[tokens.index(self.name) + 1 :] if self.name else ())
         )
 
-    def _few_statements(self) -> list[Statement]:
+    def _few_statements(self, *, with_loops: bool = False) -> list[Statement]:
+        """Return the statements of a small function, and none for any other."""
         statements = list(itertools.islice(self.header.walk(), MAX_HELPER_STATEMENTS + 1))
-        is_simple = all(_LOOP.isdisjoint(it.tokens) for it in statements)
+        is_simple = with_loops or all(_LOOP.isdisjoint(it.tokens) for it in statements)
         return statements if is_simple and len(statements) <= MAX_HELPER_STATEMENTS else []
 
-    def _is_check(self, statement: Statement) -> bool:
-        tokens = statement.tokens
-        if not tokens or tokens[0] == "va_list" or "<<" in tokens:
-            return True
-        calls = [it for it in called(tokens) if not _COMPARING.fullmatch(it)]
-        if not all(map(_REPORTING.fullmatch, calls)):
-            return False
-        if not _CONDITION.fullmatch(tokens[0]):
-            return bool(calls) or tokens[0] == "throw" or len(tokens) <= 2
-        condition = _condition(tokens)
-        known = {*self._parameters(), *called(condition), "reflect", "length"}
-        operands = (it for it in condition if re.match(r"[$\w']", it))
-        return "[" not in condition and all(
-            it in known or _NEUTRAL.fullmatch(it) for it in operands
+
+def _is_check(tokens: Sequence[str], variables: set[str]) -> bool:
+    """Return whether a statement only reports, or only compares the function's own variables."""
+    if not tokens or tokens[0] in ("va_list", "throw") or "<<" in tokens:
+        return True
+    tokens = list(itertools.takewhile(lambda it: it != "throw", tokens))
+    if not all(_REPORTING.fullmatch(it) or _COMPARING.fullmatch(it) for it in called(tokens)):
+        return False
+    if tokens[0] == "return":
+        return len(tokens) <= 2
+    if not _CONDITION.fullmatch(tokens[0]):
+        target = tokens[: tokens.index("=")] if "=" in tokens and tokens[0] not in _LOOP else ()
+        return tokens[0] != "*" and {"->", ".", "["}.isdisjoint(target)
+    condition = _condition(tokens)
+    return all(
+        it in variables
+        or before in (".", "->")
+        or after in ("(", "::", ".")
+        or _NEUTRAL.fullmatch(it)
+        for before, it, after in zip(
+            ["", *condition], condition, [*condition[1:], ""], strict=False
         )
+        if re.match(r"""[$\w'"]""", it)
+    )
+
+
+def _assigned(tokens: Sequence[str]) -> list[str]:
+    """Return the names of the local variables that a statement may declare."""
+    end = next((at for at, it in enumerate(tokens) if it in ("=", ":=", "in", "of", ":")), 0)
+    return [token for token in tokens[:end] if NAME.fullmatch(token)]
 
 
 def called(tokens: Sequence[str]) -> list[str]:
-    """Return the names of the functions and macros that the tokens call."""
-    plain = (token for token in tokens if token != "!")
-    return [it for it, after in itertools.pairwise(plain) if after == "(" and NAME.fullmatch(it)]
+    """Return the names of the functions and macros that the tokens call, and any `throw`."""
+    pairs = itertools.pairwise(token for token in tokens if token != "!")
+    return [it for it, after in pairs if it == "throw" or (after == "(" and NAME.fullmatch(it))]
 
 
 def _condition(tokens: Sequence[str]) -> list[str]:

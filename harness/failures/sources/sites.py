@@ -70,12 +70,15 @@ def site_of(file: str, line: int, function: str = "") -> Site | None:
 
     If `function` is given, a file that has another function there does not count.
     """
-    if line <= 0 or not statements.language_of(file):
+    language = statements.language_of(file)
+    if line <= 0 or not language:
         return None
-    is_there = file.startswith("/") and files.text_of(file)
-    for path in [file] if is_there else files.namesakes(file)[:MAX_NAMESAKES]:
-        site = _read(path, line)
-        if site and (not function or _is_in(site, function, unless_unknown=bool(is_there))):
+    paths = [file] if file.startswith("/") and files.text_of(file) else files.namesakes(file)
+    for path in paths[:MAX_NAMESAKES]:
+        site, is_named = _read(path, line), f"/{path}".endswith(f"/{file}")
+        # An optimized Rust program may show the wrong function for the location of a panic.
+        is_certain = not function or (is_named and language == statements.RUST)
+        if site and (is_certain or _is_in(site, function, unless_unknown=is_named)):
             return site
     return None
 

@@ -25,6 +25,23 @@ KEEP void both(int x, bool first) {
   sink = 0;
 }
 
+KEEP static void match(const char *ours, const char *theirs, size_t size) {
+  for (size_t at = 0; at < size; at++) {
+    bool is_same = ours[at] == theirs[at];
+    if (!is_same) abort();
+  }
+}
+KEEP void encode(const char *text) { match(text, "decode", 2); sink = 0; }
+KEEP void decode(const char *text) { match(text, "encode", 2); sink = 0; }
+
+// This function does work of its own, so its callers do not matter.
+KEEP static void append(int *cells, int at, int size) {
+  assert(at < size);
+  cells[at] = 0;
+}
+KEEP void push(int x) { append(&x, x, x); sink = 0; }
+KEEP void insert(int x) { append(&x, x + 1, x); sink = 0; }
+
 KEEP static void holds(bool condition) { assert(condition); }
 KEEP void width(int x) { holds(x < 0); sink = 0; }
 KEEP void height(int x) { holds(x < 0); sink = 0; }
@@ -84,6 +101,10 @@ KEEP void run(const std::string &bug, int x) {
   if (bug == "add") add(x);
   if (bug == "multiply") multiply(x);
   if (bug == "first" || bug == "second") both(x, bug == "first");
+  if (bug == "encode") encode(bug.c_str());
+  if (bug == "decode") decode(bug.c_str());
+  if (bug == "push") push(x);
+  if (bug == "insert") insert(x);
   if (bug == "width") width(x);
   if (bug == "height") height(x);
   if (bug == "header") header();
