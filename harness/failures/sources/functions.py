@@ -18,6 +18,7 @@ _NO_FUNCTION: Final = re.compile(
     r"if|else|for|foreach|while|do|switch|case|catch|try|return|new|synchronized|function|async"
     r"|noexcept|throw|decltype|sizeof|alignas|__\w+__|[A-Z_\d]+_[A-Z_\d]+"
 )
+_SCOPES: Final = frozenset(("namespace", "class", "struct", "extern", "impl", "mod"))
 _LOOP: Final = frozenset(("for", "foreach", "while", "loop", "goto"))
 _CONDITION: Final = re.compile(r"(?i)if|else|\w*(?:assert|check|verify|ensure|require)\w*")
 _REPORTING: Final = re.compile(
@@ -167,6 +168,7 @@ def around(statement: Statement, language: str) -> Function:
     for header in reversed(blocks) if language == C else blocks:
         if name := _name(header.tokens, language):
             return Function(header, name, _owner(header.parent) if language == RUST else "")
+    blocks = [it for it in blocks if _SCOPES.isdisjoint(it.tokens[:2])] or blocks
     return Function(blocks[-1] if blocks else statement.parent or statement)
 
 
@@ -179,6 +181,8 @@ def _name(tokens: Sequence[str], language: str) -> str:
         receiver = r"(?:\( \) )?" if language == GO else ""
         found = re.search(rf"\b{keyword} (?:& )?{receiver}({NAME.pattern}) [(<\[]", text)
         return found[1] if found else ""
+    if found := re.search(rf"\bfunction ({NAME.pattern}) \( \)$", text):
+        return found[1]
     if found := re.search(rf"({NAME.pattern}) [=:] (?:async )?(?:function \( \)|\( \) =>)$", text):
         return found[1]
     text = re.split(r" (?::|throws) ", text)[0]

@@ -78,11 +78,13 @@ def at_line(text: str, language: str, line: int) -> list[Statement]:
     lines = text.split("\n")
     if not 0 < line <= len(lines):
         return []
-    # A brace in the first column ends a definition, so a huge file is read only in part.
+    # A brace in the first column ends a definition. That limits the work on a huge file, and the
+    # effect of the unbalanced braces that C's `#if` allows.
+    ends = "}" if language == C or len(lines) > MAX_LINES else None
     before = range(line - 1, max(line - MAX_LINES, 0), -1)
-    start = next((at for at in before if lines[at - 1][:1] == "}"), before.stop)
+    start = next((at for at in before if lines[at - 1][:1] == ends), before.stop)
     after = range(line, min(line + MAX_LINES, len(lines)))
-    end = next((at for at in after if lines[at - 1][:1] == "}"), after.stop)
+    end = next((at for at in after if lines[at - 1][:1] == ends), after.stop)
     whole = _split("\n".join(lines[start:end]), language, start + 1)
     return [it for it in whole.walk() if it.tokens and it.first_line <= line <= it.last_line]
 
