@@ -189,6 +189,16 @@ def test_the_mirror_copies_what_tests_name_and_links_the_rest(tmp_path, has_hook
     assert (package / "testdata/fuzz/FuzzWorld/old").exists() == has_hooks
 
 
+def test_the_corpus_is_not_copied_for_tests_that_walk_no_folder(tmp_path):
+    more = {"m/p/p_test.go": "package p\n", "m/p/testdata/fuzz/FuzzWorld/old": ""}
+    top = repository(tmp_path / "repository", FILES | more)
+    settings = {"folder": top / "m/p", "module": top / "m", "function": "FuzzWorld"}
+    package, _ = mirror.create(settings | {"has_hooks": True}, tmp_path / "scratch")
+    corpora = package / "testdata/fuzz"
+    assert not corpora.is_symlink()
+    assert (corpora / "FuzzWorld").is_symlink()
+
+
 @pytest.mark.nightly
 def test_a_failure_that_needs_the_hooks_is_no_crash_and_hides_none(farm):
     done = farm.fuzz("run", "./p:FuzzAllergic", "--executions", "300", "--jobs", "1")

@@ -80,6 +80,11 @@ def path_names_in(folder: pathlib.Path) -> set[str]:
     return {name for word in words if len(word) < MOST_PATH_BYTES for name in word[1:-1].split("/")}
 
 
+def walks_folders(folder: pathlib.Path) -> bool:
+    """Return whether a package's tests call `Walk` or `WalkDir` of any package."""
+    return any(".Walk" in _text(file) for file in folder.glob("*_test.go"))
+
+
 def _strings(text: str) -> list[str]:
     return [it for it in _NOT_CODE.findall(_IMPORTS.sub("", text)) if it[0] in '"`']
 

@@ -45,7 +45,9 @@ def create(settings: Mapping[str, Any], root: pathlib.Path) -> Mirror:
     last = package if settings["has_hooks"] else package / "testdata" / "fuzz" / function
     way = [it for it in (last, *last.parents) if it.is_relative_to(top)]
     names = source.path_names_in(package) | {"testdata"}
-    copier = _Copier(root.resolve(), way)
+    # Each replay has a mirror, so copying a large corpus for nothing would be slow.
+    corpora = None if source.walks_folders(package) else package / "testdata" / "fuzz"
+    copier = _Copier(root.resolve(), way, corpora)
     (into / last.relative_to(top)).mkdir(parents=True)
     for folder in way if settings["has_hooks"] else way[1:]:  # the nearest get the copies
         is_named = folder.is_relative_to(package / "testdata") or (
@@ -80,6 +82,8 @@ class _Copier:
 
     scratch: pathlib.Path
     way: Collection[pathlib.Path]
+    shallow: pathlib.Path | None
+    """A folder whose entries are all linked."""
     entries: int = 0
     size_bytes: int = 0
 
@@ -95,6 +99,7 @@ class _Copier:
             if entry.is_dir() and (path in self.way or self.scratch.is_relative_to(path)):
                 continue
             is_wanted = not entry.name.startswith(".") if names is None else entry.name in names
+            is_wanted &= folder != self.shallow
             if not (is_wanted and self._copy(entry, copy)) and not os.path.lexists(copy):
                 copy.symlink_to(path)
 

@@ -31,11 +31,15 @@ _EDITS: Final = {
         ("snapshot []byte) int {", "{} return farmNewBits(base, snapshot);"),
     ),
     "internal/fuzz/worker.go": (
-        ("type fuzzArgs struct {", "{} FarmTrims bool"),
+        ("type fuzzResponse struct {", "{} FarmHasAll bool"),
+        ("type fuzzArgs struct {", "{} FarmNeeds map[int]byte"),
         ("10*time.Second", "farmDeadline({})"),
         ("canMinimize = false", "{}; resp.Err = farmDied(resp.Err)"),
         ("setWorkerComm(cmd, ", "farmStartWorker(cmd); {}"),
-        ("args fuzzArgs) (resp fuzzResponse) {", "{} farmBeginBatch(args);"),
+        (
+            "args fuzzArgs) (resp fuzzResponse) {",
+            "{} farmBeginBatch(args); defer farmEndBatch(args, &resp);",
+        ),
         ("w.client.fuzz(ctx, input.entry, args)", "w.farmFuzz(ctx, input.entry, args)"),
         ("canMinimize:   canMinimize,\n\t\t\t}", "{}; w.farmCheck(&result)"),
     ),

@@ -5,6 +5,7 @@
 package fuzz
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -33,6 +34,9 @@ var (
 	// Whether workers run without the hooks, and whether they have Go's own stack limit.
 	farmIsPlain, farmIsDeep bool
 	farmIsAnnounced         bool
+	// The coverage that was sent last, and the worker that received it.
+	farmMask       []byte
+	farmMaskHolder *workerClient
 )
 
 // farmFuzz runs a batch of executions.
@@ -60,6 +64,12 @@ func (w *worker) farmFuzz(
 // farmRun calls the worker once, and announces the input of an execution that takes long.
 func (w *worker) farmRun(ctx context.Context, entry CorpusEntry, args fuzzArgs) (it farmOutcome) {
 	client, stop, stopped := w.client, make(chan bool), make(chan bool)
+	// A worker keeps the latest mask, and decoding it takes longer than a hundred executions.
+	if client == farmMaskHolder && bytes.Equal(args.CoverageData, farmMask) {
+		args.CoverageData = nil
+	} else if args.CoverageData != nil {
+		farmMaskHolder, farmMask = client, args.CoverageData
+	}
 	go func() {
 		client.farmWatch(w.coordinator, args.Warmup, stop)
 		close(stopped)

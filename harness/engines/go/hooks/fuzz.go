@@ -149,7 +149,7 @@ func farmDeadline(usual time.Duration) time.Duration {
 
 // farmBeginBatch runs in the worker before each batch of executions.
 func farmBeginBatch(args fuzzArgs) {
-	farmDefers.Store((!args.Warmup || args.FarmTrims) && farmIsEarly())
+	farmDefers.Store((!args.Warmup || args.FarmNeeds != nil) && farmIsEarly())
 }
 
 // farmIsEarly returns whether slow inputs are postponed, so that a hang cannot hide quick finds.

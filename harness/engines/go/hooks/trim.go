@@ -33,7 +33,8 @@ type farmTrimmer struct {
 	worker *worker
 	best   farmOutcome
 	values []any
-	needed []byte
+	// The new bits, by the number of their counter.
+	needed map[int]byte
 	// The executions that are left, and the failure that has ended the trimming.
 	left   int64
 	failed *farmOutcome
@@ -42,13 +43,18 @@ type farmTrimmer struct {
 // farmTrim returns a batch's outcome with a shorter input, or with the failure of a candidate.
 func (w *worker) farmTrim(ctx context.Context, found farmOutcome, args fuzzArgs) farmOutcome {
 	values, err := unmarshalCorpusFile(found.entry.Data)
-	needed := diffCoverage(args.CoverageData, found.response.CoverageData)
-	if err != nil || needed == nil {
+	needed := map[int]byte{}
+	for at, bits := range diffCoverage(args.CoverageData, found.response.CoverageData) {
+		if bits != 0 {
+			needed[at] = bits
+		}
+	}
+	if err != nil || len(needed) == 0 {
 		return found
 	}
 	trimmer := farmTrimmer{w, found, values, needed, farmTrimExecutions, nil}
-	if args.Limit > 0 && args.Limit-found.response.Count < trimmer.left {
-		trimmer.left = args.Limit - found.response.Count
+	if spare := args.Limit - found.response.Count - 1; args.Limit > 0 && spare < trimmer.left {
+		trimmer.left = spare
 	}
 	for at, value := range values {
 		switch value := value.(type) {
@@ -57,6 +63,9 @@ func (w *worker) farmTrim(ctx context.Context, found farmOutcome, args fuzzArgs)
 		case string:
 			trimmer.trim(ctx, []byte(value), func(data []byte) { values[at] = string(data) })
 		}
+	}
+	if trimmer.best.entry.Path != found.entry.Path {
+		trimmer.measure(ctx, found)
 	}
 	if trimmer.failed == nil {
 		return trimmer.best
@@ -94,16 +103,42 @@ func (t *farmTrimmer) accepts(ctx context.Context) bool {
 	entry.Data = marshalCorpusFile(t.values...)
 	hash := sha256.Sum256(entry.Data)
 	entry.Path = fmt.Sprintf("%x", hash[:4])
-	tried := t.worker.farmRun(ctx, entry, fuzzArgs{Limit: 1, Warmup: true, FarmTrims: true})
+	isAccepted := t.run(ctx, entry, t.needed).FarmHasAll
+	if isAccepted {
+		t.best.entry = entry
+	}
+	return isAccepted
+}
+
+// measure gives the best input its own coverage, or goes back to the untrimmed one.
+func (t *farmTrimmer) measure(ctx context.Context, untrimmed farmOutcome) {
+	t.best.response.CoverageData = nil
+	if t.failed == nil {
+		t.best.response.CoverageData = t.run(ctx, t.best.entry, nil).CoverageData
+	}
+	if t.best.response.CoverageData == nil {
+		t.best.entry, t.best.response.CoverageData = untrimmed.entry, untrimmed.response.CoverageData
+	}
+}
+
+func (t *farmTrimmer) run(ctx context.Context, entry CorpusEntry, needs map[int]byte) fuzzResponse {
+	tried := t.worker.farmRun(ctx, entry, fuzzArgs{Limit: 1, Warmup: true, FarmNeeds: needs})
 	t.left--
 	t.best.response.Count++
 	if tried.err != nil || tried.response.Err != "" {
 		t.failed, t.left = &tried, 0
-		return false
 	}
-	if !isCoverageSubset(t.needed, tried.response.CoverageData) {
-		return false
+	return tried.response
+}
+
+// farmEndBatch runs in the worker. Sending all counters would take longer than most executions.
+func farmEndBatch(args fuzzArgs, response *fuzzResponse) {
+	if args.FarmNeeds == nil || response.CoverageData == nil {
+		return
 	}
-	t.best.entry, t.best.response.CoverageData = entry, tried.response.CoverageData
-	return true
+	response.FarmHasAll = true
+	for at, bits := range args.FarmNeeds {
+		response.FarmHasAll = response.FarmHasAll && response.CoverageData[at]&bits == bits
+	}
+	response.CoverageData = nil
 }
