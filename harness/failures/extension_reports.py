@@ -110,7 +110,8 @@ def _look_up(library: str, offsets: Sequence[str]) -> None:
             [program, "-a", "-f", "-i", "-C", "-e", library, *offsets],
             stdin=subprocess.DEVNULL,
             capture_output=True,
-            env=os.environ | {"DEBUGINFOD_URLS": ""},  # it would download debug information
+            # Even an empty value makes it try to download debug information.
+            env={name: it for name, it in os.environ.items() if name != "DEBUGINFOD_URLS"},
             timeout=SYMBOLIZER_LIMIT_S,
             check=False,
         ).stdout.decode(errors="replace")

@@ -100,6 +100,10 @@ def headline(failure: Failure) -> str:
         return f"{type_} in {frame.file.rpartition('/')[2]}"
     if frame.file.endswith(".go") and failure.type != "test failure":
         return f"{type_} in {frame.module.removeprefix(NATIVE)}.{frame.function}"
+    module = frame.module.removeprefix(NATIVE)
+    is_short = failure.culprit and frame.file.endswith(".rs") and not is_harness(frame)
+    if is_short and module not in ("lib", "main"):  # many files have a `Packet::parse`
+        return f"{type_} in {module}::{frame.function}"
     return f"{type_} in {frame.function}"
 
 
