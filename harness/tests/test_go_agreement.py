@@ -118,6 +118,17 @@ func FuzzChatty(f *testing.F) {
 	})
 }
 
+func FuzzWordy(f *testing.F) {
+	for number := range problems {
+		f.Add(number + 1000)
+	}
+	f.Fuzz(func(t *testing.T, number int) {
+		if number -= 1000; number >= 0 && number < len(problems) {
+			t.Fatalf("cannot read: %s", problems[number])
+		}
+	})
+}
+
 var signs int
 
 func FuzzLong(f *testing.F) {
@@ -140,7 +151,10 @@ func FuzzSpin(f *testing.F) {
 	})
 }
 """
+ANIMALS = ("ant", "bee", "cat", "dog", "eel", "fox", "gnu", "hen", "ibis", "jay", "koala", "lynx")
+PROBLEMS = ", ".join(f'"{it} is missing"' for it in ANIMALS)
 FILES = {
+    "m/p/p.go": f"package p\n\nvar problems = []string{{{PROBLEMS}}}\n",
     "vectors/deep/one": "1",
     "m/go.mod": "module example.test/m\n\ngo 1.22\n",
     "m/p/p_test.go": TESTS.replace("SPIN_SEED", "0"),
@@ -228,6 +242,12 @@ def test_a_long_log_does_not_merge_two_failures(farm):
     farm.fuzz("run", "./p:FuzzChatty", "--executions", "2", "--jobs", "1")
     titles = sorted(it["title"].rpartition(": ")[2] for it in farm.crashes.values())
     assert titles == ["cannot encode", "totals differ"]
+
+
+@pytest.mark.nightly
+def test_the_coordinator_hides_no_failure_behind_another_of_the_same_statement(farm):
+    farm.fuzz("run", "./p:FuzzWordy", "--executions", "12", "--jobs", "1")
+    assert len(farm.crashes) == len(ANIMALS)
 
 
 @pytest.mark.nightly

@@ -142,7 +142,7 @@ class Fuzzer(_GoProgram):
         """The features that only stored inputs reach which did not count as needed."""
         self._exported: set[str] = set()
         self._marks: dict[int, str] = {}
-        """The fingerprint of each of the coordinator's groups of failures."""
+        """The first fingerprint of each of the coordinator's groups of failures."""
         self._smallest: dict[str, int] = {}
         self._deferred = 0
         """The number of postponed inputs that the end of the run has to hand over."""
@@ -244,7 +244,8 @@ class Fuzzer(_GoProgram):
     def _sighting(self, group: int, path: pathlib.Path) -> Iterator[Message]:
         text = path.with_suffix(".txt").read_text(encoding="utf-8", errors="replace")
         failure, size = reports.failure_of(text, 1, self.settings), path.stat().st_size
-        mark = self._marks[group] = fingerprint(failure, ())
+        mark = fingerprint(failure, ())
+        self._marks.setdefault(group, mark)
         if size < self._smallest.get(mark, size + 1):
             self._smallest[mark] = size
             yield messages.Sighting(mark, to_record(failure), str(path))

@@ -131,10 +131,11 @@ func (w *worker) farmCheck(result *fuzzResult) {
 	}
 	if text := result.crasherMsg; text != "" && !farmWasDeferred(result) {
 		result.farmKey = farmKey(text, !result.canMinimize)
-		if !farmIsChecked[result.farmKey] && w.farmIsFalse(result) {
+		stack, _, _ := strings.Cut(result.farmKey, "\n")
+		if !farmIsChecked[stack] && w.farmIsFalse(result) {
 			result.crasherMsg, result.farmIsFalse = "", true
 		} else {
-			farmIsChecked[result.farmKey] = true
+			farmIsChecked[stack] = true
 			farmRemember(text)
 		}
 	}

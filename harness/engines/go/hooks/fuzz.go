@@ -29,7 +29,9 @@ const (
 	// Later workers get this stack limit after an overflow, which then costs milliseconds.
 	farmSmallStackMiB = 8
 	// Messages may quote the input, so only a few of them count as new for each stack.
-	farmMessagesPerStack = 8
+	farmMessagesPerStack = 64
+	// So many failures of a group are all reported, and later ever fewer, as their IDs may differ.
+	farmSamples = 8
 	// Each postponed input that the end of a run hands over can take the whole time limit.
 	farmMostHandedOver = 3
 	farmStackOverflow  = "fatal error: stack overflow"
@@ -37,8 +39,10 @@ const (
 
 // A farmFailure is a group of failures that look alike. Their crash ID is computed by fuzzfarm.
 type farmFailure struct {
-	number   int
-	smallest int
+	number     int
+	smallest   int
+	count      int
+	nextSample int
 }
 
 type farmStatus struct {
@@ -319,7 +323,7 @@ func (c *coordinator) farmPrint(isForced bool) {
 		Counts: map[int]int{}, Added: map[string]int{}}
 }
 
-var farmPatterns struct{ location, variable, entry, end *regexp.Regexp }
+var farmPatterns struct{ location, variable, entry, end, difference *regexp.Regexp }
 
 func (c *coordinator) farmFailed(result *fuzzResult) {
 	text, key := result.crasherMsg, result.farmKey
@@ -328,14 +332,20 @@ func (c *coordinator) farmFailed(result *fuzzResult) {
 	}
 	failure := farmFailures[key]
 	if failure == nil {
-		failure = &farmFailure{len(farmFailures), len(result.entry.Data) + 1}
+		failure = &farmFailure{len(farmFailures), len(result.entry.Data) + 1, 0, 0}
 		farmFailures[key] = failure
 	}
 	farmNext.Counts[failure.number]++
-	if len(result.entry.Data) >= failure.smallest || strings.Contains(text, "\nfuzzfarm: known ") {
+	failure.count++
+	isSample := result.canMinimize && failure.count >= failure.nextSample
+	if strings.Contains(text, "\nfuzzfarm: known ") {
+		return
+	} else if len(result.entry.Data) < failure.smallest {
+		failure.smallest = len(result.entry.Data)
+	} else if !isSample {
 		return
 	}
-	failure.smallest = len(result.entry.Data)
+	failure.nextSample = failure.count + 1 + failure.count/farmSamples
 	farmReports++
 	path := filepath.Join(farmFolder, fmt.Sprint("failure-", farmReports))
 	if os.WriteFile(path, result.entry.Data, 0o600) == nil &&
@@ -344,12 +354,14 @@ func (c *coordinator) farmFailed(result *fuzzResult) {
 	}
 }
 
-// farmKey returns a cheap key for a report: its distinct source lines and its message.
+// farmKey returns a cheap key for a report: its distinct source lines, and on a second line its
+// message with the first difference that testify shows.
 func farmKey(text string, hasDied bool) string {
 	if farmPatterns.location == nil {
 		farmPatterns.location = regexp.MustCompile(`\.go:\d+`)
 		farmPatterns.entry = regexp.MustCompile(`(?m)^ +\S+\.go:\d+: `)
 		farmPatterns.end = regexp.MustCompile(`fuzzfarm: failed|testing\.go:\d+: panic: `)
+		farmPatterns.difference = regexp.MustCompile(`\t@@ .*\n(?:.*\n)*? *\t +\t([-+].*)`)
 		farmPatterns.variable = regexp.MustCompile(`"(\\.|[^"\\])*"|0x[0-9a-f]+|\d+`)
 	}
 	if path := farmHangIn(text); hasDied && path != "" {
@@ -372,7 +384,10 @@ func farmKey(text string, hasDied bool) string {
 		message = rest
 	}
 	message, _, _ = strings.Cut(message, "\n")
-	key := stack + farmPatterns.variable.ReplaceAllString(message, "")
+	if found := farmPatterns.difference.FindStringSubmatch(text); found != nil {
+		message += found[1]
+	}
+	key := stack + "\n" + farmPatterns.variable.ReplaceAllString(message, "")
 	if !farmKeys[key] {
 		if farmMessages[stack]++; farmMessages[stack] > farmMessagesPerStack {
 			return stack
