@@ -21,7 +21,7 @@ BUG read_null(void) { number = *block; }
 BUG copy_key(const uint8_t *data, size_t size) { memcpy(block = malloc(1), data, size); }
 BUG copy_value(const uint8_t *data, size_t size) { memcpy(block = malloc(1), data, size - 1); }
 BUG add_one(void) { number = number + 1; }
-BUG check_version(size_t size) { assert(size == 0); }
+BUG read_version(size_t size) { assert(size < 2); }
 BUG forget(void) { block = malloc(40), block = NULL; }
 BUG replace(void) { free(spare), spare = NULL, forget(); }
 BUG reserve(void) { block = malloc((size_t)3 << 30); }
@@ -49,7 +49,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
   work();
 #endif
 #ifdef EMPTY
-  if (!size) check_version(1);
+  if (!size) read_version(2);
 #endif
 #ifndef FIXED
   if (size && data[0] >= 0xC0) read_null();
@@ -58,7 +58,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     switch (data[0]) {
       case 'k': size > 8 ? copy_key(data, size) : copy_value(data, size); break;
       case 'u': add_one(); break;
-      case 'a': check_version(size); break;
+      case 'a': read_version(size); break;
       case 'l': forget(); break;
       case 'e': replace(); break; /* as many frees as mallocs hide the leak until the exit */
       case 'm': reserve(); break;

@@ -39,7 +39,7 @@ BUGS = {
     KEY: "copy_key",
     VALUE: "copy_value",
     b"uUu!": "add_one",
-    b"aAa!": "check_version",
+    b"aAa!": "read_version",
     b"lLl!": "forget",
     b"rRr!": "descend",
 }
