@@ -82,6 +82,8 @@ def is_edited(old: Failure, new: Failure) -> bool:
     """Return whether two failures of one input differ only in what the source code shows."""
     if not old.former or old.former != new.former or old.type != new.type:
         return False
+    if old.kind == "hang":  # the samples of a stack may end in the loop or in its callee
+        return True
     functions = [it.culprit and (it.culprit.module, it.culprit.function) for it in (old, new)]
     has_both_sources = all(it.culprit and it.culprit.source for it in (old, new))
     return not has_both_sources or (functions[0] == functions[1] and old.about == new.about)

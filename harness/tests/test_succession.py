@@ -8,6 +8,8 @@ import pytest
 from fuzzfarm.harness.crashes import rulings, store
 from fuzzfarm.harness.crashes.crash import Issue, Sighting
 from fuzzfarm.harness.failures.failure import Failure
+from fuzzfarm.harness.failures.fingerprint import title
+from fuzzfarm.harness.failures.native.blame import in_loop
 from fuzzfarm.harness.failures.native_reports import failure_from_output, parsed_output
 from fuzzfarm.harness.home import open_home
 from fuzzfarm.harness.workers.servers import failure_of
@@ -108,6 +110,22 @@ def test_a_wrong_reply_keeps_its_id_when_the_log_explains_it(home):
     after, _ = store.record(home, logged)
     assert [crash.id for crash in store.crashes(home)] == [after.id]
     assert before.id in after.aliases
+
+
+def test_two_loops_below_one_call_are_two_crashes(home, tmp_path):
+    loop = "void {}(void) {{\n  while (more())\n    step();\n}}\n"
+    (tmp_path / "scan.c").write_text(
+        loop.format("blanks") + loop.format("digits") + "void more(void) {\n  step();\n}\n"
+    )
+
+    def hang(*calls):
+        stack = (*calls, "scan rows.c:1", "parse rows.c:1", "LLVMFuzzerTestOneInput rows.c:1")
+        lines = (f"#{number} 0x1 in {call}" for number, call in enumerate(stack))
+        report = "\n".join(("==1== ERROR: libFuzzer: timeout after 1 seconds", *lines))
+        return title(in_loop(failure_from_output(report)), ()).partition(":")[0]
+
+    assert hang("more scan.c:10", "blanks scan.c:2") == hang("blanks scan.c:3") == "hang in blanks"
+    assert hang("digits scan.c:7") == "hang in digits"
 
 
 def test_a_fixed_input_that_reaches_a_known_bug_does_not_merge_the_two(home):

@@ -15,9 +15,10 @@ from typing import Any, Final
 from fuzzfarm.harness.failures.exit_cause import cause_of
 from fuzzfarm.harness.failures.failure import MAX_TEXT, Failure, Frame
 from fuzzfarm.harness.failures.native import go, report
-from fuzzfarm.harness.failures.native.blame import blamed
+from fuzzfarm.harness.failures.native.blame import blamed, in_loop
 from fuzzfarm.harness.failures.native_reports import parsed_output
 
+_HANG: Final = "the execution exceeded its time limit"
 _REASON: Final = re.compile(r"^\s+(\S+\.go:\d+: .+|fuzzing process .+)|^(panic: .+)", re.MULTILINE)
 _HOOK: Final = re.compile(r"^ *fuzzfarm: (hang|memory|exit|failed)\b.*\n", re.MULTILINE)
 _WORKER_EXIT: Final = re.compile(r"terminated unexpectedly: exit status (\d+)")
@@ -43,7 +44,8 @@ def failure_of(text: str, code: int, settings: Mapping[str, Any]) -> Failure:
     failure = _parsed(text.replace(f"{package}/", disguised), code, function)
     frames = tuple(_located(frame, package) for frame in failure.frames)
     text = _TEST_RUNNER.sub("", failure.text.replace(disguised, f"{package}/"))[-MAX_TEXT:]
-    return blamed(dataclasses.replace(failure, frames=frames, text=text))
+    failure = dataclasses.replace(failure, frames=frames, text=text)
+    return in_loop(failure) if failure.message == _HANG else blamed(failure)
 
 
 def reason_in(text: str) -> str:
@@ -79,7 +81,7 @@ def _test_failure(log: str, stack: str, function: str) -> Failure:
 def _ended(kind: str, log: str, stack: str, code: int) -> Failure:
     """Return the failure for a hang, the memory limit or a call of `os.Exit`."""
     type_, message = {
-        "hang": (report.HANG, "the execution exceeded its time limit"),
+        "hang": (report.HANG, _HANG),
         "memory": (report.OUT_OF_MEMORY, "the execution exceeded its memory limit"),
         "exit": (cause_of(code), "the code called os.Exit"),
     }[kind]

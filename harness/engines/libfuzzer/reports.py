@@ -92,7 +92,9 @@ class Reports:
     def of_hang(self, output: str, samples: Sequence[Sequence[Location]]) -> Failure:
         """Return the failure of a process that was ended for exceeding the time limit."""
         error = f"timeout after {math.ceil(self._binary.check.timeout_s)} seconds"
-        return self._of_limit(error, output, samples)
+        from fuzzfarm.harness.failures.native.blame import in_loop  # it takes long to import
+
+        return in_loop(self._of_limit(error, output, samples))
 
     def of_memory(self, output: str, samples: Sequence[Sequence[Location]], mib: int) -> Failure:
         """Return the failure of a process that was ended for exceeding the memory limit."""

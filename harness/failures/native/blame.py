@@ -66,6 +66,24 @@ def blamed(failure: Failure) -> Failure:
     return dataclasses.replace(failure, culprit=culprit)
 
 
+def in_loop(hang: Failure) -> Failure:
+    """Return a hang named by its innermost function with a loop.
+
+    Its stack must have only the calls that many samples share. One sample ends anywhere.
+    """
+    hang = blamed(hang)
+    if hang.kind != "hang" or not hang.frames or naming.is_recursion(hang):
+        return hang
+    frames = naming.own_frames(hang.frames)
+    frame = next(filter(_may_loop, reversed(frames)), frames[-1])
+    return dataclasses.replace(hang, culprit=dataclasses.replace(_read(frame), statement=""))
+
+
+def _may_loop(frame: Frame) -> bool:
+    site = _site(frame)
+    return site.function.has_loop() if site else not naming.is_helper(frame, "hang")
+
+
 def _acts_for_caller(failure: Failure, frame: Frame, caller: Frame) -> bool:
     """Return whether a function only allocates, checks or fails on behalf of its caller."""
     site = _site(frame)

@@ -118,6 +118,11 @@ def racing(tool: str, stacks: Sequence[Sequence[Frame]]) -> Failure:
     return report.failure(tool, report.DATA_RACE, about, sides[0].frames, about)
 
 
+def is_recursion(failure: Failure) -> bool:
+    """Return whether a recursion has exhausted the stack or the time."""
+    return bool(_cycle(failure))
+
+
 def _cycle(failure: Failure) -> list[Frame]:
     """Return one frame for each function of the recursion that exhausted the stack or the time."""
     if failure.type not in (report.STACK_OVERFLOW, report.HANG):

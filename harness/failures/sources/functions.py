@@ -72,6 +72,10 @@ class Function:
             and all(_is_check(it.tokens, known) for it in statements)
         )
 
+    def has_loop(self) -> bool:
+        """Return whether the function contains a loop."""
+        return any(not _LOOP.isdisjoint(it.tokens) for it in self.header.walk())
+
     def wraps_memory(self) -> bool:
         """Return whether the function only passes its parameters on to `free` or its like."""
         tokens = [token for it in self._few_statements() for token in it.tokens]
