@@ -85,8 +85,8 @@ def test_each_report_is_a_crash_that_follows_the_code(shop):
 
 @pytest.mark.nightly
 def test_a_late_death_is_blamed_on_its_input_and_minimized(shop):
-    crash = found(shop, b"hello later you", executions=400)["exit"]
-    assert crash.title == "exit 4 in the server: journal _ is corrupt"
+    crash = found(shop, b"hello later you", executions=400)["unnamed"]
+    assert crash.title == "unnamed exit 4 in the server: journal _ is corrupt"
     assert crash.state == "confirmed"
     assert b"later" in crash.data.split()
     assert shop.triage("minimize", crash.id).code == 0

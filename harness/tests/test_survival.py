@@ -235,6 +235,6 @@ def test_exits_and_noise_of_the_subject_are_not_the_farms(farm: Farm) -> None:
     """`os._exit(0)` and `SystemExit` are crashes, what it prints is no event and no end."""
     done = farm.fuzz("run", "quits", "--executions", "2000")
     assert done.code == 1
-    titles = {record["title"].partition(" ")[0] for record in farm.crashes.values()}
-    assert titles == {"exit", "SystemExit"}
+    kinds = {record["example"]["failure"]["type"] for record in farm.crashes.values()}
+    assert kinds == {"exit 0", "SystemExit"}
     assert "noise of the subject" not in done.stdout + done.stderr

@@ -12,6 +12,7 @@ from fuzzfarm.harness.failures.native_reports import failure_from_output
 from fuzzfarm.harness.failures.unnamed import Variety, is_unnamed
 from fuzzfarm.harness.tests.farm import Farm, named
 from fuzzfarm.harness.workers.servers import failure_of
+from fuzzfarm.targets.support import masking
 from fuzzfarm.targets.toolkit.servers.failures import of_exit
 
 STRIPPED = "==1==ERROR: AddressSanitizer: SEGV on unknown address 0x1\n    #0 0x1  (/srv/x+{:#x})\n"
@@ -65,6 +66,7 @@ def test_the_smallest_input_of_each_sort_is_kept_in_any_order():
 
 def test_a_sample_shows_no_secret(monkeypatch):
     monkeypatch.setenv("SHOP_TOKEN", secret := "k3y-8f2a91c4d7e6b5a0")
+    monkeypatch.setattr(masking, "current", lambda: masking.of_project(None))
     kept = samples.without_secrets([Sample(secret.encode(), ""), Sample(b"a", f"bad {secret}")])
     assert kept == (Sample(b"a", "bad ***"),)
 
