@@ -19,6 +19,7 @@ def examine(home: pathlib.Path, registry: Registry, *, everything: bool) -> list
         return found
     others = [
         servers.of_partitions(),
+        servers.of_valkey(),
         project.of_cluster_extra(),
         *toolchains.of_toolchains(),
         *of_subjects(registry),

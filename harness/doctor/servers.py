@@ -11,7 +11,7 @@ from typing import Final
 from fuzzfarm.harness.doctor.finding import Finding, of_error
 from fuzzfarm.targets.cluster.settings import ClusterSettings
 from fuzzfarm.targets.discovery import attached_servers
-from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.toolkit.servers.coverage import build_flags, programs
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings, filled
 
@@ -48,6 +48,16 @@ def of_cluster(entry: ClusterSettings) -> Finding:
     absent = _absent(what, (*commands, entry.members, entry.leader), entry)
     detail = f"{entry.nodes} nodes of {entry.command[0]}"
     return absent or Finding(what, "ok", detail, required=True)
+
+
+def of_valkey() -> Finding:
+    """Report the Valkey program with which the target `kv` compares servers."""
+    from fuzzfarm.targets.kv.subjects import oracle_program
+
+    try:
+        return Finding("valkey", "ok", f"{oracle_program()}; the target kv compares with it")
+    except MissingError as error:
+        return Finding("valkey", "missing", str(error))
 
 
 def of_partitions() -> Finding:

@@ -10,7 +10,6 @@ import re
 import shutil
 import socket
 import subprocess
-import sysconfig
 import time
 from collections.abc import Iterator
 
@@ -22,7 +21,7 @@ from fuzzfarm.harness.home import open_home
 from fuzzfarm.harness.tests.farm import pause
 from fuzzfarm.harness.tests.stocked import PARSE, TOTAL, everything, race, some, stock
 
-PROGRAM = "rclone"
+MISSING = "the program rclone is missing, or too old for `rclone serve s3`"
 INPUTS = 10_000
 MOST_REQUESTS = 20
 ROUNDS = 25
@@ -43,13 +42,21 @@ class Server:
         return re.findall(r"serve s3: ([A-Z]{3,} [A-Z]+)", text)
 
 
+def _program() -> str | None:
+    program = shutil.which("rclone")
+    if program is None:
+        return None
+    done = subprocess.run([program, "serve", "s3", "--help"], capture_output=True, check=False)
+    return program if b"--auth-key" in done.stdout else None
+
+
 @pytest.fixture
 def server(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Server]:
-    program = shutil.which(PROGRAM, path=sysconfig.get_path("scripts")) or shutil.which(PROGRAM)
+    program = _program()
     if program is None and os.environ.get("FUZZ_REQUIRE") != "all":
         # An optional program: where FUZZ_REQUIRE asks for it, its absence fails instead.
-        pytest.skip(f"the program {PROGRAM} is missing")
-    assert program, f"the program {PROGRAM} is missing"
+        pytest.skip(MISSING)
+    assert program, MISSING
     (tmp_path / "buckets" / "corpora").mkdir(parents=True)
     with socket.create_server(("127.0.0.1", 0)) as free:
         port = free.getsockname()[1]

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import pathlib
 import re
+import shutil
 import subprocess
 import sys
 import tomllib
@@ -20,8 +21,12 @@ PROGRAMS = pathlib.Path(sys.executable).parent
 
 
 def run(program: str, *arguments: object, text: str | None = None) -> None:
+    path = shutil.which(program, path=PROGRAMS) or shutil.which(program)
+    if path is None and os.environ.get("FUZZ_REQUIRE") != "all":
+        pytest.skip(f"the program {program} is missing")
+    assert path, f"the program {program} is missing"
     done = subprocess.run(
-        [PROGRAMS / program, *map(str, arguments)],
+        [path, *map(str, arguments)],
         env={**os.environ, "NO_COLOR": "1"},
         input=text,
         capture_output=True,
