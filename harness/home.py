@@ -175,11 +175,9 @@ def _prove_writable(folder: pathlib.Path) -> None:
 
 def _umask() -> int:
     """Return the umask. Unlike `os.umask`, this does not affect files of other threads."""
-    with open("/proc/self/status", encoding="ascii", errors="replace") as status:  # noqa: PTH123
-        for line in status:
-            if line.startswith("Umask:"):
-                return int(line.split()[1], 8)
-    return 0o022
+    from fuzzfarm.targets.support.processes import procfs  # every command imports this module
+
+    return int(procfs.status_value("self", "Umask") or "022", 8)
 
 
 def _reason(error: Exception) -> str:

@@ -67,14 +67,16 @@ def acquire_briefly(descriptor: int, timeout_s: float, *, shared: bool = False) 
 
 def holder(descriptor: int) -> str:
     """Return a name for the process that has locked a file, such as `process 12 (suspended)`."""
+    from fuzzfarm.targets.support.processes import procfs  # few commands wait for a lock
+
     status = os.fstat(descriptor)
     file = f"{os.major(status.st_dev):02x}:{os.minor(status.st_dev):02x}:{status.st_ino}"
     with contextlib.suppress(OSError):  # the holder has ended, or lives in another container
         for line in pathlib.Path("/proc/locks").read_text(encoding="ascii").splitlines():
             match line.split():
                 case [_, "FLOCK", _, _, pid, locked, *_] if locked == file:
-                    facts = pathlib.Path(f"/proc/{pid}/stat").read_bytes().rpartition(b") ")[2]
-                    return f"process {pid}{' (suspended)' if facts[:1] in b'Tt' else ''}"
+                    if stat := procfs.stat(int(pid)):
+                        return f"process {pid}{' (suspended)' if stat.state in 'Tt' else ''}"
                 case _:
                     pass
     return "another process"

@@ -33,7 +33,9 @@ _RUNTIME: Final = re.compile(
 """The libraries of the interpreter and the fuzzer. Their frames show no source file, so that none
 is taken for a file of the extension.
 """
-_FARM: Final = re.compile(r'/fuzzfarm/(?:harness|targets/toolkit)/|File "<string>", line 1 ')
+_FARM: Final = re.compile(
+    r'/fuzzfarm/(?:harness|targets/(?:toolkit|support/processes))/|File "<string>", line 1 '
+)
 _STACK: Final = "Stack (most recent call first):"
 _symbols: Final[dict[tuple[str, str], list[tuple[str, str]]]] = {}
 """The functions and source locations at each library and offset, the innermost first."""

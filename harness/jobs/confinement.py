@@ -66,11 +66,11 @@ class _Command:
 
 def _groups_above(pid: int) -> Iterator[int]:
     """Yield the process groups of a process and its ancestors."""
-    from fuzzfarm.targets.toolkit.processes.guardian import status  # few commands need it
+    from fuzzfarm.targets.support.processes import procfs  # few commands need it
 
-    while fields := status(str(pid)):
-        yield int(fields[2])
-        pid = int(fields[1])
+    while stat := procfs.stat(pid):
+        yield stat.group
+        pid = stat.parent
 
 
 _command = functools.cache(_Command)

@@ -18,7 +18,7 @@ from fuzzfarm.harness.failures.failure import Failure, as_hang, from_record
 from fuzzfarm.harness.failures.fingerprint import fingerprint
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import GRACE_S, START_LIMIT_S, Outcome, Replayer
-from fuzzfarm.harness.jobs.worker import NUDGE_S, Worker, resident_bytes, starved_s, used_s
+from fuzzfarm.harness.jobs.worker import NUDGE_S, Worker
 from fuzzfarm.harness.protocol import messages, outlines
 from fuzzfarm.harness.protocol.messages import Begun, Broke, Ended, Loading, Message, Refused
 from fuzzfarm.harness.workers import doubts
@@ -28,6 +28,7 @@ from fuzzfarm.harness.workers.limits import SANITIZER_MIB
 from fuzzfarm.harness.workers.replay import NOTES, PROBE_LIMIT_S, PROGRAM, SMALLER
 from fuzzfarm.harness.workers.watchdog import SWALLOWED
 from fuzzfarm.targets.support.masking import mask
+from fuzzfarm.targets.support.processes import procfs
 from fuzzfarm.targets.toolkit import input_sequences, large_growth, notes
 
 _NUDGES = (signal.SIGUSR1, signal.SIGABRT, signal.SIGKILL)
@@ -110,7 +111,7 @@ class ForkReplayer(Replayer):
         has_ended = worker.ended() is not None
         if any(isinstance(message, messages.Ready) for message in worker.messages()):
             return True
-        is_late = time.monotonic() - worker.heard_s - starved_s(worker.pid) > START_LIMIT_S
+        is_late = time.monotonic() - worker.heard_s - procfs.starved_s(worker.pid) > START_LIMIT_S
         return False if has_ended or is_late else None
 
     def prepare(self) -> Worker:
@@ -146,7 +147,7 @@ class ForkReplayer(Replayer):
         worker.request({**request, **job, "spare": self._spare})
         self._pid, self._outcome, self._used_too_much = None, None, False
         self._is_loading, self._loaded_s = False, 0.0
-        self._began_s, self._starved_s = time.monotonic(), starved_s(worker.pid)
+        self._began_s, self._starved_s = time.monotonic(), procfs.starved_s(worker.pid)
 
     def poll(self) -> Outcome | None:
         """Return the outcome, or None if there is none yet, without blocking."""
@@ -256,8 +257,8 @@ class ForkReplayer(Replayer):
             case Loading(is_active=is_active):
                 self._is_loading = is_active
                 if self._pid is not None:
-                    self._began_s, self._starved_s = time.monotonic(), starved_s(self._pid)
-                    self._loaded_s = used_s(self._pid)
+                    self._began_s, self._starved_s = time.monotonic(), procfs.starved_s(self._pid)
+                    self._loaded_s = procfs.user_s(self._pid)
                     self._nudges = [*_NUDGES]
             case messages.Outcome(failure=None):
                 self._outcome = Outcome()
@@ -287,7 +288,7 @@ class ForkReplayer(Replayer):
         passed_s = time.monotonic() - self._began_s
         if passed_s < limit_s:
             return
-        without_s = starved_s(self._pid or worker.pid)
+        without_s = procfs.starved_s(self._pid or worker.pid)
         if passed_s - (without_s - self._starved_s) < limit_s:
             return  # on a busy machine, time spent waiting for a CPU does not count
         if self._pid is None:
@@ -312,14 +313,14 @@ class ForkReplayer(Replayer):
 
     def _used_s(self, pid: int) -> float:
         """Return the CPU seconds that count against the time limit of the execution."""
-        return used_s(pid) - self._loaded_s
+        return procfs.user_s(pid) - self._loaded_s
 
     def _end_if_too_big(self, pid: int) -> None:
         """Kill the process if its resident memory is too large.
 
         This is the only memory limit for a process whose address space is unlimited.
         """
-        if resident_bytes(pid) > self._memory_bytes:
+        if procfs.resident_bytes(pid) > self._memory_bytes:
             self._used_too_much = True
             with contextlib.suppress(ProcessLookupError):
                 os.kill(pid, signal.SIGKILL)

@@ -14,10 +14,11 @@ from fuzzfarm.harness.failures.failure import Failure, as_hang, from_death
 from fuzzfarm.harness.failures.fingerprint import fingerprint
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import GRACE_S, START_LIMIT_S, Outcome, Replayer
-from fuzzfarm.harness.jobs.worker import NUDGE_S, Worker, starved_s
+from fuzzfarm.harness.jobs.worker import NUDGE_S, Worker
 from fuzzfarm.harness.protocol.messages import Begun, Broke, Ended, Progress, Refused
 from fuzzfarm.harness.protocol.outlines import Outline
 from fuzzfarm.harness.protocol.spec import PASSED, UNLOADABLE
+from fuzzfarm.targets.support.processes import procfs
 
 
 class ProcessReplayer(Replayer):
@@ -106,7 +107,7 @@ class ProcessReplayer(Replayer):
     def _end_if_late(self, worker: Worker) -> None:
         """Abort a process that is past its deadline, and kill it if it still does not end."""
         # On a busy machine, time spent waiting for a CPU does not count.
-        late_s = time.monotonic() - starved_s(worker.pid) - self._deadline_s
+        late_s = time.monotonic() - procfs.starved_s(worker.pid) - self._deadline_s
         if late_s > NUDGE_S and self._is_late:
             worker.kill()
         elif late_s > 0 and not self._is_late:

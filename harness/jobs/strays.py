@@ -11,7 +11,7 @@ import os
 import subprocess
 import sys
 
-from fuzzfarm.targets.toolkit.processes import guardian
+from fuzzfarm.targets.support.processes import guardian
 
 
 class _Sweeper:

@@ -23,6 +23,7 @@ from fuzzfarm.harness.protocol.messages import Begun, Environment, Limits, Messa
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.workers.limits import SANITIZER_MIB
 from fuzzfarm.targets.support import masking
+from fuzzfarm.targets.support.processes import procfs
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.engines.interface import Command, Program
@@ -188,7 +189,7 @@ class Worker:
                 masking.current().learn(message.variables.items(), message.folders)
         if received:
             self.heard_s = time.monotonic()
-            self._used_s = used_s(self._fork or self.pid)
+            self._used_s = procfs.user_s(self._fork or self.pid)
             self._nudged_s = None
         return [message for message in received if not isinstance(message, Environment)]
 
@@ -260,12 +261,12 @@ class Worker:
         if abort is None or self.paused or now - self.heard_s < limit_s:
             return
         # On a busy machine, the child may have to wait for a CPU before it can react.
-        starved = starved_s(self._fork or self.pid)
+        starved = procfs.starved_s(self._fork or self.pid)
         if self._nudged_s is not None:
             now -= starved - self._starved_s
         if self._nudged_s is None:
             self._nudged_s, self._starved_s = now, starved
-            was_busy = used_s(self._fork or self.pid) - self._used_s > DEAF_S
+            was_busy = procfs.user_s(self._fork or self.pid) - self._used_s > DEAF_S
             self._hung = was_busy or wake is None
             self.send(abort if was_busy or wake is None else wake)
         elif now - self._nudged_s > NUDGE_S and not self._hung:
@@ -276,11 +277,10 @@ class Worker:
 
     def starved_s(self) -> dict[int, float]:
         """Return for how long the executing process and its children have waited for a CPU."""
-        pids = [self._fork or self.pid]
-        with contextlib.suppress(OSError):  # a native fuzzer or a server does the work in a child
-            children = pathlib.Path(f"/proc/{pids[0]}/task/{pids[0]}/children").read_bytes()
-            pids += map(int, children.split())
-        return {pid: waited_s for pid in pids if (waited_s := starved_s(pid))}
+        executing = self._fork or self.pid
+        # A native fuzzer or a server does the work in a child.
+        pids = [executing, *procfs.children(executing)]
+        return {pid: waited_s for pid in pids if (waited_s := procfs.starved_s(pid))}
 
     def abort(self) -> None:
         """End the executing process, with a stack trace if the engine has a signal for that."""
@@ -291,7 +291,7 @@ class Worker:
         is_watched = self._spec.memory_limit == "resident"
         if self._limits.memory_mib:
             limit_mib = max(limit_mib, self._limits.memory_mib + SANITIZER_MIB)
-        if is_watched and resident_bytes(self._fork or self.pid) > limit_mib << 20:
+        if is_watched and procfs.resident_bytes(self._fork or self.pid) > limit_mib << 20:
             self._used_too_much = True
             self.send(signal.SIGKILL)
 
@@ -321,30 +321,3 @@ class Worker:
         if self.pid:
             with contextlib.suppress(ProcessLookupError):
                 os.killpg(self.pid, number)
-
-
-def starved_s(pid: int) -> float:
-    """Return the seconds that a process has spent waiting for a CPU, or 0 if that is unknown."""
-    try:
-        text = pathlib.Path(f"/proc/{pid}/schedstat").read_text(encoding="ascii")
-        return int(text.split()[1]) / 1e9
-    except (OSError, IndexError, ValueError):  # it has ended, or the kernel does not count
-        return 0.0
-
-
-def used_s(pid: int) -> float:
-    """Return the user-mode CPU seconds of a process, or 0 if it has ended."""
-    try:
-        text = pathlib.Path(f"/proc/{pid}/stat").read_text(encoding="utf-8", errors="replace")
-        return int(text.rpartition(")")[2].split()[11]) / os.sysconf("SC_CLK_TCK")
-    except (OSError, IndexError, ValueError):
-        return 0.0
-
-
-def resident_bytes(pid: int) -> int:
-    """Return the resident memory of a process; 0 if it has ended."""
-    try:
-        pages = pathlib.Path(f"/proc/{pid}/statm").read_text(encoding="ascii").split()[1]
-    except (OSError, IndexError):
-        return 0
-    return int(pages) * os.sysconf("SC_PAGE_SIZE")

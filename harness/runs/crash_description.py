@@ -29,6 +29,7 @@ MOST_CAUSES: Final = 8
 """The number of errors inside an exception group that are shown."""
 _MACHINERY: Final = (
     "fuzzfarm.harness.",
+    "fuzzfarm.targets.support.processes.",
     "fuzzfarm.targets.toolkit.",
     "fuzzfarm.targets.pyfunction.",
 )

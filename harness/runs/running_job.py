@@ -15,7 +15,7 @@ from fuzzfarm.harness.failures.exit_cause import EXTERNAL, cause_of
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.fork_servers import Stock, subject_of
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.jobs.worker import Worker, starved_s
+from fuzzfarm.harness.jobs.worker import Worker
 from fuzzfarm.harness.protocol.messages import (
     IMPORTED,
     INITIAL,
@@ -41,6 +41,7 @@ from fuzzfarm.harness.runs.suite_counts import Tally
 from fuzzfarm.harness.runs.totals import Gain, Totals
 from fuzzfarm.harness.workers.import_time import SILENCE_S
 from fuzzfarm.harness.workers.limits import SANITIZER_MIB
+from fuzzfarm.targets.support.processes import procfs
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.failures.failure import Failure
@@ -268,7 +269,7 @@ class Running:
                 rest += self._take(message)
         limit_s = self.job.selected.check.timeout_s * 2 + 5 if self.ready else START_LIMIT_S
         if self._loading_starved_s is not None:
-            limit_s += SILENCE_S + starved_s(worker.pid) - self._loading_starved_s
+            limit_s += SILENCE_S + procfs.starved_s(worker.pid) - self._loading_starved_s
         worker.nudge_if_silent(limit_s)
         worker.limit_resident_memory(self.job.selected.check.memory_mib + self._sanitizer_mib)
         return rest
@@ -282,7 +283,7 @@ class Running:
                 self.totals.begin_worker()
                 self._loading_starved_s = None
             case Loading(is_active=is_active) if self.worker is not None:
-                self._loading_starved_s = starved_s(self.worker.pid) if is_active else None
+                self._loading_starved_s = procfs.starved_s(self.worker.pid) if is_active else None
             case Suspicious():
                 self.is_suspicious = True
             case Test():

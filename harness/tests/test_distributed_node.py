@@ -21,7 +21,7 @@ from fuzzfarm.harness.sandbox import landlock
 from fuzzfarm.harness.tests.examples import CLEAN, SLOW
 from fuzzfarm.harness.tests.farm import LIMIT_S, Example, Farm, check_journal, pause, write_project
 from fuzzfarm.harness.tests.node_driver import Node
-from fuzzfarm.targets.toolkit.processes.guardian import status
+from fuzzfarm.targets.support.processes.guardian import status
 
 FAILS = """
     def make():

@@ -12,7 +12,7 @@ import pytest
 
 from fuzzfarm.harness.tests.farm import COMMAND, LIMIT_S, ROOT
 from fuzzfarm.harness.tests.projects import needs_landlock, snapshot, write_project
-from fuzzfarm.targets.toolkit.processes import waits
+from fuzzfarm.targets.support.processes import waits
 
 REPLACED = """
 try: (PROJECT / 'data/file').write_text('new')

@@ -8,9 +8,9 @@ from collections.abc import Iterator
 
 import pytest
 
-from fuzzfarm.harness.jobs.worker import starved_s
 from fuzzfarm.harness.runs import health
 from fuzzfarm.harness.tests.farm import Farm, finish, pause
+from fuzzfarm.targets.support.processes.procfs import starved_s
 
 SPIN = "import os; os.sched_setaffinity(0, {int(os.environ['CPU'])})\nwhile True: pass"
 SLEEP = "import time; print(flush=True); time.sleep(60)"

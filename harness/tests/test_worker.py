@@ -27,6 +27,7 @@ from fuzzfarm.harness.protocol.messages import INITIAL, Begun, Broke, Coverage, 
 from fuzzfarm.harness.protocol.spec import Spec, read
 from fuzzfarm.harness.tests.farm import ROOT, pause
 from fuzzfarm.targets.support import descriptors
+from fuzzfarm.targets.support.processes import procfs
 
 LIMIT_S = 10.0
 Start = Callable[[str], Worker]
@@ -333,8 +334,8 @@ def test_a_busy_child_is_not_woken(start: Start, monkeypatch: pytest.MonkeyPatch
     monkeypatch.setattr(module, "DEAF_S", 0.05)
     worker = start("signal.signal(signal.SIGUSR1, lambda *_: say())\nsay()\nwhile True: pass")
     hear(worker)
-    before_s = module.used_s(worker.pid)
-    while module.used_s(worker.pid) <= before_s + 0.1:
+    before_s = procfs.user_s(worker.pid)
+    while procfs.user_s(worker.pid) <= before_s + 0.1:
         assert worker.ended() is None
         pause(0.02)
     worker.nudge_if_silent(-1.0)

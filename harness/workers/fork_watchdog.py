@@ -6,13 +6,12 @@ other cases: sleeping code, in which a signal raises a hang, and C code, which c
 
 from __future__ import annotations
 
-import contextlib
 import os
-import pathlib
 import select
 import signal
 
 from fuzzfarm.targets.support import descriptors
+from fuzzfarm.targets.support.processes import guardian, procfs
 
 BUSY = 0
 """The index in the shared counters of the running candidate's number.
@@ -76,23 +75,23 @@ class Vigil:
         return os.waitstatus_to_exitcode(status), signal.SIGABRT in self._signals_sent
 
     def _look(self) -> None:
-        with contextlib.suppress(OSError, IndexError):  # the fork may have exited meanwhile
-            if self._memory_bytes:
-                self._end_if_too_big()
-            state, used_s = self._state()
-            busy = self._numbers[BUSY]
-            if busy == 0 or busy != self._busy:
-                self._busy, self._began_s, self._looks = busy, used_s, 0
-                return
-            is_stalled = state in "SD" and self._waits == self._numbers[WAITS]
-            self._looks = self._looks + 1 if is_stalled else 0
-            self._waits = self._numbers[WAITS]
-            if used_s - self._began_s > self._limit_s + BEYOND_S:
-                self._signal(signal.SIGABRT)
-                self._began_s = used_s  # it gets the same time again before it is killed
-            elif self._looks >= self._most_asleep:
-                self._signal(signal.SIGUSR1)
-                self._looks = 0
+        if self._memory_bytes and procfs.resident_bytes(self._pid) > self._memory_bytes:
+            guardian.send([self._pid], signal.SIGKILL)
+        if (stat := procfs.stat(self._pid)) is None:
+            return
+        busy = self._numbers[BUSY]
+        if busy == 0 or busy != self._busy:
+            self._busy, self._began_s, self._looks = busy, stat.cpu_s, 0
+            return
+        is_stalled = stat.state in "SD" and self._waits == self._numbers[WAITS]
+        self._looks = self._looks + 1 if is_stalled else 0
+        self._waits = self._numbers[WAITS]
+        if stat.cpu_s - self._began_s > self._limit_s + BEYOND_S:
+            self._signal(signal.SIGABRT)
+            self._began_s = stat.cpu_s  # it gets the same time again before it is killed
+        elif self._looks >= self._most_asleep:
+            self._signal(signal.SIGUSR1)
+            self._looks = 0
 
     def _signal(self, mildest: signal.Signals) -> None:
         """Send the fork a signal, escalating from SIGUSR1 over SIGABRT to SIGKILL with each
@@ -100,17 +99,4 @@ class Vigil:
         steps = [signal.SIGUSR1, signal.SIGABRT, signal.SIGKILL]
         last = steps.index(self._signals_sent[-1]) + 1 if self._signals_sent else 0
         self._signals_sent.append(steps[min(max(last, steps.index(mildest)), 2)])
-        os.kill(self._pid, self._signals_sent[-1])
-
-    def _state(self) -> tuple[str, float]:
-        """Return the fork's state, as the letter that `ps` shows, and the CPU seconds that it has
-        used.
-        """
-        text = pathlib.Path(f"/proc/{self._pid}/stat").read_text(encoding="utf-8")
-        fields = text.rpartition(")")[2].split()
-        return fields[0], (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
-
-    def _end_if_too_big(self) -> None:
-        statm = pathlib.Path(f"/proc/{self._pid}/statm").read_text(encoding="ascii")
-        if int(statm.split()[1]) * os.sysconf("SC_PAGE_SIZE") > self._memory_bytes:
-            os.kill(self._pid, signal.SIGKILL)
+        guardian.send([self._pid], self._signals_sent[-1])

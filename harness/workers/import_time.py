@@ -13,7 +13,7 @@ from typing import Final
 
 from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.messages import Loading
-from fuzzfarm.targets.toolkit.processes import waits
+from fuzzfarm.targets.support.processes import waits
 
 LOADING_S: Final = 30.0
 """The seconds that one execution may spend on running top-level module code or on compiling."""

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import ctypes
 import os
-import pathlib
 import resource
 import signal
+
+from fuzzfarm.targets.support.processes import procfs
 
 _PR_SET_PDEATHSIG = 1
 SANITIZER_MIB = 256
@@ -74,15 +75,13 @@ def limit_memory(more_mib: int) -> None:
     """Limit the address space to its current size plus `more_mib` MiB. Allocations beyond that
     raise MemoryError.
 
-    Only the soft limit changes, so a server that this process starts can raise it
-    (`world/process`).
+    Only the soft limit changes, so a server that this process starts can raise it.
     """
     global _resident_mib  # noqa: PLW0603 - a limit applies to the whole process
     if not _limits_address_space:
         _resident_mib = more_mib
         return
-    pages = int(pathlib.Path("/proc/self/statm").read_text(encoding="ascii").split()[0])
-    limit = pages * resource.getpagesize() + more_mib * 1024 * 1024
+    limit = procfs.address_space_bytes() + more_mib * 1024 * 1024
     soft, hard = resource.getrlimit(resource.RLIMIT_AS)
     if soft != resource.RLIM_INFINITY:
         limit = min(limit, soft)

@@ -33,6 +33,7 @@ from collections.abc import Iterator, Sequence
 from fuzzfarm.harness.early_start import ROOT
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.targets.discovery.registry import open_target
+from fuzzfarm.targets.support.processes import procfs
 from fuzzfarm.targets.toolkit.kinds import Inputs
 from fuzzfarm.targets.toolkit.references import load
 
@@ -235,7 +236,7 @@ class _Running:
         if self._events in self.fds and _chunk(self._events) == b"":
             self.fds.discard(self._events)
         chunk = _chunk(self._stats)
-        now_s = _cpu_s(self.pid)
+        now_s = procfs.cpu_s([self.pid])
         if chunk is None:
             return
         if not chunk:
@@ -301,13 +302,6 @@ def _chunk(fd: int) -> bytes | None:
         return os.read(fd, 1 << 16)
     except BlockingIOError:
         return None
-
-
-def _cpu_s(pid: int) -> float:
-    """Return the user and system CPU seconds of a process, with a resolution of 10 ms."""
-    stat = pathlib.Path(f"/proc/{pid}/stat").read_text(encoding="ascii", errors="replace")
-    fields = stat.rpartition(")")[2].split()
-    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
 
 def _number(line: bytes) -> int:

@@ -13,6 +13,7 @@ from typing import Any, Final
 
 from fuzzfarm.harness.early_start import ROOT
 from fuzzfarm.harness.workers import limits
+from fuzzfarm.targets.support.processes import procfs
 
 HYPOFUZZ: Final = ("hypofuzz>=25.11,<25.12", "hypothesis[cli]>=6.140,<6.158", "pytest>=8.3,<10")
 """The requirements of HypoFuzz.
@@ -74,16 +75,7 @@ def surroundings(python: pathlib.Path) -> dict[str, str]:
 
 def cpu_s(group: int) -> float:
     """Return the user and system CPU seconds of a process group, including its reaped children."""
-    ticks = 0
-    for path in pathlib.Path("/proc").glob("[0-9]*/stat"):
-        try:
-            text = path.read_text(encoding="ascii", errors="replace")
-        except OSError:  # the process has exited
-            continue
-        fields = text.rpartition(")")[2].split()
-        if int(fields[2]) == group:
-            ticks += sum(map(int, fields[11:15]))
-    return ticks / os.sysconf("SC_CLK_TCK")
+    return sum(stat.total_s for stat in procfs.stats() if stat.group == group)
 
 
 def hand_to_hypofuzz(file: str, variable: str, spec: str) -> None:

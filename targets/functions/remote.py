@@ -5,7 +5,6 @@ from __future__ import annotations
 import contextlib
 import http.client
 import os
-import pathlib
 import secrets
 import select
 import sys
@@ -16,6 +15,7 @@ from fuzzfarm.targets.discovery import attached_servers
 from fuzzfarm.targets.functions import tokens
 from fuzzfarm.targets.functions.runtime import Runtime
 from fuzzfarm.targets.support.errors import FarmError, ServerGoneError
+from fuzzfarm.targets.support.processes import procfs
 from fuzzfarm.targets.toolkit import faults, liveness
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.servers.launcher import Launched
@@ -88,10 +88,7 @@ class Remote(Runtime):
     def memory_bytes(self) -> int | None:
         """Return the resident memory of the runtime's process in bytes, or None if it is
         unknown."""
-        if self._pid is None:
-            return None
-        pages = pathlib.Path(f"/proc/{self._pid}/statm").read_bytes().split()[1]
-        return int(pages) * os.sysconf("SC_PAGE_SIZE")
+        return None if self._pid is None else procfs.resident_bytes(self._pid)
 
     def close(self) -> None:
         """Close the idle connections."""

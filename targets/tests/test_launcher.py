@@ -11,8 +11,8 @@ import sys
 import pytest
 
 from fuzzfarm.targets.support.errors import MissingError
-from fuzzfarm.targets.toolkit.processes import activity, guardian, waits
-from fuzzfarm.targets.toolkit.processes.tree import ProcessTree
+from fuzzfarm.targets.support.processes import guardian, procfs, waits
+from fuzzfarm.targets.support.processes.tree import ProcessTree
 from fuzzfarm.targets.toolkit.servers import failures, launcher, reports, starting
 from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
@@ -69,7 +69,7 @@ def test_a_wrapper_hides_neither_the_server_nor_its_signal(launch, ending):
         ask(server, b"abort")
     assert caught.value.code == -signal.SIGBUS
     assert len(family) == 2
-    assert not any(map(activity.is_alive, family))
+    assert not any(map(procfs.is_alive, family))
 
 
 def test_a_forked_worker_that_dies_is_a_failure(launch):
@@ -162,7 +162,7 @@ def test_nothing_remains_after_the_owner_is_killed(tmp_path):
         family = guardian.descendants(owner.pid)
         owner.kill()
     assert server in family
-    assert eventually(lambda: not any(map(activity.is_alive, family)))
+    assert eventually(lambda: not any(map(procfs.is_alive, family)))
     assert list(tmp_path.iterdir()) == []
 
 
@@ -171,7 +171,7 @@ def test_a_signal_reaches_the_whole_tree():
         tree.start(["sh", "-c", "setsid sleep 600 & echo up; wait"], os.environ, "/")
         assert eventually(lambda: tree.log.since(0) == b"up\n")
         tree.send(signal.SIGSTOP)
-        assert eventually(lambda: activity.states(tree.members()) == {"T"})
+        assert eventually(lambda: procfs.states(tree.members()) == {"T"})
         tree.send(signal.SIGKILL)
         assert eventually(lambda: tree.exit_code() == -signal.SIGKILL and not tree.members())
 

@@ -10,13 +10,13 @@ from __future__ import annotations
 import contextlib
 import dataclasses
 import os
-import pathlib
 import random
 import time
 from collections.abc import Iterator, Sequence
 from typing import Final
 
 from fuzzfarm.targets.support.errors import MissingError
+from fuzzfarm.targets.support.processes import procfs
 
 NOT_MEASURED: Final = "machine too busy to measure"
 REASON: Final = "the machine was too busy to measure times: run the suite on an idle machine"
@@ -38,8 +38,6 @@ INTERVAL_S: Final = 1.0
 MOST_CORES: Final = 4
 MOST_EXTRA_S: Final = 120.0
 """The longest extension of a time limit. It keeps a scenario within the timeout of its suite."""
-_PROCESSOR: Final = 36
-"""The index of a thread's last core among the fields of `/proc/PID/stat` that follow its name."""
 
 
 class MachineBusyError(MissingError):
@@ -99,13 +97,11 @@ def _spin(seconds: float, core: int) -> Load:
 
 def _descendants(pid: int, core: int) -> Iterator[tuple[str, float]]:
     """Yield the ID and CPU seconds of each descendant's thread that last ran on this core."""
-    for task in pathlib.Path(f"/proc/{pid}/task").glob("*"):
-        with contextlib.suppress(OSError):  # the thread has ended, or the kernel lacks the file
-            for child in (task / "children").read_bytes().split():
-                yield from _descendants(int(child), core)
-            fields = (task / "stat").read_bytes().rpartition(b")")[2].split()
-            if pid != os.getpid() and int(fields[_PROCESSOR]) == core:
-                yield task.name, int((task / "schedstat").read_bytes().split()[0]) / 1e9
+    for member in procfs.descendants(pid):
+        for thread in procfs.threads(member):
+            used_s = procfs.running_s(member, thread)
+            if (stat := procfs.stat(member, thread)) and stat.core == core:
+                yield str(thread), used_s
 
 
 @contextlib.contextmanager

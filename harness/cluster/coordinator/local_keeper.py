@@ -9,22 +9,20 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import ctypes
 import json
 import os
 import pathlib
 import signal
 import sys
 import tempfile
-import time
 from collections.abc import Callable, Coroutine
 from typing import Any, Final
 
+from fuzzfarm.harness.workers import limits
 from fuzzfarm.targets.support import farm_packages, temporary_folders
 from fuzzfarm.targets.support.errors import one_line
+from fuzzfarm.targets.support.processes import guardian
 
-KILL_S: Final = 5.0
-_SET_DEATH_SIGNAL, _SET_SUBREAPER = 1, 36
 _CONFIGURATION: Final = {
     # By default, dask samples itself many times a second, which would take time from the fuzzers.
     "distributed.admin.tick.interval": "1s",
@@ -51,7 +49,7 @@ def main(nodes_per_process: int = 1) -> None:
     """Run the cluster until stdin closes."""
     farm_packages.prefer_own_libraries()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit())
-    ctypes.CDLL(None).prctl(_SET_SUBREAPER, 1, 0, 0, 0)  # orphans stay within reach
+    guardian.adopt_orphans()
     try:
         folder = temporary_folders.own_folder("fuzzfarm-nodes-")
         # Killed processes cannot remove their own temporary folders.
@@ -63,7 +61,7 @@ def main(nodes_per_process: int = 1) -> None:
         _print({"error": f"{type(error).__name__}: {one_line(error)}"})
     finally:
         signal.signal(signal.SIGTERM, signal.SIG_IGN)
-        _kill_descendants()
+        guardian.end_descendants()
 
 
 def _start(count: int, nodes_per_process: int, folder: pathlib.Path) -> None:
@@ -114,7 +112,7 @@ def _fork(serve: Callable[..., Coroutine[Any, Any, None]], *arguments: str) -> N
         return
     try:
         signal.signal(signal.SIGTERM, signal.SIG_DFL)
-        ctypes.CDLL(None).prctl(_SET_DEATH_SIGNAL, signal.SIGKILL, 0, 0, 0)
+        limits.die_with_parent()
         asyncio.run(serve(*arguments))
     except Exception as error:  # the coordinator shows the cause
         _print({"error": f"{type(error).__name__}: {one_line(error)}"})
@@ -125,17 +123,6 @@ def _fork(serve: Callable[..., Coroutine[Any, Any, None]], *arguments: str) -> N
 def _print(record: dict[str, Any]) -> None:
     with contextlib.suppress(OSError):  # the coordinator may be gone
         os.write(1, f"{json.dumps(record)}\n".encode())
-
-
-def _kill_descendants() -> None:
-    """Kill the children, and then the orphans that this process inherits, until none is left."""
-    import psutil  # type: ignore[import-untyped]  # dask requires it
-
-    until_s = time.monotonic() + KILL_S
-    while (children := psutil.Process().children()) and time.monotonic() < until_s:
-        for child in children:
-            os.kill(child.pid, signal.SIGKILL)  # its ID is not reused before it is reaped below
-        psutil.wait_procs(children, timeout=1)
 
 
 if __name__ == "__main__":

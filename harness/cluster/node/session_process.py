@@ -10,7 +10,6 @@ import contextlib
 import json
 import os
 import queue
-import signal
 import socket
 import sys
 import threading
@@ -23,13 +22,11 @@ from fuzzfarm.harness.cluster.node import frames, isolation, lease
 from fuzzfarm.harness.cluster.node.entry import explain
 from fuzzfarm.harness.cluster.node.session import CHECK_S, Session
 from fuzzfarm.harness.cluster.project.workspace import open_workspace
-from fuzzfarm.harness.sandbox import libc
 from fuzzfarm.targets.support import temporary_folders
-from fuzzfarm.targets.toolkit.processes import guardian
+from fuzzfarm.targets.support.processes import guardian
 
 ORPHANS_S: Final = 1.0
 """The time that the processes of a killed supervisor have to clean up before they are killed."""
-_PR_SET_CHILD_SUBREAPER: Final = 36
 
 
 class _Worker:
@@ -71,7 +68,7 @@ def _run() -> int:
     descriptor, pid, folder, name, cores, guarded = sys.argv[1:]
     isolation.apply(isolation.Guarded(*json.loads(guarded)))  # before the first thread
     worker = _Worker(int(descriptor), int(pid))
-    libc.call("prctl", _PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
+    guardian.adopt_orphans()
     try:
         with contextlib.ExitStack() as cleanup:
             workspace = open_workspace(folder, name)
@@ -79,7 +76,7 @@ def _run() -> int:
             temporary_folders.claim(workspace.folder)
             temporary_folders.sweep("", workspace.folder.parent)  # those of killed sessions
             cleanup.callback(temporary_folders.sweep)
-            cleanup.callback(_end_descendants)
+            cleanup.callback(guardian.end_descendants, ORPHANS_S)
             session = Session(workspace, int(cores))
             cleanup.callback(session.stop)
             reply = _serve(session, worker)
@@ -101,7 +98,7 @@ def _serve(session: Session, worker: _Worker) -> bytes | None:
                 break
             if time.monotonic() - reported_s > lease.STOP_S:
                 session.stop()
-                _end_descendants()
+                guardian.end_descendants(ORPHANS_S)
             continue
         report = session.answer(decode_order(message), worker.is_gone)
         reply = encode({}, [encode_report(report)])
@@ -110,16 +107,3 @@ def _serve(session: Session, worker: _Worker) -> bytes | None:
         worker.replies.put((reply, False))
         reported_s = time.monotonic()
     return None
-
-
-def _end_descendants() -> None:
-    """End the processes that the supervisor left, including those that left their parents."""
-    began_s = time.monotonic()
-    with contextlib.suppress(ChildProcessError):  # none is left
-        while (waited_s := time.monotonic() - began_s) < ORPHANS_S + guardian.KILL_S:
-            if os.waitpid(-1, os.WNOHANG)[0]:
-                continue
-            for pid in guardian.descendants(os.getpid()) if waited_s > ORPHANS_S else ():
-                with contextlib.suppress(OSError):
-                    os.kill(pid, signal.SIGKILL)
-            time.sleep(0.02)

@@ -5,7 +5,6 @@ from __future__ import annotations
 import contextlib
 import fcntl
 import os
-import pathlib
 import select
 import subprocess
 import time
@@ -16,6 +15,7 @@ from fuzzfarm.harness.engines.libfuzzer.preload import Event, Kind, Mode, Preloa
 from fuzzfarm.harness.engines.libfuzzer.stacks import Modules
 from fuzzfarm.harness.workers import limits
 from fuzzfarm.targets.support.errors import MissingError
+from fuzzfarm.targets.support.processes import procfs
 
 POLL_S: Final = 0.02
 """The interval at which a process is examined. Reading at every write would slow the fuzzer."""
@@ -136,7 +136,7 @@ class Stopwatch:
     """The time that a process has computed or slept, without pauses and waits for a CPU."""
 
     def __init__(self, pid: int) -> None:
-        self._folder = pathlib.Path(f"/proc/{pid}")
+        self._pid = pid
         self._read_s = time.monotonic()
         self._first_cpu_s: float | None = None
         self.cpu_s = self.asleep_s = 0.0
@@ -147,18 +147,11 @@ class Stopwatch:
         now_s = time.monotonic()
         # After a longer gap, this process was itself paused, together with the measured one.
         passed_s, self._read_s = min(now_s - self._read_s, _LONGEST_GAP_S), now_s
-        with contextlib.suppress(OSError, IndexError):  # the process has ended
-            fields = _status(self._folder)
-            cpu_s = (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+        if stat := procfs.stat(self._pid):
             if self._first_cpu_s is None:
-                self._first_cpu_s = cpu_s
-            self.cpu_s = cpu_s - self._first_cpu_s
-            self.resident_mib = int(fields[21]) * os.sysconf("SC_PAGE_SIZE") >> 20
-            threads = (self._folder / "task").iterdir
-            if fields[0] == b"S" and all(_status(it)[0] == b"S" for it in threads()):
+                self._first_cpu_s = stat.cpu_s
+            self.cpu_s = stat.cpu_s - self._first_cpu_s
+            self.resident_mib = stat.resident_bytes >> 20
+            if stat.state == "S" and procfs.states([self._pid]) == {"S"}:
                 self.asleep_s += passed_s
         return self.cpu_s + self.asleep_s
-
-
-def _status(folder: pathlib.Path) -> list[bytes]:
-    return (folder / "stat").read_bytes().rpartition(b")")[2].split()

@@ -20,6 +20,7 @@ from fuzzfarm.harness.failures.exit_cause import cause_of
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.targets.discovery.harness_arguments import HOW_TO_PASS
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.processes import procfs
 
 START_LIMIT_S: Final = 60.0
 """The time that a binary has to initialize itself."""
@@ -172,7 +173,7 @@ class Runner:
         server.request_run()
         execution = self._watch(_Execution(server, None), limit_s, is_fork=True)
         # A fork lacks the threads that the binary has started.
-        threads = [*pathlib.Path(f"/proc/{server.pid}/task").glob("*")] if is_first else []
+        threads = procfs.threads(server.pid) if is_first else []
         if not execution.has_started or execution.code == NO_PIPE or len(threads) > 1:
             self._can_fork = False
             return self.run(data, limit_s, leaks=False)

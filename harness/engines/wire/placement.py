@@ -7,14 +7,14 @@ from __future__ import annotations
 
 import contextlib
 import os
-import pathlib
 import time
 from typing import Final
+
+from fuzzfarm.targets.support.processes import procfs
 
 PINNED_S: Final = 0.9
 FREE_S: Final = 0.1
 """The pause in which the scheduler can choose another core, and the server's threads can race."""
-_CORE_FIELD: Final = 36
 
 
 class Placement:
@@ -29,17 +29,13 @@ class Placement:
         """Begin the next period if it is due, and move a restarted server to the current core."""
         if (now_s := time.monotonic()) >= self._until_s:
             is_free = self._cores == self._allowed
-            self._cores = {_current_core()} if is_free else self._allowed
+            own = procfs.stat(os.getpid()) if is_free else None
+            self._cores = {own.core} if own else self._allowed
             self._until_s = now_s + (PINNED_S if is_free else FREE_S)
         elif pid == self._pid:
             return
         self._pid = pid
         with contextlib.suppress(OSError):  # a thread may end, or belong to another user
             os.sched_setaffinity(0, self._cores)
-            for thread in pathlib.Path(f"/proc/{pid}/task").iterdir():
-                os.sched_setaffinity(int(thread.name), self._cores)
-
-
-def _current_core() -> int:
-    stat = pathlib.Path("/proc/self/stat").read_text(encoding="utf-8")
-    return int(stat.rpartition(")")[2].split()[_CORE_FIELD])
+            for thread in procfs.threads(pid):
+                os.sched_setaffinity(thread, self._cores)

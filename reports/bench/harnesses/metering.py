@@ -6,9 +6,7 @@ therefore be a process that runs one command at a time and has no other children
 
 from __future__ import annotations
 
-import collections
 import contextlib
-import ctypes
 import dataclasses
 import os
 import pathlib
@@ -21,6 +19,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Final
 
 from fuzzfarm.harness.workers import limits
+from fuzzfarm.targets.support.processes import guardian, procfs
 
 POLL_S: Final = 0.2
 """The longest wall time between two measurements."""
@@ -28,7 +27,6 @@ IDLE_S: Final = 60.0
 """The wall time after which a command that uses almost no CPU time is stopped."""
 _PROGRESS_S: Final = 1.0
 """The CPU time that a command must use in `IDLE_S` to count as working."""
-_PR_SET_CHILD_SUBREAPER: Final = 36
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -64,7 +62,7 @@ def run(
 
     `budget` returns the CPU seconds allowed, given the start-up time if it is known yet.
     """
-    ctypes.CDLL(None).prctl(_PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
+    guardian.adopt_orphans()
     before_s = _reaped_s()
     with _started(command) as (child, pipe):
         output = _Output(pipe, command.ready, read, before_s)
@@ -92,7 +90,8 @@ class _Output:
 
     def cpu_s(self) -> float:
         """Return the CPU seconds that the command's processes have used so far."""
-        return _reaped_s() - self._before_s + sum(_descendants().values())
+        running = procfs.stats(procfs.descendants(os.getpid()))
+        return _reaped_s() - self._before_s + sum(stat.total_s for stat in running)
 
     def read_for(self, seconds: float) -> None:
         """Read for this long, or only briefly once the output has ended."""
@@ -173,34 +172,9 @@ def _kill_all(child: subprocess.Popen[bytes]) -> None:
     """Kill and reap all descendants, so that their CPU time is added to `_reaped_s`."""
     child.kill()
     child.wait()
-    while found := _descendants():
-        for pid in found:
-            with contextlib.suppress(ProcessLookupError):
-                os.kill(pid, signal.SIGKILL)
-        with contextlib.suppress(ChildProcessError):
-            os.wait()
+    guardian.end_descendants()
 
 
 def _reaped_s() -> float:
     usage = resource.getrusage(resource.RUSAGE_CHILDREN)
     return usage.ru_utime + usage.ru_stime
-
-
-def _descendants() -> dict[int, float]:
-    """Return the CPU seconds of each descendant, including the children that it has reaped."""
-    children: dict[int, dict[int, float]] = collections.defaultdict(dict)
-    for path in pathlib.Path("/proc").glob("[0-9]*"):
-        try:
-            fields = (path / "stat").read_bytes().rpartition(b")")[2].split()
-        except OSError:  # the process has exited
-            continue
-        if fields:
-            ticks = sum(map(int, fields[11:15]))
-            children[int(fields[1])][int(path.name)] = ticks / os.sysconf("SC_CLK_TCK")
-    found: dict[int, float] = {}
-    parents = [os.getpid()]
-    while parents:
-        direct = children.pop(parents.pop(), {})
-        found.update(direct)
-        parents.extend(direct)
-    return found

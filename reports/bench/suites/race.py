@@ -30,6 +30,7 @@ from fuzzfarm.reports.bench.choices.race import Result, change
 from fuzzfarm.reports.bench.suites.cases import Case, Suite
 from fuzzfarm.reports.command import fuzz
 from fuzzfarm.targets.support.errors import MissingError
+from fuzzfarm.targets.support.processes import guardian, procfs
 from fuzzfarm.targets.support.uv_program import find_uv
 
 OURS: Final = "ours"
@@ -216,16 +217,13 @@ class Session:
         return self
 
     def __exit__(self, *_: object) -> None:
-        for pid in _members(self._child.pid):
-            with contextlib.suppress(ProcessLookupError, PermissionError):
-                os.kill(pid, signal.SIGKILL)
+        guardian.send([stat.pid for stat in _members(self._child.pid)], signal.SIGKILL)
         self._child.wait()
         self._scratch.cleanup()
 
     def cpu_s(self) -> float:
         """Return the CPU seconds that the process and all its descendants have used so far."""
-        ticks = sum(sum(_fields(pid)[11:15]) for pid in _members(self._child.pid))
-        return max(ticks / os.sysconf("SC_CLK_TCK"), self._ended_cpu_s)
+        return max(sum(stat.total_s for stat in _members(self._child.pid)), self._ended_cpu_s)
 
     def wait(self, cpu_s: float, wall_s: float) -> int | None:
         """Wait for the process and return its exit code, or None if it exceeds either time
@@ -264,28 +262,15 @@ class Session:
         return lines[-1] if lines else ""
 
 
-def _members(session: int) -> list[int]:
-    """Return the IDs of the processes in a session."""
-    pids = [int(path.name) for path in pathlib.Path("/proc").iterdir() if path.name.isdecimal()]
-    return [pid for pid in pids if (fields := _fields(pid)) and fields[3] == session]
+def _members(session: int) -> list[procfs.Stat]:
+    """Return the processes in a session."""
+    return [stat for stat in procfs.stats() if stat.session == session]
 
 
 def _is_over(pid: int) -> bool:
     """Return whether a child process has exited, without reaping it."""
     status = os.waitid(os.P_PID, pid, os.WEXITED | os.WNOHANG | os.WNOWAIT)
     return status is not None
-
-
-def _fields(pid: int) -> list[int]:
-    """Return the numeric fields of `/proc/PID/stat`, or an empty list if the process is gone.
-
-    Index 0, the process state, is replaced with 0, so index 1 is the parent's ID.
-    """
-    try:
-        stat = pathlib.Path(f"/proc/{pid}/stat").read_text(encoding="ascii", errors="replace")
-    except (FileNotFoundError, ProcessLookupError):
-        return []
-    return [0, *(int(text) for text in stat.rpartition(")")[2].split()[1:15])]
 
 
 SIDES: Final[dict[str, Callable[[Suite, Place, float, int], Result]]] = {

@@ -12,8 +12,8 @@ from fuzzfarm.targets.cluster.interfaces import Unreachable
 from fuzzfarm.targets.cluster.nodes.programs import Launch, Program
 from fuzzfarm.targets.cluster.settings import ClusterSettings
 from fuzzfarm.targets.support.errors import MissingError
-from fuzzfarm.targets.toolkit.processes import waits
-from fuzzfarm.targets.toolkit.processes.log import Log
+from fuzzfarm.targets.support.processes import waits
+from fuzzfarm.targets.support.processes.log import Log
 from fuzzfarm.targets.toolkit.servers.starting import NotStarted
 
 CLOSED: Final = "the cluster has ended"

@@ -12,8 +12,8 @@ from fuzzfarm.targets.cluster.nodes.placeholders import Placeholders
 from fuzzfarm.targets.cluster.nodes.programs import Program
 from fuzzfarm.targets.cluster.settings import ClusterSettings
 from fuzzfarm.targets.support.errors import MissingError
+from fuzzfarm.targets.support.processes import waits
 from fuzzfarm.targets.support.removal import remove_tree
-from fuzzfarm.targets.toolkit.processes import waits
 from fuzzfarm.targets.toolkit.servers.starting import NotStarted
 
 STOP_S: Final = 5.0

@@ -12,7 +12,7 @@ from fuzzfarm.targets.cluster.nodes.commands import Commands
 from fuzzfarm.targets.cluster.nodes.hosts import Host
 from fuzzfarm.targets.cluster.nodes.placeholders import Placeholders
 from fuzzfarm.targets.support.errors import MissingError
-from fuzzfarm.targets.toolkit.processes import waits
+from fuzzfarm.targets.support.processes import waits
 from fuzzfarm.targets.toolkit.servers.starting import SHOWN_CHARACTERS
 from fuzzfarm.targets.toolkit.world.hang_detection import Undecided
 

@@ -8,8 +8,8 @@ from collections.abc import Mapping, Sequence
 from typing import Final
 
 from fuzzfarm.targets.cluster.settings import ClusterSettings
-from fuzzfarm.targets.toolkit.processes import activity
-from fuzzfarm.targets.toolkit.processes.tree import ProcessTree
+from fuzzfarm.targets.support.processes import procfs
+from fuzzfarm.targets.support.processes.tree import ProcessTree
 from fuzzfarm.targets.toolkit.servers import failures, reports, starting
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
 
@@ -62,7 +62,7 @@ class Program:
 
     def listens(self) -> bool:
         """Return whether any of its processes has a listening TCP socket or a UDP socket."""
-        return activity.serves(self.tree.members())
+        return procfs.serves(self.tree.members())
 
     def output(self) -> str:
         """Return the output since the last start."""

@@ -10,7 +10,7 @@ import pytest
 from fuzzfarm.targets.cluster.running import can_partition
 from fuzzfarm.targets.cluster.settings import ClusterSettings
 from fuzzfarm.targets.cluster.tests import relay_node
-from fuzzfarm.targets.toolkit.processes import waits
+from fuzzfarm.targets.support.processes import waits
 
 COMMAND = (sys.executable, "-I", "-S", "-u", relay_node.__file__, "{address}", "{dir}")
 

@@ -12,7 +12,7 @@ import pytest
 
 from fuzzfarm.targets.cluster.running import with_cluster
 from fuzzfarm.targets.cluster.tests.relays import arrives, eventually, need_namespaces, settings
-from fuzzfarm.targets.toolkit.processes import activity, guardian
+from fuzzfarm.targets.support.processes import guardian, procfs
 
 IMPORTS = """
 from fuzzfarm.targets.cluster.running import with_cluster
@@ -83,8 +83,8 @@ with_cluster(relays.settings(), body)
         try:
             eventually((tmp_path / "ready").exists)
             pids = guardian.descendants(owner.pid)
-            eventually(lambda: "T" in activity.states(pids))
+            eventually(lambda: "T" in procfs.states(pids))
         finally:
             send(owner.pid, number)
-    eventually(lambda: not any(map(activity.is_alive, pids)))
+    eventually(lambda: not any(map(procfs.is_alive, pids)))
     assert [path.name for path in tmp_path.iterdir()] == ["ready"]

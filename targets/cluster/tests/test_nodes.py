@@ -11,9 +11,9 @@ from fuzzfarm.targets.cluster.nodes.placeholders import Placeholders
 from fuzzfarm.targets.cluster.running import with_cluster
 from fuzzfarm.targets.cluster.tests.relays import COMMAND, ask, eventually, settings, starts
 from fuzzfarm.targets.support.errors import MissingError
+from fuzzfarm.targets.support.processes import procfs, waits
 from fuzzfarm.targets.toolkit import remarks
 from fuzzfarm.targets.toolkit.oracles import Violation
-from fuzzfarm.targets.toolkit.processes import activity, waits
 from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
 from fuzzfarm.targets.toolkit.world.hang_detection import Undecided
 
@@ -55,11 +55,11 @@ def test_a_sidecar_shares_the_faults_of_its_node():
         (node,) = cluster.nodes
         pids = [ask(node)["pid"], eventually(lambda: (node.folder / "pid").read_text().strip())]
         cluster.pause(node)
-        eventually(lambda: activity.states(pids) == {"T"})
+        eventually(lambda: procfs.states(pids) == {"T"})
         cluster.resume(node)
-        assert "T" not in activity.states(pids)
+        assert "T" not in procfs.states(pids)
         cluster.kill(node)
-        assert not activity.states(pids)
+        assert not procfs.states(pids)
 
     with_cluster(settings(sidecar=("sh", "-c", "sleep 99 & echo $! > {dir}/pid; wait")), body)
 
@@ -76,7 +76,7 @@ def test_commands_are_retried_and_a_joining_node_is_restarted(tmp_path):
         pid = ask(node)["pid"]
         cluster.require_alive()
         cluster.leave(node)
-        eventually(lambda: not activity.is_alive(pid))
+        eventually(lambda: not procfs.is_alive(pid))
         cluster.require_alive()
 
     (tmp_path / "run-n1").touch()

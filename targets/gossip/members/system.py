@@ -12,7 +12,7 @@ class SilentError(Exception):
 
 
 class Process(Protocol):
-    """The process of a member, such as a `ServerProcess`."""
+    """The process of a member."""
 
     @property
     def pid(self) -> int:

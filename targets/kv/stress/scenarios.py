@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import pathlib
 from typing import Final
 
 from fuzzfarm.targets.kv.dialect import Dialect
@@ -14,6 +13,7 @@ from fuzzfarm.targets.kv.stress.ends import ends
 from fuzzfarm.targets.kv.stress.storm import storm
 from fuzzfarm.targets.kv.talk import Closed, Hung, Refusal
 from fuzzfarm.targets.support.errors import FarmError, MissingError, one_line
+from fuzzfarm.targets.support.processes import procfs
 from fuzzfarm.targets.toolkit import scenario
 from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
 from fuzzfarm.targets.toolkit.world.hang_detection import Undecided
@@ -114,6 +114,5 @@ def _memory_of(server: Private) -> str:
     pid = server.pid
     if pid is None:
         return "the server ran inside the worker"
-    status = pathlib.Path(f"/proc/{pid}/status").read_text(encoding="ascii")
-    peak = [line.split()[1] for line in status.splitlines() if line.startswith("VmHWM")]
-    return f"peak memory {int(peak[0]) // 1024} MiB"
+    peak_kib = int(procfs.status_value(pid, "VmHWM") or 0)
+    return f"peak memory {peak_kib // 1024} MiB"

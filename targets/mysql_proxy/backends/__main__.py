@@ -20,8 +20,8 @@ from fuzzfarm.targets.mysql_proxy.backends.mariadb import NAME, Servers
 from fuzzfarm.targets.mysql_proxy.backends.shared import Backends, is_ours
 from fuzzfarm.targets.support import connects
 from fuzzfarm.targets.support.errors import MissingError
+from fuzzfarm.targets.support.processes import guardian, procfs
 from fuzzfarm.targets.support.temporary_folders import own_folder
-from fuzzfarm.targets.toolkit.processes import guardian
 
 LOOK_S = 0.05
 """The interval in seconds at which the keeper checks that its owner is alive."""
@@ -59,18 +59,11 @@ class Keeper:
             self._servers = None
 
 
-def _lives(pid: int) -> bool:
-    try:
-        return pathlib.Path(f"/proc/{pid}/stat").read_bytes().rpartition(b") ")[2][:1] != b"Z"
-    except OSError:
-        return False
-
-
 def main(descriptor: int, owner: int) -> None:
     """Answer each connection with the servers' details until the owner process exits."""
 
     def look(*_: object) -> None:
-        if not _lives(owner):
+        if (stat := procfs.stat(owner)) is None or stat.state == "Z":
             _leave()
 
     guardian.tag(0, None)  # this process outlives a run, to remove the servers' files

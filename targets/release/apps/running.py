@@ -3,25 +3,22 @@
 from __future__ import annotations
 
 import contextlib
-import json
 import os
 import pathlib
-import select
 import shlex
 import shutil
 import socket
-import subprocess
 import sys
 import time
-from collections.abc import Iterator
 from typing import Final
 
-from fuzzfarm.targets.release.apps import keeper
 from fuzzfarm.targets.release.apps.browser import HOST
 from fuzzfarm.targets.release.apps.settings import TABLE, App
 from fuzzfarm.targets.release.project import Project
 from fuzzfarm.targets.release.steps import LIMIT_S, SHOWN_LINES, environment
 from fuzzfarm.targets.support.errors import MissingError
+from fuzzfarm.targets.support.processes import procfs, waits
+from fuzzfarm.targets.support.processes.tree import ProcessTree
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 from fuzzfarm.targets.toolkit import machine_load
 from fuzzfarm.targets.toolkit.notes import note
@@ -30,13 +27,16 @@ from fuzzfarm.targets.toolkit.world.process import free_port
 
 SETTLE_S: Final = 5.0
 """The most wall-clock seconds to wait for an application to become idle."""
+TERM_S: Final = 3.0
+"""The wall-clock seconds that processes get to exit after SIGTERM."""
+_UNLIMITED_MIB: Final = 1 << 40
 
 
 class Running:
     """A context manager that runs an application."""
 
     def __init__(self, app: App, project: Project, kept: pathlib.Path) -> None:
-        """Start the supervisor, which logs to the folder `kept`.
+        """Prepare to run an application that logs to the folder `kept`.
 
         `__enter__` starts the application.
         """
@@ -50,16 +50,14 @@ class Running:
         self._logs = [self._printed, *(project.folder / path for path in own)]
         self._read_bytes = {path: _size(path) for path in self._logs[1:]}
         further = {"PORT": str(self.port), "PYTHONUNBUFFERED": "1", "PATH": _path(project.folder)}
-        with self._printed.open("ab") as log:
-            self._keeper = subprocess.Popen(
-                [sys.executable, "-I", "-S", keeper.__file__, self._scratch],
-                stdin=subprocess.PIPE,
-                stdout=subprocess.PIPE,
-                stderr=log,
-                cwd=project.folder,
-                env=environment(further),
-                start_new_session=True,  # it must survive a signal to fuzzfarm's process group
-            )
+        self._environment, self._folder = environment(further), str(project.folder.absolute())
+        self._printed.touch()
+        self._tree = ProcessTree(
+            [self._scratch],
+            log_file=str(self._printed.absolute()),
+            grace_s=TERM_S,
+            keeps_earlier=True,  # a command in `prepare` may start a daemon
+        )
 
     def __enter__(self) -> Running:
         """Prepare and start the application, and wait until it listens.
@@ -80,36 +78,27 @@ class Running:
 
     def __exit__(self, *_: object) -> None:
         """End the application and every process that it started."""
-        for pipe in (self._keeper.stdin, self._keeper.stdout):
-            if pipe is not None:
-                with contextlib.suppress(OSError):  # the supervisor has exited
-                    pipe.close()
         with self._folders:
-            self._keeper.wait(2 * keeper.KILL_S)
+            self._tree.close()
 
     def ended(self, patience_s: float = 0.0) -> int | None:
         """Return the exit code of the last command, or None if it still runs after `patience_s`.
 
-        Raise MissingError if the command's program cannot be started.
+        Raise MissingError if the command's parent process was killed.
         """
-        answers = self._keeper.stdout
-        assert answers is not None, "it is a pipe"
-        if not select.select([answers], [], [], patience_s)[0]:
-            return None
-        said = json.loads(answers.readline() or '"its supervisor was killed"')
-        if isinstance(said, str):
-            raise MissingError(
-                f"application {self._app.name}: {self._program!r} cannot be started: {said}: "
-                f"install it, or correct {TABLE}.{self._app.name}]"
-            )
-        return int(said)
+        for _ in waits.polls(patience_s):
+            if (code := self._tree.exit_code()) is not None:
+                break
+        if self._tree.is_closed:
+            raise self._not_started("its supervisor was killed")
+        return code
 
     def settle(self) -> None:
         """Wait until all of the application's processes are idle, so that its log is complete."""
         end_s = time.monotonic() + SETTLE_S
         idle = 0
         while idle < 2 and time.monotonic() < end_s:
-            idle = 0 if _is_busy(keeper.family(self._keeper.pid)) else idle + 1
+            idle = 0 if procfs.states(self._tree.members()) & {"R", "D"} else idle + 1
             time.sleep(0.002)
 
     def fresh(self) -> str:
@@ -140,10 +129,16 @@ class Running:
         words = [self._told(word) for word in shlex.split(line)]
         note("command", words)
         self._program = words[0]
-        orders = self._keeper.stdin
-        assert orders is not None, "it is a pipe"
-        orders.write(json.dumps(words).encode() + b"\n")
-        orders.flush()
+        try:
+            self._tree.start(words, self._environment, self._folder, _UNLIMITED_MIB)
+        except OSError as error:
+            raise self._not_started(error.strerror) from None
+
+    def _not_started(self, reason: str | None) -> MissingError:
+        return MissingError(
+            f"application {self._app.name}: {self._program!r} cannot be started: {reason}: "
+            f"install it, or correct {TABLE}.{self._app.name}]"
+        )
 
     def _prepare(self, line: str) -> None:
         self._order(line)
@@ -186,14 +181,3 @@ def _path(folder: pathlib.Path) -> str:
     """
     here = pathlib.Path(sys.executable).parent
     return os.pathsep.join((f"{folder}/.venv/bin", os.environ.get("PATH", os.defpath), str(here)))
-
-
-def _is_busy(pids: list[int]) -> bool:
-    """Return whether any thread of these processes is running, runnable or waiting for a disk."""
-    return any(state in b"RD" for pid in pids for state in _states(pid))
-
-
-def _states(pid: int) -> Iterator[bytes]:
-    with contextlib.suppress(OSError):  # the process has exited
-        for thread in pathlib.Path(f"/proc/{pid}/task").iterdir():
-            yield (thread / "stat").read_bytes().rpartition(b")")[2].split()[0]

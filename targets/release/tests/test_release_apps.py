@@ -194,6 +194,18 @@ def test_a_finding_shows_the_commands_and_requests(
     assert lines[2:4] == ["request: 'GET /'", "request: 'submit a form at /login'"]
 
 
+def test_a_daemon_of_prepare_runs_with_the_application_and_may_clean_up(here: pathlib.Path) -> None:
+    daemon = "trap 'read it < log; echo $it > ended; exit' TERM; : > up; sleep 1000 & wait"
+    script = f"({daemon}) > /dev/null 2>&1 &\nuntil [ -e up ]; do sleep 0.01; done\n"
+    (here / "daemon.sh").write_text(script, encoding="utf-8")
+    (here / "shop.py").write_text(f"open('log', 'w').write('started')\n{SHOP}", encoding="utf-8")
+    text = APP.format(fault="none", page_s=30.0).replace("touch {folder}/ready", "sh daemon.sh")
+    (here / "pyproject.toml").write_text(text, encoding="utf-8")
+    assert check(b"shop 1", project()).startswith("4 pages")
+    assert (here / "ended").read_text(encoding="utf-8") == "started\n"
+    assert left_in(here) == []
+
+
 def test_lines_that_are_fine_are_named(here: pathlib.Path) -> None:
     write(here, "warning", more='quiet = ["old prices"]\n')
     assert check(b"shop 1", project()).startswith("4 pages")
@@ -220,13 +232,14 @@ def test_a_run_that_is_killed_leaves_nothing(here: pathlib.Path) -> None:
     assert done.code == 1, done.stdout + done.stderr
     assert "release: closed: page /: status" in done.stdout
     assert "shop: 1 execution in " in done.stdout
-    write(here, "silent")
+    text = APP.format(fault="silent", page_s=30.0)
+    noted = text.replace("prepare = [", """prepare = ["sh -c 'echo {folder} > scratch'", """)
+    (here / "pyproject.toml").write_text(noted, encoding="utf-8")
     process = farm.start("run", "release:apps")
     while not any("sleep" in line for line in left_in(here)):
         assert process.poll() is None
         pause(0.05)
-    (kept_by,) = [line.split("\0") for line in left_in(here) if "keeper.py" in line]
-    scratch = pathlib.Path(kept_by[-2])
+    scratch = pathlib.Path((here / "scratch").read_text(encoding="utf-8").strip())
     assert (scratch / "ready").is_file()
     os.killpg(process.pid, signal.SIGKILL)
     process.communicate()

@@ -18,9 +18,9 @@ from typing import Any, Final, NoReturn, TypeVar
 
 from fuzzfarm.targets.support import descriptors
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.processes import waits
 from fuzzfarm.targets.toolkit import remarks
 from fuzzfarm.targets.toolkit.oracles import Violation
-from fuzzfarm.targets.toolkit.processes import waits
 
 T = TypeVar("T")
 CLEAN_UP_S: Final = 10.0

@@ -14,12 +14,12 @@ from typing import Final
 
 from fuzzfarm.targets.support import temporary_folders
 from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.support.processes.log import Log
+from fuzzfarm.targets.support.processes.tree import ProcessTree
+from fuzzfarm.targets.support.processes.waits import polls
 from fuzzfarm.targets.support.removal import remove_tree
 from fuzzfarm.targets.support.user_code import relocated
 from fuzzfarm.targets.toolkit import liveness
-from fuzzfarm.targets.toolkit.processes.log import Log
-from fuzzfarm.targets.toolkit.processes.tree import ProcessTree
-from fuzzfarm.targets.toolkit.processes.waits import polls
 from fuzzfarm.targets.toolkit.servers import failures, reports, starting
 from fuzzfarm.targets.toolkit.servers.coverage import starts
 from fuzzfarm.targets.toolkit.servers.coverage.interface import Coverage, coverage_for

@@ -8,9 +8,9 @@ import weakref
 from collections.abc import Sequence
 from typing import Final
 
-from fuzzfarm.targets.toolkit.processes import activity, waits
-from fuzzfarm.targets.toolkit.processes.log import Log
-from fuzzfarm.targets.toolkit.processes.tree import ProcessTree
+from fuzzfarm.targets.support.processes import procfs, waits
+from fuzzfarm.targets.support.processes.log import Log
+from fuzzfarm.targets.support.processes.tree import ProcessTree
 from fuzzfarm.targets.toolkit.servers import failures, reports
 from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
 from fuzzfarm.targets.toolkit.world.hang_detection import FROZEN, HANGS, Undecided, disturbed
@@ -38,7 +38,7 @@ class Observed:
         self._can_idle = True
         self._can_idle = self._await_idle(2 * BRIEF_S, QUIET_S) != HANGS
         self._members = tree.members()
-        self.listeners = activity.listeners(self._members, port)
+        self.listeners = procfs.listeners(self._members, port)
         """The processes that held the listening socket at the start, if that could be read."""
         self.pid = next(iter(self.listeners), tree.pid)
         """The server itself, which may be the descendant of a wrapper."""
@@ -70,7 +70,7 @@ class Observed:
         state = self._await_idle(HANG_S, QUIET_S)
         if self._reports.have_begun() and state != FROZEN:
             self._await_report()
-        if self._tree.exit_code() is not None or not activity.is_alive(self.pid):
+        if self._tree.exit_code() is not None or not procfs.is_alive(self.pid):
             return self._death()
         output, has_begun = self._reports.text(), self._reports.have_begun()
         self._reports.skip()
@@ -80,8 +80,8 @@ class Observed:
             return disturbed(FROZEN)
         if suspect and state == HANGS and self._can_idle:
             return ServerFailure(failures.HUNG, None, output)
-        if not all(map(activity.is_alive, self.listeners)):
-            self.listeners = activity.listeners(self._tree.members(), self.port)
+        if not all(map(procfs.is_alive, self.listeners)):
+            self.listeners = procfs.listeners(self._tree.members(), self.port)
             return ServerFailure(failures.LOST_WORKER, None, output) if suspect else None
         return None
 
@@ -103,14 +103,14 @@ class Observed:
         for waited_s in waits.polls(REPORT_S):
             if waited_s > listed_s + 0.1:
                 self._members, listed_s = self._tree.members(), waited_s
-            states = activity.states(self._members)
+            states = procfs.states(self._members)
             if "T" in states:
                 return FROZEN
             if states <= _IDLE:
                 if waited_s >= active_s + quiet_s:
                     return ""
                 continue
-            active_s, used_s = waited_s, activity.cpu_s(self._members)
+            active_s, used_s = waited_s, procfs.cpu_s(self._members)
             began_s = used_s if began_s is None else began_s
             if used_s - began_s >= most_cpu_s and (self._can_idle or waited_s >= quiet_s):
                 break

@@ -7,7 +7,7 @@ import signal
 from collections.abc import Sequence
 from typing import Final
 
-from fuzzfarm.targets.toolkit.processes.log import Log
+from fuzzfarm.targets.support.processes.log import Log
 from fuzzfarm.targets.toolkit.servers import stack_traces
 
 _HINTS: Final = (

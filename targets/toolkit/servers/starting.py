@@ -11,9 +11,9 @@ import re
 from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 
-from fuzzfarm.targets.toolkit.processes import waits
-from fuzzfarm.targets.toolkit.processes.log import Log
-from fuzzfarm.targets.toolkit.processes.tree import ProcessTree
+from fuzzfarm.targets.support.processes import waits
+from fuzzfarm.targets.support.processes.log import Log
+from fuzzfarm.targets.support.processes.tree import ProcessTree
 from fuzzfarm.targets.toolkit.servers import private_files
 from fuzzfarm.targets.toolkit.servers.observation import Observed
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings

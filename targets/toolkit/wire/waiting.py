@@ -9,7 +9,7 @@ import socket
 import time
 from typing import Final
 
-from fuzzfarm.targets.toolkit.processes import waits
+from fuzzfarm.targets.support.processes import waits
 from fuzzfarm.targets.toolkit.wire.activity import Activity
 from fuzzfarm.targets.toolkit.world.hang_detection import FROZEN, HANGS, LOOK_S, Patience
 

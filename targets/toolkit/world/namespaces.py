@@ -177,11 +177,3 @@ class ApartWorld(RealWorld):
     def new_address(self) -> str:
         """Return an address that this world has not assigned before."""
         return f"{NETWORK}.{World.new_address(self).rpartition('.')[2]}"
-
-
-def real_world(seed: int = 0) -> RealWorld:
-    """Return an `ApartWorld` if this machine allows namespaces, and otherwise a `RealWorld`."""
-    try:
-        return ApartWorld(seed)
-    except OSError:
-        return RealWorld(seed)

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import contextlib
 import functools
-import os
 import pathlib
 from collections.abc import Iterator
 from typing import Final, NamedTuple
 
+from fuzzfarm.targets.support.processes import procfs
 from fuzzfarm.targets.toolkit.binaries import constants, elf
 
 AFL: Final = "AFL++"
@@ -79,19 +79,13 @@ def instrumented_with_libraries(path: str, search_path: str) -> Instrumented | N
 
 def loaded_by(pid: int) -> Iterator[Loaded]:
     """Yield the instrumented files of a process and of its descendants."""
-    children: list[str] = []
-    with contextlib.suppress(OSError):  # the process may end at any time
-        yield from _loaded(pid)
-    with contextlib.suppress(OSError):
-        for thread in pathlib.Path(f"/proc/{pid}/task").iterdir():
-            with contextlib.suppress(OSError):
-                children += (thread / "children").read_text(encoding="ascii").split()
-    for child in children:
-        yield from loaded_by(int(child))
+    for member in (pid, *procfs.descendants(pid)):
+        with contextlib.suppress(OSError):  # a file may be removed at any time
+            yield from _loaded(member)
 
 
 def _loaded(pid: int) -> Iterator[Loaded]:
-    lines = os.fsdecode(pathlib.Path(f"/proc/{pid}/maps").read_bytes()).splitlines()
+    lines = procfs.mappings(pid)
     rows = [row for line in lines if "/" in line and len(row := line.split(maxsplit=5)) == 6]
     for path, (span, _, offset, *_) in {row[5]: row for row in rows if "x" in row[1]}.items():
         if file := instrumented(path):

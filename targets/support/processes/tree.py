@@ -19,8 +19,8 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from fuzzfarm.targets.support import descriptors
-from fuzzfarm.targets.toolkit.processes import guardian, waits
-from fuzzfarm.targets.toolkit.processes.log import Log
+from fuzzfarm.targets.support.processes import guardian, waits
+from fuzzfarm.targets.support.processes.log import Log
 
 MEMORY_MIB: Final = 4096
 ANSWER_S: Final = 30.0
@@ -31,17 +31,27 @@ class ProcessTree:
     """A slot in which one command runs at a time. Its processes end with the creating process.
 
     The folders in `temporary` are removed at that point, too. `log` has the command's stdout and
-    stderr, across restarts.
+    stderr, across restarts. With `log_file`, they are appended to that file instead, which is never
+    shortened. With `grace_s`, processes get SIGTERM that long before they are killed. With
+    `keeps_earlier`, a new command leaves the processes of earlier ones running.
     """
 
-    def __init__(self, temporary: Sequence[str] = ()) -> None:
+    def __init__(
+        self,
+        temporary: Sequence[str] = (),
+        *,
+        log_file: str = "",
+        grace_s: float = 0.0,
+        keeps_earlier: bool = False,
+    ) -> None:
+        self._log_file, self._keeps_earlier = log_file, keeps_earlier
         output = descriptors.of_memory("server-log")
         fcntl.fcntl(output, fcntl.F_SETFL, os.O_APPEND)
         self.log = Log(output)
         self._socket, theirs = socket.socketpair(type=socket.SOCK_SEQPACKET)
         with theirs:
             self._guardian = subprocess.Popen(
-                [sys.executable, "-I", "-S", guardian.__file__, *temporary],
+                [sys.executable, "-I", "-S", guardian.__file__, str(grace_s), *temporary],
                 stdin=theirs.fileno(),
                 stdout=output,
                 stderr=output,
@@ -74,10 +84,13 @@ class ProcessTree:
         All processes are killed if one has more than `memory_mib` of resident memory. Only the end
         of the files in `logs` is kept. `stdout` is a file that receives stdout in place of the log.
         """
-        self.kill()
+        if not self._keeps_earlier:
+            self.kill()
         self._received.clear()
-        request = (list(command), dict(environment), folder, memory_mib << 20, list(logs), stdout)
-        self._ask((guardian.START, *request), guardian.STARTED, guardian.FAILED)
+        request = (list(command), dict(environment), folder, memory_mib << 20, list(logs))
+        self._ask(
+            (guardian.START, *request, stdout, self._log_file), guardian.STARTED, guardian.FAILED
+        )
         if guardian.STARTED not in self._received:
             number = self._received.get(guardian.FAILED, 0)
             raise OSError(number, os.strerror(number) if number else "its parent process ended")
@@ -108,9 +121,7 @@ class ProcessTree:
 
     def send(self, number: signal.Signals) -> None:
         """Send a signal to all members."""
-        for pid in self.members():
-            with contextlib.suppress(ProcessLookupError):
-                os.kill(pid, number)
+        guardian.send(self.members(), number)
 
     def kill(self) -> None:
         """Kill all members, and wait until they are gone."""

@@ -3,11 +3,14 @@
 A parent-death signal reaches only a direct child, and a server may leave its process group. The
 guardian therefore adopts orphans, and has a process group of its own so that it outlives a killed
 worker. It runs as a script without the farm on its path, so it uses only the standard library.
+For that reason the functions that it shares with other modules are defined here: those of a
+subreaper, and the few readers of /proc on which `procfs` is built.
 
-Its stdin is a socket to the owner, and its stdout is the server's log. The arguments are folders to
-remove at the end. Each message is a marshalled tuple:
+Its stdin is a socket to the owner, and its stdout is the server's log. The arguments are the
+seconds that processes get between SIGTERM and SIGKILL, and the folders to remove at the end. Each
+message is a marshalled tuple:
 
-- `(START, command, environment, folder, memory_bytes, logs, stdout)` is answered with
+- `(START, command, environment, folder, memory_bytes, logs, stdout, log_file)` is answered with
   `(STARTED, pid)` or `(FAILED, errno)`.
 - `(KILL,)` is answered with `(CLEAN, 0)` when no descendant is left.
 - `(EXITED, code)` and `(TOO_BIG, bytes)` are sent without a request.
@@ -18,7 +21,6 @@ With the arguments `SWEEP` and a tag, it only kills the processes that have the 
 from __future__ import annotations
 
 import contextlib
-import ctypes
 import marshal
 import os
 import resource
@@ -37,7 +39,6 @@ _PR_SET_PDEATHSIG, _PR_SET_CHILD_SUBREAPER = 1, 36
 _PUNCH_HOLE = 3
 SWEEP = "--sweep"
 _RLIMIT_LOCKS = 10
-_LIBC = ctypes.CDLL(None)
 _LISTS_CHILDREN = os.access("/proc/thread-self/children", os.R_OK)
 """Whether the kernel was built with CONFIG_PROC_CHILDREN, as those of distributions are."""
 
@@ -54,36 +55,85 @@ def status(path: str) -> list[bytes]:
         return []
 
 
+def process_ids() -> list[int]:
+    """Return the IDs of all processes."""
+    return _numbers("/proc")
+
+
+def threads(pid: int) -> list[int]:
+    """Return the IDs of a process's threads, or none if it is gone."""
+    return _numbers(f"/proc/{pid}/task")
+
+
+def _numbers(folder: str) -> list[int]:
+    try:
+        names = os.listdir(folder)  # noqa: PTH208 - pathlib is slow to import
+    except OSError:
+        return []
+    return [int(name) for name in names if name.isdigit()]
+
+
 def descendants(root: int) -> list[int]:
     """Return the descendants of a process, each before its own children."""
     if not _LISTS_CHILDREN:
         return _scanned_descendants(root)
-    found = _children(root)
+    found = children(root)
     for pid in found:
-        found.extend(child for child in _children(pid) if child not in found)
+        found.extend(child for child in children(pid) if child not in found)
     return found
 
 
-def _children(pid: int) -> list[int]:
+def children(pid: int) -> list[int]:
     """Return a process's children. A cluster has too many guardians for each to scan /proc."""
     found: list[int] = []
-    with contextlib.suppress(OSError):
-        for thread in os.listdir(f"/proc/{pid}/task"):  # noqa: PTH208 - pathlib is slow to import
-            path = f"/proc/{pid}/task/{thread}/children"
-            with contextlib.suppress(OSError), open(path, "rb") as file:  # noqa: PTH123 - likewise
-                found += map(int, file.read().split())
+    for thread in threads(pid):
+        path = f"/proc/{pid}/task/{thread}/children"
+        with contextlib.suppress(OSError), open(path, "rb") as file:  # noqa: PTH123 - as above
+            found += map(int, file.read().split())
     return found
 
 
 def _scanned_descendants(root: int) -> list[int]:
-    children: dict[int, list[int]] = {}
-    for name in os.listdir("/proc"):  # noqa: PTH208 - pathlib is slow to import
-        if name.isdigit() and (fields := status(name)):
-            children.setdefault(int(fields[1]), []).append(int(name))
-    found = children.pop(root, [])
+    by_parent: dict[int, list[int]] = {}
+    for pid in process_ids():
+        if fields := status(str(pid)):
+            by_parent.setdefault(int(fields[1]), []).append(pid)
+    found = by_parent.pop(root, [])
     for pid in found:
-        found.extend(children.pop(pid, ()))
+        found.extend(by_parent.pop(pid, ()))
     return found
+
+
+def adopt_orphans() -> None:
+    """Make this process a subreaper, so that even a daemon remains one of its descendants."""
+    _prctl(_PR_SET_CHILD_SUBREAPER, 1)
+
+
+def end_descendants(grace_s: float = 0.0, *, terminate: bool = False) -> None:
+    """Kill and reap all descendants of this subreaper, including those that are forked meanwhile.
+
+    They first get `grace_s` seconds to exit by themselves, after a SIGTERM if `terminate` is set.
+    """
+    began_s, terminated = time.monotonic(), set[int]()
+    with contextlib.suppress(ChildProcessError):  # none is left
+        while (waited_s := time.monotonic() - began_s) < grace_s + KILL_S:
+            while os.waitpid(-1, os.WNOHANG)[0]:
+                pass
+            if waited_s >= grace_s:
+                send(descendants(os.getpid()), signal.SIGKILL)
+            elif terminate:
+                new = [pid for pid in descendants(os.getpid()) if pid not in terminated]
+                terminated.update(new)
+                send(new, signal.SIGTERM)
+                send(new, signal.SIGCONT)  # a stopped process cannot handle SIGTERM
+            time.sleep(0.001 if waited_s >= grace_s else 0.005)
+
+
+def send(pids: list[int], number: int) -> None:
+    """Send a signal to processes, except those that have exited or changed their user."""
+    for pid in pids:
+        with contextlib.suppress(OSError):
+            os.kill(pid, number)
 
 
 def tag(pid: int, number: int | None) -> None:
@@ -102,16 +152,17 @@ def kill_tagged(number: int) -> None:
     deadline_s, is_clean = time.monotonic() + KILL_S, False
     while not is_clean and time.monotonic() < deadline_s:
         is_clean = True
-        for name in filter(str.isdigit, os.listdir("/proc")):  # noqa: PTH208 - as above
+        for pid in process_ids():
             with contextlib.suppress(OSError):
-                if resource.prlimit(int(name), _RLIMIT_LOCKS)[0] == number:
-                    os.kill(int(name), signal.SIGKILL)
-                    is_clean &= status(name)[:1] in ([], [b"Z"])
+                if resource.prlimit(pid, _RLIMIT_LOCKS)[0] == number:
+                    os.kill(pid, signal.SIGKILL)
+                    is_clean &= status(str(pid))[:1] in ([], [b"Z"])
         time.sleep(0 if is_clean else 0.002)
 
 
 class _Guardian:
-    def __init__(self) -> None:
+    def __init__(self, grace_s: float) -> None:
+        self._grace_s = grace_s
         self._server = self._memory_bytes = 0
         self._logs: list[str] = []
         self._members: list[int] = []
@@ -133,11 +184,11 @@ class _Guardian:
                 if not data:
                     return
                 kind, *arguments = marshal.loads(data)
-                self.kill()
                 if kind == START:
-                    command, environment, folder, self._memory_bytes, self._logs, stdout = arguments
-                    self._start(command, environment, folder, stdout)
+                    command, environment, folder, self._memory_bytes, self._logs, *files = arguments
+                    self._start(command, environment, folder, files)
                 else:
+                    self.kill()
                     _send(CLEAN, 0)
             elif self._server and time.monotonic() > due_s:
                 due_s = time.monotonic() + TICK_S / 2
@@ -146,31 +197,23 @@ class _Guardian:
     def kill(self) -> None:
         """Kill all descendants, including those that are forked meanwhile."""
         self._server, self._members = 0, []
-        deadline_s = time.monotonic() + KILL_S
-        while self._reap() and time.monotonic() < deadline_s:
-            for pid in descendants(os.getpid()):
-                with contextlib.suppress(OSError):
-                    os.kill(pid, signal.SIGKILL)
-            time.sleep(0.001)
+        end_descendants(self._grace_s, terminate=True)
 
-    def _reap(self) -> bool:
-        """Collect the children that have exited, and return whether any others remain."""
-        try:
+    def _reap(self) -> None:
+        """Collect the children that have exited, and report the exit of the server."""
+        with contextlib.suppress(ChildProcessError):
             while (ended := os.waitpid(-1, os.WNOHANG))[0]:
                 if ended[0] == self._server:
                     _send(EXITED, os.waitstatus_to_exitcode(ended[1]))
-        except ChildProcessError:
-            return False
-        return True
 
     def _start(
-        self, command: list[str], environment: dict[str, str], folder: str, stdout: str
+        self, command: list[str], environment: dict[str, str], folder: str, files: list[str]
     ) -> None:
         problem, report = os.pipe()
         pid = os.fork()
         if pid == 0:
             try:
-                _become(command, environment, folder, stdout)
+                _become(command, environment, folder, *files)
             except OSError as error:
                 os.write(report, b"%d" % (error.errno or 0))
             finally:
@@ -198,11 +241,16 @@ class _Guardian:
                 os.close(descriptor)
 
 
-def _become(command: list[str], environment: dict[str, str], folder: str, stdout: str) -> None:
+def _become(
+    command: list[str], environment: dict[str, str], folder: str, stdout: str, log_file: str
+) -> None:
     """Replace this fork with the server."""
-    _LIBC.prctl(_PR_SET_PDEATHSIG, signal.SIGKILL)
+    _prctl(_PR_SET_PDEATHSIG, signal.SIGKILL)
     os.setpgid(0, 0)  # a script's `kill 0` must reach neither the guardian nor the worker
     os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
+    if log_file:
+        os.dup2(os.open(log_file, os.O_WRONLY | os.O_CREAT | os.O_APPEND, 0o666), 1)
+        os.dup2(1, 2)
     if stdout:
         os.dup2(os.open(stdout, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), 1)
     for number in (signal.SIGPIPE, signal.SIGXFSZ):  # Python ignores these
@@ -214,7 +262,16 @@ def _become(command: list[str], environment: dict[str, str], folder: str, stdout
 def _shorten(descriptor: int) -> None:
     """Release the space of a log's beginning. The offsets of the rest stay valid."""
     if (excess := os.fstat(descriptor).st_size - KEPT_LOG_BYTES) > 0:
-        _LIBC.fallocate(descriptor, _PUNCH_HOLE, ctypes.c_int64(0), ctypes.c_int64(excess))
+        import ctypes
+
+        span = ctypes.c_int64(0), ctypes.c_int64(excess)
+        ctypes.CDLL(None).fallocate(descriptor, _PUNCH_HOLE, *span)
+
+
+def _prctl(option: int, value: int) -> None:
+    import ctypes  # it is slow to import, and most users of this module only read /proc
+
+    ctypes.CDLL(None).prctl(option, value, 0, 0, 0)
 
 
 def _send(kind: int, value: int) -> None:
@@ -222,9 +279,9 @@ def _send(kind: int, value: int) -> None:
         os.write(0, marshal.dumps((kind, value)))
 
 
-def main(folders: list[str]) -> None:
+def main(grace_s: float, folders: list[str]) -> None:
     """Serve the owner, and then remove all descendants and the folders."""
-    _LIBC.prctl(_PR_SET_CHILD_SUBREAPER, 1)
+    adopt_orphans()
     tag(0, None)  # it ends by itself, and has to remove the folders first
     # Sanitizers and many runtimes reserve far more address space than a worker's limit allows.
     hard = resource.getrlimit(resource.RLIMIT_AS)[1]
@@ -233,7 +290,7 @@ def main(folders: list[str]) -> None:
     signal.pthread_sigmask(signal.SIG_SETMASK, ())
     for number in (signal.SIGTERM, signal.SIGHUP, signal.SIGINT):
         signal.signal(number, lambda *_: sys.exit())
-    guardian = _Guardian()
+    guardian = _Guardian(grace_s)
     try:
         with contextlib.suppress(ConnectionError):
             guardian.serve()
@@ -250,4 +307,4 @@ if __name__ == "__main__":
         time.sleep(2 * TICK_S)  # processes that notice the end of the command clean up first
         kill_tagged(int(sys.argv[2]))
     else:
-        main(sys.argv[1:])
+        main(float(sys.argv[1]), sys.argv[2:])

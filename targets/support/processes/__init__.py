@@ -1,0 +1,1 @@
+"""Runs, watches and ends processes and their descendants, whatever they are for."""

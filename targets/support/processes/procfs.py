@@ -1,0 +1,155 @@
+"""Reads from /proc what processes are doing. A process that is gone never causes an error."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import pathlib
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Final
+
+from fuzzfarm.targets.support.processes import guardian
+
+threads: Final = guardian.threads
+children: Final = guardian.children
+descendants: Final = guardian.descendants
+_TICKS: Final = os.sysconf("SC_CLK_TCK")
+_PAGE_BYTES: Final = os.sysconf("SC_PAGE_SIZE")
+_LISTENING: Final = "0A"
+
+
+class Stat:
+    """The contents of the file `stat` of a process or thread."""
+
+    def __init__(self, pid: int, fields: Sequence[bytes]) -> None:
+        self.pid = pid
+        self.state = fields[0].decode()
+        """The letter that `ps` shows."""
+        self.parent, self.group, self.session = map(int, fields[1:4])
+        user, system, reaped_user, reaped_system = map(int, fields[11:15])
+        self.user_s = user / _TICKS
+        self.cpu_s = (user + system) / _TICKS
+        self.total_s = (user + system + reaped_user + reaped_system) / _TICKS
+        """The CPU seconds, including those of the children that the process has reaped."""
+        self.resident_bytes = int(fields[21]) * _PAGE_BYTES
+        self.core = int(fields[36])
+        """The core on which it last ran."""
+
+
+def stat(pid: int, thread: int | None = None) -> Stat | None:
+    """Return the state of a process or of one of its threads, or None if it is gone."""
+    fields = guardian.status(_folder(pid, thread))
+    return Stat(pid, fields) if fields else None
+
+
+def stats(pids: Iterable[int] | None = None) -> list[Stat]:
+    """Return the states of those of the processes that exist, by default of all processes."""
+    wanted = guardian.process_ids() if pids is None else pids
+    return [found for pid in wanted if (found := stat(pid))]
+
+
+def states(pids: Iterable[int], without: str = "") -> set[str]:
+    """Return the states of all threads, as the letters that `ps` shows, except thread `without`."""
+    return {
+        fields[0].decode()
+        for pid in pids
+        for thread in threads(pid)
+        if str(thread) != without and (fields := guardian.status(_folder(pid, thread)))
+    }
+
+
+def cpu_s(pids: Iterable[int]) -> float:
+    """Return the user and system CPU seconds that these processes have used."""
+    return sum(int(ticks) for pid in pids for ticks in guardian.status(str(pid))[11:13]) / _TICKS
+
+
+def user_s(pid: int) -> float:
+    """Return the user-mode CPU seconds of a process, or 0 if it is gone."""
+    return found.user_s if (found := stat(pid)) else 0.0
+
+
+def running_s(pid: int, thread: int) -> float:
+    """Return the precise CPU seconds of a thread, or 0 if the kernel does not count them."""
+    return _number(_folder(pid, thread), "schedstat", 0) / 1e9
+
+
+def starved_s(pid: int) -> float:
+    """Return the seconds that a process has spent waiting for a CPU, or 0 if that is unknown."""
+    return _number(pid, "schedstat", 1) / 1e9
+
+
+def address_space_bytes() -> int:
+    """Return the size of this process's address space. Raise OSError if it cannot be read."""
+    return int(pathlib.Path("/proc/self/statm").read_bytes().split()[0]) * _PAGE_BYTES
+
+
+def resident_bytes(pid: int) -> int:
+    """Return the resident memory of a process, or 0 if it is gone."""
+    return _number(pid, "statm", 1) * _PAGE_BYTES
+
+
+def status_value(pid: int | str, name: str) -> str:
+    """Return a value in the file `status`, such as `VmHWM`, without its unit; "" if it has none."""
+    words = _read(pid, "status").partition(f"\n{name}:".encode())[2].split(maxsplit=1)
+    return words[0].decode() if words else ""
+
+
+def mappings(pid: int) -> list[str]:
+    """Return the lines that describe the memory mappings of a process."""
+    return os.fsdecode(_read(pid, "maps")).splitlines()
+
+
+def is_alive(pid: int) -> bool:
+    """Return whether any thread of a process has not exited yet."""
+    return bool(states([pid]) - {"Z", "X"})
+
+
+def listeners(pids: Sequence[int], port: int) -> list[int]:
+    """Return those of the processes that hold a listening TCP socket on a port."""
+    rows = _sockets("/proc/net", ("tcp", "tcp6"))
+    sockets = {name for address, name in rows if address.endswith(f":{port:04X}")}
+    return [pid for pid in pids if not sockets.isdisjoint(_files(pid))]
+
+
+def serves(pids: Sequence[int]) -> bool:
+    """Return whether any of the processes holds a listening TCP socket or a UDP socket."""
+    rows = _sockets(f"/proc/{pids[0]}/net", ("tcp", "tcp6", "udp", "udp6")) if pids else ()
+    sockets = {name for _, name in rows}
+    return bool(sockets) and any(not sockets.isdisjoint(_files(pid)) for pid in pids)
+
+
+def _folder(pid: int, thread: int | None) -> str:
+    return str(pid) if thread is None else f"{pid}/task/{thread}"
+
+
+def _read(folder: int | str, name: str) -> bytes:
+    try:
+        return pathlib.Path(f"/proc/{folder}/{name}").read_bytes()
+    except OSError:
+        return b""
+
+
+def _number(folder: int | str, name: str, index: int) -> int:
+    words = _read(folder, name).split()
+    return int(words[index]) if words else 0
+
+
+def _sockets(folder: str, tables: Sequence[str]) -> Iterator[tuple[str, str]]:
+    """Yield the local address and the file name of each socket that waits for peers."""
+    for table in tables:
+        with contextlib.suppress(OSError), pathlib.Path(folder, table).open("rb") as rows:
+            next(rows, None)
+            for row in rows:
+                fields = row.decode().split()
+                if table.startswith("tcp") and fields[3] != _LISTENING:
+                    break  # listeners come first, and thousands of others may follow
+                yield fields[1], f"socket:[{fields[9]}]"
+
+
+def _files(pid: int) -> list[str]:
+    found = []
+    with contextlib.suppress(OSError):
+        for link in pathlib.Path(f"/proc/{pid}/fd").iterdir():
+            with contextlib.suppress(OSError):
+                found.append(str(link.readlink()))
+    return found

@@ -1,0 +1,64 @@
+"""Processes are read, run and ended in one way, which `support/processes` provides."""
+
+from __future__ import annotations
+
+import os
+import pathlib
+import re
+import subprocess
+
+from fuzzfarm.targets.support import processes
+from fuzzfarm.targets.support.processes import procfs, waits
+
+PACKAGE = pathlib.Path(processes.__file__).resolve().parent
+ROOT = PACKAGE.parents[2]
+PROCESS_DATA = re.compile(
+    r"""/proc/[^/\s"'`]+/(stat|statm|status|schedstat|task|maps|cmdline)["'/]"""
+    r"""|["']/proc(/\{[^}]*\})?["']"""
+)
+OWN_READERS = {
+    "harness/sandbox/seccomp.py": "It needs the reason for which a read fails.",
+    "harness/workers/forks.py": "It bypasses `os`, which the code under test may have patched.",
+    "harness/workers/leak_site.py": "It lists threads in the same way as file descriptors.",
+    "harness/workers/resource_usage.py": "It keeps its files open, as a leak may leave none free.",
+    "reports/bench/size.py": "The code runs in the program that is measured.",
+    "targets/toolkit/servers/observation.py": "It keeps a file open to read it in each execution.",
+    "targets/toolkit/wire/activity.py": "It keeps files open to read them in each execution.",
+    "triage/export/isolated.py": "The code runs in an exported test, without fuzzfarm.",
+}
+
+
+def modules_with(pattern: str | re.Pattern[str]) -> set[str]:
+    """Return the source files outside the package that match a pattern."""
+    layers = ("fuzzfarm", "harness", "reports", "targets", "triage")
+    return {
+        str(path.relative_to(ROOT))
+        for layer in layers
+        for path in (ROOT / layer).rglob("*.py")
+        if "tests" not in path.relative_to(ROOT).parts and path.parent != PACKAGE
+        if re.search(pattern, path.read_text(encoding="utf-8"))
+    }
+
+
+def test_only_procfs_reads_process_data() -> None:
+    assert modules_with(PROCESS_DATA) == OWN_READERS.keys()
+
+
+def test_only_the_guardian_sets_the_subreaper_flag() -> None:
+    assert modules_with(r"""SUBREAPER|prctl(\(|["'], )36\b""") == set()
+
+
+def test_a_process_is_read_whatever_its_name_is(tmp_path: pathlib.Path) -> None:
+    program = tmp_path / "a) R 1 (b"
+    program.symlink_to("/bin/sh")
+    with subprocess.Popen([program], stdin=subprocess.PIPE, process_group=0) as child:
+        assert any(procfs.states([child.pid]) == {"S"} for _ in waits.polls(20))
+        (stat,) = procfs.stats([child.pid])
+        assert (stat.parent, stat.group, stat.session) == (os.getpid(), child.pid, os.getsid(0))
+        assert procfs.threads(child.pid) == [child.pid]
+        assert procfs.status_value(child.pid, "PPid") == str(os.getpid())
+        assert procfs.resident_bytes(child.pid) > 0
+        assert child.pid in procfs.descendants(os.getpid())
+    assert procfs.stat(child.pid) is None
+    assert procfs.resident_bytes(child.pid) == procfs.cpu_s([child.pid]) == 0
+    assert procfs.status_value(child.pid, "PPid") == ""
