@@ -3,13 +3,17 @@
 from __future__ import annotations
 
 import dataclasses
+import json
 import mmap
 import os
+import pathlib
 import struct
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.fingerprint import fingerprint
+from fuzzfarm.harness.protocol.channel import Channel
+from fuzzfarm.harness.protocol.messages import Other, Tried
 
 HEADER = struct.Struct("<BBxxIQQ")
 """The header of a command: its type, the verdict to stop at (0 or 1), the number of candidates, the
@@ -90,7 +94,76 @@ class Batch:
         return next(self.candidates(index))
 
 
-def read_into(buffer: memoryview, orders: int) -> memoryview | None:
+class Commands:
+    """The child's end of the commands. Its forks share the memory that batches are read into."""
+
+    def __init__(self, fd: int, folder: pathlib.Path) -> None:
+        self._fd = fd
+        self.memory = mmap.mmap(-1, CAPACITY)
+        with (folder / CANCELLED).open("rb") as file:
+            cancelled = mmap.mmap(file.fileno(), 8, access=mmap.ACCESS_READ)
+        self._cancelled = memoryview(cancelled).cast("Q")
+        self.want = Want()
+        """The failure that the latest `WANT` command specified."""
+
+    def receive(self) -> Batch | None:
+        """Read the next command, or return None when the pipe is closed."""
+        header = _read_into(memoryview(bytearray(HEADER.size)), self._fd)
+        if header is None:
+            return None
+        order, _, _, size_bytes, _ = fields = HEADER.unpack(header)
+        if _read_into(memoryview(self.memory)[:size_bytes], self._fd) is None:
+            return None
+        if order == WANT:
+            record = json.loads(self.memory[:size_bytes])
+            self.want = Want(**{**record, "splits": tuple(record["splits"])})
+            return Batch(self.memory, (WANT, 0, 0, 0, 0))
+        return Batch(self.memory, fields)
+
+    def is_cancelled(self, batch: Batch) -> bool:
+        """Return whether the parent no longer needs the result of a batch."""
+        return bool(self._cancelled[0] > batch.number)
+
+    def search(
+        self, batch: Batch, is_wanted: Callable[[Batch, int, bytes], bool], start: int = 0
+    ) -> Tried:
+        """Run the candidates from `start` on, until one has the verdict that the batch asks for."""
+        until = bool(batch.until)
+        for index, data in enumerate(batch.candidates(start), start):
+            if self.is_cancelled(batch):
+                return Tried(batch.number, None, index)
+            if is_wanted(batch, index, data) == until:
+                return Tried(batch.number, index, index + 1)
+        return Tried(batch.number, None, batch.count)
+
+
+def serve(
+    channel: Channel,
+    folder: pathlib.Path,
+    name_of: Callable[[bytes, Want, bool], str],
+    *,
+    reports_others: bool = True,
+) -> None:
+    """Execute the commands on stdin, in a child that runs candidates in other processes.
+
+    `name_of` receives a candidate, the wanted failure and whether a clean process is required.
+    It returns the name of the candidate's failure, or "" if the candidate passes.
+    """
+    commands = Commands(0, folder)
+
+    def is_wanted(batch: Batch, index: int, data: bytes) -> bool:
+        name = name_of(data, commands.want, batch.order == TRY_APART)
+        if reports_others and name not in ("", commands.want.fingerprint):
+            channel.say(Other(batch.number, index, name))
+        return name == commands.want.fingerprint
+
+    channel.say_ready()
+    while (batch := commands.receive()) is not None:
+        if batch.order in (TRY, TRY_APART):
+            channel.say(commands.search(batch, is_wanted))
+
+
+def _read_into(buffer: memoryview, orders: int) -> memoryview | None:
     """Fill a buffer from a file descriptor and return the buffer, or None at the end of the input.
 
     The read is unbuffered, because another process may read the bytes that follow.

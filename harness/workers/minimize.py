@@ -13,7 +13,6 @@ from __future__ import annotations
 
 import dataclasses
 import functools
-import json
 import mmap
 import os
 import pathlib
@@ -26,17 +25,7 @@ from collections.abc import Callable
 from fuzzfarm.harness.early_start import CODE
 from fuzzfarm.harness.failures.failure import Failure, as_hang
 from fuzzfarm.harness.protocol import last_input
-from fuzzfarm.harness.protocol.batches import (
-    CANCELLED,
-    CAPACITY,
-    HEADER,
-    TRY,
-    TRY_APART,
-    WANT,
-    Batch,
-    Want,
-    read_into,
-)
+from fuzzfarm.harness.protocol.batches import CAPACITY, TRY, TRY_APART, Batch, Commands, Want
 from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.messages import Broke, Other, Refused, Tried
 from fuzzfarm.harness.protocol.spec import Spec, read
@@ -84,7 +73,6 @@ class Warden:
 
     def __init__(self, loaded: Loaded | None, spec: Spec, channel: Channel, orders: int) -> None:
         self._loaded, self._spec, self._channel = loaded, spec, channel
-        self._orders = orders
         check, subject = check_and_subject(spec)
         check = loaded.check if loaded else check  # a harness may have computed its limits
         self._own = subject.instrument
@@ -93,39 +81,22 @@ class Warden:
         waits = spec.waits_for_server
         self._asleep = int(check.timeout_s / LOOK_S) if waits else ASLEEP
         self._folder = pathlib.Path(spec.folder)
-        self._memory = mmap.mmap(-1, CAPACITY)
+        self._commands = Commands(orders, self._folder)
         self._current_input = last_input.create(self._folder, CAPACITY)
         self._shared = memoryview(mmap.mmap(-1, mmap.PAGESIZE)).cast("Q")
-        with (self._folder / CANCELLED).open("rb") as file:
-            cancelled = mmap.mmap(file.fileno(), 8, access=mmap.ACCESS_READ)
-        self._cancelled = memoryview(cancelled).cast("Q")
-        self._want = Want()
         self._others: dict[str, int] = {}
+
+    @property
+    def _want(self) -> Want:
+        return self._commands.want
 
     def serve(self) -> None:
         """Execute commands until the supervisor closes the pipe."""
-        while (batch := self._receive()) is not None:
+        while (batch := self._commands.receive()) is not None:
             if batch.order == TRY:
                 self._try(batch)
             elif batch.order == TRY_APART:
-                self._try_apart(batch)
-
-    def _receive(self) -> Batch | None:
-        """Read the next command, in the warden or in a tester.
-
-        Return None when the pipe is closed.
-        """
-        header = read_into(memoryview(bytearray(HEADER.size)), self._orders)
-        if header is None:
-            return None
-        fields = HEADER.unpack(header)
-        if read_into(memoryview(self._memory)[: fields[3]], self._orders) is None:
-            return None
-        if fields[0] == WANT:
-            record = json.loads(self._memory[: fields[3]])
-            self._want = Want(**{**record, "splits": tuple(record["splits"])})
-            return Batch(self._memory, (WANT, 0, 0, 0, 0))
-        return Batch(self._memory, fields)
+                self._channel.say(self._commands.search(batch, self._is_wanted_apart))
 
     def _answer(self, batch: Batch, found: int | None, count: int) -> None:
         self._channel.say(Tried(batch.number, found, count))
@@ -155,14 +126,14 @@ class Warden:
             if (verdict == WANTED) == bool(batch.until):
                 self._answer(batch, index, start)
                 return
-            if start == batch.count or self._is_cancelled(batch):
+            if start == batch.count or self._commands.is_cancelled(batch):
                 self._answer(batch, None, start)
                 return
 
     def _current(self) -> Batch:
         """Return the batch that the tester was running when it died."""
         numbers = self._shared
-        return Batch(self._memory, tuple(numbers[at] for at in range(8, 13)))
+        return Batch(self._commands.memory, tuple(numbers[at] for at in range(8, 13)))
 
     def _test(self, batch: Batch | None, start: int) -> None:
         """Act as the tester: run the first batch from index `start`, then each `TRY` batch that
@@ -170,34 +141,24 @@ class Warden:
         """
         limits.limit_memory(self._memory_mib)
         _discard_output()
-        probe = self._probe()
-        while batch is not None and batch.order == TRY:
-            for offset, value in enumerate(
-                (batch.order, batch.until, batch.count, batch.size_bytes, batch.number)
-            ):
-                self._shared[8 + offset] = value
-            found, count = self._run(probe, batch, start)
-            self._answer(batch, found, count)
-            batch, start = self._receive(), 0
-        self._shared[LEAVING] = 1
+        probe, shared, wanted = self._probe(), self._shared, self._want.fingerprint
 
-    def _run(
-        self, probe: Callable[[bytes], str | None], batch: Batch, start: int
-    ) -> tuple[int | None, int]:
-        shared, cancelled, wanted = self._shared, self._cancelled, self._want.fingerprint
-        number, until = batch.number, bool(batch.until)
-        index = start - 1
-        for index, data in enumerate(batch.candidates(start), start):
-            if cancelled[0] > number:
-                return None, index
+        def is_wanted(batch: Batch, index: int, data: bytes) -> bool:
             shared[BUSY] = index + 1
             mark = probe(data)
             shared[BUSY] = 0
             if mark is not None and mark != wanted:
                 self._report_other(batch, index, mark, len(data))
-            if (mark == wanted) == until:
-                return index, index + 1
-        return None, index + 1
+            return mark == wanted
+
+        while batch is not None and batch.order == TRY:
+            for offset, value in enumerate(
+                (batch.order, batch.until, batch.count, batch.size_bytes, batch.number)
+            ):
+                self._shared[8 + offset] = value
+            self._channel.say(self._commands.search(batch, is_wanted, start))
+            batch, start = self._commands.receive(), 0
+        self._shared[LEAVING] = 1
 
     def _after_death(self, batch: Batch, index: int, code: int, hung: bool) -> int:
         """Return the verdict on the candidate that the tester was running when it died."""
@@ -214,16 +175,8 @@ class Warden:
 
     # One clean process per candidate
 
-    def _try_apart(self, batch: Batch) -> None:
-        for index, data in enumerate(batch.candidates(0)):
-            if self._is_cancelled(batch):
-                self._answer(batch, None, index)
-                return
-            verdict = self._apart(batch, index, data)
-            if (verdict == WANTED) == bool(batch.until):
-                self._answer(batch, index, index + 1)
-                return
-        self._answer(batch, None, batch.count)
+    def _is_wanted_apart(self, batch: Batch, index: int, data: bytes) -> bool:
+        return self._apart(batch, index, data) == WANTED
 
     def _apart(self, batch: Batch, index: int, data: bytes) -> int:
         code, hung = self._run_apart(batch, index, data, limited=True)
@@ -377,9 +330,6 @@ class Warden:
         if (best is None and len(self._others) < MAX_OTHERS) or (best or 0) >= 2 * max(size, 1):
             self._others[mark] = size
             self._channel.say(Other(batch.number, index, mark))
-
-    def _is_cancelled(self, batch: Batch) -> bool:
-        return bool(self._cancelled[0] > batch.number)
 
 
 def _discard_output() -> None:

@@ -5,22 +5,19 @@ Each failure gets its full crash ID, so a candidate that hits another bug is nev
 
 from __future__ import annotations
 
-import json
-import mmap
 import os
 import pathlib
 import signal
 import subprocess
 import tempfile
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from typing import Any, Final
 
 from fuzzfarm.harness.engines.go import launching, mirror, reports
 from fuzzfarm.harness.engines.go.control import OVERFLOW, Control, Run
 from fuzzfarm.harness.protocol import batches
-from fuzzfarm.harness.protocol.batches import Batch, Want
+from fuzzfarm.harness.protocol.batches import Want
 from fuzzfarm.harness.protocol.channel import Channel
-from fuzzfarm.harness.protocol.messages import Message, Other, Tried
 from fuzzfarm.harness.protocol.spec import read
 from fuzzfarm.harness.protocol.subjects import check_and_subject
 from fuzzfarm.harness.workers import confinement, limits
@@ -40,12 +37,12 @@ class Candidates:
         self.package, self._testdata = mirror.create(settings, root)
         """The working directory that `name_of` needs, and the folder for its input."""
 
-    def name_of(self, data: bytes, want: Want, *, is_quick: bool) -> str:
+    def name_of(self, data: bytes, want: Want, is_apart: bool) -> str:
         """Run an input, and return the name of its failure, or "" if it passes."""
         settings = self._settings
         (self._testdata / launching.INPUT).write_bytes(data)
         variables = {**os.environ, **launching.variables(settings, want.limit_s, self._root)}
-        if is_quick:
+        if not is_apart:
             variables["FUZZFARM_STACK_MIB"] = str(QUICK_STACK_MIB)
         command = launching.replay_command(settings)
         with tempfile.TemporaryFile(dir=self._root) as log:
@@ -58,23 +55,10 @@ class Candidates:
             log.seek(max(os.fstat(log.fileno()).st_size - MOST_OUTPUT_BYTES, 0))
             text = log.read().decode(errors="replace")
         # A shorter input may recurse deeply enough for our stack limit, but not for Go's.
-        is_doubtful = OVERFLOW in text and settings["has_hooks"] and not is_quick
+        is_doubtful = OVERFLOW in text and settings["has_hooks"] and is_apart
         if is_doubtful and Control(command, variables).compare(text, Run(code, text))[1]:
             return ""
         return want.name_of(reports.failure_of(text, code, settings), ())
-
-    def answer(self, batch: Batch, want: Want, cancelled: pathlib.Path) -> Iterator[Message]:
-        """Yield the other crashes in a batch, and then its result."""
-        found, count = None, 0
-        for data in batch.candidates(0):
-            if found is not None or int.from_bytes(cancelled.read_bytes(), "little") > batch.number:
-                break
-            name = self.name_of(data, want, is_quick=batch.order == batches.TRY)
-            if name not in ("", want.fingerprint):
-                yield Other(batch.number, count, name)
-            found = count if (name == want.fingerprint) == bool(batch.until) else None
-            count += 1
-        yield Tried(batch.number, found, count)
 
 
 def _wait(process: subprocess.Popen[bytes], limit_s: float) -> int:
@@ -99,16 +83,5 @@ def main(arguments: list[str]) -> int:
     confinement.begin_loading(spec)
     confinement.begin_executing(spec, folder)
     os.chdir(candidates.package)
-    channel.say_ready()
-    memory, header, want = mmap.mmap(-1, batches.CAPACITY), bytearray(batches.HEADER.size), Want()
-    while batches.read_into(memoryview(header), 0):
-        numbers = batches.HEADER.unpack(header)
-        batches.read_into(memoryview(memory)[: numbers[3]], 0)
-        batch = Batch(memory, numbers)
-        if batch.order == batches.WANT:
-            fields = json.loads(memory[: batch.size_bytes])
-            want = Want(**fields | {"splits": tuple(fields["splits"])})
-        elif batch.order != batches.LEAVE:
-            for message in candidates.answer(batch, want, folder / batches.CANCELLED):
-                channel.say(message)
+    batches.serve(channel, folder, candidates.name_of)
     return 0
