@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import contextlib
+import itertools
 import pathlib
 from collections.abc import Generator, Sequence
 from typing import Final
 
+from fuzzfarm.targets.support.chunk_removal import starts_of, without_chunks
 from fuzzfarm.targets.toolkit import input_sequences
 
 MOST_STORED: Final = 200
@@ -56,21 +58,17 @@ def shortest(earlier: Sequence[bytes], data: bytes) -> Generator[bytes, bool, by
     The generator yields candidate sequences and is sent whether each one failed. It returns the
     shortest one, or None if `data` fails on its own or does not fail every time.
     """
-    kept, tries = list(earlier), 0
-    if not kept or not (yield input_sequences.joined([*kept, data])):
+    if not earlier or not (yield input_sequences.joined([*earlier, data])):
         return None
-    size = -(-len(kept) // 2)
+    kept = list(reversed(earlier))  # the oldest inputs are removed first
+    size, tries = -(-len(kept) // 2), MOST_TRIES
     while size:
-        at = 0
-        while at < len(kept) and tries < MOST_TRIES:
-            rest = kept[:at] + kept[at + size :]
-            tries += 1
-            if (yield input_sequences.joined([*rest, data])):
-                kept = rest
-            else:
-                at += size
+        for fewer in itertools.islice(without_chunks(kept, starts_of(kept, size)), tries):
+            tries -= 1
+            if (yield input_sequences.joined([*reversed(fewer), data])):
+                kept[:] = fewer
         size //= 2
-    whole = input_sequences.joined([*kept, data])
+    whole = input_sequences.joined([*reversed(kept), data])
     for _ in range(SURE):
         if not kept or not (yield whole):
             return None

@@ -8,6 +8,7 @@ from typing import Any, Final, TypeVar
 
 from fuzzfarm.harness.protocol.outlines import Outline
 from fuzzfarm.harness.workers.loading import Loaded
+from fuzzfarm.targets.support.chunk_removal import without_chunks
 from fuzzfarm.targets.support.stored_choices import choices_from_bytes, choices_to_bytes
 
 MOST_CUTS: Final = 12
@@ -93,12 +94,10 @@ def _shortened(
     parts: Sequence[_Part], joined: Callable[[list[_Part]], bytes]
 ) -> Generator[bytes, bool, list[_Part]]:
     """Remove one portion of the parts at a time, from the end, and return the needed ones."""
-    kept, end = list(parts), len(parts)
-    for start in _spread(len(parts)):
-        fewer = kept[:start] + kept[end:]
+    kept = list(parts)
+    for fewer in without_chunks(kept, _spread(len(kept))):
         if (yield joined(fewer)):
-            kept = fewer
-        end = start
+            kept[:] = fewer
     return kept
 
 

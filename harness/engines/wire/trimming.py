@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import itertools
 import re
 from collections.abc import Callable, Sequence
 from typing import Final, TypeVar
 
+from fuzzfarm.targets.support.chunk_removal import starts_of, without_chunks
 from fuzzfarm.targets.toolkit import length_fields
 from fuzzfarm.targets.toolkit.wire.dialogs import Dialog, Message
 
@@ -45,14 +47,12 @@ class Trimmer:
 
     def _reduced(self, parts: Sequence[T], build: Callable[[Sequence[T]], Dialog]) -> Sequence[T]:
         """Remove ever smaller runs of parts, from the end to the start."""
-        size = len(parts) // 2
+        kept, size = list(parts), len(parts) // 2
         while size:
-            end = len(parts)
-            while end > 0 and self._tries:
-                shorter = [*parts[: max(end - size, 0)], *parts[end:]]
-                self._tries -= bool(shorter)
-                if shorter and self._works(build(shorter)):
-                    parts = shorter
-                end -= size
-            size = min(size // 2, len(parts) // 2) or int(size > 1)
-        return parts
+            shorter = filter(None, without_chunks(kept, starts_of(kept, size)))
+            for fewer in itertools.islice(shorter, self._tries):
+                self._tries -= 1
+                if self._works(build(fewer)):
+                    kept[:] = fewer
+            size = min(size // 2, len(kept) // 2) or int(size > 1)
+        return kept
