@@ -15,12 +15,13 @@ from collections.abc import Iterator
 import pytest
 
 from fuzzfarm.harness.home import open_home
-from fuzzfarm.harness.instrumentation import elf, native_words
+from fuzzfarm.harness.instrumentation import elf
 from fuzzfarm.harness.jobs import extension_compiler, instrumented_packages
 from fuzzfarm.harness.tests.extension import SOURCE, require_clang, write_package
 from fuzzfarm.harness.tests.farm import Farm, download_settings, git
 from fuzzfarm.harness.tests.lean import FEW_PLUGINS
 from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.toolkit.binaries.constants import library_words
 
 HARNESS = """
 import os, subprocess, sys
@@ -119,7 +120,7 @@ def test_the_build_leaves_the_sources_without_a_library(built: pathlib.Path) -> 
     assert library.is_relative_to(built / "home" / "instrumented")
     assert found is not None
     assert found.counters > 10
-    assert {b"NULL", b"HERE", b"x", b"y#"} <= native_words.words_of(str(library))
+    assert {b"NULL", b"HERE", b"x", b"y#"} <= library_words(str(library))
     assert elf.instrumented(sys.executable) is None
     assert elf.instrumented(__file__) is None
 

@@ -132,9 +132,9 @@ def load(drive: Drive, spec: Spec, channel: Channel) -> Loaded | None:
     coverage.hear_landmarks()
     words = code_words.words_of(modules)
     if spec.extensions:
-        from fuzzfarm.harness.instrumentation import native_words
+        from fuzzfarm.targets.toolkit.binaries.constants import library_words
 
-        words = code_words.best(set(words).union(*map(native_words.words_of, spec.extensions)))
+        words = code_words.best(set(words).union(*map(library_words, spec.extensions)))
     vocabulary.set_words(code_words.without_secrets(words, spec.secrets))
     cpu_time.bare = Bare(modules)
     return loaded

@@ -8,16 +8,26 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
-from fuzzfarm.targets.toolkit.binaries.elf import RUNTIME, Elf, Symbol
+from fuzzfarm.targets.toolkit.binaries.elf import RUNTIME, Elf, Symbol, read
 
 _MAX_CODE_BYTES: Final = 32 << 20
-_LOAD_ADDRESS: Final = re.compile(rb"[\x48\x4c]\x8d[\x05\x0d\x15\x1d\x25\x2d\x35\x3d]....", re.S)
+_LOAD_ADDRESS: Final = re.compile(
+    rb"[\x48\x4c]\x8d[\x05\x0d\x15\x1d\x25\x2d\x35\x3d](?P<offset>....)", re.S
+)
 """The x86-64 instruction `lea REGISTER, [rip + OFFSET]`."""
-_CALL_WITH_CONSTANT: Final = re.compile(rb"\xbf(?P<constant>..)\0\0.{0,12}?\xe8....", re.S)
+_CALL: Final = rb"[^\xbf]{0,12}?\xe8(?P<offset>....)"
+_CALL_WITH_CONSTANT: Final = re.compile(rb"\xbf(?=(?P<constant>.{4})%s)" % _CALL, re.S)
 """The instructions `mov edi, CONSTANT` and, soon after, `call OFFSET`."""
-_RELATIVE_OPERAND: Final = re.compile(rb"[\x05\x0d\x15\x1d\x25\x2d\x35\x3d](?=(....))", re.S)
+_CALL_WITH_WIDE_CONSTANT: Final = re.compile(rb"\x48\xbf(?=(?P<constant>.{8})%s)" % _CALL, re.S)
+"""The instructions `movabs rdi, CONSTANT` and, soon after, `call OFFSET`."""
+_RELATIVE_OPERAND: Final = re.compile(
+    rb"[\x05\x0d\x15\x1d\x25\x2d\x35\x3d](?=(?P<offset>....))", re.S
+)
 """The operand `[rip + OFFSET]` of any instruction."""
-_TRACERS: Final = {"__sanitizer_cov_trace_const_cmp1": 1, "__sanitizer_cov_trace_const_cmp2": 2}
+_TRACERS: Final = {f"__sanitizer_cov_trace_const_cmp{size}": size for size in (1, 2, 4, 8)}
+"""The functions that receive the constant of a comparison, each with the constant's size."""
+_GUARDED_LITERAL: Final = re.compile(rb"(?<=\0{8})[ -~\t\r\n]{2,24}(?=\0{8})")
+"""A string between the red zones with which AddressSanitizer surrounds the program's own data."""
 _WORD: Final = re.compile(rb"[\t\n\r!-$&-~]{2,24}(?=\0)")
 """A string without spaces or format specifiers, which messages for people have."""
 _WHOLE_WORD: Final = re.compile(rb"[A-Za-z][\w.:/-]{1,23}")
@@ -69,12 +79,38 @@ def short_constants(elf: Elf) -> Iterator[bytes]:
     """
     sizes = {it.address: _TRACERS[it.name] for it in elf.symbols if it.name in _TRACERS}
     for call, address in _references(elf, _CALL_WITH_CONSTANT):
-        if address in sizes:
+        if sizes.get(address) in (1, 2) and call["constant"].endswith(b"\0\0"):
             yield call["constant"][: sizes[address]]
 
 
+def library_words(path: str) -> set[bytes]:
+    """Return the compared constants and the string literals of an instrumented shared library.
+
+    libFuzzer learns them from comparisons too, but needs tens of thousands of executions for each,
+    which is a moment for a C program and a long time for Python.
+    """
+    if (elf := read(path)) is None:
+        return set()
+    code, base = elf.section(".text"), elf.addresses(".text").start
+    sizes = {address: _TRACERS[name] for address, name in elf.stubs() if name in _TRACERS}
+    words = set(_GUARDED_LITERAL.findall(elf.section(".rodata")))
+    for pattern in (_CALL_WITH_CONSTANT, _CALL_WITH_WIDE_CONSTANT):
+        for call in pattern.finditer(code):
+            size = sizes.get(_destination(call, base), 0)
+            word = call["constant"].ljust(8, b"\0")[:size]
+            # A small number in a wide comparison is nearly always a length or a state.
+            if size == 1 or word[1:].strip(b"\0\xff"):
+                words.add(word)
+    return words
+
+
+def _destination(found: re.Match[bytes], base: int) -> int:
+    """Return the address that the group `offset` refers to, in code that is loaded at `base`."""
+    return base + found.end("offset") + int.from_bytes(found["offset"], "little", signed=True)
+
+
 def _references(elf: Elf, pattern: re.Pattern[bytes]) -> Iterator[tuple[re.Match[bytes], int]]:
-    """Yield each match in the code under test, with the address that its last bytes refer to."""
+    """Yield each match in the code under test, with the address that it refers to."""
     code, base = elf.section(".text"), elf.addresses(".text").start
     for symbol in elf.symbols or elf.unnamed_functions:
         start = symbol.address - base
@@ -82,8 +118,7 @@ def _references(elf: Elf, pattern: re.Pattern[bytes]) -> Iterator[tuple[re.Match
             return
         if not RUNTIME.match(symbol.name) and _is_instrumented(elf, symbol, code):
             for found in pattern.finditer(code, start, start + symbol.size):
-                offset = int.from_bytes(found[0][-4:], "little", signed=True)
-                yield found, base + found.end() + offset
+                yield found, _destination(found, base)
 
 
 def _is_instrumented(elf: Elf, function: Symbol, code: bytes) -> bool:
@@ -93,6 +128,6 @@ def _is_instrumented(elf: Elf, function: Symbol, code: bytes) -> bool:
     guards, base = elf.addresses("__sancov_guards"), elf.addresses(".text").start
     start = function.address - base
     return not guards or any(
-        base + found.end(1) + int.from_bytes(found[1], "little", signed=True) in guards
+        _destination(found, base) in guards
         for found in _RELATIVE_OPERAND.finditer(code, start, start + min(function.size, 512))
     )

@@ -19,6 +19,7 @@ _SECTION: Final = struct.Struct("<II8xQQQI")
 _SYMBOL: Final = struct.Struct("<IBxHQQ")
 _RELOCATION: Final = struct.Struct("<Q8xQ")
 _PAIR: Final = struct.Struct("<QQ")
+_STUB_BYTES: Final = 16
 _USUAL_UNWIND_TABLE: Final = b"\x01\x1b\x03\x3b"
 _EXECUTABLE, _INTERPRETER, _NEEDED, _RUN_PATHS = 2, 3, 1, (15, 29)
 RUNTIME: Final = re.compile(
@@ -118,6 +119,13 @@ class Elf:
             for start, end in itertools.pairwise([*starts, self.addresses(".text").stop])
             if start in self.instrumented
         ]
+
+    def stubs(self) -> Iterator[tuple[int, str]]:
+        """Yield the address and the name of each stub through which an import is called."""
+        first = self.addresses(".plt.sec").start or self.addresses(".plt").start + _STUB_BYTES
+        names = [row[0] for row in _SYMBOL.iter_unpack(self.section(".dynsym"))]
+        for at, (symbol,) in enumerate(struct.iter_unpack("<12xI8x", self.section(".rela.plt"))):
+            yield first + at * _STUB_BYTES, self._text(self.file_offset(".dynstr") + names[symbol])
 
     def pointers(self) -> Iterator[tuple[int, int]]:
         """Yield the address and the value of each initialized variable that may be a pointer."""
