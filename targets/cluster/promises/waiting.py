@@ -5,13 +5,14 @@ from __future__ import annotations
 import dataclasses
 import time
 from collections.abc import Callable
-from typing import Final
+from typing import Final, TypeVar
 
 from fuzzfarm.targets.cluster.interfaces import Cluster
 from fuzzfarm.targets.cluster.outcomes import Broken
 from fuzzfarm.targets.cluster.settings import ClusterSettings
 from fuzzfarm.targets.toolkit import machine_load
 
+T = TypeVar("T")
 LIMITS: Final = {
     "membership": 60.0,
     "convergence": 30.0,
@@ -55,20 +56,41 @@ def wait(
     Raise MachineBusyError if the load explains a delay, and ServerFailure if a node ends.
     """
     limit = deadline(cluster.settings, name)
+    # Earlier waits may have used up the time, and one lost reply proves nothing.
+    broken, waited_s = until(cluster, lambda _: poll(), limit, since_s, steady_s, least_failures=3)
+    if broken is None:
+        return None
+    cluster.require_alive()
+    return overdue(broken, cluster.settings, name, waited_s)
+
+
+def until(
+    cluster: Cluster,
+    poll: Callable[[float], T | None],
+    limit: machine_load.Deadline,
+    since_s: float,
+    steady_s: float,
+    *,
+    least_failures: int = 1,
+) -> tuple[T | None, float]:
+    """Call `poll` with the seconds since `since_s`, until it has returned None for `steady_s`.
+
+    Return None and the time of the first of those polls. Once the limit is over and enough polls
+    have failed, return the result and the time of the last one instead.
+    """
     held_s: float | None = None
     failures = 0
     while True:
         cluster.require_alive()
+        # A poll of many nodes is slow. Its result counts for the time at which it began.
         waited_s = cluster.now_s() - since_s
-        if (broken := poll()) is None:
+        if (wrong := poll(waited_s)) is None:
             held_s = waited_s if held_s is None else held_s
             if waited_s - held_s >= steady_s:
                 limit.require_measured()
-                return None
+                return None, held_s
         else:
             held_s, failures = None, failures + 1
-            # Earlier waits may have used up the time, and one lost reply proves nothing.
-            if failures > 2 and limit.is_over(waited_s):
-                cluster.require_alive()
-                return overdue(broken, cluster.settings, name, waited_s)
+            if failures >= least_failures and limit.is_over(waited_s):
+                return wrong, waited_s
         time.sleep(POLL_S)

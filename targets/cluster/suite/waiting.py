@@ -8,11 +8,10 @@ from collections.abc import Callable
 from typing import Final
 
 from fuzzfarm.targets.cluster.interfaces import Cluster, Unreachable
+from fuzzfarm.targets.cluster.promises.waiting import POLL_S, until
 from fuzzfarm.targets.toolkit import machine_load
 from fuzzfarm.targets.toolkit.oracles import Violation
 
-POLL_S: Final = 0.1
-"""The pause between two polls."""
 MARKS: Final = (0.5, 0.9)
 """The fractions of progress whose times are reported in addition to the total time."""
 
@@ -63,25 +62,25 @@ def wait(cluster: Cluster, goal: Goal, poll: Callable[[], Pending | None]) -> Re
     """
     limit_s = float(cluster.settings.limits.get(goal.limit, goal.default_s))
     deadline = machine_load.Deadline(limit_s, goal.failure)
-    began_s, reached_s = cluster.now_s(), None
     marks_s, has_progress = dict.fromkeys(MARKS, 0.0), False
-    while True:
-        # A poll of many nodes is slow. Its result counts for the time at which it began.
-        waited_s = cluster.now_s() - began_s
-        pending = _poll(cluster, poll)
-        if pending is None:
-            reached_s = waited_s if reached_s is None else reached_s
-            if waited_s - reached_s >= goal.steady_s:
-                deadline.require_measured()
-                return Reached(reached_s, limit_s, tuple(marks_s.values()) if has_progress else ())
-        else:
-            reached_s, has_progress = None, has_progress or pending.done > 0
+
+    def measured(waited_s: float) -> Pending | None:
+        nonlocal has_progress
+        try:
+            pending = poll()
+        except Unreachable as error:
+            pending = Pending(str(error))
+        if pending is not None:
+            has_progress = has_progress or pending.done > 0
             marks_s.update({mark: waited_s for mark in MARKS if pending.done < mark})
-            if deadline.is_over(waited_s):
-                advice = f"the limit is {limit_s:g} s, and the setting is limits.{goal.limit}"
-                detail = f"{pending.detail}, after {waited_s:.1f} s ({advice})"
-                raise Violation(pending.failure or goal.failure, detail)
-        time.sleep(POLL_S)
+        return pending
+
+    pending, waited_s = until(cluster, measured, deadline, cluster.now_s(), goal.steady_s)
+    if pending is None:
+        return Reached(waited_s, limit_s, tuple(marks_s.values()) if has_progress else ())
+    advice = f"the limit is {limit_s:g} s, and the setting is limits.{goal.limit}"
+    detail = f"{pending.detail}, after {waited_s:.1f} s ({advice})"
+    raise Violation(pending.failure or goal.failure, detail)
 
 
 def idle(cluster: Cluster, seconds: float) -> None:
@@ -90,11 +89,3 @@ def idle(cluster: Cluster, seconds: float) -> None:
     while cluster.now_s() < end_s:
         cluster.require_alive()
         time.sleep(POLL_S)
-
-
-def _poll(cluster: Cluster, poll: Callable[[], Pending | None]) -> Pending | None:
-    cluster.require_alive()
-    try:
-        return poll()
-    except Unreachable as error:
-        return Pending(str(error))
