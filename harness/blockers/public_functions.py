@@ -9,8 +9,9 @@ from typing import Final
 from fuzzfarm.harness.blockers.calls import Calls
 from fuzzfarm.harness.blockers.results import Uncalled
 from fuzzfarm.harness.blockers.source import Definition, package_of, short_path
-from fuzzfarm.harness.blockers.symbols import Imported, Scope, Symbols
+from fuzzfarm.harness.blockers.symbols import Scope, Symbols
 from fuzzfarm.harness.failures.ownership import TEST_FILE
+from fuzzfarm.targets.support.source.imports import Imported
 
 _DECLARATIONS: Final = frozenset(("overload", "abstractmethod", "abstractproperty"))
 """The decorators of definitions that are not meant to run."""

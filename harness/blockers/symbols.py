@@ -15,19 +15,10 @@ from typing import Final
 
 from fuzzfarm.harness.blockers import flow
 from fuzzfarm.harness.blockers.source import Definition, Source
+from fuzzfarm.targets.support.source.imports import Imported, bound_by
 
 MAX_ALIASES: Final = 12
 """The number of imports and assignments through which a name is followed. They may form cycles."""
-
-
-@dataclasses.dataclass(frozen=True, slots=True)
-class Imported:
-    """A module, or a name that is imported from a module."""
-
-    module: str
-    name: str = ""
-    is_exported: bool = False
-    """Whether the import has the form `from a import b as b`."""
 
 
 @dataclasses.dataclass(eq=False)
@@ -231,18 +222,8 @@ def _assigned(node: ast.AST) -> Iterator[tuple[str, ast.expr]]:
 
 
 def _bind_import(scope: Scope, node: ast.Import | ast.ImportFrom) -> None:
-    if isinstance(node, ast.Import):
-        for alias in node.names:
-            top = alias.name.partition(".")[0]
-            imported = Imported(alias.name if alias.asname else top)
-            scope.names.setdefault(alias.asname or top, []).append(imported)
-        return
-    parts = scope.source.module.split(".")
-    above = parts[: len(parts) + scope.source.is_package - node.level] if node.level else []
-    module = ".".join((*above, *filter(None, [node.module])))
-    for alias in node.names:
-        if alias.name == "*":
-            scope.stars.append(module)
+    for name, imported in bound_by(node, scope.source.module, is_package=scope.source.is_package):
+        if name == "*":
+            scope.stars.append(imported.module)
         else:
-            imported = Imported(module, alias.name, is_exported=alias.asname == alias.name)
-            scope.names.setdefault(alias.asname or alias.name, []).append(imported)
+            scope.names.setdefault(name, []).append(imported)

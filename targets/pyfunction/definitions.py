@@ -13,6 +13,7 @@ from typing import Final
 
 from fuzzfarm.targets.pyfunction import locating
 from fuzzfarm.targets.pyfunction.locating import Module
+from fuzzfarm.targets.support.source.imports import origin_of
 
 MAX_STEPS: Final = 8
 """The number of imports and aliases that are followed for one name."""
@@ -155,9 +156,8 @@ class Sources:
         return SCALAR if any(base.endswith("Enum") for base in bases) else STRUCTURE
 
     def _origin(self, module: Module, node: ast.ImportFrom) -> Module | None:
-        package = module.name.split(".") + ([""] if module.locations else [])
-        parts = [*(package[: -node.level] if node.level else ()), *filter(None, [node.module])]
-        return locating.find(".".join(parts), self._folders) if parts else None
+        name = origin_of(node, module.name, is_package=bool(module.locations))
+        return locating.find(name, self._folders) if name else None
 
 
 def is_step(name: str) -> bool:

@@ -11,6 +11,7 @@ from typing import Final
 
 from fuzzfarm.targets.pyfunction.seeds.files import text_in
 from fuzzfarm.targets.pyfunction.seeds.literals import last_name, parsed
+from fuzzfarm.targets.support.source.imports import bound_by
 
 MOST_BYTES: Final = 400_000
 """The size above which a module is assumed to hold tables rather than code."""
@@ -216,14 +217,8 @@ def _statements(body: list[ast.stmt]) -> Iterator[ast.stmt]:
 
 def imported(module: Module, node: ast.AST) -> Iterator[tuple[str, str]]:
     """Yield the names that an import statement binds, each with its full dotted name."""
-    if isinstance(node, ast.Import):
-        for alias in node.names:
-            top = alias.name.partition(".")[0]
-            yield (alias.asname, alias.name) if alias.asname else (top, top)
-    elif isinstance(node, ast.ImportFrom):
-        parts = [*module.name.split("."), *([""] if module.file.stem == "__init__" else [])]
-        base = [*(parts[: -node.level] if node.level else []), *filter(None, [node.module])]
-        yield from ((it.asname or it.name, ".".join([*base, it.name])) for it in node.names)
+    for name, it in bound_by(node, module.name, is_package=module.file.stem == "__init__"):
+        yield name, it.dotted
 
 
 def _bindings(module: Module, node: ast.stmt) -> Iterator[tuple[str, ast.AST | str]]:

@@ -1,0 +1,1 @@
+"""Reads Python source code without importing it."""
