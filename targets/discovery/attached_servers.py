@@ -14,7 +14,7 @@ from typing import Any
 
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.project import find_project
-from fuzzfarm.targets.support.settings_tables import read
+from fuzzfarm.targets.support.settings_tables import as_table, read
 from fuzzfarm.targets.toolkit.servers.settings import TABLE, ServerSettings
 
 
@@ -24,9 +24,8 @@ def entries(start: pathlib.Path | None = None) -> dict[str, ServerSettings]:
     if project is None:
         return {}
     file, table = project
-    servers = table.get("servers", {})
-    if not isinstance(servers, Mapping):
-        raise FarmError(f"{file}: {TABLE} must be a table: write [{TABLE}.NAME]")
+    mistake = f"{file}: {TABLE} must be a table: write [{TABLE}.NAME]"
+    servers = as_table(table.get("servers", {}), mistake)
     return {name: _entry(file, name, table_value) for name, table_value in servers.items()}
 
 

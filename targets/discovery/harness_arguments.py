@@ -12,6 +12,7 @@ from typing import Final
 
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.project import find_project
+from fuzzfarm.targets.support.settings_tables import as_strings, as_table
 from fuzzfarm.targets.support.user_code import split_options
 
 OPTION: Final = "arg"
@@ -47,13 +48,13 @@ def in_settings(harness: pathlib.Path) -> Sequence[str]:
     project = find_project(pathlib.Path.cwd())
     if project is None:
         return ()
-    file, table = project[0], project[1].get("arguments", {})
+    file, settings = project
     example = 'write "fuzz/fuzz_parse.py" = ["--dialect", "plain"]'
-    if not isinstance(table, dict):
-        raise FarmError(f"{file}: {TABLE} must be a table: below [{TABLE}], {example}")
-    for name, words in table.items():
-        if not isinstance(words, list) or not all(isinstance(it, str) for it in words):
-            raise FarmError(f"{file}: {name} in [{TABLE}] must be a list of strings: {example}")
+    mistake = f"{file}: {TABLE} must be a table: below [{TABLE}], {example}"
+    table = as_table(settings.get("arguments", {}), mistake)
+    for name, value in table.items():
+        mistake = f"{file}: {name} in [{TABLE}] must be a list of strings: {example}"
+        words = as_strings(value, mistake, allows_empty=True)
         if "\0" in "".join((name, *words)):
             raise FarmError(f"{file}: {name!r} in [{TABLE}] contains a NUL character: remove it")
     by_path = {(file.parent / name).resolve(): words for name, words in table.items()}

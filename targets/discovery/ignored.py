@@ -6,8 +6,8 @@ import fnmatch
 import os
 import pathlib
 
-from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.project import find_project
+from fuzzfarm.targets.support.settings_tables import as_strings
 
 SETTING = "`ignore` in [tool.fuzzfarm]"
 
@@ -18,11 +18,10 @@ def is_ignored(name: str | pathlib.Path) -> bool:
     Raise FarmError if the setting is not a list of strings.
     """
     file, table = find_project(pathlib.Path.cwd()) or (pathlib.Path(), {})
-    patterns = table.get("ignore", [])
-    if not isinstance(patterns, list) or not all(isinstance(it, str) and it for it in patterns):
-        raise FarmError(
-            f'{file}: tool.fuzzfarm.ignore must be a list of paths and names, such as ["vendor"]'
-        )
+    patterns = as_strings(
+        table.get("ignore", []),
+        f'{file}: tool.fuzzfarm.ignore must be a list of paths and names, such as ["vendor"]',
+    )
     if isinstance(name, pathlib.Path) and patterns:
         name = os.path.relpath(name.parent.resolve() / name.name, file.parent)
     text = str(name).removeprefix("./")

@@ -23,6 +23,7 @@ from fuzzfarm.targets.discovery.registry import BUILT_IN, discover
 from fuzzfarm.targets.discovery.selection import Selected, select
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.project import find_project
+from fuzzfarm.targets.support.settings_tables import as_strings
 from fuzzfarm.targets.support.user_code import ROOT_MARKERS, portable, split_options
 from fuzzfarm.targets.toolkit.references import load
 
@@ -201,11 +202,10 @@ def _harnesses(path: pathlib.Path, options: Options | None) -> list[Own]:
 
 def _named(file: pathlib.Path, table: Mapping[str, Any]) -> Iterable[pathlib.Path]:
     """Return the harnesses that the setting `harnesses` names, directly or by their folders."""
-    texts, where = table["harnesses"], f"{file}: tool.fuzzfarm.harnesses"
-    if not isinstance(texts, list) or not all(isinstance(text, str) and text for text in texts):
-        raise FarmError(f'{where} must be a list of files and folders, such as ["fuzz"]')
+    where = f"{file}: tool.fuzzfarm.harnesses"
+    mistake = f'{where} must be a list of files and folders, such as ["fuzz"]'
     found: list[pathlib.Path] = []
-    for text in texts:
+    for text in as_strings(table["harnesses"], mistake):
         path = file.parent / text
         if not recognized(str(path)):
             problem = "holds no harness" if os.path.lexists(path) else "does not exist"

@@ -9,8 +9,8 @@ from fuzzfarm.targets.discovery.hypothesis_files import tests_in
 from fuzzfarm.targets.discovery.ignored import is_ignored
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.discovery.server_subjects import own_selections, takes_servers
-from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.project import find_project
+from fuzzfarm.targets.support.settings_tables import as_strings
 from fuzzfarm.targets.support.user_code import ROOT_MARKERS
 
 
@@ -42,11 +42,8 @@ def own_tests(start: pathlib.Path | None = None) -> tuple[str, ...]:
     if named is None:
         found = (path for path in tests_in(file.parent) if not is_ignored(path))
         return tuple(sorted(_named(here, path) for path in found))
-    if not isinstance(named, list) or not all(isinstance(text, str) and text for text in named):
-        raise FarmError(
-            f'{file}: tool.fuzzfarm.tests must be a list of test paths, such as ["tests/test_x.py"]'
-        )
-    return tuple(_named(here, file.parent / text) for text in named)
+    mistake = 'tool.fuzzfarm.tests must be a list of test paths, such as ["tests/test_x.py"]'
+    return tuple(_named(here, file.parent / it) for it in as_strings(named, f"{file}: {mistake}"))
 
 
 def _named(here: pathlib.Path, path: pathlib.Path) -> str:

@@ -22,6 +22,7 @@ from typing import Any
 from fuzzfarm.targets.support import old_names
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.project import SETTINGS, find_project
+from fuzzfarm.targets.support.settings_tables import as_strings
 from fuzzfarm.targets.toolkit.kinds import Check, Subject, Target
 from fuzzfarm.targets.toolkit.references import import_module, is_dotted, load
 
@@ -230,10 +231,11 @@ def _of_project(start: pathlib.Path) -> Iterator[_Location | Broken]:
     for key in sorted(table.keys() - SETTINGS):
         line = f"{file}: [tool.fuzzfarm] has no setting {key!r}: use {', '.join(SETTINGS)}"
         yield Broken("pyproject.toml", FarmError(line))
-    names = table.get("targets", [])
-    if not isinstance(names, list) or not all(isinstance(name, str) for name in names):
-        line = f'{file}: tool.fuzzfarm.targets must be a list of packages: ["my_fuzz_targets"]'
-        yield Broken("pyproject.toml", FarmError(line))
+    line = f'{file}: tool.fuzzfarm.targets must be a list of packages: ["my_fuzz_targets"]'
+    try:
+        names = as_strings(table.get("targets", []), line, allows_empty=True)
+    except FarmError as error:
+        yield Broken("pyproject.toml", error)
         return
     roots = tuple(str(root) for root in (file.parent, file.parent / "src") if root.is_dir())
     importlib.invalidate_caches()

@@ -26,30 +26,47 @@ _WORDS = {
 def read(kind: type[T], table: object, where: str, *, dashes: bool = False, **known: object) -> T:
     """Return a TOML table as an instance of the dataclass `kind`.
 
-    `known` supplies the fields that do not come from the table. With `dashes`, the keys have dashes
-    where the fields have underscores. Raise FarmError, with a message that begins with `where`, if
-    the value is not a table, or has an unknown key, a missing key or a value of the wrong type.
+    `known` supplies the fields that do not come from the table. A key may have dashes where its
+    field has underscores, and `dashes` makes the messages suggest that form. Raise FarmError, with
+    a message that begins with `where`, if the value is not a table, or has an unknown, repeated or
+    missing key or a value of the wrong type.
     """
     hints = {name: hint for name, hint in typing.get_type_hints(kind).items() if name not in known}
-    if dashes:
-        hints = {name.replace("_", "-"): hint for name, hint in hints.items()}
-    if not isinstance(table, Mapping):
-        raise FarmError(f"{where} must be a table with the keys {', '.join(hints)}")
+    keys = ", ".join(hints).replace("_", "-" if dashes else "_")
     values: dict[str, Any] = dict(known)
-    for key, value in table.items():
-        if key not in hints:
-            raise FarmError(f"{where} has the unknown key {key!r}: use {', '.join(hints)}")
-        is_command = key.replace("-", "_") in _command_lines(kind)
-        found = _command_line(value) if is_command else _fitting(value, hints[key])
-        if found is None:
+    for key, value in as_table(table, f"{where} must be a table with the keys {keys}").items():
+        name = key.replace("-", "_")
+        if name not in hints:
+            raise FarmError(f"{where} has the unknown key {key!r}: use {keys}")
+        if name in values:
+            raise FarmError(f"{where} has the key {key} in two spellings: remove one")
+        is_command = name in _command_lines(kind)
+        values[name] = _command_line(value) if is_command else _fitting(value, hints[name])
+        if values[name] is None:
             raise FarmError(
-                f"{where}: {key} = {value!r} has the wrong type: give a {_WORDS[hints[key]]}"
+                f"{where}: {key} = {value!r} has the wrong type: give a {_WORDS[hints[name]]}"
             )
-        values[key.replace("-", "_")] = found
     missing = [field.name for field in _needed(kind) if field.name not in values]
     if missing:
         raise FarmError(f"{where} lacks the key {missing[0]}: give a {_WORDS[hints[missing[0]]]}")
     return kind(**values)
+
+
+def as_table(value: object, mistake: str) -> Mapping[str, Any]:
+    """Return a setting that is a table. Otherwise raise FarmError with the message `mistake`."""
+    if not isinstance(value, Mapping):
+        raise FarmError(mistake)
+    return value
+
+
+def as_strings(value: object, mistake: str, *, allows_empty: bool = False) -> list[str]:
+    """Return a setting that is a list of strings, which may be empty only with `allows_empty`.
+
+    Otherwise raise FarmError with the message `mistake`.
+    """
+    if isinstance(value, list) and all(type(it) is str and (it or allows_empty) for it in value):
+        return value
+    raise FarmError(mistake)
 
 
 def _needed(kind: Any) -> list[dataclasses.Field[Any]]:

@@ -168,13 +168,21 @@ def test_an_inline_list_is_left_alone():
     assert file.read_text() == text
 
 
+@pytest.mark.parametrize("key", ["only-allow", "only_allow"])
+def test_a_key_may_have_dashes_or_underscores(key):
+    functions = [{"name": "a:b", key: "KeyError"}]
+    (entry,) = entries_in(pathlib.Path("pyproject.toml"), {"functions": functions})
+    assert entry.only_allow == ("KeyError",)
+
+
 @pytest.mark.parametrize(
     ("functions", "message"),
     [
         ({"name": "a:b"}, "two pairs of brackets"),
         ([{"inverse": "a:b"}], "lacks the key name"),
         ([{"name": "a"}], "write MODULE:FUNCTION"),
-        (["a:b", {"name": "a:b", "same_as": "c:d"}], "entry 2 .* unknown key 'same_as'.*same-as"),
+        (["a:b", {"name": "a:b", "sameas": "c:d"}], "entry 2 .* unknown key 'sameas'.*same-as"),
+        ([{"name": "a:b", "same_as": "c:d", "same-as": "c:e"}], "same-as in two spellings"),
         ([{"name": "a:b", "allow": 1}], "wrong type"),
     ],
 )
