@@ -14,11 +14,11 @@ from hypothesis import given, settings
 from fuzzfarm.targets.resp.tokens import tokens as resp_tokens
 from fuzzfarm.triage.minimize.formats import structural
 from fuzzfarm.triage.minimize.formats.brackets import BRACKETS
-from fuzzfarm.triage.minimize.formats.calls import reduce_by
 from fuzzfarm.triage.minimize.formats.checksums import CHECKSUMS
 from fuzzfarm.triage.minimize.formats.documents import JSON
 from fuzzfarm.triage.minimize.formats.pieces import lines, paragraphs, tokens
 from fuzzfarm.triage.minimize.problem import Hints
+from fuzzfarm.triage.tests.reducing import reduce_by
 
 PROGRAM = st.lists(
     st.sampled_from([b"(", b")", b"[", b"]", b"'", b'"', b"\\", b"\n", b" ", b"ab1", b"\xc3\xa9"])

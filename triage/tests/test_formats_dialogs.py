@@ -12,8 +12,8 @@ from collections.abc import Iterator
 import pytest
 
 from fuzzfarm.targets.toolkit.wire.dialogs import Dialog, Message, read, write
-from fuzzfarm.triage.minimize.formats.calls import reduce_by
 from fuzzfarm.triage.minimize.formats.dialogs import Dialogs
+from fuzzfarm.triage.tests.reducing import reduce_by
 
 
 class Handler(socketserver.StreamRequestHandler):

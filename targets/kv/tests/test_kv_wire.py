@@ -128,12 +128,12 @@ def test_a_planted_fault_is_noticed(fault: str, pieces: list[bytes], said: str) 
 def test_who_ends_or_freezes_a_server_makes_no_crash(valkey, number: int, said: str) -> None:
     harmless = dialog(LOGIN + encode((b"SET", KEY, b"1")))
     check.check(harmless, valkey)
-    before = check.pid_of(valkey)
+    before = check._attacked[valkey].pid
     os.kill(before, number)
     check.check(harmless, valkey)
     assert f"a server that was {said} by another process" in remarks.told()
     check.check(harmless, valkey)
-    assert check.pid_of(valkey) != before
+    assert check._attacked[valkey].pid != before
     with pytest.raises(ProcessLookupError):
         os.kill(before, 0)
 

@@ -327,8 +327,3 @@ def stop(subject: Pair) -> None:
     """Stop the private server and the connections that this check has opened for a subject."""
     if subject in _attacked:
         _attacked.pop(subject).stop()
-
-
-def pid_of(subject: Pair) -> int | None:
-    """Return the process ID of a subject's private server, or None if it has no such process."""
-    return _attacked[subject].pid
