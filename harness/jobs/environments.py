@@ -18,7 +18,6 @@ import os
 import pathlib
 import re
 import shutil
-import signal
 import subprocess
 import sys
 from collections.abc import Callable
@@ -35,7 +34,7 @@ from fuzzfarm.targets.discovery import requirements
 from fuzzfarm.targets.discovery.selection import same_package
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
-from fuzzfarm.targets.support.uv_program import find_uv
+from fuzzfarm.targets.support.uv_program import uv
 from fuzzfarm.targets.toolkit.kinds import Subject
 
 BROUGHT = (
@@ -211,10 +210,9 @@ def _make(folder: pathlib.Path, record: dict[str, Any], recipe: Recipe) -> str |
     wanted = list(recipe.install)
     with temporary_folder(MAKING, folder.parent) as scratch:
         making = scratch / "new"
-        uv = find_uv()
-        base = [uv, "venv", "--quiet", "--no-project", "--relocatable", "--python", sys.executable]
+        base = ["venv", "--quiet", "--no-project", "--relocatable", "--python", sys.executable]
         _run([*base, str(making)], VENV_TIMEOUT_S, wanted)
-        install = [uv, "pip", "install", "--quiet", "--python", str(_python(making)), "--"]
+        install = ["pip", "install", "--quiet", "--python", str(_python(making)), "--"]
         if wanted:
             _run([*install, *wanted], recipe.limit_s, wanted)
         site_packages = _site_packages(making)
@@ -311,40 +309,22 @@ def _site_packages(folder: pathlib.Path) -> pathlib.Path:
     return folder / "lib" / name / "site-packages"
 
 
-def _run(command: list[str], timeout_s: float, wanted: list[str]) -> None:
+def _run(arguments: list[str], timeout_s: float, wanted: list[str]) -> None:
     asked = " ".join(wanted)
     environ = indexes.variables(pathlib.Path.cwd(), wanted)
-    environ |= {"UV_PYTHON_DOWNLOADS": "never", "NO_COLOR": "1"}
     environ.pop("VIRTUAL_ENV", None)
-    process = subprocess.Popen(
-        command,
-        stdin=subprocess.DEVNULL,
-        stdout=subprocess.DEVNULL,
-        stderr=subprocess.PIPE,
-        text=True,
-        errors="replace",
-        env=environ,
-        cwd="/",  # outside any project, whose settings could select other versions
-        process_group=0,
-    )
     try:
-        _, stderr = process.communicate(timeout=timeout_s)
-    except BaseException as error:
-        with contextlib.suppress(ProcessLookupError):
-            os.killpg(process.pid, signal.SIGKILL)  # this includes any compiler that uv started
-        assert process.stderr is not None, "it is a pipe"
-        process.stderr.close()  # a daemon started by the build may keep the pipe open forever
-        process.wait()
-        if not isinstance(error, subprocess.TimeoutExpired):
-            raise
+        # Outside any project, no settings can select other versions.
+        done = uv(arguments, timeout_s, folder="/", environment=environ, own_group=True)
+    except subprocess.TimeoutExpired:
         raise MissingError(
             f"cannot install {asked}: uv did not finish within {timeout_s:.0f} s: try again, or "
             "select another version"
         ) from None
-    if process.returncode != 0:
+    if done.returncode != 0:
         raise MissingError(
-            f"cannot install {asked}: {essence(stderr)}: select a released version that runs on "
-            "this Python, or add missing dependencies with --with REQUIREMENT"
+            f"cannot install {asked}: {essence(done.stderr)}: select a released version that runs "
+            "on this Python, or add missing dependencies with --with REQUIREMENT"
         )
 
 

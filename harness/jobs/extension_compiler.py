@@ -11,7 +11,7 @@ from typing import Final
 from fuzzfarm.harness.instrumentation import elf
 from fuzzfarm.harness.jobs import extensions, indexes, sanitizer_runtime
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.support.uv_program import find_uv
+from fuzzfarm.targets.support.uv_program import VARIABLES, find_uv
 from fuzzfarm.targets.toolkit import builds
 
 FLAGS: Final = (
@@ -62,7 +62,7 @@ def build(
     # A release is unpacked in a temporary folder, whose path would only clutter the reports.
     flags = (*FLAGS, f"-fdebug-compilation-dir={package}") if package else FLAGS
     variables = indexes.variables(pathlib.Path.cwd(), [package] if package else [])
-    variables |= {"UV_PYTHON_DOWNLOADS": "never", "NO_COLOR": "1", **_toolchain(scratch, flags)}
+    variables |= VARIABLES | _toolchain(scratch, flags)
     # Outside the project, its settings cannot select another version.
     step = builds.Build(source, command, pathlib.Path("/"), variables)
     builds.run(step, home)

@@ -15,6 +15,7 @@ from typing import Final
 from fuzzfarm.harness.project_python.checkout import INSTALLATION, LOCK_FILES, removing_new
 from fuzzfarm.harness.project_python.layout import Layout
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.processes.running import run
 from fuzzfarm.targets.support.uv_program import find_uv
 
 POETRY: Final = "poetry>=2,<3"
@@ -154,13 +155,8 @@ class Installer:
             variables["VIRTUAL_ENV"] = str(self.prefix)
         sys.stderr.flush()
         try:
-            done = subprocess.run(
-                command,
-                cwd=self.layout.root,
-                env=variables,
-                stdin=subprocess.DEVNULL,
-                timeout=LIMIT_S,
-                check=False,
+            done = run(
+                command, LIMIT_S, folder=self.layout.root, environment=variables, capture=False
             )
         except subprocess.TimeoutExpired:
             raise FarmError(f"the installation took over {LIMIT_S:.0f} s: {self.fix}") from None

@@ -112,22 +112,14 @@ def _install(python: Interpreter, wanted: list[str], folder: pathlib.Path) -> bo
     """Install wheels into the folder, and return False if one does not exist for this Python."""
     from fuzzfarm.harness.jobs import indexes
     from fuzzfarm.harness.jobs.environments import essence
-    from fuzzfarm.targets.support.uv_program import find_uv
+    from fuzzfarm.targets.support.uv_program import uv
 
-    command = [find_uv(), "pip", "install", "--quiet", "--no-deps", "--only-binary", ":all:"]
+    command = ["pip", "install", "--quiet", "--no-deps", "--only-binary", ":all:"]
     command += ["--python", python.executable, "--target", str(folder), "--", *wanted]
+    variables = indexes.variables(pathlib.Path.cwd(), wanted)
     try:
-        done = subprocess.run(
-            command,
-            stdin=subprocess.DEVNULL,
-            capture_output=True,
-            text=True,
-            errors="replace",
-            env=indexes.variables(pathlib.Path.cwd(), wanted) | {"NO_COLOR": "1"},
-            cwd="/",  # the settings of the project must not choose other versions
-            timeout=INSTALL_LIMIT_S,
-            check=False,
-        )
+        # Outside the project, its settings cannot choose other versions.
+        done = uv(command, INSTALL_LIMIT_S, folder="/", environment=variables)
     except subprocess.TimeoutExpired:
         reason = f"uv did not finish within {INSTALL_LIMIT_S:.0f} s"
     else:

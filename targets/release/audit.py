@@ -10,7 +10,6 @@ import dataclasses
 import json
 import pathlib
 import re
-import subprocess
 import tempfile
 from collections.abc import Sequence
 from typing import Final
@@ -22,7 +21,7 @@ from fuzzfarm.targets.release.project import Project
 from fuzzfarm.targets.release.scenarios import play
 from fuzzfarm.targets.release.steps import LIMIT_S, run
 from fuzzfarm.targets.support.errors import MissingError
-from fuzzfarm.targets.support.uv_program import find_uv
+from fuzzfarm.targets.support.uv_program import find_uv, uv
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 FAMOUS: Final = "jinja2==2.4.1"
@@ -197,15 +196,9 @@ def _audited(pins: Sequence[str]) -> dict[str, list[str] | None]:
     with tempfile.NamedTemporaryFile("w", suffix=".txt") as file:
         file.write("\n".join(pins))
         file.flush()
-        words = [find_uv(), "tool", "run", "--quiet", AUDITOR, "--format", "json"]
+        words = ["tool", "run", "--quiet", AUDITOR, "--format", "json"]
         # pip-audit also exits with code 1 when it has findings, so only its output is used.
-        done = subprocess.run(
-            [*words, "--disable-pip", "--no-deps", "--requirement", file.name],
-            capture_output=True,
-            text=True,
-            timeout=LIMIT_S,
-            check=False,
-        )
+        done = uv([*words, "--disable-pip", "--no-deps", "--requirement", file.name], LIMIT_S)
     try:
         told = json.loads(done.stdout)["dependencies"]
     except (ValueError, KeyError):

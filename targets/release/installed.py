@@ -13,7 +13,7 @@ from packaging.specifiers import SpecifierSet
 from fuzzfarm.targets.release.project import Project
 from fuzzfarm.targets.release.steps import run
 from fuzzfarm.targets.support.errors import MissingError
-from fuzzfarm.targets.support.uv_program import find_uv
+from fuzzfarm.targets.support.uv_program import find_uv, uv
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -71,8 +71,7 @@ def one_python(project: Project) -> pathlib.Path:
 @functools.cache  # cached, because uv runs every interpreter on PATH
 def _python(wanted: str) -> pathlib.Path | None:
     """Return the interpreter that uv finds for a version or path, or None if it finds none."""
-    command = [find_uv(), "python", "find", "--no-project", "--no-python-downloads", wanted]
-    found = subprocess.run(command, capture_output=True, text=True, check=False)
+    found = uv(["python", "find", "--no-project", wanted], None)
     return pathlib.Path(found.stdout.strip()) if found.returncode == 0 else None
 
 

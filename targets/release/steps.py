@@ -8,6 +8,8 @@ import subprocess
 from collections.abc import Mapping, Sequence
 from typing import Final
 
+from fuzzfarm.targets.support import uv_program
+from fuzzfarm.targets.support.processes import running
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
@@ -24,7 +26,7 @@ def environment(further: Mapping[str, str]) -> dict[str, str]:
     The variables in `further` are added.
     """
     kept = {key: one for key, one in os.environ.items() if not key.startswith(_OURS)}
-    return kept | {"UV_PYTHON_DOWNLOADS": "never", "NO_COLOR": "1", **further}
+    return kept | {**uv_program.VARIABLES, **further}
 
 
 def run(
@@ -43,17 +45,7 @@ def run(
     failure, key = f"release: {failure}", f"release: {key}"
     note("command", words)
     try:
-        done = subprocess.run(
-            list(words),
-            cwd=folder,
-            env=environment(further or {}),
-            stdin=subprocess.DEVNULL,
-            capture_output=True,
-            encoding="utf-8",
-            errors="replace",
-            timeout=LIMIT_S,
-            check=False,
-        )
+        done = running.run(words, LIMIT_S, folder=folder, environment=environment(further or {}))
     except subprocess.TimeoutExpired:
         raise Violation(failure, f"timed out after {LIMIT_S:.0f} s: {words}", key=key) from None
     except OSError as error:

@@ -8,6 +8,8 @@ import subprocess
 from collections.abc import Mapping
 from typing import Final
 
+from fuzzfarm.targets.support.processes.running import run
+
 LIMIT_S: Final = 120.0
 """The time limit for one git command, in wall-clock seconds."""
 _SETTINGS: Final = (
@@ -28,34 +30,44 @@ class GitError(Exception):
     """A git command has failed. The message is its reason, in one line."""
 
 
+class GitTimeoutError(GitError):
+    """A git command has not finished in time."""
+
+
 class NoGitError(GitError):
     """The program git cannot be started."""
 
 
 def output(
-    folder: pathlib.Path, *arguments: str, variables: Mapping[str, str] | None = None
+    folder: pathlib.Path,
+    *arguments: str,
+    variables: Mapping[str, str] | None = None,
+    limit_s: float = LIMIT_S,
 ) -> str:
     """Run git in a folder, and return its output. Raise GitError if it fails."""
     inherited = {name: value for name, value in os.environ.items() if name not in _OUTSIDE}
     try:
-        done = subprocess.run(
+        done = run(
             ["git", *(word for setting in _SETTINGS for word in ("-c", setting)), *arguments],
-            cwd=folder,
-            env={**inherited, **_VARIABLES, **(variables or {})},
-            stdin=subprocess.DEVNULL,
-            capture_output=True,
-            timeout=LIMIT_S,
-            check=False,
+            limit_s,
+            folder=folder,
+            environment={**inherited, **_VARIABLES, **(variables or {})},
         )
     except OSError as error:
         raise NoGitError(f"git cannot be run: {error}") from error
     except subprocess.TimeoutExpired:
-        raise GitError(f"git {arguments[0]} took more than {LIMIT_S:.0f} s") from None
+        raise GitTimeoutError(f"git {arguments[0]} took more than {limit_s:.0f} s") from None
     if done.returncode:
-        lines = os.fsdecode(done.stderr).strip().splitlines()
+        lines = os.fsdecode(done.raw_stderr).strip().splitlines()
         fatal = [line for line in lines if line.startswith("fatal: ")]
         raise GitError((*fatal, *lines, f"git {arguments[0]} exited with {done.returncode}")[0])
-    return os.fsdecode(done.stdout)
+    return os.fsdecode(done.raw_stdout)
+
+
+def unignored_files(folder: pathlib.Path, limit_s: float = LIMIT_S) -> list[str]:
+    """Return the tracked files and the untracked ones that are not ignored, or raise GitError."""
+    options = ("-z", "--cached", "--others", "--exclude-standard")
+    return output(folder, "ls-files", *options, limit_s=limit_s).split("\0")[:-1]
 
 
 def output_or_empty(folder: pathlib.Path, *arguments: str) -> str:

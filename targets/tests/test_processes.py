@@ -7,8 +7,11 @@ import pathlib
 import re
 import subprocess
 
+import pytest
+
 from fuzzfarm.targets.support import processes
 from fuzzfarm.targets.support.processes import procfs, waits
+from fuzzfarm.targets.support.processes.running import run
 
 PACKAGE = pathlib.Path(processes.__file__).resolve().parent
 ROOT = PACKAGE.parents[2]
@@ -62,3 +65,17 @@ def test_a_process_is_read_whatever_its_name_is(tmp_path: pathlib.Path) -> None:
     assert procfs.stat(child.pid) is None
     assert procfs.resident_bytes(child.pid) == procfs.cpu_s([child.pid]) == 0
     assert procfs.status_value(child.pid, "PPid") == ""
+
+
+def test_a_command_returns_its_exit_code_and_output(tmp_path: pathlib.Path) -> None:
+    script = r'cat; pwd; printf "$WORD\377\r\n" >&2; exit 3'
+    done = run(["/bin/sh", "-c", script], 30, folder=tmp_path, environment={"WORD": "a"})
+    assert (done.returncode, done.stdout, done.stderr) == (3, f"{tmp_path}\n", "a\ufffd\n")
+    assert done.raw_stderr == b"a\xff\r\n"
+
+
+@pytest.mark.parametrize(("end", "own_group"), [("wait", False), ("exit", True)])
+def test_a_timeout_kills_what_the_command_started(end: str, own_group: bool) -> None:
+    with pytest.raises(subprocess.TimeoutExpired) as caught:
+        run(["sh", "-c", f"sleep 100 & echo $!; {end}"], 2, own_group=own_group)
+    assert any(not procfs.is_alive(int(caught.value.output)) for _ in waits.polls(20))

@@ -14,7 +14,7 @@ from packaging.version import Version
 from fuzzfarm.harness.extras import needed
 from fuzzfarm.harness.jobs import indexes
 from fuzzfarm.targets.support.errors import MissingError
-from fuzzfarm.targets.support.uv_program import find_uv
+from fuzzfarm.targets.support.uv_program import uv
 
 if TYPE_CHECKING:
     import httpx2
@@ -127,17 +127,10 @@ class _LastWarning(logging.Handler):
 
 def _configured(environ: dict[str, str]) -> str:
     """Return uv's index settings, as the lines of a requirements file."""
-    command = [find_uv(), "pip", "compile", "--quiet", "--no-header", "--no-deps"]
-    done = subprocess.run(
-        [*command, "--emit-index-url", "--emit-find-links", "-"],
-        input="",
-        env=environ,
-        cwd="/",  # the project's settings are already in the environment variables
-        capture_output=True,
-        text=True,
-        timeout=ASK_TIMEOUT_S,
-        check=False,
-    )
+    command = ["pip", "compile", "--quiet", "--no-header", "--no-deps"]
+    command += ["--emit-index-url", "--emit-find-links", "-"]
+    # The project's settings are already in the environment variables.
+    done = uv(command, ASK_TIMEOUT_S, folder="/", environment=environ)
     if done.returncode != 0:
         output = _redacted(done.stderr.strip().replace("\n", ": "))
         raise MissingError(f"uv could not list its package indexes: {output}: correct its settings")

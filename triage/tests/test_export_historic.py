@@ -11,7 +11,7 @@ import pytest
 
 from fuzzfarm.harness import exit_status
 from fuzzfarm.harness.home import open_home
-from fuzzfarm.harness.jobs.environments import find_uv
+from fuzzfarm.targets.support.uv_program import find_uv
 from fuzzfarm.triage.commands.export import command
 from fuzzfarm.triage.tests.history import BUGS, PROJECT, store
 

@@ -28,7 +28,7 @@ from fuzzfarm.harness.project_python import installer, layout
 from fuzzfarm.harness.project_python.interpreter import PROBE_LIMIT_S, probe
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.removal import remove_tree
-from fuzzfarm.targets.support.uv_program import find_uv
+from fuzzfarm.targets.support.uv_program import uv
 
 KEPT: Final = 8
 """The number of environments that a node keeps."""
@@ -125,10 +125,7 @@ def _base_python(project: layout.Layout, wanted: str) -> str:
     own = ".".join(map(str, sys.version_info[:3]))
     if own.startswith(f"{wanted}."):
         return os.path.realpath(sys.executable)
-    command = [find_uv(), "python", "find", "--no-project", "--system", wanted]
-    found = subprocess.run(
-        command, cwd="/", capture_output=True, text=True, timeout=PROBE_LIMIT_S, check=False
-    )
+    found = uv(["python", "find", "--no-project", "--system", wanted], PROBE_LIMIT_S, folder="/")
     if found.returncode == 0:
         return found.stdout.strip()
     return os.path.realpath(sys.executable) if project.allowed_pythons().contains(own) else wanted

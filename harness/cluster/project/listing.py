@@ -4,16 +4,14 @@ from __future__ import annotations
 
 import os
 import pathlib
-import shutil
-import subprocess
 from collections.abc import Iterable, Iterator
 from typing import Final
 
 from pathspec import GitIgnoreSpec
 
+from fuzzfarm.targets.support import git
 from fuzzfarm.targets.support.errors import FarmError, one_line
 
-GIT_LIMIT_S: Final = 120.0
 NEVER: Final = frozenset((".git", ".hg", ".svn", ".jj", ".fuzz", "__pycache__"))
 """The names of the files and folders that are not sent, whatever the settings are."""
 _CACHES: Final = (
@@ -56,26 +54,15 @@ def is_environment(folder: pathlib.Path) -> bool:
 
 def _known_to_git(root: pathlib.Path) -> list[str]:
     """Return the tracked files and the untracked ones that are not ignored; none without git."""
-    if not shutil.which("git"):
-        return []
-    # A git hook sets these variables for its own repository, which would hide a submodule.
-    local = ("GIT_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE")
     try:
-        done = subprocess.run(
-            ["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"],
-            cwd=root,
-            env={name: value for name, value in os.environ.items() if name not in local},
-            stdin=subprocess.DEVNULL,
-            capture_output=True,
-            timeout=GIT_LIMIT_S,
-            check=False,
-        )
-    except subprocess.TimeoutExpired:
+        names = git.unignored_files(root)
+    except git.GitTimeoutError:
         raise FarmError(
-            f"git did not list {root} within {GIT_LIMIT_S:.0f} s: ignore its large folders"
+            f"git did not list {root} within {git.LIMIT_S:.0f} s: ignore its large folders"
         ) from None
-    names = os.fsdecode(done.stdout).split("\0") if done.returncode == 0 else []
-    return sorted(set(names) - {"", ".", "./"})  # a submodule without a checkout lists itself
+    except git.GitError:
+        return []
+    return sorted(set(names) - {".", "./"})  # a submodule without a checkout lists itself
 
 
 def _inherited(root: pathlib.Path) -> _Rules:

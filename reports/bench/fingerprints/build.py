@@ -19,7 +19,7 @@ from fuzzfarm.reports.bench.fingerprints.labelled import LABELS, Sighting, save
 from fuzzfarm.reports.bench.fingerprints.planted import Bug, Package
 from fuzzfarm.reports.bench.fingerprints.scene import LAYOUTS, Plan, make, read_routes
 from fuzzfarm.targets.support.errors import MissingError
-from fuzzfarm.targets.support.uv_program import find_uv
+from fuzzfarm.targets.support.uv_program import uv
 
 TOOLS = ("pytest==8.4.2", "hypothesis==6.140.3")
 """Test tools that some driver scripts need."""
@@ -110,10 +110,8 @@ def install(requirements: Sequence[str], folder: pathlib.Path) -> None:
     if stamp.exists() and stamp.read_text(encoding="utf-8") == wanted:
         return
     shutil.rmtree(folder, ignore_errors=True)
-    command = [find_uv(), "pip", "install", "--quiet", "--python", sys.executable, "--target"]
-    done = subprocess.run(
-        [*command, str(folder), "--", *requirements], capture_output=True, text=True, check=False
-    )
+    command = ["pip", "install", "--quiet", "--python", sys.executable, "--target"]
+    done = uv([*command, str(folder), "--", *requirements], None)
     if done.returncode:
         reason = (done.stderr.strip().splitlines() or ["uv failed"])[-1]
         raise MissingError(f"cannot install {', '.join(requirements)}: {reason[:300]}")

@@ -31,7 +31,7 @@ from fuzzfarm.reports.bench.suites.cases import Case, Suite
 from fuzzfarm.reports.command import fuzz
 from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.support.processes import guardian, procfs
-from fuzzfarm.targets.support.uv_program import find_uv
+from fuzzfarm.targets.support.uv_program import uv
 
 OURS: Final = "ours"
 PYTEST: Final = "pytest"
@@ -107,17 +107,9 @@ def _sources(suite: Suite, folder: pathlib.Path) -> pathlib.Path:
 
 
 def _download(package: str, folder: pathlib.Path) -> None:
-    command = [find_uv(), "run", "--quiet", "--no-project", "--with", "pip"]
+    command = ["run", "--quiet", "--no-project", "--with", "pip"]
     command += ["python", "-m", "pip", "download", "--quiet", "--no-deps", "--no-binary", ":all:"]
-    done = subprocess.run(
-        [*command, "--dest", str(folder), package],
-        stdin=subprocess.DEVNULL,
-        capture_output=True,
-        text=True,
-        timeout=environments.INSTALL_TIMEOUT_S,
-        check=False,
-        env={**os.environ, "UV_PYTHON_DOWNLOADS": "never"},
-    )
+    done = uv([*command, "--dest", str(folder), package], environments.INSTALL_TIMEOUT_S)
     if done.returncode:
         lines = done.stderr.strip().splitlines()
         raise MissingError(

@@ -7,7 +7,6 @@ import os
 import pathlib
 import secrets
 import shutil
-import signal
 import subprocess
 from typing import Any, Final
 
@@ -15,6 +14,7 @@ import pymysql
 
 from fuzzfarm.targets.discovery.requirements import program
 from fuzzfarm.targets.support.errors import MissingError, one_line
+from fuzzfarm.targets.support.processes.running import run
 from fuzzfarm.targets.toolkit.servers.launcher import Launched
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
 from fuzzfarm.targets.toolkit.world.hang_detection import FROZEN, Patience
@@ -144,15 +144,9 @@ class Servers:
 
 def _run_installer(words: list[str]) -> None:
     """Run mariadb-install-db, and raise StartError if it fails or takes too long."""
-    with subprocess.Popen(
-        words, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, process_group=0
-    ) as process:
-        try:
-            stdout, stderr = process.communicate(timeout=INSTALL_S)
-        except subprocess.TimeoutExpired:
-            raise StartError(f"mariadb-install-db took more than {INSTALL_S:.0f} s") from None
-        finally:
-            if process.returncode is None:
-                os.killpg(process.pid, signal.SIGKILL)  # the script has started a server
-    if process.returncode:
-        raise StartError(stderr or stdout)
+    try:
+        done = run(words, INSTALL_S, own_group=True)  # the script starts a server
+    except subprocess.TimeoutExpired:
+        raise StartError(f"mariadb-install-db took more than {INSTALL_S:.0f} s") from None
+    if done.returncode:
+        raise StartError(done.stderr or done.stdout)

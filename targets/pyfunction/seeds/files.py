@@ -10,11 +10,11 @@ import itertools
 import os
 import pathlib
 import re
-import subprocess
 import sysconfig
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
+from fuzzfarm.targets.support import git
 from fuzzfarm.targets.support.user_code import ROOT_MARKERS, project_root
 
 MOST_FILES: Final = 20_000
@@ -150,15 +150,12 @@ def _checkout(location: pathlib.Path) -> pathlib.Path | None:
 
 def _known_to_git(root: pathlib.Path) -> set[str] | None:
     """Return the files that git does not ignore and their folders, or None if git cannot say."""
-    command = "git -c core.fsmonitor=false ls-files -z --cached --others --exclude-standard"
     try:
-        ended = subprocess.run(
-            command.split(), cwd=root, capture_output=True, timeout=GIT_LIMIT_S, check=True
-        )
-    except (OSError, subprocess.SubprocessError):
+        names = git.unignored_files(root, GIT_LIMIT_S)
+    except git.GitError:
         return None
     known: set[str] = set()
-    for name in os.fsdecode(ended.stdout).split("\0"):
+    for name in names:
         rest = name
         while rest and f"{root}/{rest}" not in known:
             known.add(f"{root}/{rest}")
