@@ -97,7 +97,7 @@ def _sent(crash: Crash) -> Sequence[str]:
     lines = _split(crash.example.failure)[0]
     if len(lines) > MAX_LINES:
         return [f"… {len(lines) - MAX_LINES} earlier lines", *lines[-MAX_LINES:]]
-    return lines or [f"input: {literal(crash.example.shown)}"]
+    return lines or [f"input: {literal(crash.example.shown, crash.target)}"]
 
 
 def _observed(failure: Failure) -> Iterator[str]:

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.home import home_option
 from fuzzfarm.targets.discovery.own_code import short_form
-from fuzzfarm.targets.gofuzz import values as go_values
+from fuzzfarm.targets.toolkit import front_ends
 
 HEX_BYTES = 1024
 """The number of input bytes that are shown."""
@@ -18,6 +18,21 @@ HEX_BYTES = 1024
 def replay_command(crash: Crash, home: pathlib.Path | None) -> str:
     """Return the command that replays the crash. `home` is the value of `--home`, if given."""
     return crash.replay + home_option(home)
+
+
+def direct_command(crash: Crash, file: pathlib.Path, folder: pathlib.Path) -> str:
+    """Return the command that reproduces the crash without fuzzfarm, or "" if there is none.
+
+    The command is to be run in `folder`, and reads the input from `file`.
+    """
+    example = crash.example
+    if example.has_secret:
+        return ""
+    shown = str(file.relative_to(folder) if file.is_relative_to(folder) else file)
+    failing = front_ends.FailingInput(
+        crash.id, crash.kind, example.failure.about, example.selection, crash.data, shown
+    )
+    return front_ends.named(crash.target).reproduce_command(failing, folder)
 
 
 def line(crash: Crash, home: pathlib.Path | None, *, accepted: bool = False) -> str:
@@ -55,13 +70,13 @@ def safe(text: str, keep: str = "") -> str:
     )
 
 
-def literal(data: bytes) -> str:
+def literal(data: bytes, target: str) -> str:
     """Return the first `HEX_BYTES` bytes as a Python literal, with a count of the rest.
 
-    A short corpus file of Go is shown as its values.
+    A short input is shown as code instead if the front end of `target` can do that.
     """
-    if len(data) <= HEX_BYTES and (go_code := go_values.show(data)):
-        return go_code
+    if len(data) <= HEX_BYTES and (code := front_ends.named(target).show_input(data)):
+        return code
     rest = len(data) - HEX_BYTES
     return repr(data[:HEX_BYTES]) + (f" … and {rest} more bytes" if rest > 0 else "")
 

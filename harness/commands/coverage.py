@@ -40,6 +40,7 @@ from fuzzfarm.targets.discovery.selection import select
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.masking import mask
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
+from fuzzfarm.targets.toolkit import front_ends
 
 HTML = "Write the HTML report to DIR (default: under coverage/ in the state directory)."
 LCOV = "Also write the coverage to FILE in the LCOV format."
@@ -236,9 +237,9 @@ def _measure(
 def _harnesses(jobs: list[Job]) -> Iterator[str]:
     """Yield the paths of the harness files, whose functions are not part of the subject's API."""
     for job in jobs:
-        described = job.selected.subject.described
-        if job.selected.found.name == "pyharness" and described is not None:
-            yield str(pathlib.Path(described.files[0]).resolve())
+        if described := job.selected.subject.described:
+            files = front_ends.named(job.selected.found.name).harness_files(described)
+            yield from (str(file.resolve()) for file in files)
 
 
 def _as_selection(text: str) -> str:

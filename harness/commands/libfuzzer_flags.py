@@ -124,9 +124,10 @@ def _is_positional(word: str, earlier: Sequence[str]) -> bool:
 
 def _takes_arguments(word: str) -> bool:
     from fuzzfarm.targets.discovery.own_code import selections_of
+    from fuzzfarm.targets.toolkit import front_ends
 
     try:
-        return selections_of(word)[0].startswith(("pyharness:", "libfuzzer:"))
+        return front_ends.of(selections_of(word)[0]).takes_arguments
     except FarmError:  # the command reports this if the word is used as a selection
         return False
 

@@ -16,6 +16,7 @@ from fuzzfarm.harness import completion
 from fuzzfarm.harness.commands import help_texts
 from fuzzfarm.targets.discovery.registry import Found, Registry
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit import front_ends
 
 
 @click.command("list")
@@ -45,7 +46,7 @@ def command(selections: tuple[str, ...], as_json: bool) -> None:
     bare = {text.partition(":")[0].casefold() for text in others if "@" not in text}
     if any(found.runs_named_code and found.name in bare for found, _ in shown):
         code += _of_targets(_own_code((), broken)[0], bare)
-    if selections and "pytest" in bare:
+    if any(front_ends.named(name).collects_tests for name in bare):
         tests += _tests((), broken)
     servers, clusters = _servers(known, broken), _clusters(known, broken)
     if selections:
@@ -110,10 +111,9 @@ def _servers(known: Registry, broken: list[dict[str, str]]) -> list[dict[str, An
 
 def _clusters(known: Registry, broken: list[dict[str, str]]) -> list[dict[str, Any]]:
     """Return the records of the project's clusters. Add an error to `broken`."""
-    from fuzzfarm.targets.cluster.describing import own_selections
+    from fuzzfarm.targets.cluster.describing import is_available, own_selections
 
-    is_available = "cluster" in known.found and known.found["cluster"].built_in
-    texts = _configured(own_selections, broken) if is_available else ()
+    texts = _configured(own_selections, broken) if is_available(known) else ()
     return [_entry(text.partition("@")[2], "cluster", text, text) for text in texts]
 
 

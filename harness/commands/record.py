@@ -47,11 +47,10 @@ def command(name: str, client: tuple[str, ...], port: int | None) -> int:
         click.echo(line, err=True)
     if recording.seeds:
         known = f" ({saved.known} more were there already)" if saved.known else ""
-        subject = name if entry.target == "wire" else f"server://{name}"
         click.echo(
             f"recorded {recording.messages:,} messages on {recording.connections:,} connections, "
             f"and saved {saved.new} seeds in {os.path.relpath(folder)}{known}; "
-            f"next: fuzz run wire@{subject}"
+            f"next: fuzz run {describing.selection_of(entry)}"
         )
     if signals.received():
         return signals.INTERRUPTED

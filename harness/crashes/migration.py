@@ -13,6 +13,7 @@ from fuzzfarm.harness.failures.failure import TYPES, Failure, Frame, with_projec
 from fuzzfarm.harness.failures.fingerprint import coarser, ninth, title
 from fuzzfarm.harness.failures.unnamed import is_unnamed
 from fuzzfarm.targets.support.moved import current_name
+from fuzzfarm.targets.toolkit import front_ends
 
 NAME = "fuzzfarm"
 """The package that contains the farm's top-level packages, such as `targets` and `harness`."""
@@ -42,7 +43,8 @@ def named_by_project(example: Example, target: str) -> Example:
 
     The title is made again where it named a library or an exception group.
     """
-    failure = with_project(example.failure) if target == "pytest" else example.failure
+    is_suite = front_ends.named(target).collects_tests
+    failure = with_project(example.failure) if is_suite else example.failure
     is_outdated = failure.members or coarser(failure, example.own)
     shown = title(failure, example.own) if is_outdated else example.title
     return dataclasses.replace(example, failure=failure, title=shown)

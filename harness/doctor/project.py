@@ -26,6 +26,7 @@ from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.project import find_project
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 from fuzzfarm.targets.support.user_code import project_root
+from fuzzfarm.targets.toolkit import front_ends
 from fuzzfarm.targets.toolkit.references import load
 
 LOAD_LIMIT_S: Final = 60.0
@@ -38,7 +39,6 @@ _OTHER_TABLES: Final = {
     "distributed": "fuzzfarm.harness.cluster.settings:settings",
 }
 """The functions that read the tables which a plain run ignores."""
-_NATIVE: Final = ("libfuzzer", "gofuzz")
 
 
 def of_project(registry: Registry) -> list[Finding]:
@@ -50,7 +50,7 @@ def of_project(registry: Registry) -> list[Finding]:
     for kind, texts in groups.items():
         jobs = _selected(texts, registry, found)
         found += _of_jobs(kind, jobs)
-        native += [job for job in jobs if job.found.name in _NATIVE]
+        native += [job for job in jobs if front_ends.named(job.found.name).is_compiled]
     found += toolchains.needed_by(native)
     found += _of_servers(registry)
     with _reporting("clusters", found):
@@ -143,7 +143,7 @@ def _obstacle(job: Job) -> FarmError | None:
     if line := requirements.complaint(item):
         return MissingError(line)
     # Building a native target or installing a pinned release would take minutes.
-    if item.version or job.usual_engine.forking is None or item.check.needs_full_name:
+    if item.version or not job.usual_engine.is_python or item.check.needs_full_name:
         return None
     try:
         with temporary_folder("fuzzfarm-doctor-") as scratch:

@@ -12,6 +12,7 @@ from typing import Final
 
 from fuzzfarm.harness.doctor.finding import Finding
 from fuzzfarm.targets.discovery.selection import Selected
+from fuzzfarm.targets.toolkit import front_ends
 
 VERSION_TIMEOUT_S: Final = 60.0
 _OTHER_COMPILER: Final = re.compile(r"clang(\+\+)?-\d|/clang|\b(cargo|zig|bazel|docker|afl-)")
@@ -25,22 +26,28 @@ def of_toolchains() -> list[Finding]:
 
 def needed_by(jobs: Sequence[Selected]) -> Iterator[Finding]:
     """Report the toolchains of these jobs. A run also works without the symbolizer."""
-    binaries = [it for it in jobs if it.name.startswith("libfuzzer:")]
-    settings = [it.subject.described.settings for it in binaries if it.subject.described]
+    settings = [it.subject.described.settings for it in jobs if it.subject.described]
     if commands := [it["build_command"] for it in settings if "build_command" in it]:
         compilers = " ".join(os.environ.get(name, "") for name in ("CC", "CXX"))
         uses_clang = not all(_OTHER_COMPILER.search(f"{it} {compilers}") for it in commands)
         yield dataclasses.replace(_clang(), required=uses_clang)
         yield from _build_tools(commands)
-    if binaries:
+    if any(front_ends.named(it.found.name).needs_symbolizer for it in jobs):
         yield _symbolizer()
-    if any("cargo_folder" in it for it in settings):
-        yield dataclasses.replace(_rust(), required=True)
-        if not (shutil.which("c++") or os.environ.keys() & {"CXX", "CUSTOM_LIBFUZZER_PATH"}):
-            detail = "not found; libfuzzer-sys compiles libFuzzer with it"
-            yield Finding("c++", "missing", detail, "apt install g++", required=True)
-    if any(it.name.startswith("gofuzz:") for it in jobs):
-        yield dataclasses.replace(_go(), required=True)
+    by_compiler = {"cargo": _for_cargo, "go": _for_go}
+    for compiler in sorted({front_ends.compiler_of(it.name) for it in jobs} - {""}):
+        yield from by_compiler[compiler]()
+
+
+def _for_cargo() -> Iterator[Finding]:
+    yield dataclasses.replace(_rust(), required=True)
+    if not (shutil.which("c++") or os.environ.keys() & {"CXX", "CUSTOM_LIBFUZZER_PATH"}):
+        detail = "not found; libfuzzer-sys compiles libFuzzer with it"
+        yield Finding("c++", "missing", detail, "apt install g++", required=True)
+
+
+def _for_go() -> Iterator[Finding]:
+    yield dataclasses.replace(_go(), required=True)
 
 
 def _build_tools(commands: Sequence[str]) -> Iterator[Finding]:

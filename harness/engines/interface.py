@@ -99,7 +99,7 @@ class InputFormat(NamedTuple):
     """The format of an engine's stored inputs."""
 
     name: Literal["bytes", "messages", "choices", "go", "schedules"] = "bytes"
-    """The format's name, which selects the minimizer's passes.
+    """The format's key in the minimizer's table of formats.
 
     Choices are displayed as the test case that they draw.
     """
@@ -113,6 +113,8 @@ class InputFormat(NamedTuple):
     It returns a warning or an empty string, and raises ValueError if the file cannot be used. Both
     name the line.
     """
+    allows_empty: bool = True
+    """Whether zero bytes are a valid input."""
 
     @property
     def is_choices(self) -> bool:
@@ -196,6 +198,11 @@ class Engine:
     """
     inputs: InputFormat = dataclasses.field(default_factory=InputFormat)
     capabilities: Capabilities = dataclasses.field(default_factory=Capabilities)
+    is_python: bool = False
+    """Whether checks are Python code that runs in the farm's own workers and replays.
+
+    Only then do instrumentation, extension builds and sequences of inputs apply.
+    """
     forking: Forking | None = None
     """The fork settings, or None if each worker and each replay is a new process."""
     minimize: MakeProgram | None = None

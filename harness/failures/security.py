@@ -6,6 +6,7 @@ import re
 
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.native import go, report, sanitizers
+from fuzzfarm.targets.toolkit import front_ends
 from fuzzfarm.targets.toolkit.injection import detector_of
 
 HARMLESS_SIGNALS = frozenset(
@@ -33,11 +34,6 @@ _WORDS = re.compile(
 A check can also declare itself with `Fuzz.sensitive`.
 """
 _SANITIZER = re.compile(r"\b(?:Address|Memory|Thread|Leak|HWAddress|UndefinedBehavior)Sanitizer\b")
-NATIVE_TARGETS = ("libfuzzer", "gofuzz")
-"""The targets whose harmless sanitizer reports are public, like those of servers.
-
-Elsewhere, all of them are private.
-"""
 _UNSAFE = re.compile(
     r"fault$|unexpected signal|checkptr|found (?:bad )?pointer|invalid pointer|unsafe precondition"
 )
@@ -57,7 +53,8 @@ def security_reason(failure: Failure, target: str) -> str:
         return why
     if failure.kind == "death" and (by_signal or kind in DEADLY_EXITS):
         return f"native code crashed with {kind}, which may be a memory error"
-    is_classified = failure.tool and (target in NATIVE_TARGETS or failure.server)
+    # Only for compiled targets and servers can a sanitizer's report be known to be harmless.
+    is_classified = failure.tool and (front_ends.named(target).is_compiled or failure.server)
     if not is_classified and _SANITIZER.search(failure.text):
         return "a sanitizer reported it"
     if failure.kind == "oracle" and (detector := detector_of(failure.about)):

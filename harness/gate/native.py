@@ -2,19 +2,16 @@
 
 from __future__ import annotations
 
-import functools
 import itertools
-import os
 import pathlib
-import subprocess
 from collections.abc import Iterable, Sequence
 from typing import Final
 
 from fuzzfarm.harness.crashes import rulings
 from fuzzfarm.harness.gate.file_kinds import Kind, kind_of
 from fuzzfarm.targets.discovery.selection import Selected
+from fuzzfarm.targets.toolkit import front_ends
 
-_GO_TIMEOUT_S: Final = 120.0
 _CORPORA: Final = frozenset(("corpus", "corpora", "artifacts", "seeds", "seed_corpus"))
 
 
@@ -37,7 +34,8 @@ def used(
     A file counts unless it is known not to. The settings may list all `sources`. The compiler's
     own list settles it only for files in its language, because a build may read any other file.
     """
-    settings = selected.subject.described.settings if selected.subject.described else {}
+    described, front_end = selected.subject.described, front_ends.named(selected.found.name)
+    settings = described.settings if described else {}
     sources, compiled = (_resolved(settings.get(key, ())) for key in ("sources", "compiled"))
     decisions = rulings.place(selected.found).parent.resolve()
 
@@ -46,43 +44,17 @@ def used(
             return True
         if sources:
             return file.name == "pyproject.toml"  # it holds the build command
-        if compiled and file.suffix == ".rs":
-            return file.name == "build.rs"
-        if selected.found.name == "gofuzz" and file.suffix == ".go":
-            return _is_in_go_test(file, pathlib.Path(settings["folder"]).resolve())
+        if described and (known := front_end.is_built_from(described, file)) is not None:
+            return known
         path = file.relative_to(root)
         kind = kind_of(path)
         if kind is Kind.DATA and (file.is_relative_to(decisions) or _is_fuzzer_data(path)):
             return False
         if kind is Kind.CODE:  # it may generate sources for a binary, unlike for cargo and go
-            return selected.subject_name.startswith("file:")
+            return front_ends.is_one_binary(selected.name)
         return kind in (Kind.ALL, Kind.DATA)
 
     return [file for file in files if is_used(file)]
-
-
-def _is_in_go_test(file: pathlib.Path, package: pathlib.Path) -> bool:
-    if file.name.endswith("_test.go"):
-        return file.parent == package
-    folders = _go_dependencies(package)
-    return not folders or file.parent in folders
-
-
-@functools.cache
-def _go_dependencies(package: pathlib.Path) -> set[pathlib.Path]:
-    """Return the folders of the packages that a package's tests import, or none if go fails."""
-    try:
-        done = subprocess.run(
-            ["go", "list", "-deps", "-test", "-f", "{{.Dir}}", "."],
-            cwd=package,
-            stdin=subprocess.DEVNULL,
-            capture_output=True,
-            timeout=_GO_TIMEOUT_S,
-            check=True,
-        )
-    except (OSError, subprocess.SubprocessError):
-        return set()
-    return _resolved(map(os.fsdecode, done.stdout.splitlines()))
 
 
 def _is_fuzzer_data(path: pathlib.Path) -> bool:

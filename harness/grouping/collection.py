@@ -51,7 +51,7 @@ def has_lines(job: Job) -> bool:
     """Return whether a job runs Python code of its subject in its own process."""
     engine, can = job.usual_engine, job.usual_engine.capabilities
     names_code = bool(job.selected.subject.instrument) or can.tests_project
-    return engine.forking is not None and names_code and not (can.is_finite or can.repeats_trials)
+    return engine.is_python and names_code and not (can.is_finite or can.repeats_trials)
 
 
 def batches(home: Home, cases: Iterable[Case]) -> list[list[Case]]:

@@ -22,6 +22,7 @@ from fuzzfarm.targets.discovery.registry import FARM
 from fuzzfarm.targets.discovery.selection import Selected, same_package
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.user_code import portable
+from fuzzfarm.targets.toolkit import front_ends
 
 BUILD_FILES = ("pyproject.toml", "setup.py")
 _COPY = "source-of-the-subject"
@@ -86,9 +87,7 @@ def _instrumented(
 def require_tested_code(selected: Selected) -> None:
     """Raise FarmError if the subject is a harness that tests no other code."""
     described = selected.subject.described
-    if selected.found.name != "pyharness" or described is None:
-        return
-    if described.project == described.settings.get("module"):
+    if described and not front_ends.named(selected.found.name).tests_other_code(described):
         raise FarmError(
             f"{selected.subject.summary} imports no code to test, and only that code is taken from "
             "each revision: use `git bisect run fuzz replay CRASH-ID` to bisect the harness itself"

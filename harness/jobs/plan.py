@@ -20,7 +20,7 @@ from fuzzfarm.targets.discovery import server_subjects
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.discovery.requirements import PROGRAM, installed, require
 from fuzzfarm.targets.discovery.selection import Selected, select
-from fuzzfarm.targets.toolkit import dictionaries
+from fuzzfarm.targets.toolkit import dictionaries, front_ends
 from fuzzfarm.targets.toolkit.kinds import (
     Inputs,
     spelled,
@@ -103,7 +103,7 @@ class Job:
     @property
     def extensions(self) -> tuple[str, ...]:
         """The paths of the subject's C extensions that need a sanitizer's runtime."""
-        if self.usual_engine.forking is None:
+        if not self.usual_engine.is_python:
             return ()
         folders = [str(build.folder) for build in self.environment.builds]
         if self.usual_engine.capabilities.tests_project and not folders:
@@ -281,8 +281,7 @@ def make_remote_jobs(
     for item in select(texts, registry):
         if engine is not None:
             require_usable(engine, item)
-        is_binary = item.found.built_in and item.name.startswith("libfuzzer:fuzz@file:")
-        ready = _prepared(item, home) if is_binary else item
+        ready = _prepared(item, home) if front_ends.is_one_binary(item.name) else item
         environment = Environment(pathlib.Path(sys.executable), item.version)
         job = Job(ready, environment, tuple(with_), asked_engine=engine, home=home.root)
         jobs.append(with_instrumented_builds(job, release=item.version))
@@ -307,7 +306,7 @@ def with_instrumented_builds(
     Raise FarmError or MissingError if a build fails.
     """
     home = None if job.home is None else Home(job.home)
-    if home is None or job.usual_engine.forking is None or not home.instrumented.is_dir():
+    if home is None or not job.usual_engine.is_python or not home.instrumented.is_dir():
         return job
     from fuzzfarm.harness.jobs.instrumented_packages import applied
 

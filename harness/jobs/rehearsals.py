@@ -127,7 +127,7 @@ class RehearsingReplayer(Replayer):
         if failure is None or failure.kind in _LIMITS or _MEMORY_BUG.search(failure.type):
             return False
         is_slow = engine.capabilities.repeats_trials or engine.capabilities.is_finite
-        is_possible = outcome.is_doubtful or engine.forking is None or _DENIED.search(failure.text)
+        is_possible = outcome.is_doubtful or not engine.is_python or _DENIED.search(failure.text)
         return (
             bool(is_possible) and not is_slow and confinement.restricts_files(self._job.sandbox())
         )

@@ -61,7 +61,7 @@ def unconfined(jobs: Sequence[Job]) -> Iterator[Noticed]:
 def _is_native(job: Job) -> bool:
     server = entry_of(job.selected.subject)
     is_started = bool(server and server.command) or job.engine.capabilities.repeats_trials
-    is_native = is_started or job.usual_engine.forking is None or bool(job.extensions)
+    is_native = is_started or not job.usual_engine.is_python or bool(job.extensions)
     return is_native and confinement.restricts_files(job.sandbox())
 
 

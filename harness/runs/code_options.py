@@ -4,14 +4,12 @@ from __future__ import annotations
 
 import pathlib
 from collections.abc import Sequence
-from typing import Final
 
 from fuzzfarm.harness.runs.request import RunRequest
 from fuzzfarm.targets.discovery import harness_arguments
 from fuzzfarm.targets.support import user_code
 from fuzzfarm.targets.support.errors import FarmError
-
-_OF_FUNCTIONS: Final = ("allow", "only-allow", "inverse", "same-as", "format")
+from fuzzfarm.targets.toolkit import front_ends
 
 
 def options_of(request: RunRequest) -> dict[str, Sequence[str]]:
@@ -36,14 +34,13 @@ def require_use(request: RunRequest, selections: Sequence[str]) -> None:
 
     A selection that the user wrote out in full has its own options, so it does not count.
     """
-    targets = {text.partition(":")[0] for text in selections if text not in request.selections}
+    chosen = [front_ends.of(text) for text in selections if text not in request.selections]
     harness_arguments.require_use(request.arguments, selections)
     for name in options_of(request):
-        if name == harness_arguments.OPTION:
+        if name == harness_arguments.OPTION or any(name in it.options for it in chosen):
             continue
-        if "pyfunction" in targets or (name not in _OF_FUNCTIONS and "pyharness" in targets):
-            continue
-        kinds = "a function" if name in _OF_FUNCTIONS else "a function or a harness"
+        takers = [it for it in map(front_ends.named, front_ends.FRONT_ENDS) if name in it.options]
+        kinds = " or ".join("a function" if it.generates_calls else "a harness" for it in takers)
         raise FarmError(
             f"--{name} applies only to {kinds}, and none is selected: name one, as in fuzz run "
             f"mylib:parse --{name} ..."

@@ -59,4 +59,4 @@ def reader_of(job: Job) -> str:
 
 def is_traced(job: Job) -> bool:
     """Return whether the job's workers get their coverage without atheris."""
-    return job.engine.forking is not None and not sys_monitoring.finds_atheris()
+    return job.engine.is_python and not sys_monitoring.finds_atheris()

@@ -154,7 +154,7 @@ class DiagnosingTrials(Trials):
         if key not in self._cases:
             engine = symptom.job.engine
             names_code = selected.subject.instrument or engine.capabilities.tests_project
-            is_instrumented = engine.forking is not None and names_code
+            is_instrumented = engine.is_python and names_code
             is_slow = engine.capabilities.is_finite  # its scenarios take minutes
             is_known = key in self._ruled_out or key in self._explained
             is_spent = self._counts[selected.name] >= MAX_DIAGNOSES

@@ -49,5 +49,5 @@ def _own(home: Home, job: Job) -> Iterator[Input]:
     seeds = described.settings.get("seeds", ()) if described else ()
     folders = (*(pathlib.Path(os.path.relpath(it)) for it in seeds), job.seeds, stored)
     yield from map(read, files_in(it for it in folders if it.is_dir()))
-    if job.usual_engine.inputs.name == "bytes":
+    if job.usual_engine.inputs.allows_empty:
         yield Input("the empty input", b"")

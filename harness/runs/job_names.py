@@ -7,6 +7,8 @@ import re
 from collections.abc import Sequence
 from typing import Final
 
+from fuzzfarm.targets.toolkit import front_ends
+
 _OWN_CODE: Final = re.compile(
     r"(?:py\w+|libfuzzer):\w+@(?:name|file)://([^?=#]+)(?:\?[^#]*?)?(==[^=&#]+)?(#\d+)?"
 )
@@ -19,7 +21,7 @@ _IN_FOLDER: Final = re.compile(
 
 
 def _is_of_methods(job: str) -> bool:
-    return job.startswith("pyfunction:methods@")
+    return job.partition(":")[2].partition("@")[0] == front_ends.of(job).methods_check
 
 
 def shortened(jobs: Sequence[str]) -> dict[str, str]:

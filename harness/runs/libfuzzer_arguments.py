@@ -14,6 +14,7 @@ from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.targets.discovery.own_code import selections_of, suite_of
 from fuzzfarm.targets.support import user_code
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit import front_ends
 
 RUNS: Final = "runs"
 
@@ -48,7 +49,11 @@ def _is_one_target(text: str) -> bool:
     """Return whether a text is a fuzz target's file, or names a binary that is yet to be built."""
     if os.path.lexists(text):
         return os.path.isfile(text) and not _is_other(text)  # noqa: PTH113 - never raises
-    return "://" not in text and selections_of(text)[0].startswith("libfuzzer:fuzz@")
+    if "://" in text:
+        return False
+    selection = selections_of(text)[0]
+    front_end = front_ends.of(selection)
+    return "@" in selection and front_end.is_compiled and front_end.takes_arguments
 
 
 def _is_other(text: str) -> bool:

@@ -61,7 +61,7 @@ class Suspect:
         Suites are excluded, because their scenarios take minutes each.
         """
         engine = self.job.usual_engine
-        replays_sequences = engine.forking is not None and not engine.capabilities.is_finite
+        replays_sequences = engine.is_python and not engine.capabilities.is_finite
         return self.failure.kind in _STATE_DEPENDENT and replays_sequences
 
 

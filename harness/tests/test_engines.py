@@ -9,11 +9,15 @@ import pytest
 
 from fuzzfarm.harness.engines.registry import ENGINES, engine_named, engine_of
 from fuzzfarm.harness.sandbox import landlock
+from fuzzfarm.harness.tests import name_tests
 from fuzzfarm.harness.tests.farm import Farm
 from fuzzfarm.harness.tests.toy import fuzzer
+from fuzzfarm.targets.discovery.registry import REPLACEABLE, open_target
 from fuzzfarm.targets.libfuzzer.kind import Binary
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.toolkit import kinds
+from fuzzfarm.targets.toolkit import front_ends, kinds
+from fuzzfarm.triage.minimize.jobs import FORMATS
+from fuzzfarm.triage.text import literal
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 TARGET = """
@@ -108,6 +112,72 @@ def test_each_kind_has_a_registered_engine():
     assert {engine_of(kind).name for kind in KINDS} == set(ENGINES)
     with pytest.raises(FarmError, match="there is no engine 'afl': use one of atheris"):
         engine_named("afl")
+
+
+def test_the_tables_agree_with_the_engines_and_targets():
+    engines = [engine_named(name) for name in ENGINES]
+    assert {engine.inputs.name for engine in engines} == set(FORMATS)
+    assert all(engine.is_python for engine in engines if engine.forking)
+    assert not REPLACEABLE & front_ends.FRONT_ENDS.keys()
+    for name in front_ends.FRONT_ENDS:
+        found = open_target(f"fuzzfarm.targets.{name}")
+        languages = {engine_of(check).is_python for check in found.target.checks.values()}
+        assert languages == {not front_ends.named(found.name).is_compiled}
+
+
+def test_the_target_and_not_the_content_decides_how_an_input_is_shown():
+    data = b"go test fuzz v1\nint(7)\n"
+    assert literal(data, "gofuzz") == "int(7)"
+    assert literal(data, "resp") == repr(data)
+
+
+@pytest.mark.parametrize(
+    "source",
+    [
+        'crash.target == "gofuzz"',
+        '"pyharness" != found.name',
+        'found.name not in ("libfuzzer", "gofuzz")',
+        '"pyfunction" in targets',
+        'inputs.name == "messages"',
+        'check.engine != "atheris"',
+        'text.startswith(("resp:", "libfuzzer:fuzz@"))',
+        'match crash.target:\n    case "resp" | "pytest": pass',
+        'NATIVE: Final = frozenset({"gofuzz"})\ncrash.target in NATIVE',
+        'GO = "gofuzz"\nNATIVE = (GO,)\ncrash.target in NATIVE',
+        'TOOLS = {"gofuzz:": "go"}\nfor prefix in TOOLS: text.startswith(prefix)',
+        "from fuzzfarm.targets.discovery import cluster_tables\nname == cluster_tables.NAME",
+        "from fuzzfarm.targets.discovery.cluster_tables import NAME as OWN\nname == OWN",
+        "engine.forking is None",
+        "job.engine.forking is not None",
+        "not engine.forking",
+    ],
+)
+def test_the_guard_finds_a_test_of_a_name(source):
+    assert name_tests.lines_in(source) == [source.count("\n") + 1]
+
+
+@pytest.mark.parametrize(
+    "source",
+    ['run(["go", "list"])', 'kind == "hang"', "TABLE[inputs.name]", 'text.startswith("gopher")'],
+)
+def test_the_guard_allows_other_uses_of_names(source):
+    assert name_tests.lines_in(source) == []
+
+
+def test_only_engines_and_front_ends_test_names():
+    assert name_tests.counts() == {
+        # These two start the forks, and so depend on the field itself.
+        "harness/jobs/fork_servers.py": 1,
+        "harness/jobs/replayers.py": 1,
+        # These two parse the short form `cluster@NAME` of a selection.
+        "reports/action/native.py": 1,
+        "targets/discovery/selection.py": 1,
+        # These two look a name up in the tables of targets.
+        "targets/discovery/registry.py": 1,
+        "targets/toolkit/front_ends.py": 1,
+        "targets/discovery/project_code.py": 2,  # the kind and the compiler of a selection
+        "triage/commands/export.py": 1,  # `pytest` is also the name of an export format
+    }
 
 
 def test_only_engines_test_the_kind_of_a_check():

@@ -23,7 +23,7 @@ def install(spec: Spec, loaded: _Loaded) -> _Loaded:
     """Return a loaded job whose executions are watched for injection, if its check wants that."""
     check, is_named = loaded.check, loaded.subject.described is not None
     is_implied = check.detect is None and not check.roots and not is_named
-    if is_implied and (check.engine != "atheris" or spec.package.startswith("fuzzfarm.")):
+    if is_implied and (not check.detects_by_default or spec.package.startswith("fuzzfarm.")):
         kinds: tuple[str, ...] = ()
     else:
         kinds = KINDS if check.detect is None else check.detect

@@ -25,13 +25,13 @@ from fuzzfarm.targets.discovery.project_targets import own_tests
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.project import find_project
 from fuzzfarm.targets.support.user_code import project_root
+from fuzzfarm.targets.toolkit import front_ends
 
 _PYTHON_TABLES: Final = frozenset(("targets", "functions", "apps"))
 _COMMAND_TABLES: Final = frozenset(("builds", "servers", "clusters"))
 _MANIFESTS: Final = frozenset(
     ("Cargo.toml", "Cargo.lock", "rust-toolchain", "rust-toolchain.toml", "go.mod", "go.sum")
 )
-_COMPILED: Final = ("libfuzzer:fuzz@cargo:", "gofuzz:")
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -92,7 +92,7 @@ def cache_key(asked: Asked, environment: Mapping[str, str]) -> str:
 
     Neither tool removes old results, so the key changes with the dependencies and each week.
     """
-    if not any(text.startswith(_COMPILED) for text in contents(asked).native):
+    if not any(map(front_ends.compiler_of, contents(asked).native)):
         return ""
     digest = hashlib.sha256()
     for name, folders, files in os.walk("."):
@@ -106,7 +106,7 @@ def cache_key(asked: Asked, environment: Mapping[str, str]) -> str:
 
 def use_cache(asked: Asked, found: Contents, environment: Mapping[str, str]) -> dict[str, str]:
     """Return the variables that lead cargo and go to the cache, unless the job has set them."""
-    if not any(text.startswith(_COMPILED) for text in found.native):
+    if not any(map(front_ends.compiler_of, found.native)):
         return {}
     cargo = asked.build_cache / "cargo"
     # cargo compares times, and another job may have built an older commit after this checkout.

@@ -6,6 +6,7 @@ import math
 from collections.abc import Mapping
 from typing import Final
 
+from fuzzfarm.targets.toolkit import front_ends
 from fuzzfarm.targets.toolkit.builds import TIMEOUT_S
 
 HOSTED_MINUTES: Final = 360
@@ -16,7 +17,7 @@ MARGIN_MINUTES: Final = 15
 
 def is_native(selection: str) -> bool:
     """Return whether a selection is a compiled target, which a job has to build first."""
-    return selection.startswith(("libfuzzer:", "gofuzz:"))
+    return front_ends.of(selection).is_compiled
 
 
 def margin_minutes(*, builds: bool) -> int:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 import re
+from typing import TYPE_CHECKING
 
 from fuzzfarm.targets.cluster import TARGET
 from fuzzfarm.targets.cluster.settings import TABLE, ClusterSettings, from_record
@@ -13,11 +14,19 @@ from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.settings_tables import read
 from fuzzfarm.targets.toolkit.kinds import Described, Inputs, Subject
 
+if TYPE_CHECKING:
+    from fuzzfarm.targets.discovery.registry import Registry
+
 
 def entry_of(subject: Subject) -> ClusterSettings | None:
     """Return the settings of a subject that is a cluster, and None for any other."""
     settings = subject.described.settings if subject.described else {}
     return from_record(settings) if NAME in settings else None
+
+
+def is_available(registry: Registry) -> bool:
+    """Return whether the built-in target is there, which a user's target may have replaced."""
+    return NAME in registry.found and registry.found[NAME].built_in
 
 
 def own_selections() -> tuple[str, ...]:

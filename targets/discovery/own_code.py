@@ -18,6 +18,7 @@ from fuzzfarm.targets.discovery.patterns import is_path
 from fuzzfarm.targets.discovery.registry import BUILT_IN, discover
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.user_code import split_options
+from fuzzfarm.targets.toolkit import front_ends
 from fuzzfarm.targets.toolkit.references import load
 
 Options = Mapping[str, Sequence[str]]
@@ -111,7 +112,7 @@ def short_form(selection: str) -> str:
     from fuzzfarm.targets.toolkit.companions import FLAGS
 
     name, options = split_options(found[1])
-    if selection.startswith("libfuzzer:") and found.re is _OWN and "/" not in name:
+    if front_ends.is_one_binary(selection) and "/" not in name:
         name = f"./{name}"
     if found.re is _IN_FOLDER:
         folder = name if name.startswith((".", "/")) else f"./{name}"

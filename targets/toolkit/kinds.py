@@ -194,6 +194,8 @@ class Check:
     """The name of the engine that runs checks of this kind, or a reference to an `Engine`."""
     needs_full_name: ClassVar[bool] = False
     """Whether a run includes the check only when its name is written out."""
+    detects_by_default: ClassVar[bool] = False
+    """Whether the injection detectors watch a user's check that does not set `detect`."""
 
     subjects: tuple[str, ...] | None = None
     """The names of the subjects that the check applies to, or None for all subjects of the
@@ -272,6 +274,7 @@ class Fuzz(Check):
     """
 
     engine = "atheris"
+    detects_by_default = True
     is_generated: ClassVar[bool] = False
     """Whether all new inputs come from the strategy, whose function then receives the subject."""
 
@@ -334,6 +337,7 @@ class Generated(Fuzz):
     """
 
     engine = "strategy"
+    detects_by_default = False
     is_generated = True
 
     review: Reference | None = dataclasses.field(default=None, kw_only=True)

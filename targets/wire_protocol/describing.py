@@ -24,6 +24,11 @@ def entry_named(name: str) -> ServerSettings:
     return entry
 
 
+def selection_of(entry: ServerSettings) -> str:
+    """Return the shortest selection that fuzzes a server with `wire`."""
+    return f"wire@{entry.name}" if entry.target == "wire" else f"wire@server://{entry.name}"
+
+
 def seeds_folder(entry: ServerSettings) -> pathlib.Path:
     """Return the folder that `fuzz record` writes and a run reads. It need not exist."""
     return pathlib.Path(entry.project, entry.seeds or f".fuzzfarm/wire/seeds/{_slug(entry.name)}")

@@ -23,13 +23,12 @@ from fuzzfarm.targets.discovery import server_subjects
 from fuzzfarm.targets.discovery.patterns import parse
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.discovery.selection import Selected, select
-from fuzzfarm.targets.gofuzz.source import functions_in
 from fuzzfarm.targets.libfuzzer import build_settings
 from fuzzfarm.targets.support.checkouts import DEPENDENCIES, import_path, link_dependencies
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.project import find_project
 from fuzzfarm.targets.support.user_code import ROOT_MARKERS, project_root, split_options
-from fuzzfarm.targets.toolkit import builds, input_sequences
+from fuzzfarm.targets.toolkit import builds, front_ends, input_sequences
 from fuzzfarm.targets.toolkit.binaries import elf
 from fuzzfarm.triage.bisect.attempts import Attempt, attempt
 from fuzzfarm.triage.bisect.search import Verdict
@@ -197,16 +196,13 @@ def _built_program_in(command: Sequence[str], root: pathlib.Path) -> str:
 
 def _harness_of(selected: Selected, crash: Crash) -> list[pathlib.Path]:
     """Return the files that define a target: its settings, test, cargo-fuzz folder or Go test."""
-    settings = _settings(selected)
     if selected.command:
         return [project[0]] if (project := find_project(pathlib.Path.cwd())) else []
     if name_of := engine_of(selected.check).inputs.test_name:
         test = name_of(input_sequences.split(crash.data)[-1]) or ""
         return [project_root() / test.partition("::")[0]] if test else []
-    if selected.found.name == "gofuzz":
-        files = pathlib.Path(settings["folder"]).glob("*_test.go")
-        return [file for file in files if settings["function"] in functions_in(file)]
-    return [pathlib.Path(settings["cargo_folder"])] if "cargo_folder" in settings else []
+    described = selected.subject.described
+    return front_ends.named(selected.found.name).harness_files(described) if described else []
 
 
 def _settings(selected: Selected) -> dict[str, Any]:

@@ -20,6 +20,7 @@ from fuzzfarm.targets.discovery.registry import Registry, discover
 from fuzzfarm.targets.discovery.selection import select
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.user_code import located
+from fuzzfarm.targets.toolkit import front_ends
 from fuzzfarm.triage.text import safe
 
 
@@ -55,7 +56,7 @@ def command(crash_ids: tuple[str, ...], home: pathlib.Path | None) -> None:
         click.echo(f"{crash.id}  {len(crash.data)} bytes written to {safe(str(path))}")
         if problem := regressions.git_problem(path):
             click.echo(f"{crash.id}  {safe(problem)}", err=True)
-        if crash.target == "pyfunction" and not _is_in_settings(crash, registry):
+        if front_ends.named(found.name).generates_calls and not _is_in_settings(crash, registry):
             click.echo(
                 f"{crash.id}  the gate needs the function in order to replay the input: add it to "
                 f"[[{project_functions.TABLE}]] in pyproject.toml",

@@ -21,9 +21,10 @@ from fuzzfarm.harness.runs.summary import evidence_lines
 from fuzzfarm.targets.cluster import evidence
 from fuzzfarm.targets.discovery.own_code import named_in, short_form
 from fuzzfarm.targets.discovery.registry import discover
-from fuzzfarm.triage import damaged_folders, finding, plain_atheris, plain_native
+from fuzzfarm.targets.toolkit import front_ends
+from fuzzfarm.triage import damaged_folders, finding
 from fuzzfarm.triage.crash_entry import entries
-from fuzzfarm.triage.text import hex_dump, literal, moment, replay_command, safe
+from fuzzfarm.triage.text import direct_command, hex_dump, literal, moment, replay_command, safe
 
 MAX_MEMBERS = 20
 """The number of crashes that are listed of a group, unless the user asks for all."""
@@ -92,6 +93,7 @@ def _lines(
     tried = f", failed in {crash.reproduced} replays" if crash.reproduced else ""
     (entry,) = entries([crash], discover())
     accepted = entry.accepted
+    label = front_ends.named(crash.target).command_label
     runs = {run.partition(AS)[0] for run in crash.runs}
     yield f"{crash.id}  {safe(crash.title)}"
     yield ""
@@ -118,8 +120,7 @@ def _lines(
         "input": f"{example.size_bytes} bytes{before}, sha256 {example.sha256}",
         "folder": str(folder),
         "replay": replay_command(crash, home),
-        "with atheris": plain_atheris.command(crash, folder / "input", pathlib.Path.cwd()),
-        "directly": plain_native.command(crash, folder / "input", pathlib.Path.cwd()),
+        label: direct_command(crash, folder / "input", pathlib.Path.cwd()),
     }
     for name, value in facts.items():
         if value:
@@ -134,7 +135,7 @@ def _lines(
     yield ""
     yield "input, with its secrets masked" if example.has_secret else "input"
     yield from (f"  {text}" for text in hex_dump(example.shown))
-    yield f"  {literal(example.shown)}"
+    yield f"  {literal(example.shown, crash.target)}"
     yield from _sample_lines(crash, folder)
 
 
@@ -145,6 +146,6 @@ def _sample_lines(crash: Crash, folder: pathlib.Path) -> Iterator[str]:
         file = shlex.quote(os.path.relpath(folder / samples.FOLDER / sample.name))
         yield ""
         yield "different input with this ID, which may be another bug"
-        yield f"  {literal(sample.data)}"
+        yield f"  {literal(sample.data, crash.target)}"
         yield f"  {safe(sample.output.strip().rpartition(chr(10))[2])}"
         yield f"  fuzz replay {file} {selection}"

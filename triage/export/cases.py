@@ -15,12 +15,12 @@ from fuzzfarm.targets.discovery.patterns import Pattern, parse
 from fuzzfarm.targets.discovery.registry import Found, Registry
 from fuzzfarm.targets.discovery.selection import select
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.toolkit import injection, input_sequences, large_growth
+from fuzzfarm.targets.toolkit import front_ends, injection, input_sequences, large_growth
 from fuzzfarm.targets.toolkit.kinds import Fuzz, Subject, Wire
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
-from fuzzfarm.triage import plain_native
 from fuzzfarm.triage.export import isolated, servers
 from fuzzfarm.triage.export.function_calls import Call, call_of
+from fuzzfarm.triage.text import direct_command
 
 _DETECTING = "fuzzfarm.harness.injection.standalone:detecting"
 _HARNESS = "fuzzfarm.targets.pyharness.standalone"
@@ -114,14 +114,15 @@ def case_of(crash: Crash, registry: Registry, home: Home | None) -> Case:
             f"{crash.id} cannot be exported as a test: target {found.name} no longer has the "
             f"check or subject of {crash.example.selection}"
         )
-    if command := plain_native.command(crash, pathlib.Path("INPUT"), pathlib.Path.cwd()):
+    command = direct_command(crash, pathlib.Path("INPUT"), pathlib.Path.cwd())
+    if command and front_ends.named(found.name).is_compiled:
         raise FarmError(
             f"{crash.id} is a crash of native code, which has no pytest test: store it as a "
             f"regression input with 'triage keep {crash.id}', or run its input with: {command}"
         )
     is_server = pattern.subject == server_subjects.SUBJECT and bool(subject.describe)
-    is_cluster = engine_of(check).inputs.name == "schedules"
-    if found.runs_named_code and not is_server and not is_cluster:
+    is_repeatable = not engine_of(check).capabilities.repeats_trials
+    if found.runs_named_code and not is_server and is_repeatable:
         return _named_case(crash, pattern, registry, home)
     if what := engine_of(check).not_exportable:
         raise FarmError(
@@ -136,7 +137,7 @@ def _named_case(crash: Crash, pattern: Pattern, registry: Registry, home: Home |
     """Return the case that runs the user's function or harness without fuzzfarm."""
     (item,) = select([crash.example.selection.partition("==")[0]], registry)
     check = cast("Fuzz", item.check)
-    if item.found.name == "pyfunction":
+    if front_ends.named(item.found.name).generates_calls:
         call = call_of(crash, registry, home or open_home(default_root()))
         return Case(crash, pattern, item.found, check, item.subject, call=call)
     name = "time_harness" if large_growth.requested(crash.example.data) else "call_harness"

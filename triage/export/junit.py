@@ -83,7 +83,7 @@ def _case(suite: ET.Element, entry: Entry, home: pathlib.Path | None) -> None:
         f"seen: {crash.count} times, {crash.package} {', '.join(crash.versions)}".rstrip(),
         f"failed on: {short_form(crash.example.selection)}",
         f"fingerprint: {crash.fingerprint}",
-        f"input: {literal(crash.example.shown)}",
+        f"input: {literal(crash.example.shown, crash.target)}",
         f"replay: {replay_command(crash, home)}",
     ]
     ET.SubElement(case, "system-out").text = _safe("\n".join(facts))

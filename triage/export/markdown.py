@@ -89,7 +89,7 @@ def _section(entry: Entry, home: pathlib.Path | None) -> Iterator[str]:
     yield ""
     yield f"Input, {example.size_bytes} bytes, sha256 {code(example.sha256)}:"
     yield ""
-    yield fence("\n".join([*hex_dump(example.shown), literal(example.shown)]))
+    yield fence("\n".join([*hex_dump(example.shown), literal(example.shown, crash.target)]))
 
 
 def _facts(entry: Entry) -> Iterator[tuple[str, str]]:

@@ -19,14 +19,14 @@ from fuzzfarm.harness.runs.group_description import described
 from fuzzfarm.harness.runs.summary import counted
 from fuzzfarm.targets.discovery.own_code import named_in, short_form
 from fuzzfarm.targets.support.user_code import project_root
-from fuzzfarm.triage import finding, plain_atheris, plain_native
+from fuzzfarm.triage import finding
 from fuzzfarm.triage.crash_entry import Entry
 from fuzzfarm.triage.github import markers, occurrences, roster
 from fuzzfarm.triage.github.markdown import code, details, heading
 from fuzzfarm.triage.github.occurrences import Tally
 from fuzzfarm.triage.github.threads import LABEL
 from fuzzfarm.triage.markup import fence, group_items, inline
-from fuzzfarm.triage.text import HEX_BYTES, hex_dump, literal, moment
+from fuzzfarm.triage.text import HEX_BYTES, direct_command, hex_dump, literal, moment
 
 MAX_TITLE = 120
 MAX_BODY = 60_000
@@ -266,8 +266,7 @@ def _replay(crash: Crash) -> str:
             f"echo {base64.b64encode(example.data).decode()} | base64 -d > input",
             f"fuzz replay input {shlex.quote(example.selection)}{pins}",
         ]
-        where = (crash, pathlib.Path("input"), project_root())
-        if command := plain_atheris.command(*where) or plain_native.command(*where):
+        if command := direct_command(crash, pathlib.Path("input"), project_root()):
             lines += ["# or, without fuzzfarm:", command]
     return "\n".join(lines)
 
@@ -277,7 +276,8 @@ def _input(crash: Crash) -> list[str]:
     before = f", {example.original_bytes} before it was minimized" if example.original_bytes else ""
     facts = f"{example.size_bytes} bytes{before}, sha256 {code(example.sha256)}"
     if example.has_secret:
-        return [f"### Input\n\n{facts}; secrets are masked\n\n{fence(literal(example.shown))}"]
+        shown = fence(literal(example.shown, crash.target))
+        return [f"### Input\n\n{facts}; secrets are masked\n\n{shown}"]
     whole = example.size_bytes <= MAX_BASE64_BYTES
     if not whole:
         facts += (
@@ -288,7 +288,7 @@ def _input(crash: Crash) -> list[str]:
     encoded = base64.b64encode(example.data if whole else example.data[:HEX_BYTES]).decode()
     lines = "\n".join(encoded[at : at + 76] for at in range(0, len(encoded), 76))
     return [
-        f"### Input\n\n{facts}\n\n{fence(literal(example.data), 'python')}",
+        f"### Input\n\n{facts}\n\n{fence(literal(example.data, crash.target), 'python')}",
         details("hex", fence("\n".join(hex_dump(example.data)))),
         details("base64" if whole else f"base64 of the first {HEX_BYTES} bytes", fence(lines)),
     ]

@@ -13,7 +13,7 @@ import os
 import pathlib
 import time
 from collections.abc import Callable, Iterator, Sequence
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.jobs.plan import Job
@@ -220,7 +220,8 @@ class _Work:
 
     def _read(self, inputs: Sequence[bytes], outline: Outlines | None) -> Order | None:
         """Choose the passes for these inputs, and return their sort key, or None for shortlex."""
-        cases = _cases(self._job, inputs[-1], outline)
+        structure = format_of(self._job).structure
+        cases = structure(self._job, inputs[-1], outline) if structure else None
         self._passes = passes(_hints(self._job)) if cases is None else cases.passes()
         if self._mutator is not None:
             self._passes = (self._mutator.reduce,)
@@ -374,23 +375,47 @@ def _is_opaque(job: Job, data: bytes) -> bool:
     return inputs.is_choices and bound_of(case) is not None
 
 
-def _cases(job: Job, data: bytes, outline: Outlines | None) -> Cases | Dialogs | GoValues | None:
-    """Return the passes for a structured input format; None for plain bytes."""
-    inputs = job.usual_engine.inputs
-    if inputs.name == "go":
-        from fuzzfarm.triage.minimize.formats.go_values import GoValues
+def _go_values(job: Job, _data: bytes, _outline: Outlines | None) -> GoValues:
+    from fuzzfarm.triage.minimize.formats.go_values import GoValues
 
-        return GoValues(passes(_hints(job)))
-    if inputs.name == "messages":
-        from fuzzfarm.triage.minimize.formats.dialogs import Dialogs
+    return GoValues(passes(_hints(job)))
 
-        return Dialogs()
-    if not inputs.is_choices:
-        return None
+
+def _dialogs(_job: Job, _data: bytes, _outline: Outlines | None) -> Dialogs:
+    from fuzzfarm.triage.minimize.formats.dialogs import Dialogs
+
+    return Dialogs()
+
+
+def _cases(job: Job, data: bytes, outline: Outlines | None) -> Cases:
     from fuzzfarm.triage.minimize.formats.cases import Cases
 
     name, end, _ = data.partition(b"\0")
-    return Cases(name + end if inputs.test_name else b"", outline)
+    return Cases(name + end if job.usual_engine.inputs.test_name else b"", outline)
+
+
+class Format(NamedTuple):
+    """The way in which the inputs of one format are minimized."""
+
+    structure: Callable[[Job, bytes, Outlines | None], Cases | Dialogs | GoValues] | None = None
+    """A function that returns the passes for an input, or None for the passes over plain bytes."""
+    minimizer: str = ""
+    """A reference to a function that replaces `minimize_job`, for a search of its own."""
+
+
+FORMATS: Final = {
+    "bytes": Format(),
+    "choices": Format(_cases),
+    "go": Format(_go_values),
+    "messages": Format(_dialogs),
+    "schedules": Format(minimizer="fuzzfarm.triage.minimize.schedules:minimize_schedule"),
+}
+"""The formats by `InputFormat.name`."""
+
+
+def format_of(job: Job) -> Format:
+    """Return the way in which the job's inputs are minimized."""
+    return FORMATS[job.usual_engine.inputs.name]
 
 
 def _hints(job: Job) -> Hints:

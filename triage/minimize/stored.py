@@ -33,7 +33,8 @@ from fuzzfarm.harness.jobs import replay_cases
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
-from fuzzfarm.triage.minimize.jobs import Options, Progress, Result, Tell, minimize_job
+from fuzzfarm.targets.toolkit.references import load
+from fuzzfarm.triage.minimize.jobs import Options, Progress, Result, Tell, format_of, minimize_job
 from fuzzfarm.triage.minimize.leaks import minimize_leak
 
 ORIGINAL = "original"
@@ -78,12 +79,10 @@ def minimize_crash(
             mark = exact_fingerprint(crash)
             if crash.kind == "leak" and not crash.example.failure.tool:  # LSan needs one execution
                 result = minimize_leak(home, job, crash, mark)
-            elif job.usual_engine.inputs.name == "schedules":
-                from fuzzfarm.triage.minimize.schedules import minimize_schedule
-
-                result = minimize_schedule(job, crash.data, folder, mark, options, save.take)
             else:
-                result = minimize_job(job, crash.data, folder, mark, options, save.take)
+                own = format_of(job).minimizer
+                minimize = load(own) if own else minimize_job
+                result = minimize(job, crash.data, folder, mark, options, save.take)
         finally:
             save.flush()
     if result.complete:

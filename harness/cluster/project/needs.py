@@ -19,6 +19,7 @@ from fuzzfarm.targets.discovery import requirements, server_subjects
 from fuzzfarm.targets.discovery.patterns import parse
 from fuzzfarm.targets.discovery.selection import Selected
 from fuzzfarm.targets.support import user_code
+from fuzzfarm.targets.toolkit import front_ends
 from fuzzfarm.targets.toolkit.binaries import elf
 from fuzzfarm.targets.toolkit.kinds import spelled
 
@@ -74,7 +75,7 @@ def needs_of(job: Job) -> Needs:
     item, described = job.selected, job.selected.subject.described
     settings = described.settings if described else {}
     needs = Needs(has_sources=item.is_users or bool(item.subject.argument))
-    needs.has_python = needs.has_sources and item.found.name not in ("libfuzzer", "gofuzz")
+    needs.has_python = needs.has_sources and not front_ends.named(item.found.name).is_compiled
     needs.programs += (
         text.removeprefix(requirements.PROGRAM)
         for text in item.subject.requires
@@ -89,15 +90,12 @@ def needs_of(job: Job) -> Needs:
         needs.files += filter(None, [job.dictionary])
         options = user_code.split_options(parse(item.name).argument)[1]
         needs.files += map(user_code.located, options.get("dict", ()))
-    if item.found.built_in and item.found.name == "gofuzz":
-        needs.programs.append("go")
-        needs.projects.append(pathlib.Path(settings["module"]))
-    elif "cargo_folder" in settings:
-        folder = pathlib.Path(settings["cargo_folder"])
-        needs.programs.append("cargo")
-        needs.projects += (it for it in (folder.parent, folder) if (it / "Cargo.toml").is_file())
-        needs.files += (it / "Cargo.lock" for it in needs.projects)  # libraries often ignore it
-    elif "binary" in settings:
+    if described is not None and (compiler := front_ends.compiler_of(item.name)):
+        build = front_ends.named(item.found.name).build_files(described)
+        needs.programs.append(compiler)
+        needs.projects += build.projects
+        needs.files += build.files
+    elif front_ends.is_one_binary(item.name):
         named = user_code.located(user_code.split_options(parse(item.name).argument)[0])
         needs.files += (named, named.with_name(f"{named.name}.options"))
         needs.has_sources = False

@@ -23,6 +23,7 @@ ENGINE = Engine(
     digest=subject_digest,
     not_coverable=outside_python,
     capabilities=Capabilities(defers_seeds=True),
+    is_python=True,
     forking=Forking(WORKER),
     not_exportable="",
 )

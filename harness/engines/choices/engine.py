@@ -50,8 +50,9 @@ ENGINE = Engine(
     minimize=MINIMIZE,
     digest=subject_digest,
     not_coverable=outside_python,
-    inputs=InputFormat("choices"),
+    inputs=InputFormat("choices", allows_empty=False),
     capabilities=Capabilities(execution_cost=COST, shrinks_failures=True),
+    is_python=True,
     forking=Forking(WORKER, f"{_PACKAGE}.loaders:load_test"),
     rejects=_rejects,
     not_exportable="a Hypothesis test case",
@@ -66,6 +67,7 @@ STRATEGY = Engine(
     not_coverable=outside_python,
     inputs=InputFormat(review=_review),
     capabilities=Capabilities(execution_cost=COST, shrinks_failures=True),
+    is_python=True,
     forking=Forking(WORKER),
     not_exportable="",
 )
@@ -77,10 +79,11 @@ PYTEST = Engine(
     minimize=MINIMIZE,
     digest=project_digest,
     not_coverable=lambda _: "",
-    inputs=InputFormat("choices", _test_name),
+    inputs=InputFormat("choices", _test_name, allows_empty=False),
     capabilities=Capabilities(
         tests_project=True, execution_cost=COST, shrinks_failures=True, stop_s=TEAR_DOWN_S
     ),
+    is_python=True,
     forking=Forking(WORKER, f"{_PACKAGE}.loaders:load_suite"),
     not_exportable="a Hypothesis test case",
 )

@@ -33,7 +33,7 @@ ENGINE = Engine(
     digest=digest,
     cover=covering.cover,
     not_coverable=lambda _: "",
-    inputs=InputFormat("go", review=_review),
+    inputs=InputFormat("go", review=_review, allows_empty=False),
     capabilities=Capabilities(rereads_corpus=False, memory_limit="resident"),
     not_exportable="an input for a Go function, which `triage keep` turns into a test",
 )

@@ -22,6 +22,7 @@ ENGINE = Engine(
     not_coverable=outside_python,
     # Scenarios measure real time, and each of them runs once.
     capabilities=Capabilities(can_pause=False, runs_in_parallel=False, is_finite=True),
+    is_python=True,
     forking=Forking(WORKER),
     not_exportable="a scenario of a suite",
 )

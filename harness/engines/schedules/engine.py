@@ -30,7 +30,7 @@ ENGINE = Engine(
     replay=REPLAY,
     digest=subject_digest,
     not_coverable=outside_python,
-    inputs=InputFormat("schedules", review=_review),
+    inputs=InputFormat("schedules", review=_review, allows_empty=False),
     # The nodes run in real time, and one worker runs several trials at once.
     capabilities=Capabilities(
         can_pause=False,
@@ -39,6 +39,7 @@ ENGINE = Engine(
         execution_cost=1000,
         stop_s=2.0,
     ),
+    is_python=True,
     forking=Forking(WORKER, waits_for_server=True),
     not_exportable="a fault schedule for a cluster",
 )

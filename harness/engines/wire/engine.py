@@ -30,7 +30,8 @@ ENGINE = Engine(
     minimize=MINIMIZE,
     digest=subject_digest,
     not_coverable=outside_python,
-    inputs=InputFormat("messages", review=_review),
+    inputs=InputFormat("messages", review=_review, allows_empty=False),
+    is_python=True,
     forking=Forking(WORKER, waits_for_server=True),
     not_exportable="",
 )

@@ -1,0 +1,122 @@
+"""The interface between the farm and a front end; see docs/engines.md.
+
+A front end is a built-in target that runs code which the user names, such as a harness or a Go
+package. Other code asks its `FrontEnd`, and never tests the name of a target.
+"""
+
+from __future__ import annotations
+
+import functools
+from typing import TYPE_CHECKING, ClassVar, Final, NamedTuple
+
+from fuzzfarm.targets.toolkit.references import load
+
+if TYPE_CHECKING:
+    import pathlib
+
+    from fuzzfarm.targets.toolkit.kinds import Described
+
+FRONT_ENDS: Final = {
+    "gofuzz": "fuzzfarm.targets.gofuzz.front_end:GoPackages",
+    "libfuzzer": "fuzzfarm.targets.libfuzzer.front_end:Binaries",
+    "pyfunction": "fuzzfarm.targets.pyfunction.front_end:Functions",
+    "pyharness": "fuzzfarm.targets.pyharness.front_end:Harnesses",
+    "pytest": "fuzzfarm.targets.pytest.front_end:Suites",
+}
+"""The targets that differ from the defaults of `FrontEnd`. Users cannot take their names."""
+
+
+class FailingInput(NamedTuple):
+    """The facts about a stored crash that a command needs in order to reproduce it."""
+
+    crash_id: str
+    kind: str
+    about: str
+    selection: str
+    data: bytes
+    file: str
+    """The path of a file with `data`, as it appears in the command."""
+
+
+class BuildFiles(NamedTuple):
+    """The files that a compiler needs in order to build a target on another machine."""
+
+    projects: tuple[pathlib.Path, ...] = ()
+    """The folders of which all files that are not ignored are needed."""
+    files: tuple[pathlib.Path, ...] = ()
+    """The files that are needed even if they are ignored. They need not exist."""
+
+
+class FrontEnd:
+    """The facts about a target that are known from its name, without the user's code or settings.
+
+    The defaults describe a target that is written in Python with fuzzfarm's own classes.
+    """
+
+    is_compiled: ClassVar[bool] = False
+    """Whether the code under test is a compiled program, which needs no Python environment."""
+    needs_symbolizer: ClassVar[bool] = False
+    """Whether the reports of its crashes have addresses that only `llvm-symbolizer` can name."""
+    takes_arguments: ClassVar[bool] = False
+    """Whether the user's harness has a command line, as in libFuzzer."""
+    generates_calls: ClassVar[bool] = False
+    """Whether fuzzfarm calls the code itself, so that there is no harness to discover or export."""
+    collects_tests: ClassVar[bool] = False
+    """Whether the subject is a test suite, which tests all of the user's project."""
+    options: ClassVar[tuple[str, ...]] = ()
+    """The options of `fuzz run` that become part of its selections, without their dashes."""
+    methods_check: ClassVar[str | None] = None
+    """The name of the check that calls all methods of a class, if there is one."""
+    command_label: ClassVar[str] = "directly"
+    """The label of the result of `reproduce_command` in `triage show`."""
+
+    def compiler(self, _subject: str, /) -> str:
+        """Return the program with which every machine builds this subject itself, or else ""."""
+        return ""
+
+    def build_files(self, _described: Described, /) -> BuildFiles:
+        """Return the files that the subject's `compiler` needs."""
+        return BuildFiles()
+
+    def is_built_from(self, _described: Described, _file: pathlib.Path, /) -> bool | None:
+        """Return whether an absolute path goes into the subject, or None if that is not known."""
+        return None
+
+    def harness_files(self, _described: Described, /) -> list[pathlib.Path]:
+        """Return the files and folders that define the fuzz target, without the code under test."""
+        return []
+
+    def tests_other_code(self, _described: Described, /) -> bool:
+        """Return whether any code under test lies outside the `harness_files`."""
+        return True
+
+    def reproduce_command(self, _failing: FailingInput, _folder: pathlib.Path, /) -> str:
+        """Return the command that reproduces a crash in a folder without fuzzfarm, or else ""."""
+        return ""
+
+    def show_input(self, _data: bytes, /) -> str | None:
+        """Return a stored input as one line of code, or None if it is best shown as bytes."""
+        return None
+
+
+@functools.cache
+def named(target: str) -> FrontEnd:
+    """Return the front end of the target with this name. The target need not exist."""
+    kind: type[FrontEnd] = load(FRONT_ENDS[target]) if target in FRONT_ENDS else FrontEnd
+    return kind()
+
+
+def of(selection: str) -> FrontEnd:
+    """Return the front end of a selection that begins with `TARGET:`, or else the default one."""
+    target, colon, _ = selection.partition(":")
+    return named(target if colon else "")
+
+
+def compiler_of(selection: str) -> str:
+    """Return the program with which every machine builds a selection itself, or else ""."""
+    return of(selection).compiler(selection.partition("@")[2].partition(":")[0])
+
+
+def is_one_binary(selection: str) -> bool:
+    """Return whether a selection is an executable file that the user's own build provides."""
+    return of(selection).is_compiled and not compiler_of(selection)
