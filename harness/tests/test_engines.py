@@ -14,6 +14,7 @@ from fuzzfarm.harness.tests.farm import Farm
 from fuzzfarm.harness.tests.toy import fuzzer
 from fuzzfarm.targets.discovery.registry import REPLACEABLE, open_target
 from fuzzfarm.targets.libfuzzer.kind import Binary
+from fuzzfarm.targets.libfuzzer.settings import BinarySettings
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import front_ends, kinds
 from fuzzfarm.triage.minimize.jobs import FORMATS
@@ -123,6 +124,11 @@ def test_the_tables_agree_with_the_engines_and_targets():
         found = open_target(f"fuzzfarm.targets.{name}")
         languages = {engine_of(check).is_python for check in found.target.checks.values()}
         assert languages == {not front_ends.named(found.name).is_compiled}
+
+
+def test_typed_settings_are_read_from_the_stored_keys():
+    record = {"binary": "/fuzz", "no-preload": "no compiler", "companions_of": "/fuzz"}
+    assert BinarySettings.of(record) == BinarySettings(binary="/fuzz", no_preload="no compiler")
 
 
 def test_the_target_and_not_the_content_decides_how_an_input_is_shown():

@@ -6,6 +6,7 @@ import pytest
 
 from fuzzfarm.harness.tests.farm import Farm
 from fuzzfarm.targets.pyharness import setup_flags, source
+from fuzzfarm.targets.pyharness.settings import HarnessSettings
 
 pytest.importorskip("atheris")
 
@@ -113,7 +114,7 @@ def test_a_replay_has_a_computed_timeout_that_is_above_the_default(tmp_path):
 
 def test_the_command_line_beats_setup_and_setup_beats_the_options_file(tmp_path):
     flags = {"timeout": 9, "max_len": 9}
-    settings = {"path": tmp_path / "fuzz_x.py", "flags": flags, "given": ["timeout"], "seeds": []}
+    settings = HarnessSettings(path=str(tmp_path / "fuzz_x.py"), flags=flags, given=["timeout"])
     arguments = ["x", "-timeout=1", "-max_len=1", "--own", "-dict=gone", str(tmp_path), "-runs=3"]
     unused = ("-dict=gone, which does not exist", str(tmp_path), "-runs=3")
     assert setup_flags.read(arguments, settings) == ({"timeout": 9, "max_len": 1}, None, unused)

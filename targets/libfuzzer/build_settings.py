@@ -9,6 +9,7 @@ import pathlib
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, Final
 
+from fuzzfarm.targets.libfuzzer.settings import BinarySettings
 from fuzzfarm.targets.support import settings_tables
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.project import find_project
@@ -86,9 +87,9 @@ def prepare(selected: Selected, home: pathlib.Path) -> Selected:
     Raise FarmError if the command fails or does not make the binary.
     """
     assert selected.subject.described is not None, "a binary is described"
-    settings = selected.subject.described.settings
-    command, binary = settings["build_command"], pathlib.Path(settings["binary"])
-    log = _built(command, pathlib.Path(settings["build_folder"]), home)
+    settings = BinarySettings.of(selected.subject.described.settings)
+    command, binary = settings.build_command, pathlib.Path(settings.binary)
+    log = _built(command, pathlib.Path(settings.build_folder), home)
     if not binary.is_file():
         raise builds.BuildError(
             f"`{command}` did not make {portable(binary)}: correct the command or the path in "

@@ -15,6 +15,7 @@ from fuzzfarm.targets.libfuzzer import cargo_folders, cargo_toolchain, content
 from fuzzfarm.targets.libfuzzer.build_settings import with_settings
 from fuzzfarm.targets.libfuzzer.cargo_folders import MANIFEST, Binary, Folder
 from fuzzfarm.targets.libfuzzer.cargo_toolchain import ENCODED, INSTALL, SEPARATOR, Toolchain
+from fuzzfarm.targets.libfuzzer.settings import BinarySettings
 from fuzzfarm.targets.support.user_code import corpus_name, portable
 from fuzzfarm.targets.toolkit import builds
 
@@ -90,11 +91,11 @@ def for_coverage(selected: Selected, home: pathlib.Path) -> pathlib.Path:
 
 def _target(selected: Selected) -> tuple[Folder, Binary]:
     assert selected.subject.described is not None, "a cargo-fuzz target is described"
-    settings = selected.subject.described.settings
-    folder = cargo_folders.read(pathlib.Path(settings["cargo_folder"]))
-    binary = folder.binary(settings["bin"]) if folder else None
+    settings = BinarySettings.of(selected.subject.described.settings)
+    folder = cargo_folders.read(pathlib.Path(settings.cargo_folder))
+    binary = folder.binary(settings.bin) if folder else None
     if folder is None or binary is None:
-        raise builds.BuildError(f"{settings['cargo_folder']} changed meanwhile: try again")
+        raise builds.BuildError(f"{settings.cargo_folder} changed meanwhile: try again")
     return folder, binary
 
 

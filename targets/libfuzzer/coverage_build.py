@@ -7,10 +7,10 @@ import functools
 import os
 import pathlib
 import shutil
-from collections.abc import Mapping
-from typing import Any, Final
+from typing import Final
 
 from fuzzfarm.targets.libfuzzer import build_settings
+from fuzzfarm.targets.libfuzzer.settings import BinarySettings
 from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.support.user_code import corpus_name
 from fuzzfarm.targets.toolkit import builds
@@ -37,15 +37,15 @@ class Copy:
 
 
 def built(
-    settings: Mapping[str, Any], home: pathlib.Path, scratch: pathlib.Path
+    settings: BinarySettings, home: pathlib.Path, scratch: pathlib.Path
 ) -> tuple[Copy, pathlib.Path]:
     """Return a copy of the project below `scratch`, and the binary that was built in it.
 
     Raise BuildError if the build fails, or could replace the user's binary.
     """
-    source, binary = (pathlib.Path(settings[it]).resolve() for it in ("build_folder", "binary"))
-    command = settings["build_command"]
-    if not binary.is_relative_to(source) or settings["build_folder"] in command:
+    source, binary = (pathlib.Path(it).resolve() for it in (settings.build_folder, settings.binary))
+    command = settings.build_command
+    if not binary.is_relative_to(source) or settings.build_folder in command:
         raise builds.BuildError("the build command is tied to the project's own folder")
     copy = _built(command, source, home, scratch.resolve())
     if isinstance(copy, str):

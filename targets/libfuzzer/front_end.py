@@ -9,6 +9,7 @@ from typing import Final
 
 from fuzzfarm.targets.discovery import harness_arguments
 from fuzzfarm.targets.discovery.patterns import parse
+from fuzzfarm.targets.libfuzzer.settings import BinarySettings
 from fuzzfarm.targets.support.user_code import located, split_options
 from fuzzfarm.targets.toolkit.front_ends import BuildFiles, FailingInput, FrontEnd
 from fuzzfarm.targets.toolkit.kinds import Described
@@ -36,13 +37,13 @@ class Binaries(FrontEnd):
 
     def is_built_from(self, described: Described, file: pathlib.Path) -> bool | None:
         """Decide for a Rust file that is missing from the compiler's list, if there is a list."""
-        if described.settings.get("compiled") and file.suffix == ".rs":
+        if BinarySettings.of(described.settings).compiled and file.suffix == ".rs":
             return file.name == "build.rs"
         return None
 
     def harness_files(self, described: Described) -> list[pathlib.Path]:
         """Return the cargo-fuzz folder. The sources of any other binary are unknown."""
-        folder = described.settings.get("cargo_folder")
+        folder = BinarySettings.of(described.settings).cargo_folder
         return [pathlib.Path(folder)] if folder else []
 
     def reproduce_command(self, failing: FailingInput, folder: pathlib.Path) -> str:

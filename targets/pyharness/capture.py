@@ -21,6 +21,7 @@ from fuzzfarm.targets.pyharness import (
     start_errors,
     suspending,
 )
+from fuzzfarm.targets.pyharness.settings import HarnessSettings
 from fuzzfarm.targets.support.errors import MissingError, one_line
 from fuzzfarm.targets.toolkit import large_growth
 from fuzzfarm.targets.toolkit.callbacks import Callback
@@ -29,12 +30,13 @@ PORT_ATTEMPTS: Final = 300
 PORT_PAUSE_S: Final = 0.003
 
 
-def load(settings: Mapping[str, Any]) -> Callback:
+def load(record: Mapping[str, Any]) -> Callback:
     """Run the harness as `__main__`, and return its callback.
 
     Raise FarmError if it fails or ends before it starts fuzzing.
     """
-    path = pathlib.Path(settings["path"])
+    settings = HarnessSettings.of(record)
+    path = pathlib.Path(settings.path)
     atheris = _atheris(path)
     tree = source.parse(path)
     module = types.ModuleType("__main__")
@@ -42,7 +44,7 @@ def load(settings: Mapping[str, Any]) -> Callback:
     recorder = _Recorder(settings)
     # The harness's classes must stay importable from `__main__`, for example for pickle.
     recorder.kept.append(sys.modules["__main__"])
-    sys.modules["__main__"], sys.argv = module, [str(path), *settings.get("arguments", ())]
+    sys.modules["__main__"], sys.argv = module, [str(path), *settings.arguments]
     try:
         with start_errors.recording() as printed, recorder.replacing(atheris):
             suspending.execute(tree, str(path), vars(module))
@@ -58,13 +60,13 @@ def load(settings: Mapping[str, Any]) -> Callback:
             raise start_errors.failed(path, error, printed) from error
     if recorder.callback is None or not recorder.is_fuzzing:
         raise start_errors.ended(path, printed)
-    _rename(module, settings["module"])
+    _rename(module, settings.module)
     provided_values.show_in_replays(atheris)
     _recorders.append(recorder)
     return dataclasses.replace(
         recorder.callback,
-        tested=tuple(settings.get("tested", ())),
-        scaffolding=tuple(settings.get("scaffolding", ())),
+        tested=tuple(settings.tested),
+        scaffolding=tuple(settings.scaffolding),
         observing=drained_providers.Watcher(atheris.FuzzedDataProvider).observing,
     )
 
@@ -102,7 +104,7 @@ def check(data: bytes, harness: Callback) -> object:
 class _Recorder:
     """Stand-ins for the functions of atheris that instrument code and start libFuzzer."""
 
-    def __init__(self, settings: Mapping[str, Any]) -> None:
+    def __init__(self, settings: HarnessSettings) -> None:
         self._settings = settings
         self._include: list[str] = []
         self._exclude: list[str] = []

@@ -8,6 +8,7 @@ import shlex
 
 from fuzzfarm.targets.discovery import harness_arguments
 from fuzzfarm.targets.discovery.own_code import named_in
+from fuzzfarm.targets.pyharness.settings import HarnessSettings
 from fuzzfarm.targets.support.user_code import located
 from fuzzfarm.targets.toolkit import injection, input_sequences
 from fuzzfarm.targets.toolkit.front_ends import FailingInput, FrontEnd
@@ -27,7 +28,7 @@ class Harnesses(FrontEnd):
 
     def tests_other_code(self, described: Described) -> bool:
         """Return whether the harness imports any code to test."""
-        return described.project != described.settings.get("module")
+        return described.project != HarnessSettings.of(described.settings).module
 
     def reproduce_command(self, failing: FailingInput, folder: pathlib.Path) -> str:
         """Return the command that runs the harness with atheris alone.

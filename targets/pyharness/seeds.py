@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from fuzzfarm.targets.pyfunction import seeds as examples
+from fuzzfarm.targets.pyharness.settings import HarnessSettings
 from fuzzfarm.targets.toolkit import companions
 from fuzzfarm.targets.toolkit.kinds import Described, Subject
 
@@ -25,25 +26,26 @@ def collect(subject: Subject) -> Iterator[bytes]:
     described = subject.described
     if described is None:
         return
-    settings = described.settings
+    settings = HarnessSettings.of(described.settings)
     own = list(companions.collect(subject))
     yield from own
-    if settings["has_mutator"]:  # the harness may rely on a format that only its mutator writes
+    if settings.has_mutator:  # the harness may rely on a format that only its mutator writes
         return
-    head, tail = ASCII * settings["head_bytes"], LONG * settings["reads_numbers"]
+    head, tail = ASCII * settings.head_bytes, LONG * settings.reads_numbers
     for text in (*(own[:MOST_EXAMPLES] if head else ()), *_examples(subject, described)):
         yield head + text + tail
 
 
 def _examples(subject: Subject, described: Described) -> Iterator[bytes]:
-    settings = {"module": described.project, "qualname": described.settings["entry"]}
+    settings = HarnessSettings.of(described.settings)
+    function = {"module": described.project, "qualname": settings.entry}
     package = dataclasses.replace(
         subject,
         instrument=(described.project,),
-        described=dataclasses.replace(described, settings=settings),
+        described=dataclasses.replace(described, settings=function),
     )
-    if described.project == described.settings["module"]:
+    if described.project == settings.module:
         return iter(())
-    longest = min(described.settings["flags"].get("max_len") or LONGEST_EXAMPLE, LONGEST_EXAMPLE)
+    longest = min(settings.flags.get("max_len") or LONGEST_EXAMPLE, LONGEST_EXAMPLE)
     found = (data for data in examples.collect(package) if len(data) <= longest)
     return itertools.islice(found, MOST_EXAMPLES)

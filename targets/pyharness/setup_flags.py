@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import pathlib
 from collections.abc import Mapping, Sequence
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
+from fuzzfarm.targets.pyharness.settings import HarnessSettings
 from fuzzfarm.targets.toolkit import companions, dictionaries
 
 
@@ -17,19 +18,19 @@ class SetupFlags(NamedTuple):
     unused: tuple[str, ...]
 
 
-def read(arguments: Sequence[object], settings: Mapping[str, Any]) -> SetupFlags:
+def read(arguments: Sequence[object], settings: HarnessSettings) -> SetupFlags:
     """Return the flags in effect. Raise FarmError if a value or the dictionary is invalid.
 
     The command line takes precedence over `arguments`, and they over the options file.
     """
-    flags, words, unused = dict(settings["flags"]), None, []
-    path, given = pathlib.Path(settings["path"]), settings.get("given", ())
+    flags, words, unused = dict(settings.flags), None, []
+    path, given = pathlib.Path(settings.path), settings.given
     for argument in map(str, arguments[1:]):
         name, has_value, value = argument[1:].partition("=")
-        if argument in settings.get("arguments", ()) or argument.startswith("--"):
+        if argument in settings.arguments or argument.startswith("--"):
             continue
         if not argument.startswith("-"):
-            seeds = {pathlib.Path(it).resolve() for it in settings["seeds"]}
+            seeds = {pathlib.Path(it).resolve() for it in settings.seeds}
             is_corpus = pathlib.Path(argument).is_dir()
             unused += [argument] * (is_corpus and pathlib.Path(argument).resolve() not in seeds)
         elif not has_value or name in given or name in companions.NEEDLESS_FLAGS:

@@ -6,8 +6,10 @@ package. Other code asks its `FrontEnd`, and never tests the name of a target.
 
 from __future__ import annotations
 
+import dataclasses
 import functools
-from typing import TYPE_CHECKING, ClassVar, Final, NamedTuple
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, Any, ClassVar, Final, NamedTuple, Self
 
 from fuzzfarm.targets.toolkit.references import load
 
@@ -24,6 +26,21 @@ FRONT_ENDS: Final = {
     "pytest": "fuzzfarm.targets.pytest.front_end:Suites",
 }
 """The targets that differ from the defaults of `FrontEnd`. Users cannot take their names."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True, kw_only=True)
+class Settings:
+    """The base class for a front end's typed view of `Described.settings`."""
+
+    @classmethod
+    def of(cls, record: Mapping[str, Any]) -> Self:
+        """Return the settings in JSON data, whose keys may have dashes in place of underscores.
+
+        Keys without a field belong to shared code, and are ignored.
+        """
+        given = {key.replace("-", "_"): value for key, value in record.items()}
+        names = given.keys() & {field.name for field in dataclasses.fields(cls)}
+        return cls(**{name: given[name] for name in names})
 
 
 class FailingInput(NamedTuple):

@@ -8,6 +8,7 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from fuzzfarm.targets.discovery.harness_arguments import END_OF_FLAGS
+from fuzzfarm.targets.libfuzzer.settings import BinarySettings
 from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.toolkit.binaries import elf
 from fuzzfarm.targets.toolkit.kinds import Check
@@ -38,15 +39,16 @@ _LIBFUZZER_MIB: Final = 64
 class Binary:
     """The program of one job. Raise MissingError if the file is no executable."""
 
-    def __init__(self, settings: Mapping[str, Any], check: Check) -> None:
+    def __init__(self, record: Mapping[str, Any], check: Check) -> None:
+        settings = BinarySettings.of(record)
         self.settings, self.check = settings, check
-        self.path: str = settings["binary"]
-        self.flags: Mapping[str, int] = settings.get("flags", {})
+        self.path = settings.binary
+        self.flags = settings.flags
         found = elf.read(self.path)
         if found is None:
             raise MissingError(f"{self.path} is missing or damaged: build it again")
         self.elf = found
-        self.variables: Mapping[str, str] = _joined(settings.get("environment", {}))
+        self.variables: Mapping[str, str] = _joined(settings.environment)
         self.prints_stacks = found.mentions(b"Sanitizer") and found.mentions(b"    #%n ")
         """Whether a sanitizer's runtime is linked in, without which libFuzzer prints no stack."""
         self.prints_stacks |= b"libclang_rt." in found.section(".dynstr")
@@ -71,7 +73,7 @@ class Binary:
 
     def command(self, folder: str, *arguments: str) -> list[str]:
         """Return the command line with the memory limits. libFuzzer saves failures in `folder`."""
-        own = self.settings.get("arguments", ())
+        own = self.settings.arguments
         return [
             self.path,
             f"-rss_limit_mb={self.check.memory_mib}",

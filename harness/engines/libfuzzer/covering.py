@@ -21,6 +21,7 @@ from fuzzfarm.harness.engines.libfuzzer.coverage_run import REGIONS, Module
 from fuzzfarm.harness.engines.libfuzzer.llvm_tools import ToolError, Tools
 from fuzzfarm.targets.libfuzzer import cargo_build, coverage_build
 from fuzzfarm.targets.libfuzzer.build_settings import with_settings
+from fuzzfarm.targets.libfuzzer.settings import BinarySettings
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.user_code import portable, project_root
 from fuzzfarm.targets.toolkit.builds import BuildError
@@ -51,23 +52,24 @@ def cover(task: CoverageTask) -> Hits:
     Raise FarmError if the binary does not start or names no such file.
     """
     assert task.selected.subject.described is not None, "a binary is described"
-    settings, plan = task.selected.subject.described.settings, _plan(task)
-    library = settings.get("preload") and compiling.library(task.home, "counters")
+    record, plan = task.selected.subject.described.settings, _plan(task)
+    settings = BinarySettings.of(record)
+    library = settings.preload and compiling.library(task.home, "counters")
     selected = with_settings(task.selected, binary=plan.binary)
     answer = task.run(selected, [coverage_run.__name__, str(library.absolute()) if library else ""])
-    modules = coverage_run.modules_of(Binary({**settings, "binary": plan.binary}, selected.check))
+    modules = coverage_run.modules_of(Binary({**record, "binary": plan.binary}, selected.check))
     files, notes = _exact(plan, modules, task.scratch), []
     if files is None:
         notes.append(f"{_DERIVED}; for exact lines, {plan.fix}")
         pairs = zip(modules, answer["blocks"], strict=True)
         files = [file for pair in pairs for file in block_lines.lines_of(*pair)]
     if answer["failing"] and not answer["has_failing_paths"]:
-        why = settings.get("no-preload") or "the binary cannot preload a library"
+        why = settings.no_preload or "the binary cannot preload a library"
         notes.append(f"the paths of the failing inputs are missing, because {why}")
     own = merged(_own(files, plan.copy, task.home))
     if not own:
         raise FarmError(
-            f"{portable(pathlib.Path(settings['binary']))} names no source file that exists here: "
+            f"{portable(pathlib.Path(settings.binary))} names no source file that exists here: "
             "compile the sources on this machine with -g -fsanitize=fuzzer"
         )
     return Hits(own, len(task.inputs), answer["failing"], tuple(notes))
@@ -75,16 +77,17 @@ def cover(task: CoverageTask) -> Hits:
 
 def _plan(task: CoverageTask) -> _Plan:
     assert task.selected.subject.described is not None, "a binary is described"
-    settings = task.selected.subject.described.settings
-    if "cargo_folder" in settings:
-        return _rust_plan(task, settings["binary"])
-    binary, tools = Binary(settings, task.selected.check), [*llvm_tools.installed()]
+    record = task.selected.subject.described.settings
+    settings = BinarySettings.of(record)
+    if settings.cargo_folder:
+        return _rust_plan(task, settings.binary)
+    binary, tools = Binary(record, task.selected.check), [*llvm_tools.installed()]
     install = "install the llvm-profdata and llvm-cov of the compiler's version"
     if any(it.elf.addresses(REGIONS) for it in coverage_run.modules_of(binary)):
         return _Plan(binary.path, tools, install)
     if b"rustc version" in binary.elf.section(".comment"):
         return _Plan(binary.path, (), "select the cargo-fuzz folder instead of its binary")
-    if "build_command" not in settings:
+    if not settings.build_command:
         return _Plan(binary.path, (), _FLAGS)
     if not tools:
         return _Plan(binary.path, (), install)

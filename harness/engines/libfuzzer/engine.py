@@ -8,14 +8,14 @@ import json
 import os
 import pathlib
 import signal
-from collections.abc import Mapping
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Final
 
 from fuzzfarm.harness.engines.interface import Capabilities, Engine
 from fuzzfarm.harness.engines.libfuzzer import compiling
 from fuzzfarm.harness.engines.python_program import PythonProgram
 from fuzzfarm.targets.discovery.selection import resolved
 from fuzzfarm.targets.libfuzzer import content
+from fuzzfarm.targets.libfuzzer.settings import BinarySettings
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.toolkit.binaries import elf
 from fuzzfarm.targets.toolkit.references import load
@@ -53,23 +53,23 @@ def _driver(module: str) -> MakeProgram:
     return lambda setting: _Driver(f"{_PACKAGE}.{module}", setting.python)
 
 
-def _settings(selected: Selected) -> Mapping[str, Any]:
+def _settings(selected: Selected) -> BinarySettings:
     described = selected.subject.described
-    return described.settings if described else {}
+    return BinarySettings.of(described.settings if described else {})
 
 
 def prepare(selected: Selected, home: pathlib.Path) -> Selected:
     """Build the binary if the subject names a builder, check it, and compile the library."""
-    if reference := _settings(selected).get("build"):
+    if reference := _settings(selected).build:
         selected = load(reference)(selected, home)
-    if "build_command" in _settings(selected):
+    if _settings(selected).build_command:
         # The command may also have made the seeds, the dictionary and the options file.
         spelling, version = selected.subject_name, selected.version
         selected = resolved(selected.found, selected.check_name, spelling, version, selected.named)
-    subject, settings = selected.subject, dict(_settings(selected))
+    subject = selected.subject
     if subject.described is None:
         raise FarmError(f"{selected.name} names no binary: write fuzz run ./build/fuzz_parse")
-    path = pathlib.Path(settings["binary"])
+    path = pathlib.Path(_settings(selected).binary)
     if not path.exists():
         raise MissingError(
             f"the binary {path} does not exist: build it, or run this in its project"
@@ -79,7 +79,7 @@ def prepare(selected: Selected, home: pathlib.Path) -> Selected:
     if not os.access(path, os.X_OK):
         raise FarmError(f"{path} is not executable: run chmod +x {path}")
     # Sanitizers print the real path, and frames are matched with the binary by that path.
-    settings["binary"] = str(path.resolve())
+    settings = {**subject.described.settings, "binary": str(path.resolve())}
     if os.environ.get(NO_PRELOAD):
         settings["no-preload"] = f"{NO_PRELOAD} is set"
     elif library := compiling.library(home):
@@ -92,11 +92,11 @@ def prepare(selected: Selected, home: pathlib.Path) -> Selected:
 
 def digest(selected: Selected) -> str:
     """Return a digest of the binary and of the shared libraries that were built with it."""
-    path = pathlib.Path(_settings(selected).get("binary", ""))
+    path = pathlib.Path(_settings(selected).binary)
     found = elf.read(path)
     if found is None:
         return ""
-    folders = _settings(selected).get("environment", {}).get("LD_LIBRARY_PATH", "")
+    folders = _settings(selected).environment.get("LD_LIBRARY_PATH", "")
     folders += f":{os.environ.get('LD_LIBRARY_PATH', '')}"
     files = [path, *found.own_libraries(path.parent, folders)]
     return hashlib.sha256(b"".join(map(_file_digest, files))).hexdigest()[:12]
@@ -122,7 +122,7 @@ def _cover(task: CoverageTask) -> Hits:
 
 def _not_coverable(selected: Selected) -> str:
     settings = _settings(selected)
-    found = None if "build" in settings else elf.read(settings.get("binary", ""))
+    found = None if settings.build else elf.read(settings.binary)
     sections = (".debug_line", ".gnu_debuglink", "__llvm_covmap")
     if found is None or any(map(found.addresses, sections)):
         return ""

@@ -27,7 +27,7 @@ def _note(binary: Binary, can_continue: bool, fault: str, finds_leaks: bool) -> 
         )
     remarks = []
     if not can_continue:
-        reason = preload.obstacle(binary.elf) or binary.settings.get("no-preload")
+        reason = preload.obstacle(binary.elf) or binary.settings.no_preload
         if fault:
             reason = f"it failed only with the library that avoids this ({fault})"
         remarks.append(

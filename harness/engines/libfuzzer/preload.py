@@ -119,7 +119,7 @@ class Preload:
     @classmethod
     def of(cls, binary: Binary) -> Preload | None:
         """Return the library for a binary, or None if it cannot be used."""
-        library = binary.settings.get("preload")
+        library = binary.settings.preload
         if not library or not pathlib.Path(library).is_file() or obstacle(binary.elf):
             return None
         return cls(binary, library)
