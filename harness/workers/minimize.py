@@ -44,8 +44,8 @@ from fuzzfarm.harness.workers.fork_watchdog import ASLEEP, BUSY, LOOK_S, WAITS, 
 from fuzzfarm.harness.workers.loading import Loaded, load_job
 from fuzzfarm.harness.workers.watchdog import Watch
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.processes import waits
 from fuzzfarm.targets.toolkit import input_sequences, resource
-from fuzzfarm.targets.toolkit.processes import waits
 
 BROKE = 70
 LATE = "late"
