@@ -39,8 +39,8 @@ _EXPORTS = {
     "MissingError": "fuzzfarm.targets.support.errors",
     "Permissions": "fuzzfarm.targets.toolkit.permissions",
     "Property": "fuzzfarm.targets.toolkit.kinds",
-    "Rejected": "fuzzfarm.targets.cluster.interfaces",
-    "RunRequest": "fuzzfarm.harness.runs.request",
+    "Rejected": "fuzzfarm.targets.frontends.cluster.interfaces",
+    "RunRequest": "fuzzfarm.harness.planning.request",
     "ServerGoneError": "fuzzfarm.targets.support.errors",
     "Subject": "fuzzfarm.targets.toolkit.kinds",
     "Suite": "fuzzfarm.targets.toolkit.kinds",
@@ -55,10 +55,10 @@ _EXPORTS = {
 
 TYPE_CHECKING = False  # importing `typing` would delay every process
 if TYPE_CHECKING:
+    from fuzzfarm.harness.planning.request import RunRequest
     from fuzzfarm.harness.runs.api import run
-    from fuzzfarm.harness.runs.request import RunRequest
-    from fuzzfarm.targets.cluster.interfaces import Rejected
     from fuzzfarm.targets.discovery.contract_check import check_contract
+    from fuzzfarm.targets.frontends.cluster.interfaces import Rejected
     from fuzzfarm.targets.support.errors import FarmError, MissingError, ServerGoneError
     from fuzzfarm.targets.toolkit.drawing import Draw
     from fuzzfarm.targets.toolkit.grammar import Grammar

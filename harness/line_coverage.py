@@ -17,11 +17,11 @@ from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Any
 
 from fuzzfarm.harness.blockers.source import FileCoverage
+from fuzzfarm.harness.confirmation.rechecks import names_of
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import single_task
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.runs.rechecks import names_of
 from fuzzfarm.harness.workers import arc_log, failing_inputs, line_tracer
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 

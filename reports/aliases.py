@@ -11,8 +11,8 @@ from collections.abc import Iterable
 
 from fuzzfarm.harness.crashes import rulings
 from fuzzfarm.harness.crashes.crash import AS, Crash
+from fuzzfarm.harness.events.events import CrashFound, RunFinished
 from fuzzfarm.harness.failures.fingerprint import crash_id
-from fuzzfarm.harness.runs.events import CrashFound, RunFinished
 from fuzzfarm.reports.fold import Job, Run
 
 _ByTitle = dict[str, list[Crash]]

@@ -13,10 +13,10 @@ import click
 from fuzzfarm.harness.commands import help_texts
 from fuzzfarm.harness.crashes.crash import Crash, to_json
 from fuzzfarm.harness.crashes.store import Problem, crashes
+from fuzzfarm.harness.events.events import CrashesGrouped
 from fuzzfarm.harness.grouping.groups import groups_of
 from fuzzfarm.harness.home import Home, default_root, find_home, home_option, write_atomic
-from fuzzfarm.harness.runs.events import CrashesGrouped
-from fuzzfarm.harness.runs.group_description import described
+from fuzzfarm.harness.output.group_description import described
 from fuzzfarm.reports import benchmark
 from fuzzfarm.reports.aliases import Aliases
 from fuzzfarm.reports.fold import Run

@@ -10,8 +10,7 @@ import collections
 import dataclasses
 from collections.abc import Callable, Iterable
 
-from fuzzfarm.harness.runs import node_counts
-from fuzzfarm.harness.runs.events import (
+from fuzzfarm.harness.events.events import (
     AttemptBlocked,
     Compared,
     CrashesGrouped,
@@ -36,7 +35,8 @@ from fuzzfarm.harness.runs.events import (
     WorkerDied,
     from_json,
 )
-from fuzzfarm.harness.runs.omissions import line_of
+from fuzzfarm.harness.output import node_counts
+from fuzzfarm.harness.output.omissions import line_of
 from fuzzfarm.harness.sandbox.attempts import BLOCKED, remedy
 
 

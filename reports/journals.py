@@ -7,9 +7,9 @@ import difflib
 import pathlib
 import re
 
+from fuzzfarm.harness.events.event_log import NAME
+from fuzzfarm.harness.events.events import from_json
 from fuzzfarm.harness.home import Home
-from fuzzfarm.harness.runs.event_log import NAME
-from fuzzfarm.harness.runs.events import from_json
 from fuzzfarm.reports.fold import Run, fold
 from fuzzfarm.targets.support.errors import FarmError
 

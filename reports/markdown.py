@@ -7,16 +7,16 @@ import datetime
 from collections.abc import Iterator, Mapping, Sequence
 
 from fuzzfarm.harness.crashes.crash import Crash
-from fuzzfarm.harness.runs import outlook
-from fuzzfarm.harness.runs.events import (
+from fuzzfarm.harness.events.events import (
     CrashesGrouped,
     CrashFound,
     JobFinished,
     Progress,
     RunStarted,
 )
-from fuzzfarm.harness.runs.options import ENDLESS_S
-from fuzzfarm.harness.runs.summary import counted, more_members
+from fuzzfarm.harness.output import outlook
+from fuzzfarm.harness.output.summary import counted, more_members
+from fuzzfarm.harness.planning.options import ENDLESS_S
 from fuzzfarm.reports.fold import Job, Run
 from fuzzfarm.triage.markup import code, group_items, inline
 

@@ -16,12 +16,12 @@ from typing import Final
 from fuzzfarm.harness.crashes.crash import Crash, Example
 from fuzzfarm.harness.crashes.store import load
 from fuzzfarm.harness.engines.registry import engine_of
+from fuzzfarm.harness.events.events import CrashFound, JobFinished, JobRefused
 from fuzzfarm.harness.failures.fingerprint import title
 from fuzzfarm.harness.home import Home, open_home
 from fuzzfarm.harness.jobs import replay_cases
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
-from fuzzfarm.harness.runs.events import CrashFound, JobFinished, JobRefused
-from fuzzfarm.harness.runs.options import Options, Stop
+from fuzzfarm.harness.planning.options import Options, Stop
 from fuzzfarm.harness.runs.slots import Places
 from fuzzfarm.harness.runs.supervisor import Supervisor
 from fuzzfarm.targets.discovery.registry import Found, Registry

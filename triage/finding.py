@@ -8,8 +8,9 @@ from collections.abc import Iterator, Sequence
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.failures import unnamed
 from fuzzfarm.harness.failures.failure import Failure
-from fuzzfarm.targets.cluster import evidence
+from fuzzfarm.targets.frontends.cluster import evidence
 from fuzzfarm.targets.support.masking import mask
+from fuzzfarm.targets.support.moved import current_name
 from fuzzfarm.targets.toolkit import injection, notes
 from fuzzfarm.triage.crash_entry import Entry, path_of
 from fuzzfarm.triage.text import literal, safe
@@ -116,8 +117,11 @@ def _observed(failure: Failure) -> Iterator[str]:
 
 def _location(entry: Entry, root: pathlib.Path) -> Iterator[str]:
     # A line in the oracles of named functions or of clusters is the same for every finding.
-    shared = ("fuzzfarm.targets.pyfunction.", "fuzzfarm.targets.cluster.replaying")
-    if (frame := entry.where) and not frame.module.startswith(shared):
+    shared = (
+        "fuzzfarm.targets.frontends.pyfunction.",
+        "fuzzfarm.targets.frontends.cluster.replaying",
+    )
+    if (frame := entry.where) and not current_name(frame.module).startswith(shared):
         line = f":{frame.line}" if frame.line > 0 else ""
         yield f"where: {path_of(frame, root)}{line} in {frame.function}"
         if source := frame.source or frame.statement:

@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 
-from fuzzfarm.harness.runs.events import CrashesGrouped
+from fuzzfarm.harness.events.events import CrashesGrouped
 from fuzzfarm.targets.support.escaping import without_commands
 from fuzzfarm.targets.support.masking import mask
 from fuzzfarm.triage.text import safe

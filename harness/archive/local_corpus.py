@@ -21,10 +21,10 @@ from fuzzfarm.harness.archive.pack import (
     is_folder,
     is_ledger,
 )
+from fuzzfarm.harness.corpora.corpus_claims import OLD_COUNT, Claims
+from fuzzfarm.harness.corpora.seeds import too_big
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.protocol.corpus_index import CLAIMED, IDLE, Ledger
-from fuzzfarm.harness.runs.corpus_claims import OLD_COUNT, Claims
-from fuzzfarm.harness.runs.seeds import too_big
 from fuzzfarm.harness.workers.corpus_backlog import read_plain
 from fuzzfarm.targets.support import masking
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 import contextlib
 import json
 
+from fuzzfarm.harness.events.event_log import NAME
 from fuzzfarm.harness.home import Home
-from fuzzfarm.harness.runs.event_log import NAME
 from fuzzfarm.targets.discovery.own_code import named_in
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.discovery.selection import Selected, select

@@ -13,11 +13,11 @@ from typing import Final
 from fuzzfarm.harness.archive import local_corpus
 from fuzzfarm.harness.archive.measuring import Reach, measure
 from fuzzfarm.harness.archive.pack import Key
+from fuzzfarm.harness.corpora.corpora import reader_of
+from fuzzfarm.harness.corpora.corpus_claims import Claims
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.protocol.corpus_index import IDLE, NEEDED, SPENT
-from fuzzfarm.harness.runs.corpora import reader_of
-from fuzzfarm.harness.runs.corpus_claims import Claims
 
 ROUNDS: Final = 5
 """The maximum number of verification passes.

@@ -15,10 +15,10 @@ from collections.abc import Iterator
 from typing import Final
 
 from fuzzfarm.harness import locks
+from fuzzfarm.harness.events.event_log import NAME
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.instrumentation import code_cache
 from fuzzfarm.harness.jobs.environments import MADE, MAKING
-from fuzzfarm.harness.runs.event_log import NAME
 from fuzzfarm.targets.support import temporary_folders, user_cache
 
 DAY_S: Final = 86400.0

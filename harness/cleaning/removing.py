@@ -12,10 +12,10 @@ from collections.abc import Iterator
 from typing import Literal
 
 from fuzzfarm.harness.cleaning import finding
+from fuzzfarm.harness.events.event_log import NAME
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import environment_locks
 from fuzzfarm.harness.jobs.environments import MAKING
-from fuzzfarm.harness.runs.event_log import NAME
 from fuzzfarm.targets.support import temporary_folders
 from fuzzfarm.targets.support.removal import remove_tree
 

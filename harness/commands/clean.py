@@ -92,7 +92,7 @@ def _home(given: pathlib.Path | None) -> Home | None:
 
 
 def _lines(items: Sequence[Item], dry_run: bool) -> Iterator[str]:
-    from fuzzfarm.harness.runs.summary import counted
+    from fuzzfarm.harness.output.summary import counted
 
     if not items:
         yield "nothing to remove"

@@ -31,7 +31,7 @@ from fuzzfarm.harness.jobs.plan import Job, make_jobs
 from fuzzfarm.harness.line_coverage import Part, Report
 from fuzzfarm.harness.native_coverage import measuring
 from fuzzfarm.harness.native_coverage import pages as native_pages
-from fuzzfarm.harness.runs.planning import selected
+from fuzzfarm.harness.planning.planning import selected
 from fuzzfarm.harness.subcommands import python_option
 from fuzzfarm.targets.discovery.own_code import short_form
 from fuzzfarm.targets.discovery.patterns import parse

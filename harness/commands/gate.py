@@ -25,18 +25,18 @@ from fuzzfarm.harness.gate.changes import Changes, changes
 from fuzzfarm.harness.gate.state import working_home
 from fuzzfarm.harness.home import default_root, open_home
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
+from fuzzfarm.harness.output.listeners import Sink
+from fuzzfarm.harness.planning.options import Options
+from fuzzfarm.harness.planning.planning import Plan, optional, selected, with_project
 from fuzzfarm.harness.runs.execution import execute
-from fuzzfarm.harness.runs.listeners import Sink
-from fuzzfarm.harness.runs.options import Options
-from fuzzfarm.harness.runs.planning import Plan, optional, selected, with_project
 from fuzzfarm.harness.subcommands import python_option
 from fuzzfarm.targets.discovery import harness_arguments, ignored
 from fuzzfarm.targets.discovery.registry import Registry, discover
 from fuzzfarm.targets.support.errors import FarmError
 
 if TYPE_CHECKING:
+    from fuzzfarm.harness.events.events import Event
     from fuzzfarm.harness.gate.console import GateConsole
-    from fuzzfarm.harness.runs.events import Event
 
 EXECUTIONS: Final = 20_000
 LIMIT_MINUTES: Final = 60.0
@@ -145,8 +145,8 @@ def command(**given: Any) -> int:
 
 def _strict(plan: Plan, dropped: Sequence[str]) -> Plan:
     """Return a plan that cannot pass if regression inputs or targets of the base do not run."""
-    from fuzzfarm.harness.runs.events import LeftOut
-    from fuzzfarm.harness.runs.unused_parts import REGRESSIONS
+    from fuzzfarm.harness.events.events import LeftOut
+    from fuzzfarm.harness.planning.unused_parts import REGRESSIONS
 
     reason = f"this ran on the base; if it is meant to stop, add the name to {ignored.SETTING}"
     notes = (*plan.notes, *[LeftOut("target", tuple(dropped), reason)] * bool(dropped))
@@ -198,7 +198,7 @@ def _unaffected(jobs: Sequence[Job], choices: Sequence[Choice]) -> frozenset[str
 
 def _opening_events(change: Changes, choices: Sequence[Choice]) -> list[Event]:
     """Return the events that report the changed files and the decision for each target."""
-    from fuzzfarm.harness.runs.events import Compared, TargetChosen
+    from fuzzfarm.harness.events.events import Compared, TargetChosen
 
     files = tuple(str(file.relative_to(change.root)) for file in change.files)
     compared = Compared(change.base, files, change.unknown)

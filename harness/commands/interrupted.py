@@ -11,9 +11,9 @@ from collections.abc import Callable, Sequence
 from typing import Any
 
 from fuzzfarm.harness import signals
+from fuzzfarm.harness.output.listeners import Listeners, Sink
+from fuzzfarm.harness.planning.options import Stop
 from fuzzfarm.harness.runs.execution import interrupted_events
-from fuzzfarm.harness.runs.listeners import Listeners, Sink
-from fuzzfarm.harness.runs.options import Stop
 
 Sinks = Callable[[bool, pathlib.Path | None], Sequence[Callable[[], Sink]]]
 """A function that takes the options --json and --junit and returns factories of event sinks."""

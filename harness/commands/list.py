@@ -111,7 +111,7 @@ def _servers(known: Registry, broken: list[dict[str, str]]) -> list[dict[str, An
 
 def _clusters(known: Registry, broken: list[dict[str, str]]) -> list[dict[str, Any]]:
     """Return the records of the project's clusters. Add an error to `broken`."""
-    from fuzzfarm.targets.cluster.describing import is_available, own_selections
+    from fuzzfarm.targets.frontends.cluster.describing import is_available, own_selections
 
     texts = _configured(own_selections, broken) if is_available(known) else ()
     return [_entry(text.partition("@")[2], "cluster", text, text) for text in texts]

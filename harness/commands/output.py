@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING
 
 import click
 
-from fuzzfarm.harness.runs.listeners import Sink
+from fuzzfarm.harness.output.listeners import Sink
 
 if TYPE_CHECKING:
-    from fuzzfarm.harness.runs.events import Said
+    from fuzzfarm.harness.events.events import Said
 
 
 def sinks(
@@ -23,14 +23,14 @@ def sinks(
 
 
 def _junit(path: pathlib.Path) -> Sink:
-    from fuzzfarm.harness.runs.junit import Junit
+    from fuzzfarm.harness.output.junit import Junit
 
     return Junit(path)
 
 
 def run_console(*, every_crash: bool = False) -> Sink:
     """Return the console of `fuzz run`. With `every_crash`, its summary has no groups."""
-    from fuzzfarm.harness.runs.console import Console
+    from fuzzfarm.harness.output.console import Console
 
     return Console(every_crash=every_crash)
 
@@ -38,6 +38,6 @@ def run_console(*, every_crash: bool = False) -> Sink:
 class _JsonLines:
     def hear(self, said: Said) -> None:
         """Print one event."""
-        from fuzzfarm.harness.runs.events import to_json
+        from fuzzfarm.harness.events.events import to_json
 
         click.echo(to_json(said))

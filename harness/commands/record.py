@@ -12,8 +12,8 @@ from fuzzfarm.harness import signals
 from fuzzfarm.targets.support.errors import MissingError
 
 if TYPE_CHECKING:
-    from fuzzfarm.targets.wire_protocol.recording.saving import Saved
-    from fuzzfarm.targets.wire_protocol.recording.session import Session
+    from fuzzfarm.targets.frontends.wire.recording.saving import Saved
+    from fuzzfarm.targets.frontends.wire.recording.session import Session
 
 
 @click.command("record")
@@ -32,9 +32,9 @@ def command(name: str, client: tuple[str, ...], port: int | None) -> int:
     127.0.0.1. It finds the proxy through the placeholders {host}, {port} and {address} in its
     arguments, or through the variables FUZZ_HOST, FUZZ_PORT and FUZZ_ADDRESS.
     """
+    from fuzzfarm.targets.frontends.wire import describing
+    from fuzzfarm.targets.frontends.wire.recording import saving, session
     from fuzzfarm.targets.toolkit.servers.launcher import open_server
-    from fuzzfarm.targets.wire_protocol import describing
-    from fuzzfarm.targets.wire_protocol.recording import saving, session
 
     entry = describing.entry_named(name)
     password, folder = entry.secret().encode(), describing.seeds_folder(entry)
@@ -72,7 +72,7 @@ def _why_nothing(done: Session, code: int) -> str:
 
 
 def _warnings(done: Session, saved: Saved, code: int) -> Iterator[str]:
-    from fuzzfarm.targets.wire_protocol.recording import transcripts
+    from fuzzfarm.targets.frontends.wire.recording import transcripts
 
     recording = done.recording
     if code and recording.seeds and not signals.received():

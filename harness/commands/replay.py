@@ -23,9 +23,9 @@ from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Outcome
 from fuzzfarm.harness.jobs.replay_cases import Case
 from fuzzfarm.harness.subcommands import python_option
-from fuzzfarm.targets.cluster import evidence
 from fuzzfarm.targets.discovery.own_code import selection_of, short_form
 from fuzzfarm.targets.discovery.registry import Registry, discover
+from fuzzfarm.targets.frontends.cluster import evidence
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 
 TIMES = "Replay N times, each time in a new process."

@@ -17,9 +17,9 @@ from fuzzfarm.harness.jobs import input_files, replay_cases
 from fuzzfarm.harness.jobs.input_files import Input
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Outcome
-from fuzzfarm.harness.runs.summary import counted
-from fuzzfarm.targets.cluster import evidence
+from fuzzfarm.harness.output.summary import counted
 from fuzzfarm.targets.discovery.own_code import short_form
+from fuzzfarm.targets.frontends.cluster import evidence
 from fuzzfarm.targets.support.errors import FarmError
 
 PASSED: Final = "passed"

@@ -12,15 +12,15 @@ import click
 
 from fuzzfarm.harness import completion
 from fuzzfarm.harness.commands import help_texts, libfuzzer_flags
-from fuzzfarm.harness.commands.cluster_options import cluster_options
+from fuzzfarm.harness.commands.distributed_options import cluster_options
 from fuzzfarm.harness.commands.interrupted import summarized
 from fuzzfarm.harness.commands.output import run_console, sinks
 from fuzzfarm.harness.commands.sandbox_option import sandbox_argument
 from fuzzfarm.harness.durations import MINUTES, SECONDS
+from fuzzfarm.harness.output.listeners import Sink
+from fuzzfarm.harness.planning.planning import planned
+from fuzzfarm.harness.planning.request import CRASH_KINDS, RunRequest
 from fuzzfarm.harness.runs.execution import execute
-from fuzzfarm.harness.runs.listeners import Sink
-from fuzzfarm.harness.runs.planning import planned
-from fuzzfarm.harness.runs.request import CRASH_KINDS, RunRequest
 from fuzzfarm.harness.subcommands import python_option
 from fuzzfarm.targets.support.errors import FarmError
 
@@ -130,7 +130,7 @@ def command(
         return chosen + _metrics(metrics_port)
 
     if request.cluster is not None:
-        from fuzzfarm.harness.cluster.coordinator.running import execute_on_cluster
+        from fuzzfarm.harness.distributed.coordinator.running import execute_on_cluster
 
         return execute_on_cluster(request, line, _warn, outputs)
     with planned(request, line, _warn) as plan:
@@ -148,7 +148,7 @@ def _metrics(port: int | None) -> list[Callable[[], Sink]]:
     """
     if port is None:
         return []
-    from fuzzfarm.harness.runs.metrics import Metrics
+    from fuzzfarm.harness.output.metrics import Metrics
 
     metrics = Metrics()
     metrics.serve(port)

@@ -23,7 +23,7 @@ def _is_enabled(context: click.Context, _option: click.Parameter, disabled: bool
 def _report_attempts() -> None:
     """Print the blocked attempts that no run has reported as events."""
     for attempt in confinement.new_attempts():
-        from fuzzfarm.harness.runs import blocked  # it is slow to import
+        from fuzzfarm.harness.output import blocked  # it is slow to import
 
         for line in blocked.lines(attempt.job, blocked.event_of(attempt)):
             click.echo(line, err=True)

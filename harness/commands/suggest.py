@@ -16,7 +16,7 @@ from fuzzfarm.harness.subcommands import python_option
 from fuzzfarm.targets.support.errors import FarmError
 
 if TYPE_CHECKING:
-    from fuzzfarm.targets.pyfunction.suggesting.ranking import Suggestion
+    from fuzzfarm.targets.frontends.pyfunction.suggesting.ranking import Suggestion
 
 LIMIT: Final = 8
 
@@ -47,7 +47,7 @@ def command(package: str | None, limit: int, write: bool, as_json: bool) -> None
     Functions that use the network, prompt the user, start processes or take a file name are listed
     separately, without a command.
     """
-    from fuzzfarm.targets.pyfunction.suggesting import packages, ranking
+    from fuzzfarm.targets.frontends.pyfunction.suggesting import packages, ranking
 
     sources = packages.sources_of(package)
     harnesses = _harnesses(package)
@@ -100,7 +100,7 @@ def _suggestion(found: Suggestion) -> dict[str, Any]:
 def _write(found: Sequence[Suggestion]) -> list[str]:
     """Save the suggestions in the project's settings, and return the names of the new ones."""
     from fuzzfarm.harness import scaffold
-    from fuzzfarm.targets.pyfunction.suggesting import saving
+    from fuzzfarm.targets.frontends.pyfunction.suggesting import saving
 
     file = scaffold.project_file(pathlib.Path.cwd())
     added = saving.add(file, [it.entry for it in found])

@@ -15,12 +15,12 @@ from fuzzfarm.harness.doctor.finding import Finding, of_error
 from fuzzfarm.harness.jobs import single_task
 from fuzzfarm.harness.jobs.interpreter import Environment
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.targets.cluster import describing as clusters
 from fuzzfarm.targets.discovery import attached_servers, cluster_tables, project_code, requirements
 from fuzzfarm.targets.discovery.own_code import short_form, suite_of
 from fuzzfarm.targets.discovery.project_targets import own_tests
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.discovery.selection import Selected, select
+from fuzzfarm.targets.frontends.cluster import describing as clusters
 from fuzzfarm.targets.support import install_advice
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.project import find_project
@@ -36,7 +36,7 @@ SEPARATE_TESTS: Final = 8
 """The most test files that get a process each. More are collected together, to save minutes."""
 _OTHER_TABLES: Final = {
     "nightly": "fuzzfarm.reports.nightly.jobs:settings",
-    "distributed": "fuzzfarm.harness.cluster.settings:settings",
+    "distributed": "fuzzfarm.harness.distributed.settings:settings",
 }
 """The functions that read the tables which a plain run ignores."""
 

@@ -9,8 +9,8 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
 from fuzzfarm.harness.doctor.finding import Finding, of_error
-from fuzzfarm.targets.cluster.settings import ClusterSettings
 from fuzzfarm.targets.discovery import attached_servers
+from fuzzfarm.targets.frontends.cluster.settings import ClusterSettings
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.toolkit.servers.coverage import build_flags, programs
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings, filled

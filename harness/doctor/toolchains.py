@@ -89,7 +89,7 @@ def _clang() -> Finding:
 
 
 def _rust() -> Finding:
-    from fuzzfarm.targets.libfuzzer import cargo_toolchain
+    from fuzzfarm.targets.frontends.libfuzzer import cargo_toolchain
 
     if not _output("cargo", "--version"):
         return _tool("rust", None, "cargo-fuzz folders need cargo", cargo_toolchain.INSTALL)

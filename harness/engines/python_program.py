@@ -89,8 +89,8 @@ def subject_digest(selected: Selected) -> str:
 
 def outside_python(selected: Selected) -> str:
     """Return why coverage.py cannot measure a subject, or "" if its code runs in the worker."""
-    from fuzzfarm.targets.cluster import describing as clusters
     from fuzzfarm.targets.discovery import server_subjects
+    from fuzzfarm.targets.frontends.cluster import describing as clusters
 
     subject = selected.subject
     if clusters.entry_of(subject):

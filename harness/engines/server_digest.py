@@ -16,7 +16,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from fuzzfarm.harness.engines.source_digest import DIGITS
-from fuzzfarm.targets.cluster.settings import ClusterSettings
+from fuzzfarm.targets.frontends.cluster.settings import ClusterSettings
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings, filled
 
 MOST_FILES: Final = 5000

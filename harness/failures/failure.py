@@ -393,7 +393,7 @@ def from_death(cause: str, faulthandler_text: str, roots: Sequence[str] = ()) ->
     filled = [frames for died, frames in stacks if frames and (died or not cause)]
     frames = filled[0][::-1] if filled else _native_frames(faulthandler_text)
     death = Failure("death", cause, frames=tuple(frames), text=faulthandler_text[-MAX_TEXT:])
-    in_suite = any(frame.file.endswith("/targets/pytest/suite.py") for frame in frames)
+    in_suite = any(frame.file.endswith("/targets/frontends/pytest/suite.py") for frame in frames)
     return with_project(death) if in_suite else death
 
 

@@ -16,7 +16,7 @@ from fuzzfarm.harness.gate.affected import name_of
 from fuzzfarm.harness.gate.changes import Changes
 from fuzzfarm.harness.gate.file_kinds import Kind, kind_of
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.runs.planning import selected
+from fuzzfarm.harness.planning.planning import selected
 from fuzzfarm.targets.discovery import former_names
 from fuzzfarm.targets.discovery.ignored import is_ignored
 from fuzzfarm.targets.discovery.own_code import short_form

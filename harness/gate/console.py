@@ -5,8 +5,7 @@ from __future__ import annotations
 import sys
 from typing import Final
 
-from fuzzfarm.harness.exit_status import INTERRUPTED
-from fuzzfarm.harness.runs.events import (
+from fuzzfarm.harness.events.events import (
     Compared,
     JobRefused,
     Noticed,
@@ -15,7 +14,8 @@ from fuzzfarm.harness.runs.events import (
     TargetChosen,
     WorkerDied,
 )
-from fuzzfarm.harness.runs.summary import (
+from fuzzfarm.harness.exit_status import INTERRUPTED
+from fuzzfarm.harness.output.summary import (
     Heard,
     blocked_attempts,
     counted,

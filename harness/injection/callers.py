@@ -21,7 +21,7 @@ _WATCH: Final = "fuzzfarm.harness.injection.watch"
 """The module whose frame begins an execution."""
 _WORKERS: Final = ("fuzzfarm.harness.engines.atheris.mutator", "fuzzfarm.harness.workers.loading")
 """The modules that call a user's code outside of executions."""
-_CALLEE: Final = "fuzzfarm.targets.pyfunction.callee"
+_CALLEE: Final = "fuzzfarm.targets.frontends.pyfunction.callee"
 """The module that calls a function that the user has named."""
 _MAX_FRAMES: Final = 100
 
@@ -88,7 +88,9 @@ def _is_helping(module: str, inner: list[FrameType], own: tuple[str, ...]) -> bo
     """Return whether an adapter of the farm makes a call for itself, and not to the subject."""
     if module == _CALLEE and not inner:  # the subject is written in C
         return False
-    is_adapter = module.startswith(("fuzzfarm.targets.pyfunction.", "fuzzfarm.targets.pyharness."))
+    is_adapter = module.startswith(
+        ("fuzzfarm.targets.frontends.pyfunction.", "fuzzfarm.targets.frontends.pyharness.")
+    )
     return is_adapter and not any(is_own(frame, own) for frame in inner)
 
 

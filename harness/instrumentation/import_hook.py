@@ -146,7 +146,7 @@ class ProjectFinder(Finder):
     @unpatched
     def wants(self, name: str, path: str) -> bool:
         """Return whether the module in this file belongs to the project or to its workspace."""
-        from fuzzfarm.targets.pytest.distribution import is_local_source
+        from fuzzfarm.targets.frontends.pytest.distribution import is_local_source
 
         if name.partition(".")[0] == "fuzzfarm":
             return False
@@ -195,7 +195,7 @@ def install_project(
     """
     from _pytest.assertion import rewrite as rewriting
 
-    from fuzzfarm.targets.pytest.distribution import local_modules
+    from fuzzfarm.targets.frontends.pytest.distribution import local_modules
 
     finder = ProjectFinder((*modules, *local_modules()), is_own, rewrite, hooks)
 

@@ -15,11 +15,11 @@ from fuzzfarm.harness.jobs.interpreter import Environment
 from fuzzfarm.harness.jobs.other_release import with_other_release
 from fuzzfarm.harness.protocol import subjects
 from fuzzfarm.harness.protocol.spec import Spec
-from fuzzfarm.targets.cluster import describing as clusters
 from fuzzfarm.targets.discovery import server_subjects
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.discovery.requirements import PROGRAM, installed, require
 from fuzzfarm.targets.discovery.selection import Selected, select
+from fuzzfarm.targets.frontends.cluster import describing as clusters
 from fuzzfarm.targets.toolkit import dictionaries, front_ends
 from fuzzfarm.targets.toolkit.kinds import (
     Inputs,

@@ -1,1 +1,1 @@
-"""Fuzzing runs: scheduling jobs, confirming their crashes and reporting events."""
+"""Executes a planned run: worker slots, the supervisor, and the result of each job."""

@@ -22,9 +22,9 @@ from typing import Any, Final, Self
 
 from fuzzfarm.harness import early_start
 from fuzzfarm.harness.exit_status import Broke
+from fuzzfarm.harness.planning.request import RunRequest
 from fuzzfarm.harness.project_python.interpreter import probe
 from fuzzfarm.harness.project_python.switch import variables_for
-from fuzzfarm.harness.runs.request import RunRequest
 from fuzzfarm.targets.support import descriptors, temporary_folders
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 

@@ -12,14 +12,10 @@ import time
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from fuzzfarm.harness.exit_status import BROKEN, INTERRUPTED
-from fuzzfarm.harness.home import Home, home_option
-from fuzzfarm.harness.jobs import input_files, replay_cases
-from fuzzfarm.harness.jobs.input_files import Input
-from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.jobs.replay import Outcome
-from fuzzfarm.harness.runs import existing_inputs
-from fuzzfarm.harness.runs.events import (
+from fuzzfarm.harness.confirmation.findings import Findings
+from fuzzfarm.harness.confirmation.reproduction import Suspect, Trials, Verdict
+from fuzzfarm.harness.corpora import existing_inputs
+from fuzzfarm.harness.events.events import (
     Event,
     JobFinished,
     JobNotTested,
@@ -29,12 +25,16 @@ from fuzzfarm.harness.runs.events import (
     Progress,
     Said,
 )
-from fuzzfarm.harness.runs.findings import Findings
-from fuzzfarm.harness.runs.options import Options, Stop
-from fuzzfarm.harness.runs.reproduction import Suspect, Trials, Verdict
+from fuzzfarm.harness.exit_status import BROKEN, INTERRUPTED
+from fuzzfarm.harness.home import Home, home_option
+from fuzzfarm.harness.jobs import input_files, replay_cases
+from fuzzfarm.harness.jobs.input_files import Input
+from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.jobs.replay import Outcome
+from fuzzfarm.harness.output.summary import counted
+from fuzzfarm.harness.planning.options import Options, Stop
 from fuzzfarm.harness.runs.results import run_started
 from fuzzfarm.harness.runs.run_status import cause_of, sorted_crashes
-from fuzzfarm.harness.runs.summary import counted
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 
 REPORT_S: Final = 5.0

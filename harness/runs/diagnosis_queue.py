@@ -8,14 +8,14 @@ import pathlib
 from collections.abc import Sequence
 from typing import Final
 
+from fuzzfarm.harness.confirmation.culprit_search import Names
+from fuzzfarm.harness.confirmation.diagnosis import LOAD, SETUP, Diagnosis, Symptom
+from fuzzfarm.harness.confirmation.reproduction import Suspect, Trials, Verdict
 from fuzzfarm.harness.failures.exit_cause import EXTERNAL
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.runs.culprit_search import Names
-from fuzzfarm.harness.runs.diagnosis import LOAD, SETUP, Diagnosis, Symptom
-from fuzzfarm.harness.runs.reproduction import Suspect, Trials, Verdict
 from fuzzfarm.harness.runs.running_job import Running
-from fuzzfarm.targets.pytest.stored import stored
+from fuzzfarm.targets.frontends.pytest.stored import stored
 
 MAX_DIAGNOSES: Final = 50
 """The number of failures per check that a run diagnoses. Further ones are reported as flaky."""

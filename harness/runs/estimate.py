@@ -10,8 +10,8 @@ from __future__ import annotations
 import math
 from typing import Final, NamedTuple
 
-from fuzzfarm.harness.runs.events import JobFinished
-from fuzzfarm.harness.runs.history import History
+from fuzzfarm.harness.corpora.history import History
+from fuzzfarm.harness.events.events import JobFinished
 
 HORIZON: Final = 3
 """The further effort that the estimate is about, as a multiple of the effort so far."""

@@ -14,16 +14,16 @@ from typing import TYPE_CHECKING
 from fuzzfarm.harness import signals
 from fuzzfarm.harness.instrumentation import code_cache
 from fuzzfarm.harness.jobs import strays
-from fuzzfarm.harness.runs.libfuzzer_arguments import write_back
-from fuzzfarm.harness.runs.listeners import Listeners, Sink
-from fuzzfarm.harness.runs.options import Stop, new_name
-from fuzzfarm.harness.runs.planning import Plan
+from fuzzfarm.harness.output.listeners import Listeners, Sink
+from fuzzfarm.harness.planning.libfuzzer_arguments import write_back
+from fuzzfarm.harness.planning.options import Stop, new_name
+from fuzzfarm.harness.planning.planning import Plan
 from fuzzfarm.harness.runs.run_lock import in_use
 from fuzzfarm.harness.runs.slots import Places
 from fuzzfarm.targets.support.errors import FarmError
 
 if TYPE_CHECKING:
-    from fuzzfarm.harness.runs.events import Event, Said
+    from fuzzfarm.harness.events.events import Event, Said
     from fuzzfarm.harness.runs.steering import Steering
 
 
@@ -107,14 +107,14 @@ def _require_known(plan: Plan, abandon: Callable[[], None]) -> None:
 
 def _with_groups(plan: Plan, events: Iterable[Said]) -> Iterator[Said]:
     """Yield the events of a run, with the groups of its crashes before the last one."""
-    from fuzzfarm.harness.runs.events import RunFinished
+    from fuzzfarm.harness.events.events import RunFinished
 
     for said in events:
         end = said.event
         if isinstance(end, RunFinished) and (
             len({*end.new_crashes, *end.known_crashes, *end.flaky_crashes}) > 1
         ):
-            from fuzzfarm.harness.runs.group_description import of_run
+            from fuzzfarm.harness.output.group_description import of_run
 
             yield from (said._replace(event=group) for group in of_run(plan.home, end))
         yield said
@@ -128,7 +128,7 @@ def _publish(
     opening: Sequence[Event],
 ) -> int:
     """Pass the events of a run to its event log and its sinks, and return the exit code."""
-    from fuzzfarm.harness.runs.event_log import Journal
+    from fuzzfarm.harness.events.event_log import Journal
 
     code, opening = 0, (*opening, *plan.notes)
     with Journal(plan.home.run(plan.options.run)) as journal:
@@ -146,7 +146,7 @@ def _publish(
 
 def interrupted_events(selections: Sequence[str], command: str, wall_s: float) -> tuple[Said, Said]:
     """Return the first and the last event of a run that was interrupted while it was planned."""
-    from fuzzfarm.harness.runs.events import RunFinished, RunStarted, Said
+    from fuzzfarm.harness.events.events import RunFinished, RunStarted, Said
 
     started = RunStarted(
         tuple(selections), jobs=(), budget_s=0.0, seed=0, parallel=0, command=command

@@ -5,13 +5,13 @@ from __future__ import annotations
 import pathlib
 from collections.abc import Iterator, Sequence
 
+from fuzzfarm.harness.confirmation.findings import Findings
+from fuzzfarm.harness.confirmation.reproduction import Suspect, Verdict
+from fuzzfarm.harness.confirmation.resource_growth import Growth
+from fuzzfarm.harness.events.events import CrashFound
 from fuzzfarm.harness.failures.failure import Failure, from_record
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.protocol import messages
-from fuzzfarm.harness.runs.events import CrashFound
-from fuzzfarm.harness.runs.findings import Findings
-from fuzzfarm.harness.runs.reproduction import Suspect, Verdict
-from fuzzfarm.harness.runs.resource_growth import Growth
 from fuzzfarm.harness.runs.running_job import Running
 from fuzzfarm.harness.runs.unjudged_inputs import UnjudgedInputs
 from fuzzfarm.harness.workers.failure_recorder import RECENT

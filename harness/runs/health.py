@@ -9,7 +9,7 @@ import dataclasses
 from collections.abc import Callable, Iterator, Mapping
 from typing import Final
 
-from fuzzfarm.harness.runs.events import JobNotTested
+from fuzzfarm.harness.events.events import JobNotTested
 from fuzzfarm.harness.sandbox.attempts import TABLE
 
 MIN_FAILURES: Final = 3

@@ -7,14 +7,14 @@ import dataclasses
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
+from fuzzfarm.harness.confirmation.diagnosis import LOAD, SETUP
+from fuzzfarm.harness.confirmation.findings import Findings
+from fuzzfarm.harness.events.events import Event, JobRefused, Noticed
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.output.omissions import Omissions
 from fuzzfarm.harness.protocol.corpus_index import NEEDED
-from fuzzfarm.harness.runs.diagnosis import LOAD, SETUP
 from fuzzfarm.harness.runs.diagnosis_queue import DiagnosingTrials, Result
-from fuzzfarm.harness.runs.events import Event, JobRefused, Noticed
-from fuzzfarm.harness.runs.findings import Findings
-from fuzzfarm.harness.runs.omissions import Omissions
 from fuzzfarm.harness.runs.running_job import Running
 from fuzzfarm.harness.runs.slots import USEFUL_S, Places
 

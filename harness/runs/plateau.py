@@ -7,9 +7,9 @@ import dataclasses
 import time
 from collections.abc import Callable, Iterator, Sequence
 
+from fuzzfarm.harness.events.events import Noticed
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.runs import outlook
-from fuzzfarm.harness.runs.events import Noticed
+from fuzzfarm.harness.output import outlook
 from fuzzfarm.harness.runs.running_job import Running
 from fuzzfarm.harness.runs.slots import Places
 

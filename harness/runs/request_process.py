@@ -18,8 +18,8 @@ TYPE_CHECKING = False  # importing `typing` would delay the first worker
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from fuzzfarm.harness.runs.events import Said
-    from fuzzfarm.harness.runs.request import RunRequest
+    from fuzzfarm.harness.events.events import Said
+    from fuzzfarm.harness.planning.request import RunRequest
 
 CALLER_CHECK_MS = 200
 """Interval between two checks that the caller is still alive."""
@@ -33,7 +33,7 @@ class Output:
 
     def hear(self, said: Said) -> None:
         """Write one event."""
-        from fuzzfarm.harness.runs.events import to_json
+        from fuzzfarm.harness.events.events import to_json
 
         self.write(to_json(said))
 
@@ -74,7 +74,7 @@ def _receive(control: int) -> RunRequest:
     """Read the request, and then watch the caller in a thread."""
     import threading
 
-    from fuzzfarm.harness.runs.request import RunRequest
+    from fuzzfarm.harness.planning.request import RunRequest
 
     with open(control, "rb", closefd=False) as file:
         request = RunRequest.from_json(file.readline())
@@ -102,8 +102,8 @@ def _await_stop(control: int, caller: int) -> None:
 def _execute(request: RunRequest, output: Output) -> int:
     import importlib
 
+    from fuzzfarm.harness.planning.planning import planned
     from fuzzfarm.harness.runs.execution import execute, interrupted_events
-    from fuzzfarm.harness.runs.planning import planned
 
     began_s, command = time.monotonic(), request.command_line()
     warnings: list[str] = []
@@ -111,11 +111,11 @@ def _execute(request: RunRequest, output: Output) -> int:
         signals.release()
         if request.cluster is not None:
             # The coordinator is a higher layer, which builds on runs as a command does.
-            running = importlib.import_module("fuzzfarm.harness.cluster.coordinator.running")
+            running = importlib.import_module("fuzzfarm.harness.distributed.coordinator.running")
             arguments = (request, command, warnings.append, lambda: [lambda: output], warnings)
             return int(running.execute_on_cluster(*arguments))
         with planned(request, command, warnings.append) as plan:
-            from fuzzfarm.harness.runs.events import Noticed
+            from fuzzfarm.harness.events.events import Noticed
 
             return execute(plan, [lambda: output], [Noticed(line) for line in warnings])
     except KeyboardInterrupt:

@@ -4,10 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 
-from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.project_python import entry
-from fuzzfarm.harness.runs import health, rejections
-from fuzzfarm.harness.runs.events import (
+from fuzzfarm.harness.confirmation.findings import Findings
+from fuzzfarm.harness.events.events import (
     Event,
     JobFinished,
     JobNotTested,
@@ -15,9 +13,12 @@ from fuzzfarm.harness.runs.events import (
     RunFinished,
     RunStarted,
 )
-from fuzzfarm.harness.runs.findings import Findings
+from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.output import rejections
+from fuzzfarm.harness.planning.options import Options
+from fuzzfarm.harness.project_python import entry
+from fuzzfarm.harness.runs import health
 from fuzzfarm.harness.runs.instrumentation_fallback import Remedies
-from fuzzfarm.harness.runs.options import Options
 from fuzzfarm.harness.runs.run_status import exit_code, sorted_crashes
 from fuzzfarm.harness.runs.running_job import Running
 from fuzzfarm.harness.runs.searches import Searches

@@ -6,10 +6,10 @@ import pathlib
 from collections.abc import Collection, Iterable, Mapping
 from typing import NamedTuple, Protocol
 
+from fuzzfarm.harness.events.event_log import NAME
+from fuzzfarm.harness.events.events import CrashFound, RunFinished
 from fuzzfarm.harness.exit_status import BROKEN, INTERRUPTED, is_full, mishap
-from fuzzfarm.harness.runs.event_log import NAME
-from fuzzfarm.harness.runs.events import CrashFound, RunFinished
-from fuzzfarm.harness.runs.options import Options
+from fuzzfarm.harness.planning.options import Options
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 
 

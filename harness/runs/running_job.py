@@ -10,12 +10,16 @@ import time
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
+from fuzzfarm.harness.corpora.corpora import reader_of, worker_folders
+from fuzzfarm.harness.corpora.corpus import Corpus
 from fuzzfarm.harness.early_start import ROOT
 from fuzzfarm.harness.failures.exit_cause import EXTERNAL, cause_of
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.fork_servers import Stock, subject_of
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.worker import Worker
+from fuzzfarm.harness.output.suite_counts import Tally
+from fuzzfarm.harness.planning.options import Options
 from fuzzfarm.harness.protocol.messages import (
     IMPORTED,
     INITIAL,
@@ -34,10 +38,6 @@ from fuzzfarm.harness.protocol.messages import (
     Suspicious,
     Test,
 )
-from fuzzfarm.harness.runs.corpora import reader_of, worker_folders
-from fuzzfarm.harness.runs.corpus import Corpus
-from fuzzfarm.harness.runs.options import Options
-from fuzzfarm.harness.runs.suite_counts import Tally
 from fuzzfarm.harness.runs.totals import Gain, Totals
 from fuzzfarm.harness.workers.import_time import SILENCE_S
 from fuzzfarm.harness.workers.limits import SANITIZER_MIB
@@ -194,7 +194,9 @@ class Running:
         has_crashes = may_skip and home and any(Home(home).crashes.glob("crash-*"))
         if not (able.repeats_trials or has_crashes):
             return ()
-        from fuzzfarm.harness.runs import rechecks  # the crash store would delay other workers
+        from fuzzfarm.harness.confirmation import (
+            rechecks,  # the crash store would delay other workers
+        )
 
         return rechecks.reproduced(self.job)
 

@@ -6,10 +6,10 @@ import collections
 import contextlib
 from collections.abc import Sequence
 
-from fuzzfarm.harness.runs import history_files
+from fuzzfarm.harness.corpora import history_files
+from fuzzfarm.harness.corpora.history import MOST_DISCOVERIES, Discovery, History
+from fuzzfarm.harness.events.events import JobFinished
 from fuzzfarm.harness.runs.estimate import EXHAUSTED, estimated
-from fuzzfarm.harness.runs.events import JobFinished
-from fuzzfarm.harness.runs.history import MOST_DISCOVERIES, Discovery, History
 from fuzzfarm.harness.runs.running_job import Running
 from fuzzfarm.harness.runs.slots import Places
 from fuzzfarm.targets.support.errors import FarmError

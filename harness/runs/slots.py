@@ -12,15 +12,15 @@ import re
 import time
 from collections.abc import Sequence
 
+from fuzzfarm.harness.corpora.corpora import Corpora, reader_of
+from fuzzfarm.harness.corpora.corpus import Corpus
+from fuzzfarm.harness.corpora.corpus_secrets import screened
+from fuzzfarm.harness.corpora.seeds import LARGE_BYTES, stage_seeds
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.fork_servers import Stock
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.runs.corpora import Corpora, reader_of
-from fuzzfarm.harness.runs.corpus import Corpus
-from fuzzfarm.harness.runs.corpus_secrets import screened
-from fuzzfarm.harness.runs.options import Options
+from fuzzfarm.harness.planning.options import Options
 from fuzzfarm.harness.runs.running_job import Running
-from fuzzfarm.harness.runs.seeds import LARGE_BYTES, stage_seeds
 from fuzzfarm.harness.runs.time_slices import Turns
 from fuzzfarm.harness.workers.scheduler import SLICE_S
 

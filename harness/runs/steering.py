@@ -6,7 +6,7 @@ from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING, Protocol
 
 if TYPE_CHECKING:
-    from fuzzfarm.harness.runs.events import Event
+    from fuzzfarm.harness.events.events import Event
     from fuzzfarm.harness.runs.slots import Places
 
 

@@ -21,18 +21,11 @@ import shutil
 import time
 from collections.abc import Generator, Iterator
 
-from fuzzfarm.harness.exit_status import Broke
-from fuzzfarm.harness.failures.fingerprint import fingerprint
-from fuzzfarm.harness.home import Home, home_option
-from fuzzfarm.harness.jobs import confinement
-from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.protocol import messages
-from fuzzfarm.harness.protocol.corpus_index import SPENT
-from fuzzfarm.harness.protocol.messages import Begun, Measured, Message, Ready
-from fuzzfarm.harness.runs import blocked, overtime, seed_reviews
-from fuzzfarm.harness.runs.corpus_secrets import screened
-from fuzzfarm.harness.runs.diagnosis_queue import DiagnosingTrials
-from fuzzfarm.harness.runs.events import (
+from fuzzfarm.harness.confirmation import overtime
+from fuzzfarm.harness.confirmation.findings import Findings
+from fuzzfarm.harness.corpora import seed_reviews
+from fuzzfarm.harness.corpora.corpus_secrets import screened
+from fuzzfarm.harness.events.events import (
     Event,
     InputKept,
     JobNotTested,
@@ -42,12 +35,21 @@ from fuzzfarm.harness.runs.events import (
     Said,
     WorkerDied,
 )
+from fuzzfarm.harness.exit_status import Broke
+from fuzzfarm.harness.failures.fingerprint import fingerprint
+from fuzzfarm.harness.home import Home, home_option
+from fuzzfarm.harness.jobs import confinement
+from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.output import blocked
+from fuzzfarm.harness.output.omissions import Omissions
+from fuzzfarm.harness.planning.options import Options, Stop
+from fuzzfarm.harness.protocol import messages
+from fuzzfarm.harness.protocol.corpus_index import SPENT
+from fuzzfarm.harness.protocol.messages import Begun, Measured, Message, Ready
+from fuzzfarm.harness.runs.diagnosis_queue import DiagnosingTrials
 from fuzzfarm.harness.runs.failure_intake import FailureIntake
-from fuzzfarm.harness.runs.findings import Findings
 from fuzzfarm.harness.runs.group_evidence import Collector
 from fuzzfarm.harness.runs.instrumentation_fallback import Remedies
-from fuzzfarm.harness.runs.omissions import Omissions
-from fuzzfarm.harness.runs.options import Options, Stop
 from fuzzfarm.harness.runs.plateau import Plateaus
 from fuzzfarm.harness.runs.results import (
     final_events,

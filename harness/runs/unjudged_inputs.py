@@ -13,10 +13,10 @@ import pathlib
 import time
 from typing import Final
 
+from fuzzfarm.harness.confirmation.findings import Findings
 from fuzzfarm.harness.failures.exit_cause import EXTERNAL, cause_of
 from fuzzfarm.harness.failures.failure import Failure, from_record
 from fuzzfarm.harness.protocol.messages import Judged, Judging
-from fuzzfarm.harness.runs.findings import Findings
 from fuzzfarm.harness.runs.running_job import Running
 
 STALL_S: Final = 0.5

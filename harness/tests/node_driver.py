@@ -7,10 +7,10 @@ import subprocess
 import sys
 import time
 
-from fuzzfarm.harness.cluster import messages
-from fuzzfarm.harness.cluster.messages import NodeError, Order
-from fuzzfarm.harness.cluster.node import entry
-from fuzzfarm.harness.cluster.project import workspace
+from fuzzfarm.harness.distributed import messages
+from fuzzfarm.harness.distributed.messages import NodeError, Order
+from fuzzfarm.harness.distributed.node import entry
+from fuzzfarm.harness.distributed.project import workspace
 from fuzzfarm.harness.tests.farm import LIMIT_S, Farm
 
 
@@ -31,7 +31,7 @@ class Node:
     def planned_job(self):
         """Return the name of the request's only job, as the coordinator would plan it."""
         program = (
-            "import sys; from fuzzfarm.harness.runs.planning import RunRequest, planned\n"
+            "import sys; from fuzzfarm.harness.planning.planning import RunRequest, planned\n"
             "with planned(RunRequest.from_json(sys.argv[1]), '', str) as plan:\n"
             "    print(plan.jobs[0].name)"
         )

@@ -16,8 +16,7 @@ from collections.abc import Iterable
 
 import pytest
 
-from fuzzfarm.harness.runs.console import DEATHS_SHOWN, Console
-from fuzzfarm.harness.runs.events import (
+from fuzzfarm.harness.events.events import (
     CrashFound,
     CrashTold,
     Event,
@@ -32,6 +31,7 @@ from fuzzfarm.harness.runs.events import (
     Said,
     WorkerDied,
 )
+from fuzzfarm.harness.output.console import DEATHS_SHOWN, Console
 from fuzzfarm.harness.tests.farm import ROOT
 
 JOB = "resp:parse"
@@ -218,8 +218,8 @@ def test_many_deaths_are_counted(capsys: pytest.CaptureFixture[str]) -> None:
 
 SHOW = """
 import os, sys
-from fuzzfarm.harness.runs.console import Console
-from fuzzfarm.harness.runs.events import *
+from fuzzfarm.harness.output.console import Console
+from fuzzfarm.harness.events.events import *
 console = Console()
 def hear(event, job="kv:key"):
     console.hear(Said("r", 0.0, job, event))

@@ -10,12 +10,12 @@ from pathlib import Path
 
 import pytest
 
+from fuzzfarm.harness.corpora import corpus as module
+from fuzzfarm.harness.corpora import corpus_claims as claims_module
+from fuzzfarm.harness.corpora.corpus import Adopted, Corpus
+from fuzzfarm.harness.corpora.corpus_claims import Claims
+from fuzzfarm.harness.corpora.inbox import Inbox
 from fuzzfarm.harness.protocol.corpus_index import CLAIMED, IDLE, NEEDED, SPENT
-from fuzzfarm.harness.runs import corpus as module
-from fuzzfarm.harness.runs import corpus_claims as claims_module
-from fuzzfarm.harness.runs.corpus import Adopted, Corpus
-from fuzzfarm.harness.runs.corpus_claims import Claims
-from fuzzfarm.harness.runs.inbox import Inbox
 
 GB = 1 << 30
 

@@ -6,7 +6,7 @@ import json
 
 import pytest
 
-from fuzzfarm.harness.runs.culprit_search import MAX_EXPERIMENTS, Candidates, Search
+from fuzzfarm.harness.confirmation.culprit_search import MAX_EXPERIMENTS, Candidates, Search
 
 
 def listing(modules: int, functions: int) -> str:

@@ -6,9 +6,9 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from fuzzfarm.harness.cluster.coordinator.allocation import MOST_JOBS
-from fuzzfarm.harness.cluster.coordinator.job_board import JobBoard, Work
-from fuzzfarm.harness.cluster.messages import SLICE_S
+from fuzzfarm.harness.distributed.coordinator.allocation import MOST_JOBS
+from fuzzfarm.harness.distributed.coordinator.job_board import JobBoard, Work
+from fuzzfarm.harness.distributed.messages import SLICE_S
 
 
 @st.composite

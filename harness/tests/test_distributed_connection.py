@@ -10,12 +10,12 @@ import pytest
 from distributed import LocalCluster, Security
 
 import fuzzfarm
-from fuzzfarm.harness.cluster.coordinator import connection, dask_nodes, local_cluster
-from fuzzfarm.harness.cluster.coordinator.address import Address, parse, require_safe
-from fuzzfarm.harness.cluster.coordinator.connection import connect
-from fuzzfarm.harness.cluster.coordinator.nodes import NoReplyError, SchedulerLostError, call_of
-from fuzzfarm.harness.cluster.messages import NodeError
-from fuzzfarm.harness.runs.request import RunRequest
+from fuzzfarm.harness.distributed.coordinator import connection, dask_nodes, local_cluster
+from fuzzfarm.harness.distributed.coordinator.address import Address, parse, require_safe
+from fuzzfarm.harness.distributed.coordinator.connection import connect
+from fuzzfarm.harness.distributed.coordinator.nodes import NoReplyError, SchedulerLostError, call_of
+from fuzzfarm.harness.distributed.messages import NodeError
+from fuzzfarm.harness.planning.request import RunRequest
 from fuzzfarm.harness.tests.farm import LIMIT_S, finish, pause
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 

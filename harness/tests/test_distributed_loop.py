@@ -6,16 +6,16 @@ from concurrent.futures import Future
 
 import pytest
 
-from fuzzfarm.harness.cluster.coordinator import loop, roster
-from fuzzfarm.harness.cluster.coordinator.nodes import Member, NoReplyError, SchedulerLostError
-from fuzzfarm.harness.cluster.messages import NodeError, Report, decode_order, encode_report
-from fuzzfarm.harness.cluster.results.exchange import Hub
-from fuzzfarm.harness.cluster.results.merging import Merger
-from fuzzfarm.harness.runs import events
-from fuzzfarm.harness.runs.console import Console
-from fuzzfarm.harness.runs.options import Stop
-from fuzzfarm.harness.runs.planning import planned
-from fuzzfarm.harness.runs.request import RunRequest
+from fuzzfarm.harness.distributed.coordinator import loop, roster
+from fuzzfarm.harness.distributed.coordinator.nodes import Member, NoReplyError, SchedulerLostError
+from fuzzfarm.harness.distributed.messages import NodeError, Report, decode_order, encode_report
+from fuzzfarm.harness.distributed.results.exchange import Hub
+from fuzzfarm.harness.distributed.results.merging import Merger
+from fuzzfarm.harness.events import events
+from fuzzfarm.harness.output.console import Console
+from fuzzfarm.harness.planning.options import Stop
+from fuzzfarm.harness.planning.planning import planned
+from fuzzfarm.harness.planning.request import RunRequest
 from fuzzfarm.reports.action.public_events import screen
 
 JOB, OTHER = "resp:parse@reference", "resp:parse@hiredis"

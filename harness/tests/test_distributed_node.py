@@ -13,9 +13,9 @@ import time
 
 import pytest
 
-from fuzzfarm.harness.cluster import messages
-from fuzzfarm.harness.cluster.messages import NodeError
-from fuzzfarm.harness.cluster.node import entry, isolation, steering
+from fuzzfarm.harness.distributed import messages
+from fuzzfarm.harness.distributed.messages import NodeError
+from fuzzfarm.harness.distributed.node import entry, isolation, steering
 from fuzzfarm.harness.runs.time_slices import Turns
 from fuzzfarm.harness.sandbox import landlock
 from fuzzfarm.harness.tests.examples import CLEAN, SLOW

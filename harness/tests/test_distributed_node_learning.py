@@ -14,9 +14,9 @@ import pytest
 from hypothesis.database import choices_to_bytes
 
 from fuzzfarm.harness.tests.node_driver import Node
-from fuzzfarm.targets.gofuzz import values
-from fuzzfarm.targets.libfuzzer.tests.rust_server import require
-from fuzzfarm.targets.pytest.stored import stored
+from fuzzfarm.targets.frontends.gofuzz import values
+from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import require
+from fuzzfarm.targets.frontends.pytest.stored import stored
 from fuzzfarm.targets.toolkit.wire import dialogs
 
 pytestmark = pytest.mark.nightly

@@ -13,14 +13,14 @@ import venv
 
 import pytest
 
-from fuzzfarm.harness.cluster.messages import NodeError, encode
-from fuzzfarm.harness.cluster.project import cache, machine
-from fuzzfarm.harness.cluster.project.handlers import HANDLERS
-from fuzzfarm.harness.cluster.project.shipment import BATCH_BYTES, shipped
-from fuzzfarm.harness.cluster.project.workspace import open_workspace
+from fuzzfarm.harness.distributed.messages import NodeError, encode
+from fuzzfarm.harness.distributed.project import cache, machine
+from fuzzfarm.harness.distributed.project.handlers import HANDLERS
+from fuzzfarm.harness.distributed.project.shipment import BATCH_BYTES, shipped
+from fuzzfarm.harness.distributed.project.workspace import open_workspace
+from fuzzfarm.harness.planning.request import RunRequest
 from fuzzfarm.harness.project_python.interpreter import probe
 from fuzzfarm.harness.project_python.switch import variables_for
-from fuzzfarm.harness.runs.request import RunRequest
 from fuzzfarm.targets.support import masking, user_cache
 from fuzzfarm.targets.support.errors import FarmError
 

@@ -9,19 +9,19 @@ import pytest
 
 from fuzzfarm.harness.archive import local_corpus, pack
 from fuzzfarm.harness.archive.pack import Item, Key
-from fuzzfarm.harness.cluster.results import inputs, parcel
-from fuzzfarm.harness.cluster.results.exchange import Hub, NodeExchange
-from fuzzfarm.harness.cluster.results.merging import Merger
-from fuzzfarm.harness.cluster.results.parcel import Parcel
 from fuzzfarm.harness.crashes import rulings, store
 from fuzzfarm.harness.crashes.crash import Issue, Sighting, Trial, tried
+from fuzzfarm.harness.distributed.results import inputs, parcel
+from fuzzfarm.harness.distributed.results.exchange import Hub, NodeExchange
+from fuzzfarm.harness.distributed.results.merging import Merger
+from fuzzfarm.harness.distributed.results.parcel import Parcel
+from fuzzfarm.harness.events import events
 from fuzzfarm.harness.failures.failure import Failure, Frame
 from fuzzfarm.harness.failures.masking_note import Masking
 from fuzzfarm.harness.home import open_home
+from fuzzfarm.harness.planning.planning import planned
+from fuzzfarm.harness.planning.request import RunRequest
 from fuzzfarm.harness.protocol.corpus_index import Ledger
-from fuzzfarm.harness.runs import events
-from fuzzfarm.harness.runs.planning import planned
-from fuzzfarm.harness.runs.request import RunRequest
 
 JOB, KEY = "resp:parse@reference", Key("resp", "parse")
 FINISHED = events.JobFinished(100, 7, 9, 1, 0, 2.0, 1.0, 0.0, None, 0, 0)

@@ -16,13 +16,13 @@ import yaml
 from fuzzfarm.harness import exit_status
 from fuzzfarm.harness.commands import libfuzzer_flags
 from fuzzfarm.harness.crashes.crash import Bisection, Crash, Example, Issue, Seen, Trial
+from fuzzfarm.harness.events import events
 from fuzzfarm.harness.jobs import permissions
-from fuzzfarm.harness.runs import events
 from fuzzfarm.harness.tests import cli_page
 from fuzzfarm.harness.tests.cli_page import GROUPS, group
 from fuzzfarm.reports.nightly import jobs as nightly
-from fuzzfarm.targets.cluster.settings import ClusterSettings
 from fuzzfarm.targets.discovery.registry import discover
+from fuzzfarm.targets.frontends.cluster.settings import ClusterSettings
 from fuzzfarm.targets.support import credentials, project
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings

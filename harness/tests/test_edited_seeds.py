@@ -7,7 +7,7 @@ import sys
 import pytest
 
 from fuzzfarm.harness.tests.leaky import printed
-from fuzzfarm.targets.libfuzzer.tests.rust_server import require
+from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import require
 
 WIRE = {
     "pyproject.toml": f"""[tool.fuzzfarm.servers.mine]

@@ -10,13 +10,13 @@ import textwrap
 
 import pytest
 
-from fuzzfarm.harness.runs.events import CrashFound
-from fuzzfarm.harness.runs.options import Options
+from fuzzfarm.harness.events.events import CrashFound
+from fuzzfarm.harness.planning.options import Options
 from fuzzfarm.harness.runs.run_status import sorted_crashes
 from fuzzfarm.harness.tests import farm as farms
 from fuzzfarm.harness.tests.farm import Farm
-from fuzzfarm.targets.cluster.tests import test_search
-from fuzzfarm.targets.libfuzzer.tests.rust_server import require
+from fuzzfarm.targets.frontends.cluster.tests import test_search
+from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import require
 
 ENDING = """
 import glob, sys

@@ -13,8 +13,8 @@ from fuzzfarm.harness.tests import name_tests
 from fuzzfarm.harness.tests.farm import Farm
 from fuzzfarm.harness.tests.toy import fuzzer
 from fuzzfarm.targets.discovery.registry import REPLACEABLE, open_target
-from fuzzfarm.targets.libfuzzer.kind import Binary
-from fuzzfarm.targets.libfuzzer.settings import BinarySettings
+from fuzzfarm.targets.frontends.libfuzzer.kind import Binary
+from fuzzfarm.targets.frontends.libfuzzer.settings import BinarySettings
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import front_ends, kinds
 from fuzzfarm.triage.minimize.jobs import FORMATS

@@ -4,11 +4,13 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from fuzzfarm.harness.cluster.results.job_totals import JobTotals, Lane
-from fuzzfarm.harness.runs import estimate, history_files, outlook
-from fuzzfarm.harness.runs.events import JobFinished, Progress, RunFinished
-from fuzzfarm.harness.runs.history import Discovery, History
-from fuzzfarm.harness.runs.summary import Heard, summary
+from fuzzfarm.harness.corpora import history_files
+from fuzzfarm.harness.corpora.history import Discovery, History
+from fuzzfarm.harness.distributed.results.job_totals import JobTotals, Lane
+from fuzzfarm.harness.events.events import JobFinished, Progress, RunFinished
+from fuzzfarm.harness.output import outlook
+from fuzzfarm.harness.output.summary import Heard, summary
+from fuzzfarm.harness.runs import estimate
 from fuzzfarm.harness.tests.projects import write_target
 
 END = JobFinished(10_000, 50, 90, 9, 0, 10.0, 1.0, 0.0, None, 0, 0)

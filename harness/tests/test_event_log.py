@@ -10,8 +10,8 @@ from pathlib import Path
 
 import pytest
 
-from fuzzfarm.harness.runs.event_log import NAME, Journal
-from fuzzfarm.harness.runs.events import Noticed, Said, from_json
+from fuzzfarm.harness.events.event_log import NAME, Journal
+from fuzzfarm.harness.events.events import Noticed, Said, from_json
 from fuzzfarm.harness.tests.farm import ROOT
 
 SAID = [Said("r", float(number), None, Noticed(f"line {number}\n ñ \udcff")) for number in range(3)]
@@ -41,8 +41,8 @@ def test_a_journal_survives_the_death_of_its_writer(tmp_path: Path) -> None:
     """What was heard is there even when the process is killed right after."""
     code = (
         "import os, pathlib, signal, sys\n"
-        "from fuzzfarm.harness.runs.events import Noticed, Said\n"
-        "from fuzzfarm.harness.runs.event_log import Journal\n"
+        "from fuzzfarm.harness.events.events import Noticed, Said\n"
+        "from fuzzfarm.harness.events.event_log import Journal\n"
         "journal = Journal(pathlib.Path(sys.argv[1]))\n"
         "journal.hear(Said('r', 1.0, None, Noticed('last words')))\n"
         "os.kill(os.getpid(), signal.SIGKILL)\n"

@@ -7,7 +7,15 @@ import typing
 
 import pytest
 
-from fuzzfarm.harness.runs.events import KINDS, Event, InputKept, Noticed, Said, from_json, to_json
+from fuzzfarm.harness.events.events import (
+    KINDS,
+    Event,
+    InputKept,
+    Noticed,
+    Said,
+    from_json,
+    to_json,
+)
 
 
 def test_every_event_has_its_kind() -> None:

@@ -5,11 +5,11 @@ import traceback
 import pytest
 
 from fuzzfarm import Violation
+from fuzzfarm.harness.events.events import CrashTold
 from fuzzfarm.harness.failures.failure import from_exception
 from fuzzfarm.harness.failures.fingerprint import fingerprint, title
 from fuzzfarm.harness.failures.tracebacks.text import read
-from fuzzfarm.harness.runs.crash_description import lines
-from fuzzfarm.harness.runs.events import CrashTold
+from fuzzfarm.harness.output.crash_description import lines
 from fuzzfarm.harness.tests.farm import Example, Farm, write_project
 
 SUBJECT = """

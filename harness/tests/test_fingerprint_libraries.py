@@ -110,7 +110,11 @@ def test_a_hang_in_the_event_loop_is_named_by_the_coroutine() -> None:
 
 def test_a_fatal_signal_in_a_library_is_named_by_the_project() -> None:
     """The supervisor learns from the stack that a suite was running."""
-    files = (TABLE.file, "/srv/shop/shop.py", "/srv/farm/fuzzfarm/targets/pytest/suite.py")
+    files = (
+        TABLE.file,
+        "/srv/shop/shop.py",
+        "/srv/farm/fuzzfarm/targets/frontends/pytest/suite.py",
+    )
     calls = "".join(f'  File "{file}", line 3 in first\n' for file in files)
     death = from_death("SIGSEGV", f"Stack (most recent call first):\n{calls}")
     assert title(death, ()) == "SIGSEGV in shop.first"

@@ -5,7 +5,7 @@ import shutil
 
 import pytest
 
-from fuzzfarm.harness.runs.job_names import shortened
+from fuzzfarm.harness.output.job_names import shortened
 from fuzzfarm.harness.tests.farm import Farm
 
 PAIRS = """

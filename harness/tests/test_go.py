@@ -14,8 +14,8 @@ import pytest
 from fuzzfarm.harness.engines.go import overlay
 from fuzzfarm.harness.sandbox import landlock
 from fuzzfarm.harness.tests.farm import Farm
-from fuzzfarm.targets.gofuzz import values
-from fuzzfarm.targets.libfuzzer.tests.rust_server import require
+from fuzzfarm.targets.frontends.gofuzz import values
+from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import require
 
 BOOKS = pathlib.Path(__file__).with_name("testdata") / "books"
 OBEY = "gofuzz:fuzz@package://ledger?func=FuzzObey&rss_limit_mb=200&timeout=1"

@@ -10,8 +10,8 @@ import pytest
 
 from fuzzfarm.harness.engines.go import mirror
 from fuzzfarm.harness.tests.farm import Farm
-from fuzzfarm.targets.gofuzz import values
-from fuzzfarm.targets.libfuzzer.tests.rust_server import repository, require
+from fuzzfarm.targets.frontends.gofuzz import values
+from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import repository, require
 
 TESTS = """package p
 

@@ -14,7 +14,7 @@ from fuzzfarm.reports.nightly import jobs
 from fuzzfarm.targets.discovery.own_code import selections_of
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.discovery.selection import select
-from fuzzfarm.targets.libfuzzer.tests.rust_server import commit, edit, repository, require
+from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import commit, edit, repository, require
 
 FUNCTION = """
 func Fuzz{}(f *testing.F) {{

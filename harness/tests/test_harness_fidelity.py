@@ -5,8 +5,8 @@ import json
 import pytest
 
 from fuzzfarm.harness.tests.farm import Farm
-from fuzzfarm.targets.pyharness import setup_flags, source
-from fuzzfarm.targets.pyharness.settings import HarnessSettings
+from fuzzfarm.targets.frontends.pyharness import setup_flags, source
+from fuzzfarm.targets.frontends.pyharness.settings import HarnessSettings
 
 pytest.importorskip("atheris")
 

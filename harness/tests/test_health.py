@@ -6,9 +6,9 @@ import xml.etree.ElementTree as ET
 
 import pytest
 
+from fuzzfarm.harness.events.events import LeftOut, RunFinished, SuiteTestFinished
+from fuzzfarm.harness.output.summary import Heard, summary
 from fuzzfarm.harness.runs import health
-from fuzzfarm.harness.runs.events import LeftOut, RunFinished, SuiteTestFinished
-from fuzzfarm.harness.runs.summary import Heard, summary
 from fuzzfarm.harness.tests.projects import write_target
 
 FUZZ = "{'one': Fuzz('mine.code:check', 'a check')}"

@@ -10,7 +10,7 @@ import pytest
 
 from fuzzfarm.harness.instrumentation import import_hook, jit
 from fuzzfarm.harness.tests.instrumented import left_out, python, target, titles, write
-from fuzzfarm.targets.pytest import distribution
+from fuzzfarm.targets.frontends.pytest import distribution
 
 
 def test_modules_that_were_imported_before_the_subject_guide_the_run(

@@ -10,10 +10,10 @@ import pytest
 from fuzzfarm.harness.crashes import store
 from fuzzfarm.harness.crashes.crash import Sighting, exact_fingerprint, named, of
 from fuzzfarm.harness.crashes.rulings import Merged, Rulings, Split, whole
+from fuzzfarm.harness.events.events import Noticed, Said, SuiteTestFinished, from_json, to_json
 from fuzzfarm.harness.failures.failure import MAX_MESSAGE, Failure, Frame
 from fuzzfarm.harness.home import open_home
 from fuzzfarm.harness.jobs.logs import MOST_COPIED_BYTES, Log
-from fuzzfarm.harness.runs.events import Noticed, Said, SuiteTestFinished, from_json, to_json
 from fuzzfarm.harness.tests.leaky import TOKEN, environment, leaking_files, leaks
 
 SECRETS = {"API_TOKEN": TOKEN, "OTHER_TOKEN": f"4711{TOKEN[::-1]}", "CUT_KEY": f"{TOKEN[:8]}-1Zz"}

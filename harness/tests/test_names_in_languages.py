@@ -11,7 +11,7 @@ import pytest
 
 from fuzzfarm.harness.failures.fingerprint import fingerprint, title, where
 from fuzzfarm.harness.failures.tracebacks.text import read
-from fuzzfarm.targets.libfuzzer.tests.rust_server import require
+from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import require
 
 PROGRAMS = pathlib.Path(__file__).with_name("testdata") / "names"
 GO_PACKAGES = pathlib.Path("/usr/share/gocode")

@@ -14,10 +14,10 @@ from fuzzfarm.harness.engines.hit_counts import FileHits, Function
 from fuzzfarm.harness.engines.libfuzzer import llvm_tools
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.tests.farm import Farm
-from fuzzfarm.targets.gofuzz import values
-from fuzzfarm.targets.libfuzzer import cargo_toolchain
-from fuzzfarm.targets.libfuzzer.tests import rust_server
-from fuzzfarm.targets.libfuzzer.tests.rust_server import repository, require
+from fuzzfarm.targets.frontends.gofuzz import values
+from fuzzfarm.targets.frontends.libfuzzer import cargo_toolchain
+from fuzzfarm.targets.frontends.libfuzzer.tests import rust_server
+from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import repository, require
 
 EXACT = ("-fprofile-instr-generate", "-fcoverage-mapping")
 HINT = "`fuzz coverage` with the same selection"

@@ -8,7 +8,7 @@ import pytest
 
 from fuzzfarm.harness.crashes import regressions
 from fuzzfarm.harness.tests.farm import Farm, git
-from fuzzfarm.targets.libfuzzer.tests.rust_server import commit, edit, repository, require
+from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import commit, edit, repository, require
 from fuzzfarm.targets.support.renames import Location, earlier
 
 LIBRARY = """\

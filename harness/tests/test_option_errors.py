@@ -4,8 +4,8 @@ import contextlib
 
 import pytest
 
-from fuzzfarm.harness.runs.planning import planned
-from fuzzfarm.harness.runs.request import RunRequest
+from fuzzfarm.harness.planning.planning import planned
+from fuzzfarm.harness.planning.request import RunRequest
 from fuzzfarm.harness.tests.farm import Farm
 from fuzzfarm.targets.support.errors import FarmError
 

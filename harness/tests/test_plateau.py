@@ -4,8 +4,8 @@ import json
 
 import pytest
 
+from fuzzfarm.harness.planning.request import RunRequest
 from fuzzfarm.harness.runs.plateau import Lull
-from fuzzfarm.harness.runs.request import RunRequest
 from fuzzfarm.harness.tests.projects import Run, write_target
 from fuzzfarm.targets.support.errors import FarmError
 

@@ -5,7 +5,7 @@ import pathlib
 import subprocess
 import sys
 
-from fuzzfarm.harness.runs.preceding_inputs import MOST_TRIES, inputs, shortest
+from fuzzfarm.harness.confirmation.preceding_inputs import MOST_TRIES, inputs, shortest
 from fuzzfarm.harness.tests.farm import Example, Farm, write_project
 from fuzzfarm.targets.toolkit import input_sequences
 

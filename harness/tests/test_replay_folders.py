@@ -12,8 +12,8 @@ from fuzzfarm.harness.commands.libfuzzer_flags import translated
 from fuzzfarm.harness.jobs.input_files import files_in, read
 from fuzzfarm.harness.tests import test_go
 from fuzzfarm.harness.tests.farm import Farm, check_journal
-from fuzzfarm.targets.libfuzzer.tests import rust_server
-from fuzzfarm.targets.libfuzzer.tests.rust_server import require
+from fuzzfarm.targets.frontends.libfuzzer.tests import rust_server
+from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import require
 from fuzzfarm.targets.support.errors import FarmError
 
 pytest.importorskip("atheris")

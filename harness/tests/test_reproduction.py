@@ -1,11 +1,11 @@
 """The order in which suspects are tried, and which inputs of one crash are."""
 
+from fuzzfarm.harness.confirmation.findings import Findings
+from fuzzfarm.harness.confirmation.reproduction import Suspect, Trials
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.home import open_home
 from fuzzfarm.harness.jobs.plan import make_jobs
 from fuzzfarm.harness.jobs.replay_cases import replaying
-from fuzzfarm.harness.runs.findings import Findings
-from fuzzfarm.harness.runs.reproduction import Suspect, Trials
 from fuzzfarm.harness.tests.farm import pause
 from fuzzfarm.targets.discovery.registry import discover
 

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from fuzzfarm.harness.commands.run import command
-from fuzzfarm.harness.runs.request import RunRequest
+from fuzzfarm.harness.planning.request import RunRequest
 from fuzzfarm.targets.support.errors import FarmError
 
 FULL = RunRequest(

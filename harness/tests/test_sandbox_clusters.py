@@ -5,8 +5,8 @@ import sys
 import pytest
 
 from fuzzfarm.harness.tests.projects import MODES, needs_landlock, write_project
-from fuzzfarm.targets.cluster.tests.relays import need_namespaces
-from fuzzfarm.targets.cluster.tests.test_network import IMPORTS, ORDINARY_USER
+from fuzzfarm.targets.frontends.cluster.tests.relays import need_namespaces
+from fuzzfarm.targets.frontends.cluster.tests.test_network import IMPORTS, ORDINARY_USER
 
 EMPTY_NETWORK = ("unshare", "--map-root-user", "--net")
 NODE = "('198.51.100.1', 7000)"

@@ -5,7 +5,7 @@ import sys
 
 import pytest
 
-from fuzzfarm.targets.cluster.tests.relays import need_namespaces
+from fuzzfarm.targets.frontends.cluster.tests.relays import need_namespaces
 
 SCRIPT = """
 import os, signal, socket, sys, threading

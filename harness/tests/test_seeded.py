@@ -7,7 +7,7 @@ import sys
 from hypothesis import given
 from hypothesis import strategies as st
 
-from fuzzfarm.harness.runs.planning import seed_of
+from fuzzfarm.harness.planning.planning import seed_of
 from fuzzfarm.harness.tests.farm import LIMIT_S, ROOT, places_of_code
 from fuzzfarm.harness.tests.lean import FEW_PLUGINS
 

@@ -11,11 +11,11 @@ from pathlib import Path
 
 import pytest
 
+from fuzzfarm.harness.corpora import seeds
+from fuzzfarm.harness.corpora.seeds import LARGE_BYTES, stage_seeds
 from fuzzfarm.harness.protocol import later_seeds
-from fuzzfarm.harness.runs import seeds
-from fuzzfarm.harness.runs.seeds import LARGE_BYTES, stage_seeds
 from fuzzfarm.harness.tests.farm import Farm
-from fuzzfarm.targets.libfuzzer.tests.rust_server import require
+from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import require
 
 GB = 1 << 30
 

@@ -26,7 +26,7 @@ _TAKEN: Final = (signal.SIGTERM, signal.SIGUSR1, signal.SIGVTALRM, signal.SIGPRO
 """The signals that a worker handles. SIGALRM belongs to libFuzzer."""
 _CALLERS: Final = (
     "fuzzfarm.harness.",
-    "fuzzfarm.targets.pytest.",
+    "fuzzfarm.targets.frontends.pytest.",
     "fuzzfarm.targets.toolkit.awaiting.",
     "fuzzfarm.targets.toolkit.event_loop.",
     "fuzzfarm.targets.toolkit.hypothesis_tests.",

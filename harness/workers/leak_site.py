@@ -31,7 +31,7 @@ BLOCK_BYTES: Final = 64
 _TOOLS: Final = (
     *(
         "/fuzzfarm/harness/",
-        "/fuzzfarm/targets/pytest/",
+        "/fuzzfarm/targets/frontends/pytest/",
         "/fuzzfarm/targets/toolkit/hypothesis_tests.py",
     ),
     *("/_pytest/", "/pluggy/", "/hypothesis/"),

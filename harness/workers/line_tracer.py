@@ -25,14 +25,14 @@ from fuzzfarm.harness.protocol.subjects import check_and_subject
 from fuzzfarm.harness.workers import arc_log, confinement, limits
 from fuzzfarm.harness.workers.loading import Loaded, load_job
 from fuzzfarm.targets.discovery.registry import open_target
-from fuzzfarm.targets.pytest.stored import stored, test_of
+from fuzzfarm.targets.frontends.pytest.stored import stored, test_of
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import input_sequences
 
 if TYPE_CHECKING:
     from coverage import Coverage
 
-    from fuzzfarm.targets.pytest.suite import TestSuite
+    from fuzzfarm.targets.frontends.pytest.suite import TestSuite
 
 INPUTS: Final = "inputs"
 """The context of coverage.py for the lines that run after the subject has been loaded."""

@@ -31,9 +31,9 @@ from fuzzfarm.targets.toolkit.kinds import (
 from fuzzfarm.targets.toolkit.references import load
 
 if TYPE_CHECKING:
-    from fuzzfarm.targets.pytest.suite import TestSuite
+    from fuzzfarm.targets.frontends.pytest.suite import TestSuite
 
-PYTEST = "fuzzfarm.targets.pytest"
+PYTEST = "fuzzfarm.targets.frontends.pytest"
 """The package of the target that runs users' own pytest suites."""
 BYTES_LOADER = "fuzzfarm.harness.engines.bytes_loader:load_function"
 """The loader of checks that are functions of bytes."""

@@ -14,7 +14,7 @@ from fuzzfarm.harness.protocol import answers, last_input
 from fuzzfarm.harness.protocol.spec import read
 from fuzzfarm.harness.workers import confinement, limits
 from fuzzfarm.harness.workers.loading import load_job
-from fuzzfarm.targets.pyfunction.exporting import script_of
+from fuzzfarm.targets.frontends.pyfunction.exporting import script_of
 from fuzzfarm.targets.support.errors import FarmError
 
 

@@ -13,8 +13,8 @@ import re
 from collections.abc import Callable, Collection, Iterator, Sequence
 from typing import Final
 
-from fuzzfarm.harness.runs import events
-from fuzzfarm.harness.runs.events import Event, Said
+from fuzzfarm.harness.events import events
+from fuzzfarm.harness.events.events import Event, Said
 
 TITLE: Final = "private crash"
 WITHHELD: Final = "withheld, because it may describe a private crash"

@@ -7,10 +7,10 @@ import shlex
 import sys
 from collections.abc import Iterator, Mapping
 
+from fuzzfarm.harness.events.events import CrashFound, RunStarted, from_json
 from fuzzfarm.harness.gate.console import GateConsole
-from fuzzfarm.harness.runs.console import Console
-from fuzzfarm.harness.runs.events import CrashFound, RunStarted, from_json
-from fuzzfarm.harness.runs.junit import Junit
+from fuzzfarm.harness.output.console import Console
+from fuzzfarm.harness.output.junit import Junit
 from fuzzfarm.reports.action.asked import Asked
 from fuzzfarm.reports.action.privacy import ARCHIVE, FOLDER
 from fuzzfarm.reports.action.public_events import LIVE, PublicLog

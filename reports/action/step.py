@@ -20,12 +20,12 @@ from fuzzfarm.harness.crashes import withheld
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.folder import read
 from fuzzfarm.harness.crashes.scrubbing import scrub
+from fuzzfarm.harness.events.events import RunFinished, RunStarted
 from fuzzfarm.harness.exit_status import SHRUNK
 from fuzzfarm.harness.home import Home, open_home
+from fuzzfarm.harness.output.suite_counts import together
+from fuzzfarm.harness.output.summary import Heard, summary
 from fuzzfarm.harness.protocol.spec import NO_DATABASE
-from fuzzfarm.harness.runs.events import RunFinished, RunStarted
-from fuzzfarm.harness.runs.suite_counts import together
-from fuzzfarm.harness.runs.summary import Heard, summary
 from fuzzfarm.reports.action import history, public_corpus, public_events
 from fuzzfarm.reports.action.asked import PULL_REQUESTS, Asked
 from fuzzfarm.reports.action.privacy import FOLDER, SEEN, Privacy, seen

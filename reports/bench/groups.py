@@ -20,7 +20,7 @@ from fuzzfarm.harness.engines.registry import engine_of
 from fuzzfarm.harness.grouping.groups import groups_of
 from fuzzfarm.harness.home import Home, open_home
 from fuzzfarm.harness.jobs.plan import make_jobs
-from fuzzfarm.harness.runs.options import Options, Stop
+from fuzzfarm.harness.planning.options import Options, Stop
 from fuzzfarm.harness.runs.slots import Places
 from fuzzfarm.harness.runs.supervisor import Supervisor
 from fuzzfarm.targets.discovery.registry import Found, Registry

@@ -15,12 +15,12 @@ import sys
 import time
 from collections.abc import Iterator
 
+from fuzzfarm.harness.events.events import CrashFound, WorkerDied
 from fuzzfarm.harness.home import open_home
 from fuzzfarm.harness.jobs.interpreter import Environment
 from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.planning.options import Options, Stop
 from fuzzfarm.harness.protocol.spec import Spec
-from fuzzfarm.harness.runs.events import CrashFound, WorkerDied
-from fuzzfarm.harness.runs.options import Options, Stop
 from fuzzfarm.harness.runs.slots import Places
 from fuzzfarm.harness.runs.supervisor import Supervisor
 from fuzzfarm.reports.bench import rivals

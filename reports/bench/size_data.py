@@ -8,11 +8,11 @@ import random
 from typing import Final
 
 from fuzzfarm.harness.crashes.crash import Sighting, of, to_json
+from fuzzfarm.harness.events import event_log, events
 from fuzzfarm.harness.failures.failure import Failure, Frame
 from fuzzfarm.harness.grouping import traces
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.protocol.spectra import Jump, Spectrum
-from fuzzfarm.harness.runs import event_log, events
 
 _CHECKS: Final = (("kv", "agree"), ("resp", "parse"), ("sql", "documented"))
 _ERRORS: Final = ("IndexError", "KeyError", "TypeError", "ValueError", "AssertionError")

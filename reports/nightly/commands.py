@@ -14,10 +14,10 @@ import click
 
 from fuzzfarm.harness import signals
 from fuzzfarm.harness.commands import help_texts
-from fuzzfarm.harness.commands.cluster_options import cluster_options
+from fuzzfarm.harness.commands.distributed_options import cluster_options
 from fuzzfarm.harness.commands.sandbox_option import sandbox_argument
 from fuzzfarm.harness.home import default_root, open_home, write_atomic
-from fuzzfarm.harness.runs.request import LARGEST_SCALE, LEAST_PLATEAU_S, RunRequest
+from fuzzfarm.harness.planning.request import LARGEST_SCALE, LEAST_PLATEAU_S, RunRequest
 from fuzzfarm.reports.nightly import table
 from fuzzfarm.reports.nightly.jobs import Job, plan, settings
 from fuzzfarm.reports.nightly.limits import longest_minutes
@@ -94,7 +94,7 @@ def nightly(
 def _require_cluster(request: RunRequest) -> None:
     """Report a cluster that cannot be used once, instead of once for each job."""
     if request.cluster not in (None, "local"):
-        from fuzzfarm.harness.cluster.coordinator.connection import connect
+        from fuzzfarm.harness.distributed.coordinator.connection import connect
 
         with connect(request):
             pass

@@ -18,13 +18,13 @@ from collections.abc import Iterable, Sequence
 from typing import Final
 
 from fuzzfarm.reports.nightly.limits import is_native, margin_minutes
-from fuzzfarm.targets.cluster import describing as clusters
 from fuzzfarm.targets.discovery.own_code import selections_of, suite_of
 from fuzzfarm.targets.discovery.patterns import parse
 from fuzzfarm.targets.discovery.project_code import Own, named, own_code
 from fuzzfarm.targets.discovery.project_targets import own_targets, own_tests
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.discovery.selection import Selected, select
+from fuzzfarm.targets.frontends.cluster import describing as clusters
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.project import find_project
 from fuzzfarm.targets.support.settings_tables import read

@@ -8,14 +8,14 @@ import re
 from typing import Final
 
 from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.events.events import CrashesGrouped
 from fuzzfarm.harness.failures.failure import Frame
 from fuzzfarm.harness.failures.fingerprint import blamed, parts
 from fuzzfarm.harness.failures.fingerprint_line import Parts
 from fuzzfarm.harness.failures.frames import Sieve
 from fuzzfarm.harness.failures.origin import origin, resolved
-from fuzzfarm.harness.runs.crash_description import preview
-from fuzzfarm.harness.runs.events import CrashesGrouped
-from fuzzfarm.targets.cluster import evidence
+from fuzzfarm.harness.output.crash_description import preview
+from fuzzfarm.targets.frontends.cluster import evidence
 from fuzzfarm.targets.toolkit import input_sequences, notes
 from fuzzfarm.targets.toolkit.wire import dialogs
 

@@ -11,8 +11,8 @@ from typing import Any, Final, TypeVar, cast
 from fuzzfarm.harness.blockers import results
 from fuzzfarm.harness.crashes import folder
 from fuzzfarm.harness.crashes.crash import Crash, merge
+from fuzzfarm.harness.events.events import CrashFound, JobFinished, Progress, Said
 from fuzzfarm.harness.home import Home
-from fuzzfarm.harness.runs.events import CrashFound, JobFinished, Progress, Said
 from fuzzfarm.reports.aliases import Aliases
 from fuzzfarm.reports.fold import Run, fold
 from fuzzfarm.reports.journals import journals, thinned

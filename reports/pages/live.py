@@ -17,7 +17,7 @@ from typing import Final
 from prometheus_client import Metric
 
 from fuzzfarm.harness.home import Home
-from fuzzfarm.harness.runs.metrics import Metrics
+from fuzzfarm.harness.output.metrics import Metrics
 from fuzzfarm.reports.journals import journals
 from fuzzfarm.reports.pages.facts import folded, stamp
 from fuzzfarm.reports.pages.page import Page

@@ -11,8 +11,8 @@ from typing import Final
 from markupsafe import Markup
 
 from fuzzfarm.harness.crashes.crash import Crash
-from fuzzfarm.harness.runs import outlook
-from fuzzfarm.harness.runs.events import SuiteTestFinished
+from fuzzfarm.harness.events.events import SuiteTestFinished
+from fuzzfarm.harness.output import outlook
 from fuzzfarm.reports.fold import Job, Run
 from fuzzfarm.reports.pages import charts
 from fuzzfarm.reports.pages.facts import Curve, Facts

@@ -4,8 +4,8 @@ import random
 
 from fuzzfarm.harness.blockers import results
 from fuzzfarm.harness.crashes import store
+from fuzzfarm.harness.events import events
 from fuzzfarm.harness.failures.failure import Failure, Frame
-from fuzzfarm.harness.runs import events
 
 BEGIN_S = 1_790_000_000
 JOB = "resp:parse@redis-py"

@@ -7,8 +7,15 @@ import re
 import pytest
 
 from fuzzfarm.reports.tests.player import ROOT, Github
-from fuzzfarm.targets.libfuzzer.tests import rust_server
-from fuzzfarm.targets.libfuzzer.tests.rust_server import BUG, FIX, TARGETS, commit, edit, require
+from fuzzfarm.targets.frontends.libfuzzer.tests import rust_server
+from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import (
+    BUG,
+    FIX,
+    TARGETS,
+    commit,
+    edit,
+    require,
+)
 from fuzzfarm.triage.tests.github_server import TOKEN, serving
 
 PAGE = (ROOT / "docs/rust.md").read_text(encoding="utf-8")

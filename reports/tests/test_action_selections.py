@@ -12,8 +12,8 @@ from fuzzfarm.reports.action.asked import read, within_job_limit
 from fuzzfarm.reports.nightly import jobs
 from fuzzfarm.reports.tests.player import ROOT, Github
 from fuzzfarm.targets.discovery.registry import discover
-from fuzzfarm.targets.libfuzzer.tests import rust_server
-from fuzzfarm.targets.libfuzzer.tests.rust_server import BUG, FIX, commit, edit, require
+from fuzzfarm.targets.frontends.libfuzzer.tests import rust_server
+from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import BUG, FIX, commit, edit, require
 from fuzzfarm.triage.tests.github_server import TOKEN, serving
 
 TEST = {"scripts/test_a.py": "import hypothesis\n"}

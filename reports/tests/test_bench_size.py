@@ -16,14 +16,14 @@ from fuzzfarm.harness.grouping import groups, traces
 from fuzzfarm.harness.grouping.fixes import contradict
 from fuzzfarm.harness.grouping.groups import groups_of
 from fuzzfarm.harness.home import open_home
-from fuzzfarm.harness.runs.group_description import of_run
+from fuzzfarm.harness.output.group_description import of_run
 from fuzzfarm.harness.tests.test_grouping import raised, refusal
 from fuzzfarm.reports import journals
 from fuzzfarm.reports.aliases import Aliases
 from fuzzfarm.reports.bench import size_data
 from fuzzfarm.reports.command import fuzz
 from fuzzfarm.reports.markdown import markdown
-from fuzzfarm.targets.pyfunction.suggesting import packages, ranking
+from fuzzfarm.targets.frontends.pyfunction.suggesting import packages, ranking
 from fuzzfarm.targets.tests.work import lines_executed
 from fuzzfarm.triage.commands import list as list_command
 from fuzzfarm.triage.commands import show

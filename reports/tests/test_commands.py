@@ -6,9 +6,9 @@ from pathlib import Path
 import pytest
 
 from fuzzfarm.harness import exit_status
+from fuzzfarm.harness.events.event_log import Journal
+from fuzzfarm.harness.events.events import RunFinished, RunStarted, Said
 from fuzzfarm.harness.home import Home, open_home
-from fuzzfarm.harness.runs.event_log import Journal
-from fuzzfarm.harness.runs.events import RunFinished, RunStarted, Said
 from fuzzfarm.reports.cli import reports
 
 

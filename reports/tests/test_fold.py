@@ -7,8 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from fuzzfarm.harness.crashes.crash import Crash, Sighting, of
-from fuzzfarm.harness.failures.failure import Failure, Frame
-from fuzzfarm.harness.runs.events import (
+from fuzzfarm.harness.events.events import (
     KINDS,
     AttemptBlocked,
     Compared,
@@ -36,6 +35,7 @@ from fuzzfarm.harness.runs.events import (
     WorkerDied,
     to_json,
 )
+from fuzzfarm.harness.failures.failure import Failure, Frame
 from fuzzfarm.reports.fold import Run, fold
 from fuzzfarm.reports.markdown import markdown
 

@@ -5,9 +5,10 @@ import json
 import pytest
 
 from fuzzfarm.harness import exit_status
+from fuzzfarm.harness.events import events
 from fuzzfarm.harness.grouping.groups import Group, SuspiciousLine
 from fuzzfarm.harness.home import open_home
-from fuzzfarm.harness.runs import events, group_description, summary
+from fuzzfarm.harness.output import group_description, summary
 from fuzzfarm.harness.tests import leaky
 from fuzzfarm.reports.action import public_events
 from fuzzfarm.reports.cli import reports

@@ -9,8 +9,8 @@ import pytest
 from markdown_it import MarkdownIt
 
 from fuzzfarm.harness.crashes.crash import Crash, of
+from fuzzfarm.harness.events import events
 from fuzzfarm.harness.failures.failure import Failure
-from fuzzfarm.harness.runs import events
 from fuzzfarm.reports import benchmark
 from fuzzfarm.reports.action import say
 from fuzzfarm.reports.action.step import Outcome

@@ -8,7 +8,7 @@ import re
 
 import pytest
 
-from fuzzfarm.harness.runs.events import (
+from fuzzfarm.harness.events.events import (
     JobFinished,
     JobRefused,
     RunFinished,

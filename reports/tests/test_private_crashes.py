@@ -14,8 +14,8 @@ import pytest
 
 from fuzzfarm.harness.archive.push import Push
 from fuzzfarm.harness.archive.remote import Folder
+from fuzzfarm.harness.events import events
 from fuzzfarm.harness.home import Home
-from fuzzfarm.harness.runs import events
 from fuzzfarm.reports.action import public_events
 from fuzzfarm.reports.action.encryption import PublicKeys
 from fuzzfarm.reports.command import CODE

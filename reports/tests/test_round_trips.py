@@ -11,18 +11,18 @@ import pytest
 from hypothesis import Phase, given, settings
 from hypothesis import strategies as st
 
-from fuzzfarm.harness.cluster.results import parcel, untrusted
 from fuzzfarm.harness.crashes import folder, rulings, store
 from fuzzfarm.harness.crashes.crash import Crash, Seen, merge, named
+from fuzzfarm.harness.distributed.results import parcel, untrusted
+from fuzzfarm.harness.events import event_log, events
+from fuzzfarm.harness.events.events import KINDS, RunFinished, RunStarted, Said
 from fuzzfarm.harness.failures import fingerprint
 from fuzzfarm.harness.failures.failure import Failure, from_record, to_record
 from fuzzfarm.harness.gate.console import GateConsole
 from fuzzfarm.harness.home import open_home
+from fuzzfarm.harness.output.console import Console
+from fuzzfarm.harness.output.junit import Junit
 from fuzzfarm.harness.protocol import messages
-from fuzzfarm.harness.runs import event_log, events
-from fuzzfarm.harness.runs.console import Console
-from fuzzfarm.harness.runs.events import KINDS, RunFinished, RunStarted, Said
-from fuzzfarm.harness.runs.junit import Junit
 from fuzzfarm.harness.tests.typed_values import CRASH_IDS, TEXTS, values_of
 from fuzzfarm.reports import journals
 from fuzzfarm.reports.action import public_events

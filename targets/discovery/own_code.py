@@ -15,7 +15,7 @@ from typing import Final
 from fuzzfarm.targets.discovery import harness_arguments
 from fuzzfarm.targets.discovery.hypothesis_files import has_tests
 from fuzzfarm.targets.discovery.patterns import is_path
-from fuzzfarm.targets.discovery.registry import BUILT_IN, discover
+from fuzzfarm.targets.discovery.registry import FRONTENDS, discover
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.user_code import split_options
 from fuzzfarm.targets.toolkit import front_ends
@@ -27,11 +27,11 @@ Recognizer = Callable[[str, Options], Sequence[str]]
 """A function that returns the selections for a text, or none if the text is not of its kind."""
 
 RECOGNIZERS: Final = (
-    f"{BUILT_IN}.gofuzz.naming:recognize",
-    f"{BUILT_IN}.libfuzzer.cargo_naming:recognize",
-    f"{BUILT_IN}.pyfunction.naming:recognize",
-    f"{BUILT_IN}.pyharness.naming:recognize",
-    f"{BUILT_IN}.libfuzzer.naming:recognize",
+    f"{FRONTENDS}.gofuzz.naming:recognize",
+    f"{FRONTENDS}.libfuzzer.cargo_naming:recognize",
+    f"{FRONTENDS}.pyfunction.naming:recognize",
+    f"{FRONTENDS}.pyharness.naming:recognize",
+    f"{FRONTENDS}.libfuzzer.naming:recognize",
 )
 _OWN: Final = re.compile(
     r"(?:pyharness|pyfunction|libfuzzer):[\w*]+@(?:file|name)://(.+?)(==[\w.!+-]+)?(#\d+)?"

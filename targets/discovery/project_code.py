@@ -19,7 +19,7 @@ from fuzzfarm.targets.discovery.own_code import (
 )
 from fuzzfarm.targets.discovery.patterns import names_in, parse
 from fuzzfarm.targets.discovery.project_functions import TABLE, as_settings, entries_in
-from fuzzfarm.targets.discovery.registry import BUILT_IN, discover
+from fuzzfarm.targets.discovery.registry import FRONTENDS, discover
 from fuzzfarm.targets.discovery.selection import Selected, select
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.project import find_project
@@ -27,13 +27,13 @@ from fuzzfarm.targets.support.settings_tables import as_strings
 from fuzzfarm.targets.support.user_code import ROOT_MARKERS, portable, split_options
 from fuzzfarm.targets.toolkit.references import load
 
-_BUILT: Final = f"{BUILT_IN}.libfuzzer.build_settings:binaries_in"
+_BUILT: Final = f"{FRONTENDS}.libfuzzer.build_settings:binaries_in"
 FINDERS: Final = (
-    f"{BUILT_IN}.gofuzz.naming:packages_in",
+    f"{FRONTENDS}.gofuzz.naming:packages_in",
     _BUILT,
-    f"{BUILT_IN}.libfuzzer.cargo_naming:sources_in",
-    f"{BUILT_IN}.libfuzzer.naming:binaries_in",
-    f"{BUILT_IN}.pyharness.naming:harnesses_in",
+    f"{FRONTENDS}.libfuzzer.cargo_naming:sources_in",
+    f"{FRONTENDS}.libfuzzer.naming:binaries_in",
+    f"{FRONTENDS}.pyharness.naming:harnesses_in",
 )
 """References to functions that take a folder and return the paths of the harnesses below it.
 

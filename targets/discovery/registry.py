@@ -33,10 +33,10 @@ ENTRY_POINTS = "fuzzfarm.targets"
 FARM = "fuzzfarm"
 """The name of the farm's own package, which a user's target package must not have."""
 BUILT_IN = f"{FARM}.targets"
-MACHINERY = frozenset({"discovery", "support", "toolkit"})
+FRONTENDS = f"{BUILT_IN}.frontends"
+"""The package with the ways in for the user's code, each of which is a target, too."""
+MACHINERY = frozenset({"discovery", "frontends", "support", "toolkit"})
 """The packages below `fuzzfarm.targets` that are not targets."""
-RENAMED = {f"{BUILT_IN}.wire_protocol": "wire"}
-"""The names of the built-in targets whose packages have other names."""
 REPLACEABLE = frozenset({"api", "cluster", "wire"})
 """The built-in targets that give way to a user's target with the same name."""
 DESCRIPTIONS = "FUZZ_DESCRIPTIONS"
@@ -171,7 +171,7 @@ def _open_all(
 
 def name_of(module: str) -> str:
     """Return the name of the target that a module defines."""
-    return RENAMED.get(module) or module.rpartition(".")[2]
+    return module.rpartition(".")[2]
 
 
 def open_target(module: str, sys_path: tuple[str, ...] = ()) -> Found:
@@ -214,9 +214,9 @@ def _locations(start: pathlib.Path) -> Iterator[_Location | Broken]:
 
 
 def _built_in() -> Iterator[_Location]:
-    for name in _packages_below(BUILT_IN):
-        if name not in MACHINERY:
-            yield f"{BUILT_IN}.{name}", ()
+    own = [f"{BUILT_IN}.{name}" for name in _packages_below(BUILT_IN) if name not in MACHINERY]
+    ways_in = [f"{FRONTENDS}.{name}" for name in _packages_below(FRONTENDS)]
+    return ((module, ()) for module in sorted([*own, *ways_in], key=name_of))
 
 
 def _of_project(start: pathlib.Path) -> Iterator[_Location | Broken]:

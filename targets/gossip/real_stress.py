@@ -7,12 +7,12 @@ import functools
 import sys
 from typing import Final
 
-from fuzzfarm.targets.cluster.clients import access
-from fuzzfarm.targets.cluster.interfaces import Cluster
-from fuzzfarm.targets.cluster.promises import polling
-from fuzzfarm.targets.cluster.settings import ClusterSettings
-from fuzzfarm.targets.cluster.suite import registry, spreading, views
-from fuzzfarm.targets.cluster.suite.waiting import Goal, wait
+from fuzzfarm.targets.frontends.cluster.clients import access
+from fuzzfarm.targets.frontends.cluster.interfaces import Cluster
+from fuzzfarm.targets.frontends.cluster.promises import polling
+from fuzzfarm.targets.frontends.cluster.settings import ClusterSettings
+from fuzzfarm.targets.frontends.cluster.suite import registry, spreading, views
+from fuzzfarm.targets.frontends.cluster.suite.waiting import Goal, wait
 from fuzzfarm.targets.gossip.messages import ENTRIES_STAY, too_slow, violation
 from fuzzfarm.targets.toolkit import faults
 from fuzzfarm.targets.toolkit.oracles import Violation

@@ -6,8 +6,8 @@ from collections.abc import Callable, Mapping
 from types import MappingProxyType
 from typing import Any, Final
 
-from fuzzfarm.targets.cluster.suite.views import SAMPLE
-from fuzzfarm.targets.cluster.suite.waiting import MARKS
+from fuzzfarm.targets.frontends.cluster.suite.views import SAMPLE
+from fuzzfarm.targets.frontends.cluster.suite.waiting import MARKS
 from fuzzfarm.targets.gossip import real_stress
 from fuzzfarm.targets.gossip.messages import ENTRIES_STAY, too_slow, violation
 from fuzzfarm.targets.gossip.subjects import Implementation

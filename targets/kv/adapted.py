@@ -8,7 +8,15 @@ from collections.abc import Callable
 from typing import Final
 
 from fuzzfarm.targets.kv.dialect import Dialect
-from fuzzfarm.targets.kv.talk import UNKNOWN, Closed, Refusal, Replies, Reply, Talk, encode
+from fuzzfarm.targets.toolkit.resp_client import (
+    UNKNOWN,
+    Closed,
+    Refusal,
+    Replies,
+    Reply,
+    Talk,
+    encode,
+)
 
 DISCONNECTED: Final = Refusal(b"ERR the server closed the connection")
 """The reply that stands for a disconnect by a server that rejects commands in this way."""

@@ -13,8 +13,8 @@ from typing import Final
 from fuzzfarm.targets.kv.dialog import Step
 from fuzzfarm.targets.kv.differences import BY_LETTERS
 from fuzzfarm.targets.kv.sendable import Said
-from fuzzfarm.targets.kv.talk import Reply
 from fuzzfarm.targets.kv.values import NAMES
+from fuzzfarm.targets.toolkit.resp_client import Reply
 
 TRANSACTIONS: Final = frozenset({"MULTI", "EXEC", "DISCARD", "WATCH"})
 

@@ -9,7 +9,7 @@ import dataclasses
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, Final
 
-from fuzzfarm.targets.kv.talk import Refusal, Reply
+from fuzzfarm.targets.toolkit.resp_client import Refusal, Reply
 
 GROUPS: Final = frozenset(
     {

@@ -15,7 +15,8 @@ from typing import Final
 
 from fuzzfarm.targets.kv import markers
 from fuzzfarm.targets.kv.headroom import optional
-from fuzzfarm.targets.kv.talk import (
+from fuzzfarm.targets.toolkit.remarks import leave_out
+from fuzzfarm.targets.toolkit.resp_client import (
     UNKNOWN,
     Closed,
     Hung,
@@ -26,7 +27,6 @@ from fuzzfarm.targets.kv.talk import (
     encode,
     is_unknown,
 )
-from fuzzfarm.targets.toolkit.remarks import leave_out
 
 Connect = Callable[[float], Talk]
 """A function that opens a connection, which waits the given number of seconds for a reply."""

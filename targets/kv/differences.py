@@ -11,8 +11,8 @@ from fuzzfarm.targets.kv.commands import Command
 from fuzzfarm.targets.kv.compare import Terms, named
 from fuzzfarm.targets.kv.dialog import Step, life_ms
 from fuzzfarm.targets.kv.sendable import Said
-from fuzzfarm.targets.kv.talk import Refusal, Reply
 from fuzzfarm.targets.toolkit.deviations import Exemption, declare
+from fuzzfarm.targets.toolkit.resp_client import Refusal, Reply
 
 ANY_ORDER: Final = b"nondeterministic_output_order"
 PAIRS: Final = frozenset({"HGETALL"})

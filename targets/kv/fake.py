@@ -18,8 +18,8 @@ from typing import Any, Final
 
 from fuzzfarm.targets.kv.play import Connection, Server
 from fuzzfarm.targets.kv.servers import HOST, Private
-from fuzzfarm.targets.kv.talk import KINDS, Closed, Line, Refusal, Reply, encode
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.resp_client import KINDS, Closed, Line, Refusal, Reply, encode
 from fuzzfarm.targets.toolkit.servers import launcher
 from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings

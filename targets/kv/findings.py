@@ -5,7 +5,7 @@ from __future__ import annotations
 from fuzzfarm.targets.kv import dialog
 from fuzzfarm.targets.kv.dialog import Step
 from fuzzfarm.targets.kv.play import LOOKS, Heard
-from fuzzfarm.targets.kv.talk import Line, Refusal, Reply
+from fuzzfarm.targets.toolkit.resp_client import Line, Refusal, Reply
 
 
 def manner_of(heard: Heard, right: Heard) -> str:

@@ -12,7 +12,7 @@ import re
 from typing import Final
 
 from fuzzfarm.targets.kv.commands import Ask
-from fuzzfarm.targets.kv.talk import Closed, Hung, Malformed, Refusal, Reply
+from fuzzfarm.targets.toolkit.resp_client import Closed, Hung, Malformed, Refusal, Reply
 from fuzzfarm.targets.toolkit.servers.settings import TABLE
 
 MIB: Final = 1 << 20

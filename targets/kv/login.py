@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import re
 
-from fuzzfarm.targets.kv.talk import Malformed, Refusal, Reply, Talk
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit.resp_client import Malformed, Refusal, Reply, Talk
 from fuzzfarm.targets.toolkit.servers.settings import TABLE, ServerSettings
 
 

@@ -22,10 +22,18 @@ from fuzzfarm.targets.kv.repairs import is_of_type, repaired
 from fuzzfarm.targets.kv.sendable import Said, sendable
 from fuzzfarm.targets.kv.servers import Pair
 from fuzzfarm.targets.kv.speakers import Speakers
-from fuzzfarm.targets.kv.talk import Closed, Hung, Line, Refusal, Reply, encode, is_unknown
 from fuzzfarm.targets.kv.values import FEW
 from fuzzfarm.targets.toolkit import custom_coverage, resource
 from fuzzfarm.targets.toolkit.remarks import leave_out
+from fuzzfarm.targets.toolkit.resp_client import (
+    Closed,
+    Hung,
+    Line,
+    Refusal,
+    Reply,
+    encode,
+    is_unknown,
+)
 
 CONTENTS: Final = {
     b"string": (b"GET",),

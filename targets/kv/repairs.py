@@ -7,7 +7,7 @@ from typing import Final
 
 from fuzzfarm.targets.kv.compare import PLAIN, Terms, difference, is_record
 from fuzzfarm.targets.kv.differences import CHANGING
-from fuzzfarm.targets.kv.talk import Line, Refusal, Reply
+from fuzzfarm.targets.toolkit.resp_client import Line, Refusal, Reply
 
 _OF_TYPE: Final = re.compile(r"a (?:number|line|text) instead of a (?:number|line|text)$")
 

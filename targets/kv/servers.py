@@ -15,10 +15,10 @@ from fuzzfarm.targets.kv.play import Server
 from fuzzfarm.targets.kv.prefix import OWN
 from fuzzfarm.targets.kv.repertoire import Repertoire
 from fuzzfarm.targets.kv.speakers import Speakers
-from fuzzfarm.targets.kv.talk import PATIENCE_S, Closed, Hung, Malformed, Refusal, Talk
 from fuzzfarm.targets.kv.wording import violation
 from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.toolkit.remarks import leave_out
+from fuzzfarm.targets.toolkit.resp_client import PATIENCE_S, Closed, Hung, Malformed, Refusal, Talk
 from fuzzfarm.targets.toolkit.servers import launcher
 from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings

@@ -17,11 +17,19 @@ from fuzzfarm.targets.kv.headroom import Headroom, optional
 from fuzzfarm.targets.kv.login import logged_in, must_accept, other_protocol
 from fuzzfarm.targets.kv.prefix import OWN, is_left_over, key_prefix
 from fuzzfarm.targets.kv.speakers import REDIS, Speakers
-from fuzzfarm.targets.kv.talk import PATIENCE_S, Closed, Hung, Malformed, Refusal, Reply, Talk
 from fuzzfarm.targets.kv.values import FEW, NAMES
 from fuzzfarm.targets.support.errors import FarmError, ServerGoneError
 from fuzzfarm.targets.toolkit import liveness
 from fuzzfarm.targets.toolkit.remarks import remark
+from fuzzfarm.targets.toolkit.resp_client import (
+    PATIENCE_S,
+    Closed,
+    Hung,
+    Malformed,
+    Refusal,
+    Reply,
+    Talk,
+)
 from fuzzfarm.targets.toolkit.servers.launcher import Attached, Server
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
 from fuzzfarm.targets.toolkit.world.hang_detection import Undecided

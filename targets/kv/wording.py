@@ -9,8 +9,8 @@ import dataclasses
 import re
 from typing import Final
 
-from fuzzfarm.targets.kv.talk import Line, Refusal
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.resp_client import Line, Refusal
 
 _TYPES: Final = {
     "nothing": "nil",

@@ -9,8 +9,8 @@ from collections.abc import Callable, Iterator
 
 import pytest
 
-from fuzzfarm.targets.kv.talk import Closed, Hung, Malformed, Replies
 from fuzzfarm.targets.toolkit import liveness, remarks
+from fuzzfarm.targets.toolkit.resp_client import Closed, Hung, Malformed, Replies
 
 
 class Fragile:

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from fuzzfarm.targets.api import steps
-from fuzzfarm.targets.cluster import schedules
-from fuzzfarm.targets.gofuzz import edited_files
+from fuzzfarm.targets.frontends.api import steps
+from fuzzfarm.targets.frontends.cluster import schedules
+from fuzzfarm.targets.frontends.gofuzz import edited_files
 from fuzzfarm.targets.toolkit.wire import dialogs, seed_files
 
 SAVED = {

@@ -6,8 +6,8 @@ import sys
 
 import pytest
 
-from fuzzfarm.targets.pyfunction import seeds
-from fuzzfarm.targets.pyfunction.seeds import mining
+from fuzzfarm.targets.frontends.pyfunction import seeds
+from fuzzfarm.targets.frontends.pyfunction.seeds import mining
 from fuzzfarm.targets.support import masking, user_cache
 from fuzzfarm.targets.toolkit.kinds import Described, Subject
 

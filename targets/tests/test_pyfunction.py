@@ -11,9 +11,9 @@ from hypothesis import Phase, given, settings
 from fuzzfarm.targets.discovery.own_code import selections_of
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.discovery.selection import select
-from fuzzfarm.targets.pyfunction import calling, exporting, formats, mutating
-from fuzzfarm.targets.pyfunction.callee import MAX_ITEMS
-from fuzzfarm.targets.pyfunction.layout import FIELD
+from fuzzfarm.targets.frontends.pyfunction import calling, exporting, formats, mutating
+from fuzzfarm.targets.frontends.pyfunction.callee import MAX_ITEMS
+from fuzzfarm.targets.frontends.pyfunction.layout import FIELD
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.tests import named_functions
 from fuzzfarm.targets.tests.named_functions import Mode, Span

@@ -9,8 +9,8 @@ from fuzzfarm.harness.engines.choices import cases
 from fuzzfarm.harness.engines.choices.explore import Explorer
 from fuzzfarm.harness.engines.choices.feedback import Feedback
 from fuzzfarm.targets.discovery.own_code import selections_of
-from fuzzfarm.targets.pyfunction import TARGET, calling, exporting, mutating
-from fuzzfarm.targets.pyfunction.layout import FIELD
+from fuzzfarm.targets.frontends.pyfunction import TARGET, calling, exporting, mutating
+from fuzzfarm.targets.frontends.pyfunction.layout import FIELD
 from fuzzfarm.targets.tests import named_classes
 from fuzzfarm.targets.toolkit import notes
 

@@ -6,8 +6,8 @@ import re
 import pytest
 
 from fuzzfarm.targets.discovery.own_code import selections_of
-from fuzzfarm.targets.pyharness import seeds
-from fuzzfarm.targets.pyharness.describing import describe
+from fuzzfarm.targets.frontends.pyharness import seeds
+from fuzzfarm.targets.frontends.pyharness.describing import describe
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import companions, regex_samples
 

@@ -56,11 +56,8 @@ def test_every_package_of_the_farm_is_a_target(tmp_path: pathlib.Path) -> None:
     """Built-in targets are found by their folder alone, with their corpus; none is broken."""
     known = registry.discover(tmp_path)
     folder = pathlib.Path(registry.__file__).resolve().parents[1]
-    packages = {file.parent.name for file in folder.glob("*/__init__.py")} - {
-        "tests",
-        *registry.MACHINERY,
-    }
-    names = {registry.RENAMED.get(f"{registry.BUILT_IN}.{it}", it) for it in packages}
+    files = (*folder.glob("*/__init__.py"), *folder.glob("frontends/*/__init__.py"))
+    names = {file.parent.name for file in files} - {"tests", *registry.MACHINERY}
     assert set(known.found) == names
     assert known.broken == ()
     canary = known.found["canary"]

@@ -19,11 +19,11 @@ if TYPE_CHECKING:
     from fuzzfarm.targets.toolkit.kinds import Described
 
 FRONT_ENDS: Final = {
-    "gofuzz": "fuzzfarm.targets.gofuzz.front_end:GoPackages",
-    "libfuzzer": "fuzzfarm.targets.libfuzzer.front_end:Binaries",
-    "pyfunction": "fuzzfarm.targets.pyfunction.front_end:Functions",
-    "pyharness": "fuzzfarm.targets.pyharness.front_end:Harnesses",
-    "pytest": "fuzzfarm.targets.pytest.front_end:Suites",
+    "gofuzz": "fuzzfarm.targets.frontends.gofuzz.front_end:GoPackages",
+    "libfuzzer": "fuzzfarm.targets.frontends.libfuzzer.front_end:Binaries",
+    "pyfunction": "fuzzfarm.targets.frontends.pyfunction.front_end:Functions",
+    "pyharness": "fuzzfarm.targets.frontends.pyharness.front_end:Harnesses",
+    "pytest": "fuzzfarm.targets.frontends.pytest.front_end:Suites",
 }
 """The targets that differ from the defaults of `FrontEnd`. Users cannot take their names."""
 

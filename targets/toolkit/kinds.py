@@ -520,7 +520,7 @@ class Tests(_HypothesisCheck):
     """
 
     engine = "pytest"
-    _pieces = "fuzzfarm.targets.pytest.stored:pieces"
+    _pieces = "fuzzfarm.targets.frontends.pytest.stored:pieces"
 
     summary: str
     memory_mib: int = dataclasses.field(default=4096, kw_only=True)

@@ -23,7 +23,7 @@ from fuzzfarm.targets.discovery import server_subjects
 from fuzzfarm.targets.discovery.patterns import parse
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.discovery.selection import Selected, select
-from fuzzfarm.targets.libfuzzer import build_settings
+from fuzzfarm.targets.frontends.libfuzzer import build_settings
 from fuzzfarm.targets.support.checkouts import DEPENDENCIES, import_path, link_dependencies
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.project import find_project

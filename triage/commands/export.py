@@ -12,7 +12,7 @@ from fuzzfarm.harness.crashes.crash import STATES, Crash
 from fuzzfarm.harness.crashes.store import load
 from fuzzfarm.harness.grouping.groups import groups_of
 from fuzzfarm.harness.home import Home, default_root, find_home, write_atomic
-from fuzzfarm.harness.runs.group_description import described
+from fuzzfarm.harness.output.group_description import described
 from fuzzfarm.targets.discovery.registry import Registry, discover
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.triage import damaged_folders

@@ -24,7 +24,7 @@ from fuzzfarm.harness.crashes.store import load
 from fuzzfarm.harness.extras import needed
 from fuzzfarm.harness.grouping.groups import groups_of
 from fuzzfarm.harness.home import Home, default_root, find_home, open_home
-from fuzzfarm.harness.runs.summary import counted
+from fuzzfarm.harness.output.summary import counted
 from fuzzfarm.targets.discovery.registry import Registry, discover
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.toolkit.kinds import spelled

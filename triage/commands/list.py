@@ -13,8 +13,8 @@ import click
 from fuzzfarm.harness.crashes.crash import STATES, Crash, to_json
 from fuzzfarm.harness.grouping.groups import Group, groups_of
 from fuzzfarm.harness.home import default_root, find_home, home_option
-from fuzzfarm.harness.runs.group_description import described
-from fuzzfarm.harness.runs.summary import BRIEF, counted, evidence_lines, more_members
+from fuzzfarm.harness.output.group_description import described
+from fuzzfarm.harness.output.summary import BRIEF, counted, evidence_lines, more_members
 from fuzzfarm.targets.discovery.own_code import named_in, selections_of
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.triage import damaged_folders

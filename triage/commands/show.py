@@ -16,11 +16,11 @@ from fuzzfarm.harness.crashes.crash import AS, Crash, to_json
 from fuzzfarm.harness.crashes.store import load
 from fuzzfarm.harness.grouping.groups import Group, groups_of
 from fuzzfarm.harness.home import Home, default_root, find_home
-from fuzzfarm.harness.runs.group_description import described
-from fuzzfarm.harness.runs.summary import evidence_lines
-from fuzzfarm.targets.cluster import evidence
+from fuzzfarm.harness.output.group_description import described
+from fuzzfarm.harness.output.summary import evidence_lines
 from fuzzfarm.targets.discovery.own_code import named_in, short_form
 from fuzzfarm.targets.discovery.registry import discover
+from fuzzfarm.targets.frontends.cluster import evidence
 from fuzzfarm.targets.toolkit import front_ends
 from fuzzfarm.triage import damaged_folders, finding
 from fuzzfarm.triage.crash_entry import entries

@@ -23,7 +23,7 @@ from fuzzfarm.triage.export.function_calls import Call, call_of
 from fuzzfarm.triage.text import direct_command
 
 _DETECTING = "fuzzfarm.harness.injection.standalone:detecting"
-_HARNESS = "fuzzfarm.targets.pyharness.standalone"
+_HARNESS = "fuzzfarm.targets.frontends.pyharness.standalone"
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

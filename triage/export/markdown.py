@@ -6,7 +6,7 @@ import pathlib
 from collections import Counter
 from collections.abc import Iterator, Sequence
 
-from fuzzfarm.harness.runs.events import CrashesGrouped
+from fuzzfarm.harness.events.events import CrashesGrouped
 from fuzzfarm.targets.discovery.own_code import short_form
 from fuzzfarm.triage import finding
 from fuzzfarm.triage.crash_entry import Entry

@@ -8,13 +8,13 @@ from __future__ import annotations
 import dataclasses
 import hashlib
 
+from fuzzfarm.harness.confirmation.reproduction import TRIES
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.store import identified
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import replay_cases
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
 from fuzzfarm.harness.jobs.replay import Replayer
-from fuzzfarm.harness.runs.reproduction import TRIES
 from fuzzfarm.targets.discovery.own_code import selection_of
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.support.errors import FarmError, MissingError

@@ -7,7 +7,7 @@ import pathlib
 import stat
 from collections.abc import Iterator
 
-from fuzzfarm.harness.runs.event_log import NAME as JOURNAL
+from fuzzfarm.harness.events.event_log import NAME as JOURNAL
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.triage.importing.archives import Unpacker, is_packed
 from fuzzfarm.triage.importing.entry import LINK, Entry, Refused

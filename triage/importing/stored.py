@@ -13,10 +13,10 @@ from fuzzfarm.harness.archive.local_corpus import keep, objection
 from fuzzfarm.harness.crashes import folder as crash_folder
 from fuzzfarm.harness.crashes.crash import Crash, merge
 from fuzzfarm.harness.crashes.files import MAX_JSON_BYTES, TRACE_BYTES
+from fuzzfarm.harness.events.event_log import NAME as JOURNAL
+from fuzzfarm.harness.events.masked_events import without_secrets
 from fuzzfarm.harness.grouping import traces
 from fuzzfarm.harness.home import Home, write_atomic
-from fuzzfarm.harness.runs.event_log import NAME as JOURNAL
-from fuzzfarm.harness.runs.masked_events import without_secrets
 from fuzzfarm.targets.support import masking
 from fuzzfarm.triage.importing.entry import Entry, Refused, RefusedError
 from fuzzfarm.triage.importing.names import CRASH_FILES, CRASH_FOLDER

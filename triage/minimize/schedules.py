@@ -13,10 +13,10 @@ from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Outcome, Replayer
 from fuzzfarm.harness.jobs.replayers import replayer_for
 from fuzzfarm.harness.protocol.batches import Want
-from fuzzfarm.targets.cluster.describing import entry_of
-from fuzzfarm.targets.cluster.replaying import trials_at_once
-from fuzzfarm.targets.cluster.schedules import Schedule, read
-from fuzzfarm.targets.cluster.shrinking import MEASURED, Shrinker
+from fuzzfarm.targets.frontends.cluster.describing import entry_of
+from fuzzfarm.targets.frontends.cluster.replaying import trials_at_once
+from fuzzfarm.targets.frontends.cluster.schedules import Schedule, read
+from fuzzfarm.targets.frontends.cluster.shrinking import MEASURED, Shrinker
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.triage.minimize.jobs import Options, Other, Progress, Result, Tell
 

@@ -55,9 +55,9 @@ def _jobs(store: Home, selections: tuple[str, ...]) -> dict[Key, list[Job]]:
     """Return the jobs that will measure each corpus, and print the ones that are skipped."""
     from fuzzfarm.harness.archive import local_corpus
     from fuzzfarm.harness.archive.pack import Key
+    from fuzzfarm.harness.corpora.corpora import reader_of
+    from fuzzfarm.harness.corpora.corpus_claims import Claims
     from fuzzfarm.harness.jobs.plan import make_jobs
-    from fuzzfarm.harness.runs.corpora import reader_of
-    from fuzzfarm.harness.runs.corpus_claims import Claims
     from fuzzfarm.harness.workers.corpus_backlog import FEW
     from fuzzfarm.targets.discovery.own_code import selections_of
     from fuzzfarm.targets.discovery.registry import discover

@@ -31,7 +31,7 @@ def _rejects(selected: Selected) -> str:
 
 
 def _test_name(data: bytes) -> str | None:
-    from fuzzfarm.targets.pytest.stored import test_of
+    from fuzzfarm.targets.frontends.pytest.stored import test_of
 
     return test_of(data)
 

@@ -16,9 +16,9 @@ from typing import Any, Final
 from fuzzfarm.harness.engines.choices.cases import Case
 from fuzzfarm.harness.engines.choices.internals import ConjectureData, Status
 from fuzzfarm.harness.workers import confinement
-from fuzzfarm.targets.pytest.calls import Call
-from fuzzfarm.targets.pytest.suite import TestSuite
-from fuzzfarm.targets.pytest.watcher import Ended
+from fuzzfarm.targets.frontends.pytest.calls import Call
+from fuzzfarm.targets.frontends.pytest.suite import TestSuite
+from fuzzfarm.targets.frontends.pytest.watcher import Ended
 from fuzzfarm.targets.support.unpatched import Patches
 
 MAX_RUNS: Final = 4

@@ -11,7 +11,7 @@ from fuzzfarm.harness.instrumentation import import_hook
 from fuzzfarm.harness.workers.loading import Loaded, LoadRequest, Tells
 
 if TYPE_CHECKING:
-    from fuzzfarm.targets.pytest.suite import TestSuite
+    from fuzzfarm.targets.frontends.pytest.suite import TestSuite
     from fuzzfarm.targets.toolkit.kinds import Machine, Property
 
 

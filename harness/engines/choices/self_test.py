@@ -24,7 +24,7 @@ from fuzzfarm.harness.engines.choices.provider import Recorder
 from fuzzfarm.harness.engines.choices.trees import tree_of
 from fuzzfarm.harness.protocol import last_input
 from fuzzfarm.harness.protocol.outlines import Outline
-from fuzzfarm.targets.pytest.calls import Call, Calls, Interceptor
+from fuzzfarm.targets.frontends.pytest.calls import Call, Calls, Interceptor
 from fuzzfarm.targets.support.stored_choices import choices_to_bytes
 from fuzzfarm.targets.support.unpatched import Patches
 

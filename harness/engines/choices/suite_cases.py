@@ -8,8 +8,8 @@ from fuzzfarm.harness.engines.choices import guidance, printing
 from fuzzfarm.harness.engines.choices.cases import Case
 from fuzzfarm.harness.engines.choices.internals import protect_unicode_tables
 from fuzzfarm.harness.engines.choices.suite_replay import Replays
-from fuzzfarm.targets.pytest.calls import Call
-from fuzzfarm.targets.pytest.suite import TestSuite
+from fuzzfarm.targets.frontends.pytest.calls import Call
+from fuzzfarm.targets.frontends.pytest.suite import TestSuite
 from fuzzfarm.targets.support.stored_choices import choices_from_bytes
 
 

@@ -10,7 +10,7 @@ from fuzzfarm.harness.engines.choices.search import Search
 from fuzzfarm.harness.protocol.messages import Test
 from fuzzfarm.harness.workers.corpus_backlog import Item
 from fuzzfarm.harness.workers.scheduler import Account
-from fuzzfarm.targets.pytest.watcher import Ended
+from fuzzfarm.targets.frontends.pytest.watcher import Ended
 
 SKIPS: Final = 100
 """The number of test cases after which a test that skips, and has never passed, counts as

@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from typing import Final
 
 from fuzzfarm.harness.protocol import last_input
-from fuzzfarm.targets.pytest.stored import test_of
+from fuzzfarm.targets.frontends.pytest.stored import test_of
 
 GOLDEN: Final = 0.618
 DEATHS: Final = 5

@@ -6,10 +6,10 @@ import abc
 import signal
 from collections.abc import Callable
 
-from fuzzfarm.targets.pytest.calls import Call
-from fuzzfarm.targets.pytest.stored import choices_of, label_of, test_of
-from fuzzfarm.targets.pytest.suite import TestSuite
-from fuzzfarm.targets.pytest.watcher import Ended
+from fuzzfarm.targets.frontends.pytest.calls import Call
+from fuzzfarm.targets.frontends.pytest.stored import choices_of, label_of, test_of
+from fuzzfarm.targets.frontends.pytest.suite import TestSuite
+from fuzzfarm.targets.frontends.pytest.watcher import Ended
 from fuzzfarm.targets.support.stored_choices import bound_of
 from fuzzfarm.targets.support.unpatched import unpatched
 

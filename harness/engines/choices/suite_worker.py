@@ -44,10 +44,10 @@ from fuzzfarm.harness.workers.failure_recorder import Keeper
 from fuzzfarm.harness.workers.loading import Loaded
 from fuzzfarm.harness.workers.scheduler import charge, pick, pulls
 from fuzzfarm.harness.workers.watchdog import Watch
-from fuzzfarm.targets.pytest.calls import Call
-from fuzzfarm.targets.pytest.stored import choices_of, label_of, stored, test_of
-from fuzzfarm.targets.pytest.suite import TestSuite
-from fuzzfarm.targets.pytest.watcher import Ended
+from fuzzfarm.targets.frontends.pytest.calls import Call
+from fuzzfarm.targets.frontends.pytest.stored import choices_of, label_of, stored, test_of
+from fuzzfarm.targets.frontends.pytest.suite import TestSuite
+from fuzzfarm.targets.frontends.pytest.watcher import Ended
 from fuzzfarm.targets.support.unpatched import unpatched
 
 FIRST_S: Final = 0.05

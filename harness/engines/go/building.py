@@ -14,7 +14,7 @@ from typing import Any, Final
 from fuzzfarm.harness.engines.go import overlay
 from fuzzfarm.harness.home import write_atomic
 from fuzzfarm.targets.discovery.selection import Selected
-from fuzzfarm.targets.gofuzz import source
+from fuzzfarm.targets.frontends.gofuzz import source
 from fuzzfarm.targets.support.user_code import corpus_name, portable
 from fuzzfarm.targets.toolkit import builds
 

@@ -17,7 +17,7 @@ from fuzzfarm.harness.protocol import answers
 from fuzzfarm.harness.protocol.spec import read
 from fuzzfarm.harness.protocol.subjects import check_and_subject
 from fuzzfarm.harness.workers import confinement, limits
-from fuzzfarm.targets.gofuzz import edited_files
+from fuzzfarm.targets.frontends.gofuzz import edited_files
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit.kinds import Check
 

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from fuzzfarm.harness.engines.go import building
 from fuzzfarm.harness.engines.hit_counts import FileHits, Function, Hits
-from fuzzfarm.targets.libfuzzer.build_settings import with_settings
+from fuzzfarm.targets.frontends.libfuzzer.build_settings import with_settings
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.engines.interface import CoverageTask

@@ -15,7 +15,7 @@ def digest(selected: Selected) -> str:
 
 
 def _review(data: bytes, selected: Selected, is_seed: bool) -> str:
-    from fuzzfarm.targets.gofuzz import edited_files, source
+    from fuzzfarm.targets.frontends.gofuzz import edited_files, source
 
     described = selected.subject.described
     names = (described.settings["folder"], described.settings["function"]) if described else None

@@ -16,7 +16,7 @@ from collections.abc import Collection, Mapping
 from typing import Any, Final, NamedTuple
 
 from fuzzfarm.harness.engines.go import launching
-from fuzzfarm.targets.gofuzz import source
+from fuzzfarm.targets.frontends.gofuzz import source
 
 MOST_ENTRIES: Final = 20_000
 MOST_BYTES: Final = 128 << 20

@@ -27,7 +27,7 @@ from fuzzfarm.harness.protocol import messages
 from fuzzfarm.harness.protocol.corpus_index import IDLE, NEEDED, REACHED, SPENT
 from fuzzfarm.harness.protocol.messages import Message, Progress, Refused
 from fuzzfarm.harness.protocol.spec import Spec
-from fuzzfarm.targets.gofuzz import edited_files, source
+from fuzzfarm.targets.frontends.gofuzz import edited_files, source
 from fuzzfarm.targets.support import masking
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import dictionaries

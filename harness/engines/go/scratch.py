@@ -11,7 +11,7 @@ from typing import Final
 
 from fuzzfarm.harness.protocol.corpus_index import IDLE, NEEDED, SPENT, Ledger
 from fuzzfarm.harness.protocol.spec import Spec
-from fuzzfarm.targets.gofuzz import edited_files
+from fuzzfarm.targets.frontends.gofuzz import edited_files
 
 _PREFIX: Final = "initial-"
 

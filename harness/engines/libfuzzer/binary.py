@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from fuzzfarm.targets.discovery.harness_arguments import END_OF_FLAGS
-from fuzzfarm.targets.libfuzzer.settings import BinarySettings
+from fuzzfarm.targets.frontends.libfuzzer.settings import BinarySettings
 from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.toolkit.binaries import elf
 from fuzzfarm.targets.toolkit.kinds import Check

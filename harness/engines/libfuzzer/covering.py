@@ -19,9 +19,9 @@ from fuzzfarm.harness.engines.libfuzzer import block_lines, compiling, coverage_
 from fuzzfarm.harness.engines.libfuzzer.binary import Binary
 from fuzzfarm.harness.engines.libfuzzer.coverage_run import REGIONS, Module
 from fuzzfarm.harness.engines.libfuzzer.llvm_tools import ToolError, Tools
-from fuzzfarm.targets.libfuzzer import cargo_build, coverage_build
-from fuzzfarm.targets.libfuzzer.build_settings import with_settings
-from fuzzfarm.targets.libfuzzer.settings import BinarySettings
+from fuzzfarm.targets.frontends.libfuzzer import cargo_build, coverage_build
+from fuzzfarm.targets.frontends.libfuzzer.build_settings import with_settings
+from fuzzfarm.targets.frontends.libfuzzer.settings import BinarySettings
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.user_code import portable, project_root
 from fuzzfarm.targets.toolkit.builds import BuildError

@@ -14,8 +14,8 @@ from fuzzfarm.harness.engines.interface import Capabilities, Engine
 from fuzzfarm.harness.engines.libfuzzer import compiling
 from fuzzfarm.harness.engines.python_program import PythonProgram
 from fuzzfarm.targets.discovery.selection import resolved
-from fuzzfarm.targets.libfuzzer import content
-from fuzzfarm.targets.libfuzzer.settings import BinarySettings
+from fuzzfarm.targets.frontends.libfuzzer import content
+from fuzzfarm.targets.frontends.libfuzzer.settings import BinarySettings
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.toolkit.binaries import elf
 from fuzzfarm.targets.toolkit.references import load

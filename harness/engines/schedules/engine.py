@@ -15,7 +15,7 @@ WORKER = "fuzzfarm.harness.engines.schedules.worker"
 
 
 def _review(data: bytes, _selected: object, _is_seed: bool) -> str:
-    from fuzzfarm.targets.cluster import schedules
+    from fuzzfarm.targets.frontends.cluster import schedules
 
     try:
         schedules.read(data)

@@ -14,8 +14,8 @@ from fuzzfarm.harness.failures.fingerprint import fingerprint
 from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.messages import Reproduced
 from fuzzfarm.harness.protocol.spec import Spec
-from fuzzfarm.targets.cluster.schedules import Schedule
-from fuzzfarm.targets.cluster.shrinking import Shrinker
+from fuzzfarm.targets.frontends.cluster.schedules import Schedule
+from fuzzfarm.targets.frontends.cluster.shrinking import Shrinker
 
 MOST_TRIALS: Final = 30
 """The number of trials after which a run stops shrinking one finding."""

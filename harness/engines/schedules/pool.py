@@ -15,11 +15,11 @@ from collections.abc import Iterator
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.protocol import channel
 from fuzzfarm.harness.workers import limits, servers
-from fuzzfarm.targets.cluster.outcomes import Verdict
-from fuzzfarm.targets.cluster.replaying import errors
-from fuzzfarm.targets.cluster.schedules import Schedule
-from fuzzfarm.targets.cluster.settings import ClusterSettings
-from fuzzfarm.targets.cluster.trials import run_trial
+from fuzzfarm.targets.frontends.cluster.outcomes import Verdict
+from fuzzfarm.targets.frontends.cluster.replaying import errors
+from fuzzfarm.targets.frontends.cluster.schedules import Schedule
+from fuzzfarm.targets.frontends.cluster.settings import ClusterSettings
+from fuzzfarm.targets.frontends.cluster.trials import run_trial
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import machine_load
 from fuzzfarm.targets.toolkit.servers.failures import ServerFailure

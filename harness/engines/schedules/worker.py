@@ -19,10 +19,10 @@ from fuzzfarm.harness.protocol.messages import Broke, LeftOut, Over, Progress
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.workers import lifecycle
 from fuzzfarm.harness.workers.loading import Loaded
-from fuzzfarm.targets.cluster import generating, replaying
-from fuzzfarm.targets.cluster.running import can_partition
-from fuzzfarm.targets.cluster.schedules import CUTS, Schedule
-from fuzzfarm.targets.cluster.settings import ClusterSettings
+from fuzzfarm.targets.frontends.cluster import generating, replaying
+from fuzzfarm.targets.frontends.cluster.running import can_partition
+from fuzzfarm.targets.frontends.cluster.schedules import CUTS, Schedule
+from fuzzfarm.targets.frontends.cluster.settings import ClusterSettings
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 
 POLL_S: Final = 0.2

@@ -18,19 +18,19 @@ from collections.abc import Iterator, Sequence
 from concurrent.futures import Future
 from typing import NamedTuple, cast
 
-from fuzzfarm.harness.cluster.coordinator import local_cluster
-from fuzzfarm.harness.cluster.coordinator.dask_nodes import DaskNodes
-from fuzzfarm.harness.cluster.coordinator.loop import Coordinator, Parts
-from fuzzfarm.harness.cluster.coordinator.nodes import Member, Nodes
-from fuzzfarm.harness.cluster.messages import Call
-from fuzzfarm.harness.cluster.project.shipment import Delivery, Shipment
-from fuzzfarm.harness.cluster.results.exchange import Hub
-from fuzzfarm.harness.cluster.results.merging import Merger
-from fuzzfarm.harness.runs.events import RunStarted, Said
+from fuzzfarm.harness.distributed.coordinator import local_cluster
+from fuzzfarm.harness.distributed.coordinator.dask_nodes import DaskNodes
+from fuzzfarm.harness.distributed.coordinator.loop import Coordinator, Parts
+from fuzzfarm.harness.distributed.coordinator.nodes import Member, Nodes
+from fuzzfarm.harness.distributed.messages import Call
+from fuzzfarm.harness.distributed.project.shipment import Delivery, Shipment
+from fuzzfarm.harness.distributed.results.exchange import Hub
+from fuzzfarm.harness.distributed.results.merging import Merger
+from fuzzfarm.harness.events.events import RunStarted, Said
+from fuzzfarm.harness.planning.options import Stop
+from fuzzfarm.harness.planning.planning import Plan, planned
+from fuzzfarm.harness.planning.request import RunRequest
 from fuzzfarm.harness.runs.execution import execute_elsewhere
-from fuzzfarm.harness.runs.options import Stop
-from fuzzfarm.harness.runs.planning import Plan, planned
-from fuzzfarm.harness.runs.request import RunRequest
 from fuzzfarm.reports.bench.cluster import recording
 from fuzzfarm.reports.bench.cluster.table import Load
 

@@ -11,9 +11,9 @@ from fuzzfarm.harness.archive import local_corpus
 from fuzzfarm.harness.archive.pack import Item
 from fuzzfarm.harness.crashes import store
 from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.events.event_log import NAME
+from fuzzfarm.harness.events.events import Said, from_json
 from fuzzfarm.harness.home import Home
-from fuzzfarm.harness.runs.event_log import NAME
-from fuzzfarm.harness.runs.events import Said, from_json
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

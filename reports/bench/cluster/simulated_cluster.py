@@ -12,9 +12,9 @@ import sys
 import time
 from typing import Final
 
-from fuzzfarm.harness.cluster import messages
-from fuzzfarm.harness.cluster.coordinator import local_keeper
-from fuzzfarm.harness.cluster.node import entry
+from fuzzfarm.harness.distributed import messages
+from fuzzfarm.harness.distributed.coordinator import local_keeper
+from fuzzfarm.harness.distributed.node import entry
 from fuzzfarm.reports.bench.cluster import recording
 from fuzzfarm.reports.bench.cluster.simulated_node import SimulatedNode
 

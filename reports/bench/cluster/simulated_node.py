@@ -17,13 +17,13 @@ from typing import Final
 
 from fuzzfarm.harness.archive import pack
 from fuzzfarm.harness.archive.pack import CLAIMED_LETTER, Item
-from fuzzfarm.harness.cluster.messages import Order, Report
-from fuzzfarm.harness.cluster.results import parcel
-from fuzzfarm.harness.cluster.results.node_exchange import LAST_QUOTAS
-from fuzzfarm.harness.cluster.results.parcel import CrashNews, Parcel
+from fuzzfarm.harness.distributed.messages import Order, Report
+from fuzzfarm.harness.distributed.results import parcel
+from fuzzfarm.harness.distributed.results.node_exchange import LAST_QUOTAS
+from fuzzfarm.harness.distributed.results.parcel import CrashNews, Parcel
+from fuzzfarm.harness.events import events
+from fuzzfarm.harness.events.events import Said, to_json
 from fuzzfarm.harness.protocol.corpus_index import IDLE, NEEDED
-from fuzzfarm.harness.runs import events
-from fuzzfarm.harness.runs.events import Said, to_json
 from fuzzfarm.reports.bench.cluster.recording import Recording
 
 REPEATED: Final = 1 / 3

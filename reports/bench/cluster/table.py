@@ -6,7 +6,7 @@ import dataclasses
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from fuzzfarm.harness.cluster.messages import SLICE_S
+from fuzzfarm.harness.distributed.messages import SLICE_S
 
 MOST_CORES: Final = 0.5
 MOST_MIB: Final = 1e9 / (1 << 20)

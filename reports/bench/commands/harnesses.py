@@ -19,7 +19,7 @@ from fuzzfarm.harness.durations import SECONDS
 from fuzzfarm.harness.home import default_root, open_home
 from fuzzfarm.reports.bench.harnesses import results, summary, table, trials
 from fuzzfarm.reports.bench.harnesses.results import Settings, Trial
-from fuzzfarm.targets.pyharness.naming import harnesses_in
+from fuzzfarm.targets.frontends.pyharness.naming import harnesses_in
 from fuzzfarm.targets.support import install_advice
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 

@@ -8,9 +8,10 @@ import tempfile
 from collections.abc import Iterator
 from typing import Any
 
-from fuzzfarm.harness.runs import api, history_files
+from fuzzfarm.harness.corpora import history_files
+from fuzzfarm.harness.planning.request import RunRequest
+from fuzzfarm.harness.runs import api
 from fuzzfarm.harness.runs.estimate import HORIZON
-from fuzzfarm.harness.runs.request import RunRequest
 from fuzzfarm.targets.support.errors import MissingError
 
 Record = dict[str, Any]

@@ -7,9 +7,9 @@ import math
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
+from fuzzfarm.harness.corpora.history import History
+from fuzzfarm.harness.corpora.history_files import from_record
 from fuzzfarm.harness.runs.estimate import HORIZON, LEAST_EXECUTIONS, obstacle
-from fuzzfarm.harness.runs.history import History
-from fuzzfarm.harness.runs.history_files import from_record
 from fuzzfarm.reports.bench.estimate.chains import Record
 
 HOUR_S: Final = 3600.0

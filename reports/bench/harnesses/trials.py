@@ -15,7 +15,7 @@ from typing import Final
 from fuzzfarm.harness.workers import limits
 from fuzzfarm.reports.bench.harnesses import farm, metering, plain_atheris, referee
 from fuzzfarm.reports.bench.harnesses.results import Output, Settings, Side, Trial
-from fuzzfarm.targets.pyharness.describing import describe
+from fuzzfarm.targets.frontends.pyharness.describing import describe
 from fuzzfarm.targets.support import temporary_folders
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.removal import remove_tree

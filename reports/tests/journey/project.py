@@ -17,7 +17,7 @@ from fuzzfarm.harness.tests import farm
 from fuzzfarm.harness.tests.farm import Done, git
 from fuzzfarm.harness.tests.lean import FEW_PLUGINS
 from fuzzfarm.reports.tests.journey.rows import Row
-from fuzzfarm.targets.libfuzzer.tests.rust_server import commit, repository
+from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import commit, repository
 
 IGNORED = ".fuzz\n.hypothesis\n.pytest_cache\n__pycache__\nbuild\ntarget\nfuzz/Cargo.lock\n"
 _PROGRAM = r"(?:fuzz|triage|reports) [a-z]+"

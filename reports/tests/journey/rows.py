@@ -6,7 +6,7 @@ import dataclasses
 import json
 import sys
 
-from fuzzfarm.targets.libfuzzer.tests import rust_server
+from fuzzfarm.targets.frontends.libfuzzer.tests import rust_server
 
 
 @dataclasses.dataclass(frozen=True)

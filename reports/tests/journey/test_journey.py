@@ -18,7 +18,7 @@ import pytest
 from fuzzfarm.harness.tests.farm import git
 from fuzzfarm.reports.tests.journey.project import Project
 from fuzzfarm.reports.tests.journey.rows import ROWS
-from fuzzfarm.targets.libfuzzer.tests.rust_server import require
+from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import require
 from fuzzfarm.triage.tests.github_server import REPO, TOKEN, serving
 
 

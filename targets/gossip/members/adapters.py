@@ -10,9 +10,9 @@ import time
 from collections.abc import Callable, Iterator, Mapping, Sequence, Set
 from typing import Final, TypeVar, cast
 
-from fuzzfarm.targets.cluster.interfaces import Cluster, Event, Node, State, Unreachable
-from fuzzfarm.targets.cluster.promises import polling
-from fuzzfarm.targets.cluster.settings import ClusterSettings
+from fuzzfarm.targets.frontends.cluster.interfaces import Cluster, Event, Node, State, Unreachable
+from fuzzfarm.targets.frontends.cluster.promises import polling
+from fuzzfarm.targets.frontends.cluster.settings import ClusterSettings
 from fuzzfarm.targets.gossip.members.programs import Operator
 from fuzzfarm.targets.gossip.members.steps import ENDED, NOT_STARTED
 from fuzzfarm.targets.gossip.members.system import Member, SilentError, System

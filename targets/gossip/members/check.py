@@ -7,9 +7,9 @@ import random
 from collections.abc import Callable
 from typing import Final, TypeVar
 
-from fuzzfarm.targets.cluster.interfaces import Cluster
-from fuzzfarm.targets.cluster.running import with_cluster
-from fuzzfarm.targets.cluster.suite.registry import explained
+from fuzzfarm.targets.frontends.cluster.interfaces import Cluster
+from fuzzfarm.targets.frontends.cluster.running import with_cluster
+from fuzzfarm.targets.frontends.cluster.suite.registry import explained
 from fuzzfarm.targets.gossip.members.adapters import SystemOperator, with_system
 from fuzzfarm.targets.gossip.members.programs import Program
 from fuzzfarm.targets.gossip.members.steps import SIZES, STEPS, Members

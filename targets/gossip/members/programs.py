@@ -5,9 +5,9 @@ from __future__ import annotations
 import dataclasses
 from collections.abc import Callable, Set
 
-from fuzzfarm.targets.cluster.clients import access
-from fuzzfarm.targets.cluster.interfaces import Cluster, Node
-from fuzzfarm.targets.cluster.settings import ClusterSettings
+from fuzzfarm.targets.frontends.cluster.clients import access
+from fuzzfarm.targets.frontends.cluster.interfaces import Cluster, Node
+from fuzzfarm.targets.frontends.cluster.settings import ClusterSettings
 
 
 class Operator:

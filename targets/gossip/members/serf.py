@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Set
 from typing import Final
 
-from fuzzfarm.targets.cluster.clients import access
-from fuzzfarm.targets.cluster.interfaces import Node, Unreachable
-from fuzzfarm.targets.cluster.settings import ClusterSettings
+from fuzzfarm.targets.frontends.cluster.clients import access
+from fuzzfarm.targets.frontends.cluster.interfaces import Node, Unreachable
+from fuzzfarm.targets.frontends.cluster.settings import ClusterSettings
 from fuzzfarm.targets.gossip.members.programs import Operator, Program
 
 # A system service may be listening on serf's usual ports at all addresses.

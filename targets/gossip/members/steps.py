@@ -8,11 +8,11 @@ import shutil
 from collections.abc import Callable, Iterator
 from typing import Final
 
-from fuzzfarm.targets.cluster.interfaces import Node
-from fuzzfarm.targets.cluster.promises import membership, polling
-from fuzzfarm.targets.cluster.promises.waiting import SILENT
-from fuzzfarm.targets.cluster.suite import views
-from fuzzfarm.targets.cluster.suite.waiting import Goal, Pending, wait
+from fuzzfarm.targets.frontends.cluster.interfaces import Node
+from fuzzfarm.targets.frontends.cluster.promises import membership, polling
+from fuzzfarm.targets.frontends.cluster.promises.waiting import SILENT
+from fuzzfarm.targets.frontends.cluster.suite import views
+from fuzzfarm.targets.frontends.cluster.suite.waiting import Goal, Pending, wait
 from fuzzfarm.targets.gossip.members.programs import Operator
 from fuzzfarm.targets.gossip.messages import violation
 from fuzzfarm.targets.toolkit.oracles import Violation

@@ -8,13 +8,13 @@ import pathlib
 from collections.abc import Set
 from typing import Final
 
-from fuzzfarm.targets.cluster.interfaces import Cluster, Node, Unreachable
-from fuzzfarm.targets.cluster.promises import polling
-from fuzzfarm.targets.cluster.settings import ClusterSettings
+from fuzzfarm.targets.frontends.cluster.interfaces import Cluster, Node, Unreachable
+from fuzzfarm.targets.frontends.cluster.promises import polling
+from fuzzfarm.targets.frontends.cluster.settings import ClusterSettings
 from fuzzfarm.targets.gossip.members.programs import Operator, Program
 from fuzzfarm.targets.kv.subjects import VALKEY
-from fuzzfarm.targets.kv.talk import Closed, Hung, Refusal, Talk, encode
 from fuzzfarm.targets.support.errors import MissingError
+from fuzzfarm.targets.toolkit.resp_client import Closed, Hung, Refusal, Talk, encode
 
 PORT: Final = 27379
 """The command port. A system service may be listening on the usual one at all addresses."""

@@ -11,8 +11,8 @@ import signal
 import pytest
 
 from fuzzfarm.targets import gossip
-from fuzzfarm.targets.cluster.clients import access
-from fuzzfarm.targets.cluster.interfaces import Unreachable
+from fuzzfarm.targets.frontends.cluster.clients import access
+from fuzzfarm.targets.frontends.cluster.interfaces import Unreachable
 from fuzzfarm.targets.gossip.members import check as module
 from fuzzfarm.targets.gossip.members import steps, valkey
 from fuzzfarm.targets.gossip.members.check import SCENARIOS, check, run

@@ -9,8 +9,8 @@ from detangle import lin
 from fuzzfarm.targets.kv.concurrent.history import DONE, plain
 from fuzzfarm.targets.kv.concurrent.plan import Plan
 from fuzzfarm.targets.kv.own import OutcomeUnknown, Own
-from fuzzfarm.targets.kv.talk import UNKNOWN, Refusal
 from fuzzfarm.targets.toolkit.remarks import remark
+from fuzzfarm.targets.toolkit.resp_client import UNKNOWN, Refusal
 from fuzzfarm.targets.toolkit.world.threads import at_once
 
 

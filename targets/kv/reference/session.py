@@ -11,10 +11,10 @@ from fuzzfarm.targets.kv.reference import hashes, keyspace, strings, words
 from fuzzfarm.targets.kv.reference.settings import Settings
 from fuzzfarm.targets.kv.reference.store import Clock, OutOfMemoryError, Store
 from fuzzfarm.targets.kv.reference.words import OK, RefusedError
-from fuzzfarm.targets.kv.talk import Line, Refusal, Reply
 from fuzzfarm.targets.resp.frames import Array, Bulk, Frame, ProtocolError
 from fuzzfarm.targets.resp.reference import Decoder, quoted
 from fuzzfarm.targets.toolkit import faults
+from fuzzfarm.targets.toolkit.resp_client import Line, Refusal, Reply
 
 Function = Callable[..., Reply]
 ANY: Final = 1 << 30

@@ -11,10 +11,10 @@ from fuzzfarm.targets.kv.shared import Shared
 from fuzzfarm.targets.kv.stress import guards, owned
 from fuzzfarm.targets.kv.stress.ends import ends
 from fuzzfarm.targets.kv.stress.storm import storm
-from fuzzfarm.targets.kv.talk import Closed, Hung, Refusal
 from fuzzfarm.targets.support.errors import FarmError, MissingError, one_line
 from fuzzfarm.targets.support.processes import procfs
 from fuzzfarm.targets.toolkit import scenario
+from fuzzfarm.targets.toolkit.resp_client import Closed, Hung, Refusal
 from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
 from fuzzfarm.targets.toolkit.world.hang_detection import Undecided
 

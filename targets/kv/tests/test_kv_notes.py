@@ -9,10 +9,10 @@ import pytest
 from fuzzfarm.targets.kv import agree, subjects
 from fuzzfarm.targets.kv.embedded import Embedded
 from fuzzfarm.targets.kv.servers import Pair
-from fuzzfarm.targets.kv.talk import Line, Refusal
 from fuzzfarm.targets.kv.wording import sentence, violation
 from fuzzfarm.targets.toolkit import faults, notes
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.resp_client import Line, Refusal
 
 
 @pytest.fixture

@@ -14,12 +14,12 @@ from fuzzfarm.targets.kv.concurrent.check import check as concurrent
 from fuzzfarm.targets.kv.machine.stores import machine
 from fuzzfarm.targets.kv.own import UNAVAILABLE, Own, Store
 from fuzzfarm.targets.kv.stress import scenarios
-from fuzzfarm.targets.kv.talk import Refusal, encode, is_unknown
 from fuzzfarm.targets.kv.tests.test_kv_wire import KEY, LOGIN, dialog
 from fuzzfarm.targets.kv.wire import check as wire
 from fuzzfarm.targets.tests.broken_servers import starter
 from fuzzfarm.targets.toolkit import remarks
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.resp_client import Refusal, encode, is_unknown
 from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
 from fuzzfarm.targets.toolkit.servers.launcher import Launched
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings

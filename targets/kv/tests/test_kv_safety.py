@@ -30,13 +30,13 @@ from fuzzfarm.targets.kv.servers import PLAIN, answers
 from fuzzfarm.targets.kv.shared import NO_ROOM, UNKNOWN_ROOM
 from fuzzfarm.targets.kv.stress import storm
 from fuzzfarm.targets.kv.stress.scenarios import check as stress
-from fuzzfarm.targets.kv.talk import encode
 from fuzzfarm.targets.kv.tests.populated import DATABASE, PASSWORD, VARIABLE, Populated
 from fuzzfarm.targets.kv.wire import PREFIX
 from fuzzfarm.targets.kv.wire import check as wire
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import remarks
 from fuzzfarm.targets.toolkit.drawing import from_random
+from fuzzfarm.targets.toolkit.resp_client import encode
 from fuzzfarm.targets.toolkit.servers.launcher import Launched
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
 from fuzzfarm.targets.toolkit.wire.dialogs import Message, write

@@ -12,12 +12,12 @@ import pytest
 from fuzzfarm.harness.workers import limits
 from fuzzfarm.targets.kv import subjects
 from fuzzfarm.targets.kv.commands import is_sent
-from fuzzfarm.targets.kv.talk import encode
 from fuzzfarm.targets.kv.wire import PREFIX, check, guard
 from fuzzfarm.targets.kv.wire.requests import LOGIN, LOST, PARTIAL, WHOLE, read
 from fuzzfarm.targets.support.errors import FarmError, ServerGoneError
 from fuzzfarm.targets.toolkit import faults, remarks
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.resp_client import encode
 from fuzzfarm.targets.toolkit.wire.dialogs import Message, write
 from fuzzfarm.targets.toolkit.wire.source import Source
 

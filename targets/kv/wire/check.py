@@ -17,7 +17,6 @@ from typing import Final
 from fuzzfarm.targets.kv.prefix import OWN
 from fuzzfarm.targets.kv.servers import Pair
 from fuzzfarm.targets.kv.shared import Shared
-from fuzzfarm.targets.kv.talk import Closed, Hung, Malformed, Refusal, Reply, Talk, encode
 from fuzzfarm.targets.kv.wire import PREFIX, guard, requests
 from fuzzfarm.targets.kv.wire.requests import LOGIN, LOST, WHOLE, Heard
 from fuzzfarm.targets.kv.wire.server import Attacked
@@ -27,6 +26,15 @@ from fuzzfarm.targets.toolkit import remarks
 from fuzzfarm.targets.toolkit.leftovers import cleaning
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.resp_client import (
+    Closed,
+    Hung,
+    Malformed,
+    Refusal,
+    Reply,
+    Talk,
+    encode,
+)
 from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
 from fuzzfarm.targets.toolkit.wire.dialogs import CLOSE, SEND, Dialog, read
 from fuzzfarm.targets.toolkit.world.hang_detection import Undecided

@@ -10,8 +10,8 @@ import dataclasses
 import re
 from typing import Final
 
-from fuzzfarm.targets.kv.talk import encode
 from fuzzfarm.targets.kv.wire import PASSWORD
+from fuzzfarm.targets.toolkit.resp_client import encode
 
 WHOLE, PARTIAL, LOST = range(3)
 """The ways in which a stream can end: after a frame, within a frame, or after malformed input."""

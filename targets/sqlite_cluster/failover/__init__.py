@@ -7,8 +7,8 @@ from collections.abc import Callable, Mapping
 from types import MappingProxyType
 from typing import Final
 
-from fuzzfarm.targets.cluster.interfaces import Cluster
-from fuzzfarm.targets.cluster.suite import elections, registry
+from fuzzfarm.targets.frontends.cluster.interfaces import Cluster
+from fuzzfarm.targets.frontends.cluster.suite import elections, registry
 from fuzzfarm.targets.sqlite_cluster.failover import crash_keys, scenarios
 from fuzzfarm.targets.sqlite_cluster.failover.nodes import ReferenceNodes, cluster_settings
 from fuzzfarm.targets.sqlite_cluster.subjects import Implementation

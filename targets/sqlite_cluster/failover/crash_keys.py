@@ -6,8 +6,8 @@ import contextlib
 from collections.abc import Iterator
 from typing import Final
 
-from fuzzfarm.targets.cluster.promises.replicas import DIVERGED
-from fuzzfarm.targets.cluster.suite import elections, replicas
+from fuzzfarm.targets.frontends.cluster.promises.replicas import DIVERGED
+from fuzzfarm.targets.frontends.cluster.suite import elections, replicas
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
 

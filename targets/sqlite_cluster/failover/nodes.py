@@ -8,11 +8,11 @@ from typing import Any, Final
 
 import pymysql
 
-from fuzzfarm.targets.cluster.clients import locations
-from fuzzfarm.targets.cluster.interfaces import Node, Rejected, Unreachable
-from fuzzfarm.targets.cluster.settings import PROMISES, ClusterSettings
-from fuzzfarm.targets.cluster.suite.replicas import ONE_LEADER, Replicas
-from fuzzfarm.targets.cluster.suite.waiting import Goal, Pending, wait
+from fuzzfarm.targets.frontends.cluster.clients import locations
+from fuzzfarm.targets.frontends.cluster.interfaces import Node, Rejected, Unreachable
+from fuzzfarm.targets.frontends.cluster.settings import PROMISES, ClusterSettings
+from fuzzfarm.targets.frontends.cluster.suite.replicas import ONE_LEADER, Replicas
+from fuzzfarm.targets.frontends.cluster.suite.waiting import Goal, Pending, wait
 from fuzzfarm.targets.sqlite_cluster.failover import changes
 from fuzzfarm.targets.sqlite_cluster.subjects import Implementation
 from fuzzfarm.targets.toolkit import faults

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import Final
 
-from fuzzfarm.targets.cluster.suite import elections
-from fuzzfarm.targets.cluster.suite.replicas import ONE_LEADER, Replicas
-from fuzzfarm.targets.cluster.suite.waiting import Goal, Pending, wait
+from fuzzfarm.targets.frontends.cluster.suite import elections
+from fuzzfarm.targets.frontends.cluster.suite.replicas import ONE_LEADER, Replicas
+from fuzzfarm.targets.frontends.cluster.suite.waiting import Goal, Pending, wait
 from fuzzfarm.targets.sqlite_cluster.failover.changes import are_healthy
 from fuzzfarm.targets.sqlite_cluster.failover.nodes import ReferenceNodes
 from fuzzfarm.targets.toolkit.oracles import Violation

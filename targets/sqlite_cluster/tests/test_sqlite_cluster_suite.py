@@ -10,9 +10,9 @@ import pymysql
 import pytest
 from pymysql.constants import COMMAND
 
-from fuzzfarm.targets.cluster.clients import access, locations
-from fuzzfarm.targets.cluster.nodes.cluster import RealCluster
-from fuzzfarm.targets.cluster.suite.replicas import ONE_LEADER
+from fuzzfarm.targets.frontends.cluster.clients import access, locations
+from fuzzfarm.targets.frontends.cluster.nodes.cluster import RealCluster
+from fuzzfarm.targets.frontends.cluster.suite.replicas import ONE_LEADER
 from fuzzfarm.targets.mysql.reference.results import ServerError, check_error
 from fuzzfarm.targets.sqlite_cluster import server
 from fuzzfarm.targets.sqlite_cluster.endpoint import MOST_BYTES

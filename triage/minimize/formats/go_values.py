@@ -7,7 +7,7 @@ import math
 from collections.abc import Iterator
 from typing import Any
 
-from fuzzfarm.targets.gofuzz.values import Value, read, write
+from fuzzfarm.targets.frontends.gofuzz.values import Value, read, write
 from fuzzfarm.triage.minimize.problem import Pass, Problem, compose
 from fuzzfarm.triage.minimize.search import RANKS
 

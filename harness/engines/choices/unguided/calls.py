@@ -19,7 +19,7 @@ import hypothesis
 import hypothesis.stateful
 from hypothesis import HealthCheck, Phase, example, given, reproduce_failure, seed, settings
 
-from fuzzfarm.targets.pytest.calls import Call, Calls, Interceptor
+from fuzzfarm.targets.frontends.pytest.calls import Call, Calls, Interceptor
 from fuzzfarm.targets.support.unpatched import Patches
 
 _take: Callable[[GivenCall], Any] | None = None

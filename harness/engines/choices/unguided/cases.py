@@ -23,7 +23,7 @@ from hypothesis.errors import HypothesisException
 from fuzzfarm.harness.engines.choices import guidance
 from fuzzfarm.harness.engines.choices.unguided.calls import GIVEN, GivenCall
 from fuzzfarm.harness.workers import detectors, uncaught_errors
-from fuzzfarm.targets.pytest.watcher import first_line
+from fuzzfarm.targets.frontends.pytest.watcher import first_line
 from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.support.stored_choices import (
     Bound,

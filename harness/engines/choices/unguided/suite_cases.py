@@ -7,7 +7,7 @@ from collections.abc import Callable
 from fuzzfarm.harness.engines.choices.suite_replay import Replays
 from fuzzfarm.harness.engines.choices.unguided import cases
 from fuzzfarm.harness.engines.choices.unguided.calls import given_call
-from fuzzfarm.targets.pytest.calls import Call
+from fuzzfarm.targets.frontends.pytest.calls import Call
 
 
 class OfSuite(Replays):

@@ -24,10 +24,10 @@ from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.workers import lifecycle
 from fuzzfarm.harness.workers.clock import now_s
 from fuzzfarm.harness.workers.loading import Loaded
-from fuzzfarm.targets.pytest.calls import Call
-from fuzzfarm.targets.pytest.stored import label_of, stored, test_of
-from fuzzfarm.targets.pytest.suite import TestSuite
-from fuzzfarm.targets.pytest.watcher import Ended
+from fuzzfarm.targets.frontends.pytest.calls import Call
+from fuzzfarm.targets.frontends.pytest.stored import label_of, stored, test_of
+from fuzzfarm.targets.frontends.pytest.suite import TestSuite
+from fuzzfarm.targets.frontends.pytest.watcher import Ended
 from fuzzfarm.targets.support.unpatched import unpatched
 
 MOST_DOUBLINGS: Final = 5

@@ -6,7 +6,7 @@ import pathlib
 import socket
 import subprocess
 
-from fuzzfarm.targets.libfuzzer.tests.rust_server import require
+from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import require
 from fuzzfarm.targets.toolkit.servers.coverage.build_flags import COMMANDS
 
 HERE = pathlib.Path(__file__).parent

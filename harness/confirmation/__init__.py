@@ -1,0 +1,1 @@
+"""Replays, diagnoses and records the failures that workers find."""

@@ -1,0 +1,426 @@
+"""Turns worker failures into crashes: has them reproduced, stores them and reports each once."""
+
+from __future__ import annotations
+
+import base64
+import contextlib
+import dataclasses
+import functools
+import os
+import pathlib
+import re
+import time
+from collections.abc import Collection, Iterator, Mapping, Sequence
+
+from fuzzfarm.harness.confirmation import preceding_inputs, rechecks
+from fuzzfarm.harness.confirmation.reproduction import Suspect, Trials, Verdict
+from fuzzfarm.harness.corpora import corpus_secrets
+from fuzzfarm.harness.crashes import regressions, rulings, withheld
+from fuzzfarm.harness.crashes import store as crashes
+from fuzzfarm.harness.crashes.crash import Crash, with_sample
+from fuzzfarm.harness.crashes.rulings import Accepted, Rulings
+from fuzzfarm.harness.crashes.store import Sighting
+from fuzzfarm.harness.crashes.succession import shared_ids
+from fuzzfarm.harness.events.events import CrashFound, CrashTold, Noticed
+from fuzzfarm.harness.failures.exit_cause import EXTERNAL
+from fuzzfarm.harness.failures.failure import Failure
+from fuzzfarm.harness.failures.fingerprint import title
+from fuzzfarm.harness.failures.unnamed import Variety, is_unnamed
+from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.jobs import replay_cases
+from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.output.crash_description import told
+from fuzzfarm.harness.planning.options import Options
+from fuzzfarm.harness.workers.failure_recorder import is_worth_it
+from fuzzfarm.targets.support.errors import FarmError
+
+IMPROVEMENTS = 3
+"""The number of slightly smaller inputs of a crash that are replayed in one run."""
+OTHERS = 20
+"""The number of further inputs that are replayed while replays show a different fingerprint."""
+
+_LOCATION = re.compile(r" in \S+?(?=: |$)")
+TRIED_OUT = "-"
+"""The placeholder crash ID of a replayed input that belongs to no crash."""
+UNSEEN = Failure("regression", "")
+"""The placeholder failure of an input that has not been seen to fail yet."""
+
+
+@dataclasses.dataclass(slots=True)
+class _Known:
+    """The state of one fingerprint of one job in this run."""
+
+    smallest_bytes: int
+    crash: str | None = None
+    settled: bool = False
+    improvements: int = 0
+    unrecorded: int = 0
+    differs: bool = False
+    """Whether clean processes showed a different fingerprint than the worker.
+
+    The worker's fingerprint may then cover a second bug, as with crashes in C code that has no
+    stack frames.
+    """
+    others: int = 0
+
+
+class Findings:
+    """The crashes of one run."""
+
+    def __init__(self, home: Home, run: str, trials: Trials, suffix: str = "") -> None:
+        self._home = home
+        self._run = run
+        self._trials = trials
+        self._suffix = suffix
+        self._known: dict[tuple[str, str], _Known] = {}
+        self._sightings: dict[str, Sighting] = {}
+        self._provisional: dict[tuple[str, str], Verdict] = {}
+        self._unrepeated: set[tuple[str, str]] = set()
+        """The failures that their workers have reported, but not tried again yet."""
+        self._jobs: dict[str, Job] = {}
+        self._kept: dict[str, tuple[str, ...]] = {}
+        """The names of each selection's regression inputs."""
+        self._variety = Variety()
+        self._rulings: dict[str, Rulings] = {}
+        self.found: dict[str, CrashFound] = {}
+        """The event that was reported for each crash, by crash ID."""
+        self.fixed: list[str] = []
+        """The IDs of stored crashes that do not reproduce on the current code."""
+        self.unreplayed: list[tuple[Job, str]] = []
+        """The regression inputs that could not be replayed, with the IDs of their crashes."""
+        self.error: OSError | None = None
+        """The error that prevented a crash from being stored."""
+        self.trusts_store = False
+        """Whether a crash needs no replay if another process has confirmed it on the same code."""
+        self._trusted: list[tuple[Job, CrashFound]] = []
+        self._notices: dict[str, bool] = {}
+        """Messages about the crash store, each with whether it has been reported."""
+
+    def suspect(
+        self,
+        job: Job,
+        fingerprint: str,
+        failure: Failure,
+        data: bytes,
+        recent: pathlib.Path | None = None,
+    ) -> None:
+        """Queue a failure for reproduction.
+
+        A known failure is queued again only if its input is much smaller, if its replays showed
+        another fingerprint, or if it is unnamed and unlike its earlier occurrences.
+        `recent` is a file that may contain the inputs that the worker ran just before.
+        """
+        key = (job.selected.name, fingerprint)
+        if self.trusts_store and key not in self._known:
+            self._trust(job, fingerprint, failure)
+        known, is_sample = self._known.get(key), self._variety.admits(key, failure, data)
+        if known is None:
+            self._known[key] = _Known(len(data))
+        elif is_sample:
+            known.smallest_bytes = min(known.smallest_bytes, len(data))
+        elif known.differs and known.others < OTHERS:
+            known.others += 1
+        elif not is_worth_it(len(data), known.smallest_bytes, known.improvements < IMPROVEMENTS):
+            return
+        else:
+            known.smallest_bytes = len(data)
+            known.improvements += 1
+        corpus = self._home.corpus(job.selected.found.name, job.corpus)
+        before = functools.partial(preceding_inputs.inputs, corpus, recent)
+        can_wait = known is not None
+        self._trials.add(
+            Suspect(job, fingerprint, failure, data, earlier=before, can_wait=can_wait)
+        )
+
+    def _trust(self, job: Job, fingerprint: str, failure: Failure) -> None:
+        """Store an occurrence without a replay, if the store has its crash as a confirmed one."""
+        crash = replay_cases.sighting(job, failure, b"", self._run, 0.0).crash
+        if stored := rechecks.confirmed(self._home, job, crash):
+            known = self._known[job.selected.name, fingerprint] = _Known(len(stored.data))
+            suspect = Suspect(job, fingerprint, stored.example.failure, stored.data)
+            if event := self._store(Verdict(suspect, suspect.failure, fingerprint, 0, 0), known):
+                self._trusted.append((job, event))
+            known.settled = True
+
+    def take(self, verdict: Verdict, *, is_final: bool) -> Iterator[CrashFound]:
+        """Store a failure that its worker reproduces itself: when it is new, and when it is final.
+
+        `settle` stores the latest verdict if the run ends in between.
+        """
+        suspect = verdict.suspect
+        key = (suspect.job.selected.name, suspect.fingerprint)
+        is_first = key not in self._known
+        known = self._known.setdefault(key, _Known(len(suspect.data)))
+        self._provisional.pop(key, None)
+        is_repeated = key in self._unrepeated and verdict.tries > 0
+        (self._unrepeated.discard if is_final or verdict.tries else self._unrepeated.add)(key)
+        if not (is_first or is_final or is_repeated):
+            self._provisional[key] = verdict
+        elif event := self._store(verdict, known, replaces=verdict.tries > 0):
+            yield event
+
+    def settle(self) -> Iterator[tuple[Job, CrashFound]]:
+        """Store the failures that their workers had not finished shrinking."""
+        for verdict in list(self._provisional.values()):
+            yield from ((verdict.suspect.job, it) for it in self.take(verdict, is_final=True))
+
+    def try_out(self, job: Job, data: bytes) -> None:
+        """Queue an input that has not failed yet for replay. It is a crash only if it fails then.
+
+        The input is dropped if a leak of the job is confirmed while it waits.
+        """
+        suspect = Suspect(job, "", UNSEEN, data, TRIED_OUT, can_wait=True)
+        self._trials.add(dataclasses.replace(suspect, is_needed=lambda: not self.has(job, "leak")))
+
+    def resume(self, job: Job, data: bytes, failure: Failure | None) -> None:
+        """Queue an input that its worker could not finish judging. It is a crash if it fails.
+
+        If there is no time to replay it, `failure` is stored as unconfirmed.
+        """
+        self._trials.add(Suspect(job, "", failure or UNSEEN, data, TRIED_OUT))
+
+    def has(self, job: Job, kind: str) -> bool:
+        """Return whether the job has a crash of this kind, such as `leak`."""
+        return any(self.found[crash].kind == kind for crash in self._crashes_of(job))
+
+    def awaits_worker(self, job: Job) -> bool:
+        """Return whether the job's worker is still repeating a failure for the first time."""
+        return any(name == job.selected.name for name, _ in self._unrepeated)
+
+    def unconfirmed(self, job: Job, counts: Mapping[str, int]) -> tuple[int, str]:
+        """Return the count and title of the job's most frequent failure that never reproduced."""
+        flaky = [
+            (count, self.found[known.crash].title)
+            for mark, count in counts.items()
+            if (known := self._known.get((job.selected.name, mark))) is not None
+            and known.crash is not None
+            and not self.found[known.crash].failed_again
+        ]
+        return max(flaky, default=(0, ""))
+
+    def allow(self, job: Job, fingerprint: str, size_bytes: int) -> None:
+        """Make `suspect` accept an input of this size, unless a smaller one already reproduced.
+
+        Call this only when no verdicts are pending.
+        """
+        known = self._known.get((job.selected.name, fingerprint))
+        if known is not None and not known.settled:
+            known.smallest_bytes = size_bytes + 1
+
+    def forget(self, job: Job, fingerprint: str) -> None:
+        """Drop a failure that instrumentation caused, so that its next occurrence counts as new."""
+        name = job.selected.name
+        known = self._known.pop((name, fingerprint), None)
+        if known is not None and known.crash is not None:  # the input had a genuine failure, too
+            self._known.setdefault((name, known.crash), dataclasses.replace(known, unrecorded=0))
+
+    def look_again(self, jobs: Sequence[Job], options: Options) -> list[Noticed]:
+        """Queue the inputs of earlier crashes for replay.
+
+        These are the regression inputs, and the stored crashes that have not been replayed on the
+        current code. Resting jobs replay only their regression inputs. Return a notice
+        if any crash folders cannot be read.
+        """
+        names = {name for job in jobs for name in rechecks.names_of(job)}
+        stored = list(crashes.crashes(self._home, names))
+        known = [one for one in stored if isinstance(one, Crash)]
+        for job in jobs:
+            if job.lane > 1:
+                continue
+            kept = {**options.inherited.get(job.name, {}), **dict(regressions.of(job.selected))}
+            self._kept[job.selected.name] = tuple(kept)
+            for crash, data in kept.items():
+                self._trials.add(Suspect(job, "", UNSEEN, data, crash))
+            for old in rechecks.due(known, job) if job.name not in options.resting else ():
+                if old.id not in kept:
+                    self._trials.add(Suspect(job, "", UNSEEN, old.data, old.id, stored=True))
+        damaged = [one for one in stored if not isinstance(one, Crash)]
+        more = f"; `triage list{self._suffix}` shows {len(damaged) - 1} more" if damaged[1:] else ""
+        return [Noticed(f"{first}; it was left unchanged{more}") for first in damaged[:1]]
+
+    def count(self, job: Job, counts: dict[str, int]) -> None:
+        """Count further occurrences of fingerprints that were already reported."""
+        for fingerprint, number in counts.items():
+            known = self._known.get((job.selected.name, fingerprint))
+            if known is not None:
+                known.unrecorded += number
+
+    def crashes_of(self, job: Job) -> int:
+        """Return the number of distinct crashes that the job has found so far."""
+        return len(self._crashes_of(job))
+
+    def _crashes_of(self, job: Job) -> set[str]:
+        name = job.selected.name
+        return {known.crash for (of, _), known in self._known.items() if of == name and known.crash}
+
+    def only_of(self, jobs: Collection[str]) -> set[str]:
+        """Return the crashes that only the jobs with these names found."""
+        mine = {known.crash for (of, _), known in self._known.items() if of in jobs}
+        others = {known.crash for (of, _), known in self._known.items() if of not in jobs}
+        return {crash for crash in mine - others if crash}
+
+    def judge(self, verdicts: list[Verdict]) -> Iterator[tuple[Job, CrashFound | Noticed]]:
+        """Store the results of reproduction attempts, and yield the events for them.
+
+        Each crash is yielded the first time that it occurs in this run. A notice is yielded for
+        each accepted or stored crash that has stopped reproducing.
+        """
+        while self._trusted:
+            yield self._trusted.pop(0)
+        for verdict in verdicts:
+            suspect = verdict.suspect
+            is_open = not verdict.tries and suspect.failure is not UNSEEN
+            if suspect.regression and not verdict.failed and not is_open:
+                if verdict.tries and (accepted := self._tolerated(suspect)):
+                    yield suspect.job, Noticed(_no_more(suspect.job, accepted))
+                elif verdict.tries and suspect.stored:
+                    yield from self._passed(suspect, verdict.tries)
+                elif not (verdict.tries or suspect.stored or suspect.regression == TRIED_OUT):
+                    self.unreplayed.append((suspect.job, suspect.regression))
+                continue
+            key = (suspect.job.selected.name, suspect.fingerprint or verdict.fingerprint)
+            known = self._known.setdefault(key, _Known(len(suspect.data)))
+            event = self._store(verdict, known)
+            if event is not None:
+                yield suspect.job, event
+            for text in [text for text, is_reported in self._notices.items() if not is_reported]:
+                self._notices[text] = True
+                yield suspect.job, Noticed(text)
+
+    @property
+    def jobs(self) -> Mapping[str, Job]:
+        """The job that first found each crash of this run, by crash ID. The mapping grows."""
+        return self._jobs
+
+    def told(self) -> Iterator[tuple[Job, CrashTold]]:
+        """Yield a description of each crash of this run, with its smallest stored input."""
+        for crash, job in self._jobs.items():
+            with contextlib.suppress(FarmError):  # it was removed or merged in the meantime
+                yield job, told(crashes.load(self._home, crash), job, self._suffix)
+
+    def flush(self) -> None:
+        """Store the occurrence counts of this run that have not been stored yet."""
+        for known in self._known.values():
+            if known.crash is not None and known.unrecorded > 0:
+                sighting = self._sightings[known.crash]
+                now = dataclasses.replace(sighting, time_s=time.time(), count=known.unrecorded)
+                self._record(now, self._rulings[sighting.target])
+                known.unrecorded = 0
+
+    def _record(self, sighting: Sighting, decided: Rulings) -> tuple[Crash, bool]:
+        """Store an occurrence, and return the updated crash and whether it is new.
+
+        The crash is returned even if it cannot be stored.
+        """
+        try:
+            return crashes.record(self._home, sighting, decided, self._notice)
+        except OSError as error:
+            self.error, crash = error, decided.ruled(crashes.of(sighting))
+            is_new = not os.path.lexists(self._home.crash(crash.id))
+            if is_new:
+                data = base64.b64encode(crash.example.shown).decode()
+                self._notice(f"{crash.id} cannot be stored; its input in base64: {data}")
+            return crash, is_new
+
+    def _notice(self, text: str) -> None:
+        self._notices.setdefault(text, False)
+
+    def _store(
+        self, verdict: Verdict, known: _Known, *, replaces: bool = False
+    ) -> CrashFound | None:
+        suspect = verdict.suspect
+        if not verdict.failed and suspect.failure.type in EXTERNAL:
+            return None
+        if known.settled and not verdict.failed:
+            return None  # a smaller input of a known crash, which did not reproduce
+        job = suspect.job
+        sighting = dataclasses.replace(
+            replay_cases.sighting(job, verdict.failure, suspect.data, self._run, time.time()),
+            failed=verdict.failed,
+            tries=verdict.tries,
+            taken_ids=self._kept.get(job.selected.name, ()),
+        )
+        decided = self._decided(job)
+        is_older_id = suspect.regression and suspect.regression in shared_ids(sighting)
+        if is_older_id or _is_accepted_elsewhere(suspect, sighting, decided):
+            sighting = dataclasses.replace(sighting, former_ids=(suspect.regression,))
+        if suspect.stored and suspect.regression == sighting.crash and is_unnamed(verdict.failure):
+            crashes.add(self._home, sighting.crash, lambda it: with_sample(it, suspect.data))
+        crash, new = self._record(sighting, decided)
+        new = new and not withheld.has(self._home, crash)
+        for warning in corpus_secrets.warnings(crash, self._home.crash(crash.id)):
+            self._notice(warning)
+        accepted = decided.acceptance(crash)
+        known.unrecorded = max(known.unrecorded - 1, 0)
+        known.crash, known.settled = crash.id, verdict.failed > 0
+        known.differs = verdict.failed > 0 and not verdict.same and not suspect.regression
+        self._sightings[crash.id] = sighting
+        self._jobs.setdefault(crash.id, job)
+        before = self.found.get(crash.id)
+        if before is not None and not replaces and not (verdict.failed and not before.failed_again):
+            return None
+        if not verdict.tries and crash.example.failed and crash.state != "fixed":
+            # An earlier run has judged this crash, so its stored rate applies.
+            example = crash.example
+            verdict = dataclasses.replace(verdict, failed=example.failed, tries=example.tries)
+        event = CrashFound(
+            crash=crash.id,
+            new=accepted is None and (new if before is None else before.new),
+            state=verdict.state,
+            reproduced=f"{verdict.failed}/{verdict.tries}" if verdict.tries else "",
+            kind=crash.kind,
+            title=crash.title,
+            size_bytes=len(crash.data),
+            replay=crash.replay + self._suffix,
+            accepted=accepted.reason if accepted else "",
+            regressed=accepted is None and crash.state == "regressed",
+        )
+        self.found[crash.id] = event
+        return event
+
+    def _passed(self, suspect: Suspect, tries: int) -> Iterator[tuple[Job, Noticed]]:
+        """Record that a stored crash passed on this code, and yield a notice if it is now fixed."""
+        if (
+            sample := rechecks.next_sample(self._home, suspect.regression, suspect.data)
+        ) is not None:
+            self._trials.add(dataclasses.replace(suspect, data=sample))
+            return
+        crash = rechecks.passed(self._home, suspect.job, suspect.regression, tries)
+        if crash.state == "fixed":
+            self.fixed.append(crash.id)
+            yield suspect.job, Noticed(f"{crash.id} is fixed: {crash.title}")
+
+    def _decided(self, job: Job) -> Rulings:
+        found = job.selected.found
+        if found.name not in self._rulings:
+            self._rulings[found.name] = rulings.read(rulings.place(found))
+        return self._rulings[found.name]
+
+    def _tolerated(self, suspect: Suspect) -> Accepted | None:
+        accepted = self._decided(suspect.job).accepted
+        mine = (item for item in accepted if item.crash == suspect.regression)
+        return next((item for item in mine if item.package == suspect.job.package), None)
+
+
+def _is_accepted_elsewhere(suspect: Suspect, sighting: Sighting, decided: Rulings) -> bool:
+    """Return whether the input of an accepted crash gives the same error in renamed code."""
+    job = suspect.job
+    is_own = job.selected.is_users or job.engine.capabilities.tests_project
+    if not is_own or not suspect.regression or suspect.regression == sighting.crash:
+        return False
+    error = _LOCATION.sub("", title(sighting.failure, sighting.own), 1)
+    return any(
+        it.crash == suspect.regression and _LOCATION.sub("", it.title, 1) == error
+        # A function's package is its module. A target's other subjects have their own bugs.
+        for it in decided.accepted
+        if it.package == job.package or job.selected.found.runs_named_code
+    )
+
+
+def _no_more(job: Job, accepted: Accepted) -> str:
+    version = f" {job.subject_version}" if job.subject_version else ""
+    return (
+        f"{accepted.crash} ({accepted.title}) no longer reproduces in {job.package}{version}; it "
+        f"was accepted: {accepted.reason}; withdraw that with `triage accept {accepted.crash} "
+        "--undo`"
+    )

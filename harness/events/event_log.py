@@ -1,0 +1,47 @@
+"""The event log of a run: one line of JSON for each event, written as the event occurs."""
+
+from __future__ import annotations
+
+import pathlib
+from types import TracebackType
+from typing import Self
+
+from fuzzfarm.harness.crashes.scrubbing import scrub_folder
+from fuzzfarm.harness.events.events import Said, to_json
+
+NAME = "events.jsonl"
+
+
+class Journal:
+    """The writer of `<run folder>/events.jsonl`. Each line is in the file when `hear` returns."""
+
+    def __init__(self, folder: pathlib.Path) -> None:
+        folder.mkdir(parents=True, exist_ok=True)
+        self.path = folder / NAME
+        self._file = self.path.open("ab", buffering=0)
+        self.error: OSError | None = None
+        """The write error that ended the log. It is raised on exit, after the summary."""
+
+    def hear(self, said: Said) -> None:
+        """Write one event."""
+        line = f"{to_json(said)}\n".encode()
+        try:
+            while line and self.error is None:
+                line = line[self._file.write(line) :]
+        except OSError as error:
+            self.error = error
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(
+        self,
+        kind: type[BaseException] | None,
+        error: BaseException | None,
+        trace: TracebackType | None,
+    ) -> None:
+        self._file.close()
+        # The run is over, so nothing reads these again.
+        scrub_folder(self.path.parent, but=self.path)
+        if self.error is not None and error is None:
+            raise self.error

@@ -1,0 +1,420 @@
+"""The events of a run. They hold only plain values; large data is stored in files.
+
+The supervisor yields each event in a `Said` envelope to sinks such as the console and the event
+log. Events are named tuples, which are fast to define, so distinguish them by class and not by
+equality. A run starts with exactly one `RunStarted` and ends with exactly one `RunFinished`.
+"""
+
+from __future__ import annotations
+
+import json
+import typing
+from typing import Any, NamedTuple, TypedDict
+
+from fuzzfarm.harness.events.event_fields import converted
+from fuzzfarm.harness.events.masked_events import without_secrets
+
+PRIVATE = "private"
+"""The `kind` of a crash in a published event log from which its details were removed."""
+
+
+class RunStarted(NamedTuple):
+    """The start of a run, with its settings and the command that repeats it."""
+
+    selections: tuple[str, ...]
+    jobs: tuple[str, ...]
+    budget_s: float
+    seed: int
+    parallel: int
+    command: str
+    executions: int | None = None
+    """The number of executions after which each job stops, or None if only time limits it."""
+    python: str = ""
+    """The version and the environment of the interpreter that runs the project's code."""
+    distributed: bool = False
+    """Whether nodes do the work. The budget then counts from the first `NodeJoined`."""
+    plateau_s: float | None = None
+    """The fuzzing time without anything new after which a job stops, or None."""
+
+
+class NodeJoined(NamedTuple):
+    """A node that is ready to work with `cores` workers, and can run `jobs` of the run's jobs."""
+
+    node: str
+    cores: int
+    jobs: int
+
+
+class NodeLeftOut(NamedTuple):
+    """A node that could not be prepared, for example because it has another version of fuzzfarm."""
+
+    node: str
+    reason: str
+
+
+class NodeLost(NamedTuple):
+    """A node that stopped working. Its jobs go to other nodes, and it may join again."""
+
+    node: str
+    reason: str
+
+
+class Compared(NamedTuple):
+    """The change that a gate tests.
+
+    `base` describes the commit that the files were compared with. If the changed files could not be
+    determined, `unknown` gives the reason and all targets run.
+    """
+
+    base: str
+    files: tuple[str, ...]
+    unknown: str = ""
+
+
+class TargetChosen(NamedTuple):
+    """A gate's decision to fuzz a target or only to replay its regression inputs, and why."""
+
+    target: str
+    runs: bool
+    why: str
+
+
+class JobStarted(NamedTuple):
+    """The start of a worker process for the job. It is a restart if `restarts` is above 0."""
+
+    pid: int
+    restarts: int
+    subject_version: str | None
+    reference: bool = False
+    """Whether the subject is a built-in reference implementation, where no bug is expected."""
+
+
+class JobReady(NamedTuple):
+    """The first execution of a job, `start_s` wall-clock seconds after its worker was requested."""
+
+    start_s: float
+
+
+class Progress(NamedTuple):
+    """The progress of a job. All counts are totals over the restarts of its worker."""
+
+    executions: int
+    executions_per_s: float
+    edges: int
+    features: int
+    corpus: int
+    crashes: int
+    slowest_s: float
+    active_s: float
+    scenario: str = ""
+    """The scenario that a suite is running, with its position; empty for other jobs."""
+    discovered_at: tuple[int, ...] = ()
+    """The job's execution count at each input with a new branch since its previous event."""
+
+
+class InputKept(NamedTuple):
+    """An input with new coverage that was added to the corpus."""
+
+    sha256: str
+    size_bytes: int
+
+
+class CrashFound(NamedTuple):
+    """The first occurrence of a crash in this run, reported after an attempt to reproduce it.
+
+    `state` is `confirmed` if it failed again in a clean process, `flaky` if it did not fail in
+    every attempt (because state leaks between inputs, or by chance), or `unconfirmed` if the run
+    ended first. `accepted` is the reason for which the crash was accepted in triage, or empty.
+    """
+
+    crash: str
+    new: bool
+    state: str
+    reproduced: str
+    kind: str
+    title: str
+    size_bytes: int
+    replay: str
+    accepted: str = ""
+    regressed: bool = False
+    """Whether the crash had been fixed in a later version of the code and now fails again."""
+
+    @property
+    def failed_again(self) -> bool:
+        """Whether the crash counts: it reproduced at least once, or it is still unconfirmed."""
+        return self.state == "unconfirmed" or not self.reproduced.startswith("0/")
+
+
+class CrashTold(NamedTuple):
+    """The description of a crash at the end of the run, with the smallest input found.
+
+    `place` is the `file:line` in the subject that failed, and `code` is the text of that line.
+    `whose` is the package that contains the code, or empty for the target's own code. `input` has
+    the input as a literal, or the steps of a test case. `behind` has the inputs that must run
+    before it. `test` names the Hypothesis test that failed. `causes` are the errors in its
+    exception groups. `notes` show what the check sent, and `details` are the whole message of a
+    violation.
+    """
+
+    crash: str
+    title: str
+    place: str
+    code: str
+    whose: str
+    input: tuple[str, ...]
+    size_bytes: int
+    replay: str
+    behind: tuple[str, ...] = ()
+    test: str = ""
+    causes: tuple[str, ...] = ()
+    kind: str = ""
+    notes: tuple[str, ...] = ()
+    details: tuple[str, ...] = ()
+    checked_at: str = ""
+    """The `file:line` of the check that raised a violation, if no code of the subject failed."""
+
+
+class CrashesGrouped(NamedTuple):
+    """Crashes of the run that probably have one cause, with the simplest first.
+
+    A run with several crashes ends with one such event for each group, the most severe first.
+    `evidence` has sentences, and `suspicious` has lines of the subject as `file:line: code`. Both
+    are empty for a group of one crash.
+    """
+
+    crashes: tuple[str, ...]
+    severity: str = ""
+    evidence: tuple[str, ...] = ()
+    suspicious: tuple[str, ...] = ()
+
+
+class WorkerDied(NamedTuple):
+    """The unexpected end of a worker process. `cause` names the signal or the exit code."""
+
+    pid: int
+    cause: str
+    input_sha256: str | None
+
+
+class Noticed(NamedTuple):
+    """A message for the user about something that did not stop the run."""
+
+    message: str
+
+
+class AttemptBlocked(NamedTuple):
+    """An operation of the code under test that the sandbox blocked, and the setting to allow it.
+
+    `input` is the input as a literal, which may be shortened, or None if no input was running.
+    """
+
+    action: str
+    resource: str
+    setting: str
+    input: str | None
+    size_bytes: int
+    replay: str
+
+
+class LeftOut(NamedTuple):
+    """Tests that are not run, or code that is not instrumented.
+
+    `kind` is `test`, `package`, `module` or `function`. It is `guidance` if tests ran without
+    coverage guidance, and `names` then holds the release of Hypothesis. It is `server` if a
+    server offered no coverage, and `fault` for the faults that a cluster did not get. Parts of the
+    project that no job uses are a `target`, `seed file`, `regression input` or `kept input`.
+    A `provider` is a call of `FuzzedDataProvider` that never gets a byte.
+    """
+
+    kind: str
+    names: tuple[str, ...]
+    reason: str
+
+
+class JobRefused(NamedTuple):
+    """A job that cannot run, for example because a package is missing or an import fails."""
+
+    message: str
+    exit_code: int
+
+
+class JobNotTested(NamedTuple):
+    """The health check found that the job did not test its subject.
+
+    `reason` is `ended`, `idle`, `blocked`, `undecided`, `unconfirmed`, `unreached`, `blind` or
+    `starved`. `fix` is empty if `cause` includes it.
+    """
+
+    reason: str
+    cause: str
+    fix: str
+
+    @property
+    def text(self) -> str:
+        """The cause and the fix as one phrase."""
+        return f"{self.cause}; {self.fix}" if self.fix else self.cause
+
+
+class SuiteTestFinished(NamedTuple):
+    """The final result of one test of a suite.
+
+    `failures` are fingerprints. `note` explains why the test got no (further) time, or is empty.
+    `idle` means that the test was set up but ran no test case, although the suite does not skip it.
+    """
+
+    test: str
+    executions: int
+    active_s: float
+    features: int
+    failures: tuple[str, ...]
+    note: str
+    idle: bool = False
+
+
+class RejectionCount(TypedDict):
+    """An error with which a function rejected `count` inputs on purpose; see `Rejection`."""
+
+    exception: str
+    location: str
+    rule: str
+    message: str
+    count: int
+
+
+class JobFinished(NamedTuple):
+    """The final statistics of a job. The lanes of a check all have the same estimate."""
+
+    executions: int
+    edges: int
+    features: int
+    corpus: int
+    crashes: int
+    active_s: float
+    share: float
+    slowest_s: float
+    chance_next_hour: float | None
+    """Always None, except in the event logs of earlier versions; see `chance_new_branch`."""
+    features_seen_once: int
+    sampled_executions: int
+    silent_exemptions: tuple[str, ...] = ()
+    """The target's known deviations that never applied in this run, and so may be obsolete."""
+    note: str = ""
+    """A warning for the user, for example about state machine rules that never ran, or ""."""
+    blocked_executions: int = 0
+    """The number of executions that the sandbox ended, accurate to within one percent."""
+    rejections: tuple[RejectionCount, ...] = ()
+    """The errors with which a function rejected input on purpose, with their counts."""
+    unit: str = "execution"
+    """The name of one execution: `schedule` for a cluster, or `input` if the run only replayed.
+
+    `note` then has the counts.
+    """
+    chance_new_branch: float | None = None
+    """The probability that `horizon_s` more seconds of fuzzing reach a new branch, if known."""
+    horizon_s: float = 0.0
+    no_estimate: str = ""
+    """The reason why `chance_new_branch` is None."""
+    fuzzed_s: float = 0.0
+    """The fuzzing time that the estimate rests on: that of all lanes, and of known earlier runs."""
+    since_branch_s: float | None = None
+    """The part of `fuzzed_s` since the last new branch, or None if the search has found none."""
+    discovered_at: tuple[int, ...] = ()
+    """See `Progress`."""
+    plateau_s: float | None = None
+    """The duration of `--until-plateau` if that stopped the job, and otherwise None."""
+
+
+class RunFinished(NamedTuple):
+    """The end of a run. `reason` is one of:
+
+    - `budget`: the time budget was used up.
+    - `executions`: each job completed the requested number of executions.
+    - `replayed`: the run was only to replay the existing inputs, and has done so.
+    - `plateau`: `--until-plateau` stopped the jobs that did not end by themselves.
+    - `interrupted`: a signal or the caller stopped the run.
+    - `late`: a gate reached its time limit before it had a result.
+    - `nothing-left`: no job could run any further.
+    - `cluster-lost`: the scheduler was lost, or no node was usable.
+    - `full`: the disk is full.
+    - `surroundings`: a system error, such as missing permissions or a removed state directory.
+    - `broke: …`: a bug in fuzzfarm.
+    """
+
+    reason: str
+    exit_code: int
+    new_crashes: tuple[str, ...]
+    known_crashes: tuple[str, ...]
+    flaky_crashes: tuple[str, ...]
+    wall_s: float
+    regressed_crashes: tuple[str, ...] = ()
+    """The known crashes that had been fixed and occurred again."""
+    fixed_crashes: tuple[str, ...] = ()
+    """The stored crashes whose inputs pass on the code that this run tested."""
+
+
+Event = (
+    RunStarted
+    | NodeJoined
+    | NodeLeftOut
+    | NodeLost
+    | Compared
+    | TargetChosen
+    | JobStarted
+    | JobReady
+    | Progress
+    | InputKept
+    | CrashFound
+    | CrashTold
+    | CrashesGrouped
+    | WorkerDied
+    | Noticed
+    | AttemptBlocked
+    | LeftOut
+    | JobRefused
+    | JobNotTested
+    | SuiteTestFinished
+    | JobFinished
+    | RunFinished
+)
+
+KINDS: dict[str, type[Event]] = {kind.__name__: kind for kind in typing.get_args(Event)}
+
+
+class Said(NamedTuple):
+    """An event with its envelope: the run's name, the Unix time and the job, if any."""
+
+    run: str
+    time_s: float
+    job: str | None
+    event: Event
+
+
+def to_json(said: Said) -> str:
+    """Return one line of JSON, without its newline and without secrets."""
+    record = {
+        "run": said.run,
+        "time_s": round(said.time_s, 3),
+        "job": said.job,
+        "event": type(said.event).__name__,
+        **said.event._asdict(),
+    }
+    return without_secrets(json.dumps(record))
+
+
+class Header(TypedDict):
+    """The fields that every line of an event log has in addition to those of its event."""
+
+    run: str
+    time_s: float
+    job: str | None
+
+
+def from_json(line: str) -> Said:
+    """Parse a line from `to_json`. Raise ValueError if it is not an event of this version."""
+    record: dict[str, Any] = json.loads(without_secrets(line))
+    try:
+        kind = KINDS[record.pop("event")]
+        header = converted(Header, {name: record.pop(name) for name in Header.__annotations__})
+        return Said(**header, event=kind(**converted(kind, record)))
+    except (KeyError, TypeError, AttributeError) as error:
+        raise ValueError(f"not an event: {error}") from error

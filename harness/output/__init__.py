@@ -1,0 +1,1 @@
+"""Shows the events of a run: console, summary, JUnit and metrics."""

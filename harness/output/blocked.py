@@ -1,0 +1,100 @@
+"""Converts operations that the sandbox blocked to events, and formats them for the console."""
+
+from __future__ import annotations
+
+import hashlib
+import pathlib
+import re
+import shlex
+from collections.abc import Iterator, Sequence
+
+from fuzzfarm.harness.events.events import AttemptBlocked, CrashFound, Noticed
+from fuzzfarm.harness.jobs import confinement, permissions
+from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.output.crash_description import preview
+from fuzzfarm.harness.sandbox.attempts import BLOCKED, TABLE, Attempt, remedy
+from fuzzfarm.targets.discovery.server_subjects import entry_of
+
+MAX_NAMES = 8
+_DENIED = re.compile(r"Permission denied|Read-only file system|\[Errno (13|30)\]")
+
+
+def event_of(
+    attempt: Attempt, folder: pathlib.Path | None = None, options: str = ""
+) -> AttemptBlocked:
+    """Return the event for a blocked attempt, and store its input in `folder` for replay.
+
+    `options` is appended to the replay command.
+    """
+    data, replay = attempt.data, ""
+    if data is not None and folder is not None:
+        path = folder / hashlib.sha256(data).hexdigest()[:12]
+        folder.mkdir(parents=True, exist_ok=True)
+        path.write_bytes(data)
+        replay = replay_command(path, attempt.job) + options
+    return AttemptBlocked(
+        action=attempt.action,
+        resource=attempt.resource,
+        setting=attempt.setting,
+        input=None if data is None else preview(data),
+        size_bytes=len(data or b""),
+        replay=replay,
+    )
+
+
+def replay_command(path: pathlib.Path, job: str) -> str:
+    """Return the command that runs a job on the input in a file."""
+    here = pathlib.Path.cwd()
+    shown = path.relative_to(here) if path.is_relative_to(here) else path
+    return shlex.join(["fuzz", "replay", str(shown), job])
+
+
+def unconfined(jobs: Sequence[Job]) -> Iterator[Noticed]:
+    """Yield a warning if native code or a server runs where only Python code can be confined."""
+    if (fix := permissions.lacks_landlock()) and any(map(_is_native, jobs)):
+        yield Noticed(
+            "warning: without Landlock, the sandbox does not confine native code and servers, "
+            f"which can change your files; {fix}"
+        )
+
+
+def _is_native(job: Job) -> bool:
+    server = entry_of(job.selected.subject)
+    is_started = bool(server and server.command) or job.engine.capabilities.repeats_trials
+    is_native = is_started or not job.usual_engine.is_python or bool(job.extensions)
+    return is_native and confinement.restricts_files(job.sandbox())
+
+
+def copies(names: Sequence[str]) -> Iterator[Noticed]:
+    """Yield a notice about the files whose writes went to private copies, if there are any."""
+    shown = ", ".join(name if name.isprintable() else ascii(name) for name in names[:MAX_NAMES])
+    if names:
+        more = " and others" if names[MAX_NAMES:] else ""
+        yield Noticed(
+            f"the sandbox gave the code private copies of {shown}{more}; yours are unchanged"
+        )
+
+
+def doubt(found: CrashFound) -> str:
+    """Return a warning if the sandbox may have caused a crash by silently denying access, or ""."""
+    if _DENIED.search(found.title) is None:
+        return ""
+    return (
+        f"{found.crash} may be caused by the sandbox, which cannot report the operations that it "
+        f"denies to native code; if so, allow the path under [{TABLE}]"
+    )
+
+
+def lines(job: str, blocked: AttemptBlocked) -> Iterator[str]:
+    """Yield the lines for a blocked attempt: the operation, its input and how to allow it."""
+    prefix = f"{job}: " if job else ""
+    resource = blocked.resource if blocked.resource.isprintable() else ascii(blocked.resource)
+    yield f"{prefix}{BLOCKED} {blocked.action} {resource}"
+    if blocked.input is None:
+        yield "  no input was running"
+    else:
+        unit = "byte" if blocked.size_bytes == 1 else "bytes"
+        yield f"  input of {blocked.size_bytes:,} {unit}: {blocked.input}"
+    if blocked.replay:
+        yield f"  {blocked.replay}"
+    yield f"  {remedy(blocked.setting)}"

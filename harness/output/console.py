@@ -1,0 +1,216 @@
+"""The console output of a run: a live table or plain progress lines, followed by a summary.
+
+The live table is used on a terminal. Progress goes to stderr, and the summary goes to stdout.
+"""
+
+from __future__ import annotations
+
+import os
+import sys
+import time
+from typing import TYPE_CHECKING, Final
+
+from fuzzfarm.harness.events.events import (
+    CrashFound,
+    JobRefused,
+    JobStarted,
+    NodeJoined,
+    NodeLeftOut,
+    NodeLost,
+    Noticed,
+    Progress,
+    RunFinished,
+    RunStarted,
+    Said,
+    WorkerDied,
+)
+from fuzzfarm.harness.output.job_names import shortened
+from fuzzfarm.harness.output.node_counts import NodeCounts
+from fuzzfarm.harness.output.outlook import duration
+from fuzzfarm.harness.output.suite_counts import together
+from fuzzfarm.harness.output.summary import Heard, counted, crash_line, slowest, summary
+from fuzzfarm.harness.planning.options import ENDLESS_S
+from fuzzfarm.targets.support import descriptors
+
+if TYPE_CHECKING:
+    from fuzzfarm.harness.output.live_table import Screen
+
+PLAIN_EVERY_S: Final = 10.0
+"""The interval between two plain progress lines of a job, in wall-clock seconds."""
+DEATHS_SHOWN: Final = 3
+"""The number of worker crashes that are printed for each job. Further ones are only counted."""
+_TERMINAL_VARIABLES: Final = ("FORCE_COLOR", "TTY_COMPATIBLE")
+"""Environment variables that can request the live table even when stderr is not a terminal."""
+
+
+class Console:
+    """The event sink that writes to the console. It closes the live table at `RunFinished`."""
+
+    def __init__(self, *, every_crash: bool = False) -> None:
+        self._every_crash = every_crash
+        self._screen: Screen | None = None
+        self._heard = Heard()
+        self._progress: dict[str, Progress] = {}
+        self._state: dict[str, str] = {}
+        self._plain_s: dict[str, float] = {}
+        self._began: set[str] = set()
+        self._began_s = time.monotonic()
+        self._end_s: float | None = None
+        """The time at which the budget ends, or None if the run is not limited by time."""
+        self._jobs: tuple[str, ...] = ()
+        self._names: dict[str, str] = {}
+        self._nodes: NodeCounts | None = None
+        """The nodes of a distributed run."""
+
+    def hear(self, said: Said) -> None:
+        """Show one event."""
+        job = self._name_of(said.job or "")
+        self._heard.note(job, said.event)
+        match said.event:
+            case RunStarted() as started:
+                self._begin(started)
+            case NodeJoined() | NodeLeftOut() | NodeLost():
+                self._report_node(said.event)
+            case JobStarted(restarts=restarts):
+                self._began.add(job)
+                self._state[job] = f"{restarts} restarts" if restarts else "starting"
+            case Progress() as progress:
+                self._progress[job] = progress
+                self._state.pop(job, None)
+                self._plain(job, progress)
+            # The live table shows crashes itself.
+            case CrashFound() as found if self._screen is None:
+                self._line(f"{job}: {crash_line(found)}")
+            case WorkerDied() as died:
+                self._report_worker_crash(job, died)
+            case Noticed(message=message):
+                self._line(f"{job}: {message}" if job else message)
+            case JobRefused(message=message):
+                name = job.partition("#")[0]
+                if [one.partition("#")[0] for one in self._heard.refused].count(name) == 1:
+                    self._line(f"{name}: cannot run: {message}")
+            case RunFinished() as finished_run:
+                self._close()
+                self._summary(finished_run)
+            case _:
+                pass
+
+    def _name_of(self, job: str) -> str:
+        """Return the name to show for a job. A lane may have been added after the run began."""
+        check, mark, lane = job.rpartition("#")
+        is_added = job not in self._names and check in self._names
+        return self._names[check] + mark + lane if is_added else self._names.get(job, job)
+
+    def _begin(self, started: RunStarted) -> None:
+        self._began_s = time.monotonic()
+        if started.executions is None and started.budget_s < ENDLESS_S:
+            self._end_s = time.monotonic() + started.budget_s
+        self._nodes = NodeCounts() if started.distributed else None
+        self._names = shortened(started.jobs)
+        self._heard.full_names = {short: full for full, short in self._names.items()}
+        self._jobs = tuple(self._names.values())
+        how_long = "until they end" if len(started.jobs) > 1 else "until it ends"
+        if started.executions == 0:
+            how_long = "to run each input once"
+        elif started.executions is not None:
+            how_long = f"for {started.executions:,} executions each"
+        elif self._end_s is not None:
+            how_long = f"for {started.budget_s:g} s"
+        if started.plateau_s is not None:
+            is_limited = started.executions is not None or self._end_s is not None
+            plateau = f"until each finds nothing new for {duration(started.plateau_s)}"
+            how_long = f"{how_long} or {plateau}" if is_limited else plateau
+        jobs = counted(len(started.jobs), "job")
+        python = f", {started.python}" if started.python else ""
+        self._line(f"{jobs} {how_long}, {started.parallel} at a time, seed {started.seed}{python}")
+        for job in self._jobs:
+            self._state[job] = "waiting"
+        if sys.stderr.isatty() or any(name in os.environ for name in _TERMINAL_VARIABLES):
+            from fuzzfarm.harness.output.live_table import open_screen  # it takes long to import
+
+            self._screen = open_screen(self._passed, self._heard, self._progress, self._state)
+
+    def _close(self) -> None:
+        if self._screen is not None:
+            self._screen.close()
+            self._screen = None
+
+    def _line(self, text: str) -> None:
+        if self._screen is not None:
+            self._screen.print(text)
+        else:
+            try:
+                sys.stderr.write(text + "\n")
+            except OSError:  # a failed progress line must not abort the run
+                descriptors.discard(sys.stderr.fileno())
+
+    def _report_node(self, event: NodeJoined | NodeLeftOut | NodeLost) -> None:
+        if self._nodes is None:
+            return
+        if not self._nodes.has_begun:  # the budget counts from the first node that is ready
+            waited_s = time.monotonic() - self._began_s
+            self._began_s += waited_s
+            self._end_s = None if self._end_s is None else self._end_s + waited_s
+        if line := self._nodes.note(event):
+            self._line(line)
+
+    def _report_worker_crash(self, job: str, died: WorkerDied) -> None:
+        deaths = self._heard.deaths
+        count = deaths[job] = deaths.get(job, 0) + 1
+        if count <= DEATHS_SHOWN:
+            self._line(f"{job}: worker {died.pid} ended ({died.cause}); restarted")
+        elif count == DEATHS_SHOWN + 1:
+            self._line(f"{job}: further worker crashes are counted but not printed")
+
+    def _plain(self, job: str, progress: Progress) -> None:
+        now_s = time.monotonic()
+        if self._screen is not None or now_s - self._plain_s.get(job, 0.0) < PLAIN_EVERY_S:
+            return
+        self._plain_s[job] = now_s
+        left = "" if self._end_s is None else self._passed()
+        self._line(", ".join(filter(None, (f"{job}: {_progress_text(progress)}", left))))
+
+    def _passed(self) -> str:
+        """Return the remaining time as text, or the elapsed time if the run has no time budget."""
+        if self._nodes is not None and not self._nodes.has_begun:
+            return "preparing the nodes"
+        nodes = "" if self._nodes is None else f", {self._nodes.working()}"
+        if self._end_s is None:
+            return f"{time.monotonic() - self._began_s:.0f} s{nodes}"
+        return f"{max(self._end_s - time.monotonic(), 0.0):.0f} s left{nodes}"
+
+    def _summary(self, run: RunFinished) -> None:
+        heard = self._heard
+        heard.tests = together(heard.tests)
+        *lines, last = summary(heard, run, self._idle(run), every_crash=self._every_crash)
+        for line in (*lines, *([self._nodes.summary()] if self._nodes else []), last):
+            sys.stdout.write(line + "\n")
+        sys.stdout.flush()
+
+    def _idle(self, run: RunFinished) -> str:
+        """Return a line about the jobs that never started, which a passing run has not tested."""
+        began = self._began | self._heard.finished.keys() | self._heard.refused.keys()
+        stopped = {job for job, end in self._heard.finished.items() if end.plateau_s}
+        idle = [job for job in self._jobs if job not in began and job.split("#")[0] not in stopped]
+        if not idle:
+            return ""
+        shown = ", ".join(idle[:3]) + (f" and {len(idle) - 3} more" if len(idle) > 3 else "")
+        if run.reason == "cluster-lost":  # a longer budget would not help
+            return f"{len(idle)} of {len(self._jobs)} jobs did not start: {shown}"
+        enough_s = 1.2 * run.wall_s * len(self._jobs) / max(len(began), 1)
+        return (
+            f"{len(idle)} of {len(self._jobs)} jobs did not start in time: {shown}; running all "
+            f"of them takes about {enough_s:.0f} s"
+        )
+
+
+def _progress_text(progress: Progress) -> str:
+    if progress.scenario:
+        crashes = counted(progress.crashes, "crash", "es")
+        return f"scenario {progress.scenario}, {crashes}, {progress.active_s:.0f} s active"
+    return (
+        f"{counted(progress.executions, 'execution')}, {progress.executions_per_s:,.0f}/s, "
+        f"{counted(progress.edges, 'branch', 'es')}, {counted(progress.corpus, 'input')}, "
+        f"{counted(progress.crashes, 'crash', 'es')}, slowest {slowest(progress.slowest_s)}, "
+        f"{progress.active_s:.0f} s active"
+    )

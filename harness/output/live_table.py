@@ -1,0 +1,118 @@
+"""The live view of a run: a table of its jobs on a terminal, redrawn in place."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Callable, Mapping
+from typing import Final
+
+from rich.console import Console as Terminal
+from rich.console import Group
+from rich.live import Live
+from rich.table import Table
+from rich.text import Text
+
+from fuzzfarm.harness.events.events import Progress
+from fuzzfarm.harness.output.summary import Heard, counted, slowest
+from fuzzfarm.targets.support.output_streams import printable, unguarded
+
+LATEST: Final = 5
+"""The number of most recent crashes that are shown."""
+COLUMNS: Final = ("executions", "per s", "branches", "inputs", "crashes", "slowest")
+"""The titles of the columns after the job's name."""
+
+
+class Screen:
+    """A live table of the current contents of `heard`, `progress` and `state`.
+
+    The last two are keyed by job name. `passed` returns the elapsed or remaining time as text.
+    """
+
+    def __init__(
+        self,
+        terminal: Terminal,
+        passed: Callable[[], str],
+        heard: Heard,
+        progress: Mapping[str, Progress],
+        state: Mapping[str, str],
+    ) -> None:
+        self._terminal = terminal
+        self._passed = passed
+        self._heard = heard
+        self._progress = progress
+        self._state = state
+        self._live = Live(
+            get_renderable=self._view,
+            console=terminal,
+            refresh_per_second=2,
+            transient=True,
+            # Redirected text would bypass the output guards, and rich would pass on its escape
+            # sequences.
+            redirect_stdout=False,
+            redirect_stderr=False,
+        )
+        self._live.start()
+
+    def print(self, text: str) -> None:
+        """Print a line above the table."""
+        self._terminal.print(printable(text))
+
+    def close(self) -> None:
+        """Remove the table and restore the terminal."""
+        self._live.stop()
+
+    def _view(self) -> Group:
+        """Return the whole view, limited to the width and height of the terminal."""
+        crashes = list(self._heard.found.values())
+        latest = crashes[-LATEST:][::-1]
+        head = f"{self._passed()}, {counted(len(crashes), 'crash', 'es')}"
+        rows = max(self._terminal.height - len(latest) - 6, 3)
+        lines = [Text(printable(f"{found.crash} {found.title}")) for found in latest]
+        for line in lines:
+            line.truncate(self._terminal.width, overflow="ellipsis")
+        return Group(Text(head), self._table(rows), *lines)
+
+    def _table(self, rows: int) -> Table:
+        """Return a table of up to `rows` jobs, active ones first, and a count of the others."""
+        table = Table(box=None, pad_edge=False)
+        widths = {name: max(len(name), 6) for name in COLUMNS}
+        name_width = max(self._terminal.width - sum(widths.values()) - 2 * len(widths), 12)
+        table.add_column("job", overflow="ellipsis", no_wrap=True, max_width=name_width)
+        for name, width in widths.items():
+            table.add_column(name, justify="right", no_wrap=True, min_width=width)
+        jobs = sorted({**self._state, **self._progress}, key=lambda job: job not in self._progress)
+        for job in jobs[:rows]:
+            shown = self._progress.get(job)
+            if shown is None:
+                table.add_row(printable(job), self._state.get(job, ""))
+                continue
+            if shown.scenario:  # a suite has neither a rate nor coverage
+                table.add_row(printable(f"{job}: {shown.scenario}"), *[""] * 4, str(shown.crashes))
+                continue
+            table.add_row(
+                printable(job),
+                f"{shown.executions:,}",
+                f"{shown.executions_per_s:,.0f}",
+                str(shown.edges),
+                str(shown.corpus),
+                str(max(shown.crashes, self._heard.crashes[job])),  # the worker's count may lag
+                slowest(shown.slowest_s),
+            )
+        if len(jobs) > rows:
+            table.add_row(f"and {len(jobs) - rows} more")
+        return table
+
+
+def open_screen(
+    passed: Callable[[], str],
+    heard: Heard,
+    progress: Mapping[str, Progress],
+    state: Mapping[str, str],
+) -> Screen | None:
+    """Start a live table on stderr, or return None if stderr is not treated as a terminal."""
+    # The table needs its own escape sequences, so it uses the raw stream and escapes other text
+    # itself.
+    terminal = Terminal(
+        file=unguarded(sys.stderr), highlight=False, soft_wrap=True, markup=False, emoji=False
+    )
+    return Screen(terminal, passed, heard, progress, state) if terminal.is_terminal else None

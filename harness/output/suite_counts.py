@@ -1,0 +1,67 @@
+"""Adds up the results of a suite's tests over worker processes and jobs."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from fuzzfarm.harness.events.events import SuiteTestFinished
+    from fuzzfarm.harness.protocol.messages import Test
+
+
+class Tally:
+    """The results of one job's tests, accumulated over its processes."""
+
+    def __init__(self) -> None:
+        self._before: dict[str, SuiteTestFinished] = {}
+        self._now: dict[str, SuiteTestFinished] = {}
+
+    def begin(self) -> None:
+        """Record that a new process of the job starts counting from zero."""
+        self._before, self._now = {test.test: test for test in self.finished()}, {}
+
+    def hear(self, report: Test) -> None:
+        """Record the current process's report on one test, which replaces its previous report."""
+        from fuzzfarm.harness.events.events import SuiteTestFinished  # keeps the startup fast
+
+        self._now[report.name] = SuiteTestFinished(
+            test=report.name,
+            executions=report.executions,
+            active_s=report.active_s,
+            features=report.features,
+            failures=report.failures,
+            note=report.note,
+            idle=report.idle,
+        )
+
+    def forget(self, fingerprint: str, *, notes: bool) -> None:
+        """Drop a failure that instrumentation caused. With `notes`, also clear the notes."""
+        for tests in (self._before, self._now):
+            for name, test in tests.items():
+                failures = tuple(one for one in test.failures if one != fingerprint)
+                tests[name] = test._replace(failures=failures, note="" if notes else test.note)
+
+    def finished(self) -> list[SuiteTestFinished]:
+        """Return the totals for each test, in the order of the suite."""
+        return together([*self._before.values(), *self._now.values()])
+
+
+def together(tests: Iterable[SuiteTestFinished]) -> list[SuiteTestFinished]:
+    """Combine the results for each test: add counts, keep the most features, merge failures."""
+    found: dict[str, SuiteTestFinished] = {}
+    for test in tests:
+        before = found.get(test.test)
+        found[test.test] = (
+            test
+            if before is None
+            else test._replace(
+                executions=before.executions + test.executions,
+                active_s=before.active_s + test.active_s,
+                features=max(before.features, test.features),
+                failures=tuple(sorted({*before.failures, *test.failures})),
+                note=test.note or before.note,
+                idle=test.idle and before.idle,
+            )
+        )
+    return list(found.values())

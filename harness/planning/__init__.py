@@ -1,0 +1,1 @@
+"""Turns a request for a run into its jobs and options."""

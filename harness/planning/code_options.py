@@ -1,0 +1,47 @@
+"""The options of a run that apply to functions and harnesses, such as `--inverse` and `--root`."""
+
+from __future__ import annotations
+
+import pathlib
+from collections.abc import Sequence
+
+from fuzzfarm.harness.planning.request import RunRequest
+from fuzzfarm.targets.discovery import harness_arguments
+from fuzzfarm.targets.support import user_code
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit import front_ends
+
+
+def options_of(request: RunRequest) -> dict[str, Sequence[str]]:
+    """Return the options that the request sets, by their names without leading dashes."""
+    for root in request.roots:
+        if not pathlib.Path(root).is_dir():
+            raise FarmError(f"--root {root}: not a folder; name the folder that paths must stay in")
+    single = {"inverse": request.inverse, "same-as": request.same_as, "format": request.format}
+    options: dict[str, Sequence[str]] = {
+        **{name: [value] for name, value in single.items() if value is not None},
+        "allow": request.allow,
+        "only-allow": request.only_allow,
+        "root": [user_code.portable(pathlib.Path(root)) for root in request.roots],
+        "no-detect": request.no_detect,
+        harness_arguments.OPTION: request.arguments,
+    }
+    return {name: values for name, values in options.items() if values}
+
+
+def require_use(request: RunRequest, selections: Sequence[str]) -> None:
+    """Raise FarmError if an option applies to none of the selections.
+
+    A selection that the user wrote out in full has its own options, so it does not count.
+    """
+    chosen = [front_ends.of(text) for text in selections if text not in request.selections]
+    harness_arguments.require_use(request.arguments, selections)
+    for name in options_of(request):
+        if name == harness_arguments.OPTION or any(name in it.options for it in chosen):
+            continue
+        takers = [it for it in map(front_ends.named, front_ends.FRONT_ENDS) if name in it.options]
+        kinds = " or ".join("a function" if it.generates_calls else "a harness" for it in takers)
+        raise FarmError(
+            f"--{name} applies only to {kinds}, and none is selected: name one, as in fuzz run "
+            f"mylib:parse --{name} ..."
+        )

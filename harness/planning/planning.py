@@ -1,0 +1,257 @@
+"""Turns a run request into the jobs and options of a run."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import hashlib
+import os
+import pathlib
+import secrets
+import sys
+from collections.abc import Callable, Iterator, Sequence
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from fuzzfarm.harness.corpora.corpora import is_traced
+from fuzzfarm.harness.home import Home, default_root, open_home
+from fuzzfarm.harness.instrumentation.sys_monitoring import MECHANISM
+from fuzzfarm.harness.jobs import confinement
+from fuzzfarm.harness.jobs.plan import Job, make_jobs, make_remote_jobs
+from fuzzfarm.harness.planning import assignment, code_options, libfuzzer_arguments
+from fuzzfarm.harness.planning.options import ENDLESS_S, Options, new_name
+from fuzzfarm.harness.planning.request import CRASH_KINDS, USUAL_KINDS, RunRequest
+from fuzzfarm.targets.discovery import attached_servers
+from fuzzfarm.targets.discovery.own_code import Options as CodeOptions
+from fuzzfarm.targets.discovery.own_code import short_form, suite_of
+from fuzzfarm.targets.discovery.patterns import names_in, with_fault
+from fuzzfarm.targets.discovery.project_code import (
+    buildable,
+    is_discovered,
+    own_code,
+    with_settings,
+)
+from fuzzfarm.targets.discovery.project_targets import own_targets, own_tests
+from fuzzfarm.targets.discovery.registry import Registry, discover
+from fuzzfarm.targets.frontends.cluster import describing as clusters
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.project_folders import MIRROR
+from fuzzfarm.targets.toolkit.servers.settings import TABLE
+
+if TYPE_CHECKING:
+    from fuzzfarm.harness.events.events import Event
+
+DEFAULT_S: Final = 60.0
+MakeJobs = Callable[..., tuple[list[Job], list[str]]]
+"""A function with the parameters and the result of `make_jobs`."""
+
+
+class Plan(NamedTuple):
+    """A run that is ready to be executed."""
+
+    home: Home
+    jobs: Sequence[Job]
+    options: Options
+    corpus_folder: pathlib.Path | None = None
+    """The user's folder that receives the first job's corpus after the run, as with libFuzzer."""
+    files: tuple[pathlib.Path, ...] = ()
+    """The input files that a run with 0 executions runs instead of the seeds and the corpus."""
+    notes: Sequence[Event] = ()
+    """The events about the parts of the project that the jobs inherit or leave out."""
+
+
+@contextlib.contextmanager
+def planned(
+    request: RunRequest, command: str, warn: Callable[[str], None], make: MakeJobs = make_jobs
+) -> Iterator[Plan]:
+    """Yield the plan for a request. The request's sandbox setting applies until the block ends.
+
+    `command` is recorded as the way to repeat the run. `warn` receives a line for each job that is
+    skipped and for each server that will be written to. Raise FarmError if nothing can run.
+    If `make` is `make_remote_jobs`, the jobs need not be able to run on this machine.
+    """
+    with contextlib.nullcontext() if request.sandbox else confinement.disabled():
+        yield _plan(request, command, warn, make)
+
+
+def _plan(request: RunRequest, command: str, warn: Callable[[str], None], make: MakeJobs) -> Plan:
+    assigned, for_nodes = assignment.current(), make is make_remote_jobs
+    runs = libfuzzer_arguments.runs_of(request.libfuzzer)
+    texts = assigned.runnable(request.selections)
+    named, paths = libfuzzer_arguments.divided(texts, is_replay=runs == 0)
+    folders = tuple(path for path in paths if path.is_dir())
+    files = tuple(path for path in paths if not path.is_dir())
+    flags = libfuzzer_arguments.options_of(request.libfuzzer)
+    runs = 0 if files else runs
+    if runs == 0 and for_nodes:
+        raise FarmError("-runs=0 and input files are replayed on this machine: remove --cluster")
+    given = {**flags, **code_options.options_of(request)}
+    selections = selected(named, tuple(map(str, request.pytest)), given, warn, for_nodes)
+    code_options.require_use(request, selections)
+    parallel = request.jobs or max(1, len(os.sched_getaffinity(0)))
+    seeds = _seed_folders((*folders, *map(pathlib.Path, request.seeds)))
+    home = open_home(default_root() if request.home is None else pathlib.Path(request.home))
+    if request.fault is not None:
+        selections = tuple(with_fault(text, request.fault) for text in selections)
+    is_default = not (request.selections or request.pytest)
+    registry = discover(names=None if is_default else names_in(selections))
+    # Several workers on one check would split a fixed number of executions unpredictably.
+    lanes = parallel if request.executions is None and runs is None else 1
+    jobs, missing = make(selections, registry, home, request.pins, lanes, request.engine)
+    jobs = assigned.applied(jobs)
+    for line in (*missing, *(f"{broken.name}: {broken.error}" for broken in registry.broken)):
+        warn(f"left out: {line}")
+    libfuzzer_arguments.require_use(request.libfuzzer, jobs)
+    if not for_nodes:
+        if any(map(is_traced, jobs)):
+            warn(f"running without atheris: coverage comes from {MECHANISM}, which is slower")
+        _require_consent(jobs, request.consent, warn)
+    executions = request.executions if runs is None else runs
+    if runs and not for_nodes:
+        executions = _with_whole_corpus(runs, home, jobs, seeds)
+    suites_only = all(job.engine.capabilities.is_finite for job in jobs)
+    ends_by_itself = bool(executions or request.until_plateau or suites_only)
+    options = Options(
+        run=new_name(),
+        selections=selections,
+        budget_s=request.budget_s or (ENDLESS_S if ends_by_itself else DEFAULT_S),
+        seed=seed_of(request.seed),
+        parallel=parallel,
+        command=command,
+        seeds=seeds,
+        elsewhere=request.home is not None,
+        scale=float(request.scale),
+        executions=executions,
+        plateau_s=request.until_plateau and float(request.until_plateau),
+        optional=optional(jobs) if is_default else assigned.optional_among(jobs),
+        fail_on=tuple(request.fail_on),
+    )
+    if executions == 0:
+        plan = Plan(home, jobs, _for_replay(options), files=files)
+    else:
+        plan = Plan(home, jobs, options, next(iter(folders), None))
+    return with_project(plan, registry, is_whole=is_default)
+
+
+def _seed_folders(folders: tuple[pathlib.Path, ...]) -> tuple[pathlib.Path, ...]:
+    for folder in folders:
+        if not folder.is_dir():
+            raise FarmError(
+                f"--seeds {folder}: not a folder; name a folder that contains seed inputs"
+            )
+    return folders
+
+
+def with_project(plan: Plan, registry: Registry, *, is_whole: bool) -> Plan:
+    """Return the plan with the inputs of renamed code, and with notes on what no job uses.
+
+    `is_whole` is whether the jobs are meant to be all of the project.
+    """
+    is_own = (it.selected.is_users or it.engine.capabilities.tests_project for it in plan.jobs)
+    if MIRROR in os.environ or not (is_whole or any(is_own)):  # a node has no history
+        return plan
+    from fuzzfarm.harness.corpora import inheritance
+    from fuzzfarm.harness.events.events import Noticed
+    from fuzzfarm.harness.planning import unused_parts
+
+    chosen = [job.selected for job in plan.jobs if job.lane == 1]
+    inherited = inheritance.of(chosen, plan.home)
+    unused = unused_parts.of_selection(chosen, inherited.paths)
+    unused += unused_parts.of_project(chosen, registry, inherited.paths) if is_whole else []
+    options = dataclasses.replace(plan.options, inherited=inherited.inputs)
+    return plan._replace(options=options, notes=(*map(Noticed, inherited.notices), *unused))
+
+
+def _with_whole_corpus(
+    runs: int, home: Home, jobs: Sequence[Job], seeds: Sequence[pathlib.Path]
+) -> int:
+    """Return the executions for `-runs=N`, which always runs the whole corpus.
+
+    They are 0, which means a replay, if the inputs leave no execution for mutations.
+    """
+    from fuzzfarm.harness.corpora import existing_inputs
+
+    counts = [existing_inputs.count(home, job, seeds) for job in jobs]
+    return 0 if all(runs <= count for count in counts) else max(runs, *counts)
+
+
+def _for_replay(options: Options) -> Options:
+    """Return the options of a run that mutates nothing.
+
+    Like libFuzzer, it ignores the time limit. It is a regression test, so known crashes fail it.
+    """
+    fail_on = CRASH_KINDS if options.fail_on == USUAL_KINDS else options.fail_on
+    return dataclasses.replace(
+        options, budget_s=ENDLESS_S, parallel=1, plateau_s=None, fail_on=fail_on
+    )
+
+
+def selected(
+    selections: tuple[str, ...],
+    suites: tuple[str, ...],
+    options: CodeOptions | None = None,
+    warn: Callable[[str], object] = lambda line: print(line, file=sys.stderr),
+    for_nodes: bool = False,
+) -> tuple[str, ...]:
+    """Return the given selections, or else all targets, harnesses, functions and tests of the
+    project.
+
+    Paths and names of functions become the selections that run them, with `options`.
+    """
+    if not selections and not suites:
+        code = [text for own in own_code(warn, options) for text in own.selections]
+        selections, suites = own_targets(discover()), own_tests()
+        skipped: list[str] = []
+        usable = code if for_nodes else buildable(code, skipped.append)
+        if selections or suites or usable:  # otherwise the build reports the missing compiler
+            code = usable
+            for line in skipped:
+                warn(line)
+        selections = (*selections, *code)
+    if not selections and not suites:  # a cluster cannot share a worker slot with other jobs
+        selections = clusters.own_selections()
+    if not selections and not suites:
+        raise FarmError(
+            "nothing is selected, and this project has no targets: name a built-in target (fuzz "
+            "run resp) or your Hypothesis tests (fuzz run tests/test_x.py), find functions to "
+            "fuzz with fuzz suggest, or create a target with fuzz new NAME"
+        )
+    named = (one for text in selections for one in with_settings(text, options))
+    return (*named, *map(suite_of, suites))
+
+
+def has_own_jobs() -> bool:
+    """Return whether the project has anything that a run without a selection would take."""
+    found = own_code(lambda _: None) or own_targets(discover()) or own_tests()
+    return bool(found or clusters.own_selections())
+
+
+def optional(jobs: Sequence[Job]) -> frozenset[str]:
+    """Return the names of the default jobs that run harnesses which the settings do not name."""
+    return frozenset(job.name for job in jobs if is_discovered(job.selected))
+
+
+def seed_of(given: int | str | None) -> int:
+    """Return a small number as it is, the hash of anything else, and a random seed for None."""
+    if given is None:
+        return secrets.randbits(31)
+    text = str(given)
+    if text.isdecimal() and len(text) < 10:
+        return int(text)
+    return int.from_bytes(hashlib.sha256(text.encode()).digest()[:4], "little") >> 1
+
+
+def _require_consent(jobs: Sequence[Job], consent: bool, warn: Callable[[str], None]) -> None:
+    """Report what the run does to the user's servers. Raise FarmError if that is not allowed."""
+    for job in {job.selected.subject_name: job for job in jobs}.values():
+        name, subject = job.selected.subject_name, job.selected.subject
+        if not subject.changes:
+            continue
+        target = job.selected.found.name
+        address = name.partition("://")[2]
+        known = subject.described is not None or attached_servers.at(address, target) is not None
+        if not (consent or known):
+            raise FarmError(
+                f"{target}@{name}: a run {subject.changes}: allow it with --yes, or name the "
+                f"server in pyproject.toml: [{TABLE}.NAME]"
+            )
+        warn(f"{short_form(f'{target}@{name}')}: this run {subject.changes}")

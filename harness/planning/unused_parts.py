@@ -1,0 +1,192 @@
+"""Finds what belongs to the project and is used by no job, so that a run can name it."""
+
+from __future__ import annotations
+
+import difflib
+import os
+import pathlib
+import re
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from typing import Any, Final
+
+from fuzzfarm.harness.crashes import regressions
+from fuzzfarm.harness.engines.registry import engine_of
+from fuzzfarm.harness.events.events import LeftOut
+from fuzzfarm.targets.discovery import attached_servers, cluster_tables, project_code
+from fuzzfarm.targets.discovery.former_names import C_SUFFIXES
+from fuzzfarm.targets.discovery.hypothesis_files import is_foreign
+from fuzzfarm.targets.discovery.ignored import SETTING, is_ignored
+from fuzzfarm.targets.discovery.registry import Found, Registry
+from fuzzfarm.targets.discovery.selection import Selected
+from fuzzfarm.targets.support.project import find_project
+from fuzzfarm.targets.support.user_code import project_root
+from fuzzfarm.targets.toolkit.companions import SEED_PARENTS
+
+REGRESSIONS: Final = "regression input"
+"""The kind of omission with which a gate gives no verdict."""
+OTHER_INPUTS: Final = "kept input"
+"""The kind for the regression inputs of a built-in target, which runs only if it is named."""
+_COMPANION: Final = re.compile(
+    r"(.+?)(?:[-_]seeds?(?:_corpus)?|_corpus)(?:\.zip)?|(.+)\.(dict|options)"
+)
+_ENTRY: Final = re.compile(rb"\bint\s+LLVMFuzzerTestOneInput\s*\([^;{]*\)\s*\{")
+
+
+def of_selection(selected: Sequence[Selected], taken: Collection[pathlib.Path]) -> list[LeftOut]:
+    """Return the unused files near the selected code. `taken` are the inherited inputs."""
+    suites = [it for it in selected if engine_of(it.check).capabilities.tests_project]
+    lost = [path for it in suites[:1] for path in regressions.without_test(it) if path not in taken]
+    reason = "the test no longer exists; restore it, or delete the input"
+    return [*_event(REGRESSIONS, lost, reason), *_companions(selected)]
+
+
+def of_project(
+    selected: Sequence[Selected], registry: Registry, taken: Collection[pathlib.Path]
+) -> list[LeftOut]:
+    """Return what a run without a selection does not use, in addition to `of_selection`."""
+    return [
+        *_entries(selected),
+        *_unlisted_harnesses(selected),
+        *_unbuilt_sources(selected),
+        *_regressions(selected, registry, taken),
+    ]
+
+
+def _event(kind: str, parts: Iterable[pathlib.Path | str], reason: str) -> Iterator[LeftOut]:
+    kept = (it for it in parts if not is_ignored(it))
+    if names := [os.path.relpath(it) if isinstance(it, pathlib.Path) else it for it in kept]:
+        yield LeftOut(kind, tuple(dict.fromkeys(names)), reason)
+
+
+def _settings(item: Selected) -> Mapping[str, Any]:
+    return item.subject.described.settings if item.subject.described else {}
+
+
+def _entries(selected: Sequence[Selected]) -> Iterator[LeftOut]:
+    """Yield the clusters and servers of the settings that run only if they are named."""
+    subjects = {it.subject_name for it in selected}
+    tables = cluster_tables.tables()[1]
+    clusters = [f"cluster@{name}" for name in tables if f"cluster://{name}" not in subjects]
+    yield from _event("target", clusters, "a cluster needs a run of its own; select it by name")
+    servers = [it for it in attached_servers.entries().values() if it.address]
+    reason = "a server that you start yourself runs only if you select it by name"
+    yield from _event("target", (f"{it.target}@{it.name}" for it in servers), reason)
+
+
+def _unlisted_harnesses(selected: Sequence[Selected]) -> Iterator[LeftOut]:
+    file, table = find_project(pathlib.Path.cwd()) or (pathlib.Path(), {})
+    if not table.get("harnesses"):  # an empty list switches the search off
+        return
+    sources = (it.subject.described.source for it in selected if it.subject.described)
+    used = {pathlib.Path(source).resolve() for source in sources if source}
+    others = (it for it in project_code.harnesses_below(file.parent) if it.resolve() not in used)
+    yield from _event("target", others, f"add the path to `harnesses`, or to {SETTING}")
+
+
+def _unbuilt_sources(selected: Sequence[Selected]) -> Iterator[LeftOut]:
+    """Yield the C and C++ fuzz targets if there are fewer binaries than those."""
+    root, sources = project_root(), list[pathlib.Path]()
+    if not project_code.is_project(root):
+        return
+    for parent, folders, names in os.walk(root):
+        folders[:] = sorted(it for it in folders if not is_foreign(pathlib.Path(parent, it)))
+        files = (pathlib.Path(parent, it) for it in sorted(names) if it.endswith(C_SUFFIXES))
+        likely = (it for it in files if "fuzz" in str(it.relative_to(root)).lower())
+        sources += (it for it in likely if it.is_file() and _ENTRY.search(it.read_bytes()))
+    binaries = [pathlib.Path(it["binary"]) for it in map(_settings, selected) if "binary" in it]
+    stems = {binary.name for binary in binaries}
+    if len(sources) > len(binaries):
+        reason = f"no binary was found; build one in [[tool.fuzzfarm.builds]], or use {SETTING}"
+        yield from _event("target", (it for it in sources if it.stem not in stems), reason)
+    used = _used_files(selected)
+    beside = (path for it in sources if it.stem in stems for path in _named_after(it))
+    reason = "only files next to the binary are used; let the build make a copy there"
+    copied = {path.name for path in used} | {f"{stem}.options" for stem in stems}
+    yield from _event("seed file", (it for it in beside if it.name not in copied), reason)
+
+
+def _named_after(source: pathlib.Path) -> Iterator[pathlib.Path]:
+    return (path for path, owner in _candidates(source.parent) if owner == source.stem)
+
+
+def _used_files(selected: Sequence[Selected]) -> set[pathlib.Path]:
+    seeds = [path for it in selected for path in _settings(it).get("seeds", ())]
+    dictionaries = [it.subject.inputs.dictionary for it in selected if it.subject.inputs]
+    return {pathlib.Path(path) for path in (*seeds, *dictionaries) if path}
+
+
+def _candidates(folder: pathlib.Path) -> Iterator[tuple[pathlib.Path, str]]:
+    """Yield the seeds, dictionaries and options in a folder, each with the name that it is for."""
+    for path in sorted(folder.glob("[!.]*")):
+        if (found := _COMPANION.fullmatch(path.name)) and path.name not in SEED_PARENTS:
+            yield path, found[1] or found[2]
+    for parent in SEED_PARENTS:
+        yield from ((path, path.name) for path in sorted(folder.glob(f"{parent}/[!.]*/")))
+
+
+def _companions(selected: Sequence[Selected]) -> Iterator[LeftOut]:
+    """Yield the seeds, dictionaries and options whose names fit no harness in their folder."""
+    names: dict[pathlib.Path, set[str]] = {}
+    for item in selected:
+        if path := _settings(item).get("companions_of"):
+            names.setdefault(pathlib.Path(path).parent, set()).add(pathlib.Path(path).name)
+    used = _used_files(selected)
+    for folder, stems in names.items():
+        siblings = (*folder.glob("*"), *folder.glob("fuzz_targets/*"))
+        owners = {it.stem for it in siblings if it.is_file() and not _COMPANION.fullmatch(it.name)}
+        for path, owner in _candidates(folder):
+            is_used = path in used or (path.suffix == ".options" and owner in stems)
+            if is_used or (owner in owners and owner not in stems):
+                continue
+            near = difflib.get_close_matches(owner, stems, 1, 0.6)
+            # Dictionaries and folders with other names may have nothing to do with fuzzing.
+            if near or "seed_corpus" in path.name or path.parent != folder:
+                right = _right_name(path, folder, (*near, *sorted(stems))[0])
+                reason = f"the name fits no harness; rename it to {right}, or add it to {SETTING}"
+                yield from _event("seed file", [path], reason)
+
+
+def _right_name(path: pathlib.Path, folder: pathlib.Path, stem: str) -> str:
+    if path.parent != folder:
+        return stem
+    return stem + ("" if path.suffix in (".dict", ".options") else "_seed_corpus") + path.suffix
+
+
+def _regressions(
+    selected: Sequence[Selected], registry: Registry, taken: Collection[pathlib.Path]
+) -> Iterator[LeftOut]:
+    """Yield the regression inputs that no job of the project replays."""
+    claimed = {*taken, *(folder for it in selected for folder in regressions.folders_of(it))}
+    named_only = {it.name for it in attached_servers.entries().values() if it.address}
+    named_only.update(cluster_tables.tables()[1])
+    lost, others = list[pathlib.Path](), list[pathlib.Path]()
+    for folder, found in _regression_folders(selected, registry):
+        if folder in claimed or folder.name.partition("-")[2] in named_only:
+            continue
+        check = found.target.checks.get(folder.name) if found else None
+        is_suite = check is not None and engine_of(check).capabilities.tests_project
+        is_optional = check is not None and not is_suite
+        (others if is_optional else lost).extend(regressions.files_in(folder))
+    reason = (
+        "the harness, function or check is not part of the project; restore it, add it to the "
+        "settings, or delete the input"
+    )
+    yield from _event(REGRESSIONS, lost, reason)
+    yield from _event(OTHER_INPUTS, others, "the check runs only if you select it by name")
+
+
+def _regression_folders(
+    selected: Sequence[Selected], registry: Registry
+) -> Iterator[tuple[pathlib.Path, Found | None]]:
+    project = find_project(pathlib.Path.cwd())
+    for root in dict.fromkeys((project_root(), project[0].parent if project else project_root())):
+        for folder in sorted(root.glob(f".fuzzfarm/*/{regressions.FOLDER}/[!.]*/")):
+            yield folder, registry.found.get(folder.parts[-3])
+    for found in (it for it in registry.found.values() if not it.built_in):
+        if found.corpus.resolve().is_relative_to(project_root().resolve()):
+            yield from ((it, found) for it in found.corpus.glob(f"{regressions.FOLDER}/[!.]*/"))
+    described = (it.subject.described for it in selected)
+    for parent in {
+        pathlib.Path(it.regressions).parent for it in described if it and it.regressions
+    }:
+        yield from ((folder, None) for folder in sorted(parent.glob("[!.]*/")))

@@ -1,0 +1,91 @@
+"""Asks Schemathesis whether a response fits the document, and what a link takes from it."""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import re
+import urllib.parse
+from collections.abc import Iterator
+from typing import Any
+
+import requests
+import schemathesis
+from schemathesis.core.failures import Failure, FailureGroup
+from schemathesis.generation.stateful.state_machine import StepOutput
+from schemathesis.specs.openapi import checks, expressions
+
+from fuzzfarm.targets.frontends.api.operations import first_line
+from fuzzfarm.targets.frontends.api.steps import Step
+from fuzzfarm.targets.frontends.api.transport import Reply, Request
+from fuzzfarm.targets.toolkit import remarks
+from fuzzfarm.targets.toolkit.oracles import Violation
+
+
+class Exchange:
+    """A request and its response, in the form that Schemathesis works on."""
+
+    def __init__(self, operation: Any, step: Step, request: Request, reply: Reply) -> None:
+        self._label, self._reply = step.operation, reply
+        headers: dict[str, list[str]] = {}
+        for name, value in reply.headers:
+            headers.setdefault(name.lower(), []).append(value)
+        sent = requests.Request(request.method, f"http://localhost{request.target}").prepare()
+        self._response = schemathesis.Response(
+            reply.status, headers, reply.body or b"", sent, elapsed=0.0, verify=False
+        )
+        self._case = operation.Case(
+            path_parameters={name: urllib.parse.unquote(it) for name, it in step.path.items()},
+            query=dict(urllib.parse.parse_qsl(step.query)),
+            headers=step.headers,
+        )
+        with contextlib.suppress(ValueError, RecursionError):
+            self._case.body = json.loads(step.body or "")
+
+    def value(self, expression: str) -> str | None:
+        """Return the value of a link's runtime expression, or None if it has no simple one."""
+        try:
+            found = expressions.evaluate_wildcard(
+                expression, StepOutput(self._response, self._case)
+            )
+        except Exception:  # the response need not have the form that the link expects
+            return None
+        if isinstance(found, expressions.MultiMatch):
+            found = found.values[0]
+        return str(found) if isinstance(found, str | int | float) else None
+
+    def violations(self) -> list[Violation]:
+        """Return one violation for each place in the schema that the response breaks."""
+        found = {it.oracle: it for it in map(self._violation, self._failures())}
+        return [found[key] for key in sorted(found)]
+
+    def _failures(self) -> Iterator[Any]:
+        reply = self._reply
+        wanted = [checks.response_headers_conformance]
+        # Another content type or an empty body is usual for the errors of a framework or a proxy.
+        is_success = reply.status < 300 and reply.status not in (204, 205)
+        if reply.body or (is_success and reply.body is not None):
+            wanted.append(checks.response_schema_conformance)
+        if reply.body and is_success:
+            wanted.append(checks.content_type_conformance)
+        for check in wanted:
+            try:
+                check(None, self._response, self._case)
+            except FailureGroup as group:
+                yield from group.exceptions
+            except Failure as failure:
+                yield failure
+            except Exception as error:  # the document is at fault, and not the server
+                cause = f"{self._label}: {first_line(error)}"
+                remarks.remark(f"responses not compared with a malformed schema ({cause})")
+
+    def _violation(self, failure: Any) -> Violation:
+        place = "/".join(map(str, getattr(failure, "schema_path", ())))
+        kind = type(failure).__name__
+        key = f"{self._label}: {self._reply.status} {kind} {place}".strip()
+        title = re.sub(r"^[A-Z](?=[a-z])", lambda it: it[0].lower(), failure.title)
+        summary = f"{self._label}: {title} (status {self._reply.status})"
+        detail = getattr(failure, "validation_message", "") or failure.message
+        return Violation(
+            f"{summary} at {place}" if place else summary, " ".join(detail.split())[:400], key=key
+        )

@@ -1,0 +1,59 @@
+"""Replays a stored schedule, and turns the verdict of a trial into the errors of its crashes."""
+
+from __future__ import annotations
+
+import dataclasses
+import os
+from typing import Final
+
+from fuzzfarm.targets.frontends.cluster import evidence
+from fuzzfarm.targets.frontends.cluster.outcomes import Verdict
+from fuzzfarm.targets.frontends.cluster.running import can_partition
+from fuzzfarm.targets.frontends.cluster.schedules import CUTS, Schedule, read
+from fuzzfarm.targets.frontends.cluster.settings import ClusterSettings
+from fuzzfarm.targets.frontends.cluster.trials import run_trial
+from fuzzfarm.targets.support.errors import MissingError
+from fuzzfarm.targets.toolkit.oracles import Violation
+
+NO_NAMESPACES: Final = "this machine does not allow network namespaces (see `fuzz doctor --all`)"
+DEATH: Final = "a node fails"
+LOG_CHARACTERS: Final = 45_000
+"""The size of all logs of a crash. With the rest of the evidence, it fits a failure's text."""
+MOST_NODES_AT_ONCE: Final = 12
+
+
+def check(data: bytes, settings: ClusterSettings) -> None:
+    """Play a schedule once, and raise an exception if the cluster breaks a promise."""
+    schedule = read(data)
+    if any(step.action in CUTS for step in schedule.steps) and not can_partition():
+        raise MissingError(f"the schedule cuts the network, but {NO_NAMESPACES}")
+    verdict = run_trial(settings, schedule)
+    if found := errors(schedule, verdict):
+        raise found.get(schedule.expected) or next(iter(found.values()))
+    if verdict.undecided:
+        raise MissingError(f"the trial neither passed nor failed, because {verdict.undecided[0]}")
+
+
+def errors(schedule: Schedule, verdict: Verdict) -> dict[str, Violation]:
+    """Return an error with its evidence for each failure of a trial, by `Schedule.expected`."""
+    schedule = dataclasses.replace(schedule, expected="")
+    found: dict[str, Violation] = {}
+    if verdict.death is not None:
+        found[DEATH] = verdict.death  # its own report takes most of the failure's text
+        verdict.death.add_note(evidence.written(schedule, verdict, (), LOG_CHARACTERS // 4))
+    for broken in verdict.broken:
+        key = f"{broken.promise}: {broken.summary}"
+        if key not in found:
+            found[key] = Violation(key, broken.detail)
+            found[key].add_note(
+                evidence.written(schedule, verdict, broken.operations, LOG_CHARACTERS)
+            )
+    return found
+
+
+def trials_at_once(settings: ClusterSettings) -> int:
+    """Return how many trials may run at the same time. They mostly wait."""
+    if not can_partition():
+        return 1  # a node that listens on all addresses would meet that of another trial
+    usual = min(len(os.sched_getaffinity(0)) + 1, MOST_NODES_AT_ONCE // settings.nodes)
+    return settings.parallel or max(usual, 1)

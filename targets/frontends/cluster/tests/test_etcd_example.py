@@ -1,0 +1,43 @@
+"""The settings and the client in docs/clusters/etcd.md, against a real etcd."""
+
+import re
+
+import pytest
+
+from fuzzfarm.harness.tests.farm import Farm
+from fuzzfarm.harness.tests.test_tidy import ROOT
+from fuzzfarm.targets.frontends.cluster.promises.linearizable import STALE_READ
+from fuzzfarm.targets.frontends.cluster.tests.relays import need_namespaces
+from fuzzfarm.targets.mysql_proxy.tests.conftest import need
+
+PAGE = (ROOT / "docs/clusters/etcd.md").read_text(encoding="utf-8")
+BLOCKS = dict(re.findall(r"^```(\w+)\n(.*?)^```", PAGE, re.MULTILINE | re.DOTALL))
+
+
+def test_the_example_is_short():
+    assert len(BLOCKS["toml"].splitlines()) <= 20
+    assert len(list(filter(None, BLOCKS["python"].splitlines()))) <= 25
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize(("client", "code"), [("Etcd", 0), ("Stale", 1)])
+def test_only_serializable_reads_are_stale_in_a_partition(tmp_path, client, code):
+    need("etcd")
+    need_namespaces()
+    (tmp_path / "pyproject.toml").write_text(BLOCKS["toml"].replace(":Etcd", f":{client}"))
+    (tmp_path / "etcd_client.py").write_text(BLOCKS["python"])
+    (tmp_path / "schedule").write_text("1 partition leader | others\n8 end")
+    done = Farm(tmp_path / "home", tmp_path).fuzz("replay", "schedule", "cluster@etcd")
+    assert done.code == code, done.stdout + done.stderr
+    assert (STALE_READ in done.stdout) == bool(code)
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("name", ["election", "replication", "failover", "split-brain"])
+def test_etcd_passes_the_election_scenarios(tmp_path, name):
+    need("etcd")
+    (tmp_path / "pyproject.toml").write_text(BLOCKS["toml"])
+    (tmp_path / "etcd_client.py").write_text(BLOCKS["python"])
+    (tmp_path / "input").write_text(name)
+    done = Farm(tmp_path / "home", tmp_path).fuzz("replay", "input", "cluster:scenarios@etcd")
+    assert done.code == 0, done.stdout + done.stderr

@@ -1,0 +1,79 @@
+"""The `FrontEnd` of Go packages."""
+
+from __future__ import annotations
+
+import functools
+import os
+import pathlib
+import shlex
+import subprocess
+from typing import Final
+
+from fuzzfarm.targets.discovery.patterns import parse
+from fuzzfarm.targets.frontends.gofuzz import values
+from fuzzfarm.targets.frontends.gofuzz.source import functions_in
+from fuzzfarm.targets.support.user_code import located, split_options
+from fuzzfarm.targets.toolkit.front_ends import BuildFiles, FailingInput, FrontEnd
+from fuzzfarm.targets.toolkit.kinds import Described
+
+_LIST_TIMEOUT_S: Final = 120.0
+
+
+class GoPackages(FrontEnd):
+    """The front end for the Fuzz functions of Go."""
+
+    is_compiled = True
+
+    def compiler(self, _subject: str) -> str:
+        """Return `go`."""
+        return "go"
+
+    def build_files(self, described: Described) -> BuildFiles:
+        """Return the package's module."""
+        return BuildFiles((pathlib.Path(described.settings["module"]),))
+
+    def is_built_from(self, described: Described, file: pathlib.Path) -> bool | None:
+        """Decide for a Go file, from the packages that the tests import."""
+        if file.suffix != ".go":
+            return None
+        package = pathlib.Path(described.settings["folder"]).resolve()
+        if file.name.endswith("_test.go"):
+            return file.parent == package
+        folders = _dependencies(package)
+        return not folders or file.parent in folders
+
+    def harness_files(self, described: Described) -> list[pathlib.Path]:
+        """Return the test file that defines the Fuzz function."""
+        files = pathlib.Path(described.settings["folder"]).glob("*_test.go")
+        return [file for file in files if described.settings["function"] in functions_in(file)]
+
+    def reproduce_command(self, failing: FailingInput, folder: pathlib.Path) -> str:
+        """Return the commands that install the input as a seed, and run it with `go test`."""
+        name, options = split_options(parse(failing.selection).argument)
+        path = name if pathlib.Path(name).is_absolute() else os.path.relpath(located(name), folder)
+        function = options.get("func", [""])[-1]
+        seed = pathlib.Path(path, "testdata", "fuzz", function, failing.crash_id)
+        limit = ["-timeout=25s"] if failing.kind == "hang" else []
+        test = ["go", "test", "-C", path, *limit, f"-run=^{function}$/^{failing.crash_id}$"]
+        return f"{shlex.join(['install', '-Dm644', failing.file, str(seed)])} && {shlex.join(test)}"
+
+    def show_input(self, data: bytes) -> str | None:
+        """Return the arguments in a corpus file as Go code."""
+        return values.show(data)
+
+
+@functools.cache
+def _dependencies(package: pathlib.Path) -> set[pathlib.Path]:
+    """Return the folders of the packages that a package's tests import, or none if go fails."""
+    try:
+        done = subprocess.run(
+            ["go", "list", "-deps", "-test", "-f", "{{.Dir}}", "."],
+            cwd=package,
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            timeout=_LIST_TIMEOUT_S,
+            check=True,
+        )
+    except (OSError, subprocess.SubprocessError):
+        return set()
+    return {pathlib.Path(os.fsdecode(line)).resolve() for line in done.stdout.splitlines()}

@@ -1,0 +1,105 @@
+"""Reads Go source files: their Fuzz functions, their string literals and their module."""
+
+from __future__ import annotations
+
+import contextlib
+import functools
+import pathlib
+import re
+from collections.abc import Iterator
+from typing import Final
+
+from fuzzfarm.targets.frontends.gofuzz import constraints
+from fuzzfarm.targets.support.errors import FarmError
+
+TAGS_ADVICE: Final = "if its file has a //go:build line, set GOFLAGS=-tags=TAG"
+MOST_WORDS: Final = 2000
+MOST_WORD_BYTES: Final = 32
+MOST_PATH_BYTES: Final = 256
+_NOT_CODE: Final = re.compile(
+    r"""//[^\n]*|/\*.*?\*/|`[^`]*`|"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'""", re.DOTALL
+)
+_FUNCTION: Final = re.compile(
+    r"^func\s+(Fuzz\w*)\s*\(\s*(?:\w+\s*)?\*\s*(?:\w+\.)?F\s*,?\s*\)", re.M
+)
+_IMPORTS: Final = re.compile(r"^import\s*(?:\([^)]*\)|.*)", re.MULTILINE)
+_MODULE: Final = re.compile(r"""^\s*module\s+(?:\(\s*)?["`]?([^\s"`]+)""", re.MULTILINE)
+
+
+def is_test_file(path: pathlib.Path) -> bool:
+    """Return whether Go treats a file of this name as a test file."""
+    return path.name.endswith("_test.go") and not path.name.startswith(("_", "."))
+
+
+def functions_in(path: pathlib.Path, *, all_builds: bool = False) -> list[str]:
+    """Return the names of the Fuzz functions in a test file, or in those of a folder.
+
+    Files that a build constraint excludes count only with `all_builds`.
+    """
+    names: list[str] = []
+    for file in filter(is_test_file, sorted(path.glob("*_test.go")) or [path]):
+        text = _text(file)
+        if "Fuzz" in text and (all_builds or constraints.is_built(file.name, text)):
+            names += _FUNCTION.findall(_NOT_CODE.sub(" ", text))
+    return [name for name in dict.fromkeys(names) if not name[4:5].islower()]
+
+
+@functools.lru_cache(maxsize=64)
+def parameters_of(folder: str, function: str) -> str:
+    """Return the fuzzed parameters of a Fuzz function, or "" unless its source is plain to see."""
+    pattern = rf"(?ms)^func\s+{function}\s*\(.*?(?=^func\s|\Z)"
+    texts = (_text(file) for file in pathlib.Path(folder).glob("*_test.go"))
+    bodies = [
+        body
+        for text in texts
+        if function in text
+        for body in re.findall(pattern, _NOT_CODE.sub(" ", text))
+    ]
+    found = re.findall(r"\.Fuzz\(\s*func\s*\([^,()]*\*[\w.]*T\s*,([^()]*)\)", "".join(bodies))
+    return found[0] if len(found) == 1 else ""
+
+
+def module_of(folder: pathlib.Path) -> tuple[pathlib.Path, str]:
+    """Return the root and the path of a package's module. Raise FarmError if there is none."""
+    for root in (folder, *folder.parents):
+        if found := _MODULE.search(_text(root / "go.mod")):
+            return root, found[1]
+    raise FarmError(f"the Go package {folder} is in no module: run `go mod init NAME` in its root")
+
+
+def words_in(folder: pathlib.Path) -> list[bytes]:
+    """Return the short string literals in a package's code, without those of its tests."""
+    files = (file for file in sorted(folder.glob("*.go")) if not is_test_file(file))
+    words = dict.fromkeys(word for file in files for word in _literals(_text(file)))
+    return [word for word in words if 1 < len(word) <= MOST_WORD_BYTES][:MOST_WORDS]
+
+
+def path_names_in(folder: pathlib.Path) -> set[str]:
+    """Return the parts of all string literals in a package's tests, which may be paths."""
+    words = (word for file in folder.glob("*_test.go") for word in _strings(_text(file)))
+    return {name for word in words if len(word) < MOST_PATH_BYTES for name in word[1:-1].split("/")}
+
+
+def walks_folders(folder: pathlib.Path) -> bool:
+    """Return whether a package's tests call `Walk` or `WalkDir` of any package."""
+    return any(".Walk" in _text(file) for file in folder.glob("*_test.go"))
+
+
+def _strings(text: str) -> list[str]:
+    return [it for it in _NOT_CODE.findall(_IMPORTS.sub("", text)) if it[0] in '"`']
+
+
+def _literals(text: str) -> Iterator[bytes]:
+    from fuzzfarm.targets.frontends.gofuzz.values import unquote
+
+    for token in _strings(text):
+        if not re.search(r"%[#+]?[svdqw]", token):
+            with contextlib.suppress(ValueError):  # the compiler reports it
+                yield unquote(token)
+
+
+def _text(file: pathlib.Path) -> str:
+    try:
+        return file.read_text(encoding="utf-8", errors="replace")
+    except OSError:
+        return ""

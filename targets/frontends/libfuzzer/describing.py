@@ -1,0 +1,62 @@
+"""Describes a libFuzzer binary as a subject, with its seeds, dictionary and limits."""
+
+from __future__ import annotations
+
+import configparser
+import pathlib
+from typing import Final
+
+from fuzzfarm.targets.discovery import harness_arguments
+from fuzzfarm.targets.frontends.libfuzzer import build_settings
+from fuzzfarm.targets.support import user_code
+from fuzzfarm.targets.support.text_encoding import text_of
+from fuzzfarm.targets.toolkit import companions
+from fuzzfarm.targets.toolkit.kinds import Described, Inputs, Subject
+
+PROJECT: Final = "native"
+"""The name in crash IDs. It is fixed, so that an ID survives moving or renaming the binary."""
+_SANITIZERS: Final = ("asan", "ubsan", "msan", "lsan", "tsan")
+
+
+def describe(argument: str) -> Subject:
+    """Return the subject for `PATH?OPTIONS`. The file is examined only when a job is prepared."""
+    name, options = user_code.split_options(argument)
+    path = user_code.located(name)
+    given = companions.given_flags(options)
+    if "dict" in given:
+        given["dict"] = str(user_code.located(given["dict"]))
+    found = companions.of(path, given)
+    settings = {"binary": str(path), "environment": _sanitizer_options(path), **found.settings()}
+    settings["arguments"] = options.get(harness_arguments.OPTION, [])
+    settings |= build_settings.settings_of(path)
+    return Subject(
+        adapter="fuzzfarm.targets.frontends.libfuzzer.elf:read",
+        summary=f"the libFuzzer binary {name}",
+        argument="PATH",
+        inputs=Inputs(
+            user_code.corpus_name(path.name, name),
+            dictionary=str(found.dictionary) if found.dictionary else None,
+            collect="fuzzfarm.targets.toolkit.companions:collect",
+        ),
+        described=Described(
+            project=PROJECT,
+            settings=settings,
+            limits=found.limits(),
+            identity=name,
+            source=str(path),
+        ),
+    )
+
+
+def _sanitizer_options(binary: pathlib.Path) -> dict[str, str]:
+    """Return the variables for the sections of the options file that name a sanitizer."""
+    path = binary.with_name(f"{binary.name}.options")
+    if not path.is_file():
+        return {}
+    parser = configparser.ConfigParser(interpolation=None, strict=False)
+    parser.read_string(text_of(path.read_bytes()))  # `companions` has reported any error
+    return {
+        f"{name.upper()}_OPTIONS": ":".join(f"{key}={value}" for key, value in parser[name].items())
+        for name in _SANITIZERS
+        if parser.has_section(name)
+    }

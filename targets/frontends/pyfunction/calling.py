@@ -1,0 +1,195 @@
+"""The adapter and the checks: call a function with generated arguments, and apply the oracles."""
+
+from __future__ import annotations
+
+import copy
+import functools
+import inspect
+import pathlib
+import sys
+from collections.abc import Callable, Mapping
+from typing import TYPE_CHECKING, Any, Final
+
+from fuzzfarm.targets.frontends.pyfunction import METHODS, mutating
+from fuzzfarm.targets.frontends.pyfunction.agreement import Agreement
+from fuzzfarm.targets.frontends.pyfunction.callee import Arguments
+from fuzzfarm.targets.frontends.pyfunction.contents import Content
+from fuzzfarm.targets.frontends.pyfunction.function import Function
+from fuzzfarm.targets.frontends.pyfunction.layout import FIELD
+from fuzzfarm.targets.frontends.pyfunction.names import Name, resolve
+from fuzzfarm.targets.frontends.pyfunction.option_errors import blamed, blaming
+from fuzzfarm.targets.frontends.pyfunction.round_trip import RoundTrip
+from fuzzfarm.targets.frontends.pyfunction.scaling import COMPARED_BYTES, LARGE_BYTES, Scaling
+from fuzzfarm.targets.frontends.pyfunction.source_code import Code, Writer
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit import custom_coverage, remarks
+from fuzzfarm.targets.toolkit.growth import Growth
+from fuzzfarm.targets.toolkit.large_growth import Large, growth_of
+from fuzzfarm.targets.toolkit.notes import note
+from fuzzfarm.targets.toolkit.oracles import Violation
+
+if TYPE_CHECKING:
+    from hypothesis.strategies import DataObject, SearchStrategy
+
+    from fuzzfarm.targets.frontends.pyfunction.methods import Method, Methods
+
+NO_ARGUMENTS: Final = (
+    "no valid arguments could be made from the type hints: fuzz a small function that builds them"
+)
+
+
+class Prepared:
+    """The subject of all checks: a function with its oracles, or a class with its methods."""
+
+    def __init__(self, settings: Mapping[str, Any]) -> None:
+        self._settings = settings
+        self.name = Name(settings["module"], settings["qualname"])
+        self.is_class = bool(settings.get(METHODS))
+        """Whether the subject is meant for the check `methods`."""
+        self.intercept_step: Callable[[Method, Arguments], None] | None = None
+        """A function that receives the calls of the check `methods` instead of the class."""
+        self.round_trip: RoundTrip | None = None
+        self.agreement: Agreement | None = None
+        if settings.get("inverse") or settings.get("same-as"):
+            self._prepare_oracles(self.function)
+        self.scaling = Scaling()
+        self._is_compiled = not hasattr(inspect.unwrap(resolve(self.name)[1]), "__code__")
+        self.intercept: Callable[[Arguments, bool], None] | None = None
+        """A function that receives the arguments instead of the function under test, and whether
+        they are for a measurement of time.
+        """
+
+    def _prepare_oracles(self, function: Function) -> None:
+        settings = self._settings
+        if inverse := settings.get("inverse"):
+            with blaming("inverse", inverse, self.name.qualname):
+                self.round_trip = RoundTrip(function, settings)
+        if other := settings.get("same-as"):
+            with blaming("same-as", other, self.name.qualname):
+                self.agreement = Agreement(settings)
+
+    @functools.cached_property
+    def function(self) -> Function:
+        """The function of the checks `call` and `typed`."""
+        return Function(self.name, self._settings)
+
+    @functools.cached_property
+    def methods(self) -> Methods:
+        """The class of the check `methods`."""
+        from fuzzfarm.targets.frontends.pyfunction.methods import (
+            Methods,  # Hypothesis is slow to import
+        )
+
+        return Methods(self.name, self._settings)
+
+    def run(self, arguments: Arguments) -> None:
+        """Call the function. Raise its error if that is a bug, or Violation if an oracle fails."""
+        if self.intercept is not None:
+            self.intercept(arguments, False)
+            return
+        self._note(arguments)
+        if self.round_trip is None and self.agreement is None:
+            outcome = self.function.outcome(arguments)
+        else:
+            outcome = self.function.outcome(_copied(arguments))
+        if outcome.rejection is not None:
+            remarks.reject(outcome.rejection)
+        if self._is_compiled:  # it has no branches to count, so its outcomes guide the search
+            custom_coverage.reach(*(outcome.rejection or [type(outcome.value).__name__])[:2])
+        if self.agreement is not None:
+            try:
+                self.agreement.check(_copied(arguments), outcome)
+            except FarmError as error:
+                other = self._settings["same-as"]
+                raise blamed(error, "same-as", other, self.name.qualname) from None
+        if self.round_trip is not None and outcome.rejection is None:
+            self.round_trip.check(arguments, outcome.value)
+
+    def measure(self, way: Growth, fields: bytes) -> None:
+        """Raise Violation if the time of the function grows too fast for this pattern."""
+        plan, callee = self.function.plan, self.function.callee
+        largest = plan.decode(way.at(LARGE_BYTES) + fields)
+        if largest is None:
+            return
+        if self.intercept is not None:
+            for size in COMPARED_BYTES if isinstance(way, Large) else (LARGE_BYTES,):
+                self.intercept(plan.decode(way.at(size) + fields) or largest, True)
+            return
+
+        def run(data: bytes) -> None:
+            try:
+                callee.call(plan.decode(data + fields) or largest)
+            except (Exception, SystemExit):  # only the time counts; ordinary inputs find errors
+                return
+
+        try:
+            self.scaling.require_linear(run, way)
+        except Violation:
+            self._note(largest)
+            raise
+
+    def _note(self, arguments: Arguments) -> None:
+        def source() -> Code:
+            writer = Writer()
+            return Code(writer.line(writer.call(self.function.callee, arguments)))
+
+        note("call", source)
+
+
+def prepare(settings: Mapping[str, Any]) -> Prepared:
+    """Import and probe the function that the settings name. Raise FarmError if that fails."""
+    _require_unshadowed(settings["module"], settings.get("file", ""))
+    prepared = Prepared(settings)
+    if prepared.is_class:  # its constructor need not be worth fuzzing alone
+        return prepared
+    plan = prepared.function.plan
+    scaling = prepared.scaling if plan.main is not None else None
+    own = prepared.function.rejections.packages
+    format_name = settings.get("format", "")
+    mutating.use(mutating.Mutator(plan.field_count, format_name, scaling, own, plan.option_fields))
+    return prepared
+
+
+def check(data: bytes, subject: Prepared) -> None:
+    """Call the function with the arguments that the input encodes (see `layout`)."""
+    main, marker, fields = data.partition(FIELD)
+    if (way := growth_of(main)) is not None:
+        subject.measure(way, marker + fields)
+    elif (arguments := subject.function.plan.decode(data)) is None:
+        remarks.untested(NO_ARGUMENTS)
+    else:
+        subject.run(arguments)
+
+
+def strategy() -> SearchStrategy[DataObject]:
+    """Return a strategy that lets `check_typed` draw, because only the subject has the hints."""
+    from hypothesis import strategies
+
+    return strategies.data()
+
+
+def check_typed(data: DataObject, subject: Prepared) -> None:
+    """Call the function with arguments that are drawn from its type hints."""
+    from fuzzfarm.targets.frontends.pyfunction.typed import (
+        draw_arguments,  # Hypothesis is slow to import
+    )
+
+    subject.run(draw_arguments(data, subject.function.plan))
+
+
+def _copied(arguments: Arguments) -> Arguments:
+    """Return arguments that a call may change without affecting the next call."""
+    try:
+        return {
+            key: it if type(it) is Content else copy.deepcopy(it) for key, it in arguments.items()
+        }
+    except (TypeError, copy.Error):  # such as a generator
+        return arguments
+
+
+def _require_unshadowed(module: str, file: str) -> None:
+    top = module.partition(".")[0]
+    loaded = getattr(sys.modules.get(top), "__file__", None) or ""
+    is_taken = bool(file) and top in sys.modules and top in sys.stdlib_module_names
+    if is_taken and not pathlib.Path(file).is_relative_to(pathlib.Path(loaded).parent):
+        raise FarmError(f"{file} has the name of the standard library's {top}: rename it")

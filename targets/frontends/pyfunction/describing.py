@@ -1,0 +1,134 @@
+"""Describes a named function to the supervisor, which does not import it."""
+
+from __future__ import annotations
+
+import dataclasses
+import functools
+import pathlib
+import sys
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any, Final
+
+from fuzzfarm.targets.frontends.pyfunction import METHODS, TARGET, formats, locating, names, seeds
+from fuzzfarm.targets.frontends.pyfunction.definitions import Sources
+from fuzzfarm.targets.frontends.pyfunction.names import Name
+from fuzzfarm.targets.frontends.pyfunction.naming import FOLDER, PACKAGE
+from fuzzfarm.targets.support import user_code
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit import injection, vocabulary
+from fuzzfarm.targets.toolkit.kinds import Described, Inputs, Subject
+
+_HERE: Final = "fuzzfarm.targets.frontends.pyfunction"
+_SINGLE: Final = ("format", "inverse", "same-as", PACKAGE, METHODS)
+_REPEATED: Final = ("allow", "only-allow", "root", "no-detect", FOLDER)
+
+
+def describe(argument: str) -> Subject:
+    """Return the subject for `MODULE:FUNCTION?OPTIONS`. Raise FarmError if that is malformed."""
+    return _describe(argument, pathlib.Path.cwd())
+
+
+def collect(subject: Subject) -> Iterator[bytes]:
+    """Yield the seeds of the function's format, and those found in its package."""
+    assert subject.described is not None, "`describe` made the subject"
+    if subject.described.settings.get(METHODS):
+        yield from (vocabulary.SAMPLE + seed for seed in seeds.collect(subject))
+        return
+    if name := subject.described.settings["format"]:
+        yield from formats.FORMATS[name].seed_inputs()
+    yield from seeds.collect(subject)
+
+
+@functools.cache
+def _describe(argument: str, _working_directory: pathlib.Path) -> Subject:
+    text, options = user_code.split_options(argument)
+    name, single = names.required(text), _single_values(text, options)
+    search = locating.search_folders(options.get(FOLDER, ()))
+    module = None if single[PACKAGE] else locating.find(name.module, search)
+    own = _own_modules(name, module, search)
+    package = single[PACKAGE] or _distribution(name, module)
+    partners = [names.required(single[key]) for key in ("inverse", "same-as") if single[key]]
+    local = [module, *(_local_partner(it, name, search) for it in partners)]
+    format_name = single["format"] and formats.named(single["format"])
+    settings: dict[str, Any] = {
+        "module": name.module,
+        "qualname": name.qualname,
+        "own": list(own),
+        "file": str(module.file) if module and module.folder and module.file else "",
+        "format": format_name,
+        "inverse": single["inverse"],
+        "same-as": single["same-as"],
+        **{key: options.get(key, []) for key in ("allow", "only-allow", "root")},
+        **({METHODS: True} if single[METHODS] else {}),
+    }
+    described = Described(
+        project=names.canonical(name.module.partition(".")[0]),
+        settings=settings,
+        limits=injection.limits_of(options),
+        folders=tuple(dict.fromkeys(it.folder for it in local if it and it.folder)),
+        files=tuple(str(it.file) for it in local[1:] if it and it.folder and it.file),
+        identity=name.unpinned,
+        source=str(module.file) if module and module.file else "",
+        definition=name.qualname.rpartition(".")[2],
+        other_release=next((f"{it.package}=={it.version}" for it in partners if it.version), ""),
+    )
+    is_released = module is None or "site-packages" in str(module.file)
+    return dataclasses.replace(
+        TARGET.subjects["name"],
+        summary=f"the function {name.unpinned}",
+        package=package,
+        instrument=own,
+        requires=(package,) if package and is_released else (),
+        inputs=_inputs(name, format_name),
+        describe=None,
+        described=described,
+    )
+
+
+def _single_values(text: str, options: Mapping[str, Sequence[str]]) -> dict[str, str]:
+    for key, values in options.items():
+        if key not in (*_SINGLE, *_REPEATED):
+            known = ", ".join(sorted((*_SINGLE, *_REPEATED)))
+            raise FarmError(f"{text}: there is no option {key!r}: choose from {known}")
+        if key in _SINGLE and len(values) > 1:
+            raise FarmError(f"{text}: the option {key} has {len(values)} values: give one")
+    return {key: "".join(options.get(key, ())) for key in _SINGLE}
+
+
+def _own_modules(
+    name: Name, module: locating.Module | None, search: Sequence[str]
+) -> tuple[str, ...]:
+    """Return the prefixes of the modules that are the code under test."""
+    if module is not None and module.folder and "." not in name.module and not module.locations:
+        return locating.with_neighbours(module)
+    own = [locating.package_of(name.module, search)]
+    # A package may only export what another one defines, as `attrs` does.
+    found = module and Sources(search).lookup(module, name.qualname.partition(".")[0])
+    if found:
+        own.append(locating.package_of(found.module.name, search))
+    return tuple(dict.fromkeys(own))
+
+
+def _distribution(name: Name, module: locating.Module | None) -> str | None:
+    top = name.module.partition(".")[0]
+    if (module is not None and module.folder) or top in sys.stdlib_module_names:
+        return None
+    found = user_code.distribution_of(top)
+    return found and names.canonical(found)
+
+
+def _local_partner(partner: Name, name: Name, search: Sequence[str]) -> locating.Module | None:
+    """Return the module of `--inverse` or `--same-as`, unless it comes with something else."""
+    is_same_package = partner.module.partition(".")[0] == name.module.partition(".")[0]
+    return None if partner.version or is_same_package else locating.find(partner.module, search)
+
+
+def _inputs(name: Name, format_name: str) -> Inputs:
+    dictionary = formats.FORMATS[format_name].dictionary_path() if format_name else None
+    return Inputs(
+        user_code.corpus_name(name.unpinned, name.unpinned),
+        mutate=f"{_HERE}.mutating:mutate",
+        tokens=f"{_HERE}.layout:tokens",
+        dictionary=dictionary,
+        collect=f"{_HERE}.describing:collect",
+    )

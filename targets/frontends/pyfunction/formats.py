@@ -1,0 +1,117 @@
+"""The grammars of the built-in targets that `--format` offers, with their seeds and words."""
+
+from __future__ import annotations
+
+import dataclasses
+import importlib
+import pathlib
+from collections.abc import Callable, Iterator
+from typing import Final
+
+from fuzzfarm.targets.frontends.pyfunction.names import did_you_mean
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit.references import load
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Format:
+    """A grammar below `fuzzfarm.targets`, and its seeds and dictionary below `fuzzfarm.corpus`."""
+
+    grammar: str
+    seeds: str = ""
+    dictionary: str = ""
+    unwrap: Callable[[bytes], bytes] | None = None
+    """A function that removes what the grammar's own target adds to the format, such as options."""
+    mutates: bool = True
+    """Whether the grammar can mutate an unwrapped input. Otherwise it only generates new ones."""
+
+    def plain(self, data: bytes) -> bytes:
+        """Return an input of the grammar's own target as a function would take it."""
+        return data if self.unwrap is None else self.unwrap(data)
+
+    def seed_inputs(self) -> Iterator[bytes]:
+        """Yield the seeds."""
+        files = sorted((_corpus() / self.seeds).iterdir()) if self.seeds else ()
+        yield from (self.plain(file.read_bytes()) for file in files if file.is_file())
+
+    def dictionary_path(self) -> str | None:
+        """Return the absolute path of the dictionary, or None if there is none."""
+        return str(_corpus() / self.dictionary) if self.dictionary else None
+
+
+def _corpus() -> pathlib.Path:
+    return pathlib.Path(importlib.import_module("fuzzfarm.corpus").__path__[0])
+
+
+def _sql_text(data: bytes) -> bytes:
+    text: bytes = load("fuzzfarm.targets.sql.implementation:divide")(data)[0]
+    return text
+
+
+def _field_value(data: bytes) -> bytes:
+    return data.partition(b": ")[2]
+
+
+def _mime_message(data: bytes) -> bytes:
+    return b"Content-Type: " + data.replace(b"\r\n", b"\r\n\r\n", 1)
+
+
+def _request_target(data: bytes) -> bytes:
+    line = data.partition(b"\n")[0]
+    method, space, target = line.partition(b" ")
+    return target if space and method.isalpha() else line
+
+
+def _of_formats(name: str, grammar: str = "GRAMMAR", corpus: str = "") -> Format:
+    seeds = f"formats/{corpus or name}"
+    return Format(f"formats.{name}.grammar:{grammar}", seeds, f"{seeds}.txt")
+
+
+def _wrapped(inner: Format, unwrap: Callable[[bytes], bytes]) -> Format:
+    return dataclasses.replace(inner, unwrap=unwrap, mutates=False)
+
+
+FORMATS: Final = {
+    "asn1": _of_formats("asn1"),
+    "cbor": _of_formats("cbor"),
+    "cookie": _wrapped(_of_formats("cookies", "COOKIES", "fields"), _field_value),
+    "cron": Format("scheduler.cron.grammar:GRAMMAR"),
+    "dns": Format("gossip.dns:GRAMMAR", "gossip/packets"),
+    "header": _of_formats("cookies", corpus="fields"),
+    "header-value": _wrapped(_of_formats("cookies", corpus="fields"), _field_value),
+    "http": _of_formats("http1"),
+    "http-request": _of_formats("http1", "REQUESTS"),
+    "json": _of_formats("json"),
+    "jsonpath": Format("sql.jsonpaths:GRAMMAR", "sql/jsonpaths", unwrap=_sql_text),
+    "msgpack": _of_formats("msgpack"),
+    "multipart": _wrapped(_of_formats("multipart"), _mime_message),
+    "mysql": Format("mysql.statements:GRAMMAR", "mysql/statements", "mysql/statements.txt"),
+    "resp": Format("resp.stream:GRAMMAR", "resp/seeds", "resp/dictionary.txt"),
+    "sql": Format("sql.grammar:GRAMMAR", "sql/seeds", "sql/dictionary.txt", _sql_text),
+    "toml": _of_formats("toml"),
+    "url-path": _wrapped(
+        Format("path.grammar:GRAMMAR", "path/seeds", "path/dictionary.txt"), _request_target
+    ),
+    "wasm": Format("wasm.grammar:LOADED", "wasm/seeds", "wasm/dictionary.txt"),
+}
+_ALIASES: Final = {
+    "messagepack": "msgpack",
+    "http1": "http",
+    "cookies": "cookie",
+    "der": "asn1",
+    "asn.1": "asn1",
+    "path": "url-path",
+}
+
+
+def named(text: str) -> str:
+    """Return the name of a format in `FORMATS`. Raise FarmError if the text names none."""
+    name = _ALIASES.get(text.casefold(), text.casefold())
+    if name not in FORMATS:
+        hint = did_you_mean(name, FORMATS, 0.8)
+        raise FarmError(
+            f"--format {text}: there is no such grammar: "
+            + (f"{hint} The formats are " if hint else "choose from ")
+            + ", ".join(FORMATS)
+        )
+    return name

@@ -1,0 +1,178 @@
+"""Runs a harness up to `atheris.Fuzz()`, and captures what it passed to `atheris.Setup`."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import errno
+import importlib
+import pathlib
+import sys
+import time
+import types
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from typing import Any, Final
+
+from fuzzfarm.targets.frontends.pyharness import (
+    drained_providers,
+    provided_values,
+    setup_flags,
+    source,
+    start_errors,
+    suspending,
+)
+from fuzzfarm.targets.frontends.pyharness.settings import HarnessSettings
+from fuzzfarm.targets.support.errors import MissingError, one_line
+from fuzzfarm.targets.toolkit import large_growth
+from fuzzfarm.targets.toolkit.callbacks import Callback
+
+PORT_ATTEMPTS: Final = 300
+PORT_PAUSE_S: Final = 0.003
+
+
+def load(record: Mapping[str, Any]) -> Callback:
+    """Run the harness as `__main__`, and return its callback.
+
+    Raise FarmError if it fails or ends before it starts fuzzing.
+    """
+    settings = HarnessSettings.of(record)
+    path = pathlib.Path(settings.path)
+    atheris = _atheris(path)
+    tree = source.parse(path)
+    module = types.ModuleType("__main__")
+    module.__file__ = str(path)
+    recorder = _Recorder(settings)
+    # The harness's classes must stay importable from `__main__`, for example for pickle.
+    recorder.kept.append(sys.modules["__main__"])
+    sys.modules["__main__"], sys.argv = module, [str(path), *settings.arguments]
+    try:
+        with start_errors.recording() as printed, recorder.replacing(atheris):
+            suspending.execute(tree, str(path), vars(module))
+    except suspending.Suspended as stop:
+        recorder.kept.append(stop)  # its frames hold the local variables of `main`
+    except ModuleNotFoundError as error:
+        raise MissingError(
+            f"{path.name} imports {error.name}, which is not installed: install the package that "
+            "provides it, or choose another environment with --python"
+        ) from error
+    except (Exception, SystemExit) as error:  # the user needs one line, not a traceback
+        if not recorder.is_fuzzing:
+            raise start_errors.failed(path, error, printed) from error
+    if recorder.callback is None or not recorder.is_fuzzing:
+        raise start_errors.ended(path, printed)
+    _rename(module, settings.module)
+    provided_values.show_in_replays(atheris)
+    _recorders.append(recorder)
+    return dataclasses.replace(
+        recorder.callback,
+        tested=tuple(settings.tested),
+        scaffolding=tuple(settings.scaffolding),
+        observing=drained_providers.Watcher(atheris.FuzzedDataProvider).observing,
+    )
+
+
+def _rename(module: types.ModuleType, name: str) -> None:
+    """Give the harness's module a name, since crash IDs and dictionaries ignore `__main__`."""
+    module.__name__ = name
+    sys.modules[name] = module
+    for value in [*vars(module).values()]:
+        if type(value) in (types.FunctionType, type) and value.__module__ == "__main__":
+            value.__module__ = name
+
+
+def check(data: bytes, harness: Callback) -> object:
+    """Call the harness's callback, and return its result."""
+    if (way := large_growth.requested(data)) is not None:
+        # Time that the harness itself spends, as in comparing results, is no bug of the subject.
+        own = (f", in {getattr(harness.function, '__module__', '')}.", ", in fuzzfarm.")
+        large_growth.require_linear(
+            "not linear", harness.function, way, lambda at: bool(at) and not at.startswith(own)
+        )
+        return None
+    attempts = PORT_ATTEMPTS
+    while True:
+        try:
+            return harness.function(data)
+        except OSError as error:
+            # A replay and a worker of a harness with a fixed port have to take turns.
+            attempts -= 1
+            if error.errno != errno.EADDRINUSE or not attempts:
+                raise
+        time.sleep(PORT_PAUSE_S)
+
+
+class _Recorder:
+    """Stand-ins for the functions of atheris that instrument code and start libFuzzer."""
+
+    def __init__(self, settings: HarnessSettings) -> None:
+        self._settings = settings
+        self._include: list[str] = []
+        self._exclude: list[str] = []
+        self._is_restricted = True
+        self.callback: Callback | None = None
+        self.is_fuzzing = False
+        self.kept: list[object] = []
+        """Objects that must not be collected while the callback is in use."""
+
+    @contextlib.contextmanager
+    def replacing(self, atheris: Any) -> Iterator[None]:
+        """Replace `Setup` and `Fuzz` in this context, and the instrumenting functions for good."""
+        usual = atheris.Setup, atheris.Fuzz
+        atheris.Setup, atheris.Fuzz = self._setup, self._fuzz
+        atheris.instrument_all = self._instrument_all
+        atheris.instrument_imports = self._instrument_imports
+        atheris.instrument_func = lambda func: func
+        # The farm reads the patterns and prefixes from the code instead.
+        atheris.enabled_hooks = set()
+        try:
+            yield
+        finally:
+            atheris.Setup, atheris.Fuzz = usual
+
+    def _instrument_all(self) -> None:
+        self._is_restricted = False
+
+    def _instrument_imports(
+        self,
+        include: Sequence[str] | None = None,
+        exclude: Sequence[str] | None = None,
+        enable_loader_override: bool = True,
+    ) -> contextlib.AbstractContextManager[None]:
+        del enable_loader_override
+        self._include += [name.partition(".")[0] for name in include or ()]
+        self._exclude += exclude or ()
+        self._is_restricted &= bool(include)
+        return contextlib.nullcontext()
+
+    def _setup(
+        self, args: Sequence[str], test_one_input: Callable[[bytes], object], **options: Any
+    ) -> list[str]:
+        flags, words, unused = setup_flags.read(args, self._settings)
+        self.callback = Callback(
+            function=test_one_input,
+            flags=flags,
+            words=words,
+            unused=unused,
+            mutator=options.get("custom_mutator"),
+            crossover=options.get("custom_crossover"),
+            include=tuple(self._include) if self._is_restricted else (),
+            exclude=tuple(self._exclude),
+        )
+        return [it for it in args if not str(it).startswith("-") or str(it).startswith("--")]
+
+    def _fuzz(self) -> None:
+        self.is_fuzzing = True
+        raise suspending.Suspended
+
+
+_recorders: list[_Recorder] = []
+
+
+def _atheris(path: pathlib.Path) -> Any:
+    try:
+        return importlib.import_module("atheris")
+    except (ImportError, RuntimeError) as error:  # atheris rejects a Python that it does not know
+        raise MissingError(
+            f"{path.name} needs atheris, which cannot be imported ({one_line(error)}): install it, "
+            "or choose a Python that it supports with --python"
+        ) from error

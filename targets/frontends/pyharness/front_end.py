@@ -1,0 +1,45 @@
+"""The `FrontEnd` of atheris harnesses."""
+
+from __future__ import annotations
+
+import os
+import pathlib
+import shlex
+
+from fuzzfarm.targets.discovery import harness_arguments
+from fuzzfarm.targets.discovery.own_code import named_in
+from fuzzfarm.targets.frontends.pyharness.settings import HarnessSettings
+from fuzzfarm.targets.support.user_code import located
+from fuzzfarm.targets.toolkit import injection, input_sequences
+from fuzzfarm.targets.toolkit.front_ends import FailingInput, FrontEnd
+from fuzzfarm.targets.toolkit.kinds import Described
+
+
+class Harnesses(FrontEnd):
+    """The front end for Python files that call atheris."""
+
+    takes_arguments = True
+    options = ("root", "no-detect")
+    command_label = "with atheris"
+
+    def harness_files(self, described: Described) -> list[pathlib.Path]:
+        """Return the harness itself."""
+        return [pathlib.Path(described.files[0])]
+
+    def tests_other_code(self, described: Described) -> bool:
+        """Return whether the harness imports any code to test."""
+        return described.project != HarnessSettings.of(described.settings).module
+
+    def reproduce_command(self, failing: FailingInput, folder: pathlib.Path) -> str:
+        """Return the command that runs the harness with atheris alone.
+
+        atheris cannot show a leak or a sequence of inputs, and would execute an injection.
+        """
+        is_sequence = len(input_sequences.split(failing.data)) > 1
+        if failing.kind == "leak" or is_sequence or injection.detector_of(failing.about):
+            return ""
+        name, options = named_in(failing.selection)
+        harness = os.path.relpath(located(name), folder)
+        limit = ["-timeout=25"] if failing.kind == "hang" else []  # the default is 20 minutes
+        own = options.get(harness_arguments.OPTION, ())
+        return shlex.join(["python", harness, *own, *limit, failing.file])

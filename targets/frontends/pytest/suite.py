@@ -1,0 +1,271 @@
+"""Collects a test suite with pytest in this process, and runs its Hypothesis tests in time slices.
+
+Each time slice (`turn`) runs one test through pytest's own protocol, so fixtures, parameters, marks
+and plugins work as usual. Only Hypothesis's engine is replaced; see `calls`.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import functools
+import pathlib
+import shlex
+import sys
+import traceback
+from collections.abc import Callable, Sequence
+from typing import Any, Final
+
+from fuzzfarm.targets.frontends.pytest import plugins
+from fuzzfarm.targets.frontends.pytest.calls import Body, Calls, Interceptor
+from fuzzfarm.targets.frontends.pytest.detect import Detector, imports_hypothesis, is_decorated
+from fuzzfarm.targets.frontends.pytest.distribution import own_modules
+from fuzzfarm.targets.frontends.pytest.watcher import Ended, Watcher, first_line, keep_quiet
+from fuzzfarm.targets.support import unpatched
+from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.support.user_code import relocated
+
+_ALWAYS: Final = (
+    *("--capture=no", "--maxfail=0", "-p", "no:randomly"),
+    # Hypothesis and the farm's plugin are imported before pytest, which the project cannot avoid.
+    *("-W", "ignore:Module already imported:pytest.PytestAssertRewriteWarning"),
+)
+_TAKES_FAULTS: Final = "faulthandler"
+_CHOOSE: Final = ("lfplugin", "nfplugin", "stepwiseplugin")
+"""The pytest plugins that select or order tests by their last result.
+
+They are unregistered late, so that a project can still use their options and settings.
+"""
+_OUTSIDE: Final = frozenset(("site-packages", "dist-packages", ".tox", ".nox", ".eggs"))
+"""The folders inside a project that hold third-party code."""
+_DESELECTED: Final = "deselected by -k, -m, --deselect or a plugin; see also pytest's addopts"
+_PLAIN: Final = "no call of a @given function or a state machine was found; run them with pytest"
+
+
+class TestSuite:
+    """The Hypothesis tests that pytest finds with `arguments`.
+
+    Call `configure` and then `collect` before anything else.
+    """
+
+    __test__ = False
+
+    def __init__(self, arguments: Sequence[str]) -> None:
+        self._arguments = tuple(arguments)
+        self._session: Any = None
+        self.patches = unpatched.Patches()
+        """The tests' patches of the standard library. They apply only while their code runs."""
+        self._interceptor = Interceptor(self.patches)
+        self._watcher = Watcher(self._interceptor)
+        self.left_out: dict[str, list[str]] = {}
+        """The tests and files that pytest saw but that are not in `tests`, grouped by reason."""
+        self._items: dict[str, Any] = {}
+        self.root = pathlib.Path()
+        """pytest's root folder, which is taken as the root of the project."""
+
+    @property
+    def tests(self) -> tuple[str, ...]:
+        """The IDs of the Hypothesis tests, in pytest's order."""
+        return tuple(self._items)
+
+    def intercept_with(self, interceptor: Interceptor) -> None:
+        """Use another interceptor of `@given` calls. Call this before any test is imported."""
+        self._interceptor = self._watcher.interceptor = interceptor
+
+    def configure(self, ready: Callable[[], None]) -> None:
+        """Load the project's pytest configuration. Raise FarmError if pytest rejects it.
+
+        `ready` is called once `root` is known, before any conftest.py is imported.
+        """
+        import pytest
+        from _pytest.config import _prepareconfig
+
+        def begins(config: Any) -> None:
+            self.root = pathlib.Path(config.rootpath)
+            # Add the root as `python -m pytest` does, but last, so an installed package wins.
+            sys.path.append(str(self.root))
+            ready()
+
+        self._watcher.begins = begins
+
+        # pytest-cov starts in this hook, before all options are read.
+        pytest.hookimpl(hookwrapper=True)(Watcher.pytest_load_initial_conftests)
+        pytest.hookimpl(hookwrapper=True)(Watcher.pytest_runtest_call)
+        unpatched.remember()
+        try:
+            with self.patches.applied():
+                arguments = [*plugins.unwanted(), *self._arguments, *_ALWAYS]
+                self._config = _prepareconfig(arguments, [self._watcher])
+        # Conftest.py may raise anything.
+        except (pytest.UsageError, SystemExit, Exception) as error:
+            given = shlex.join(self._arguments)
+            raise FarmError(f"pytest {given}: {first_line(error)}") from error
+        keep_quiet(self._config.option)
+        self._leave_out(_TAKES_FAULTS)  # the farm installs its own handler to locate crashes
+
+    def collect(self) -> None:
+        """Collect the tests. Raise FarmError if pytest fails or finds no Hypothesis test."""
+        import pytest
+
+        session = self._session = pytest.Session.from_config(self._config)
+        given = shlex.join(self._arguments)
+        try:
+            with self.patches.applied():
+                self._config._do_configure()
+                self._leave_out(*_CHOOSE)
+                self._config.hook.pytest_sessionstart(session=session)
+                self._config.hook.pytest_collection(session=session)
+        except (pytest.UsageError, pytest.exit.Exception, session.Failed) as error:
+            raise FarmError(f"pytest {given}: {self._first_broken() or error}") from error
+        except Exception as error:  # the hooks of plugins and of conftest.py may raise anything
+            cause = f"{type(error).__name__}: {first_line(error)}"
+            raise FarmError(f"pytest {given}: a plugin or conftest.py raised {cause}") from error
+        if self._watcher.broken and not self._config.getoption("continue_on_collection_errors"):
+            raise FarmError(
+                f"pytest {given}: {self._first_broken()}; to fuzz the other files, add pytest's "
+                "--continue-on-collection-errors"
+            )
+        self._interceptor.install()
+        self._select(session.items)
+        if not self._items:
+            hint = "name a file with @given tests or a RuleBasedStateMachine"
+            if self._watcher.deselected:
+                hint = (
+                    f"options deselect {self._watcher.deselected} (see -m and -k, also in addopts)"
+                )
+            skipped = (f"{file} is skipped: {why}" for file, why in self._watcher.skipped.items())
+            raise FarmError(
+                f"pytest {given}: no Hypothesis test among the {len(session.items)} collected "
+                f"tests: {self._first_broken() or next(skipped, hint)}"
+            )
+
+    def _first_broken(self) -> str:
+        return next((f"{file}: {why}" for file, why in self._watcher.broken.items()), "")
+
+    def _select(self, items: Sequence[Any]) -> None:
+        """Keep the items that use Hypothesis, and record what is left out."""
+        detector = Detector(self._is_own_module)
+        is_relevant = functools.cache(imports_hypothesis)
+
+        def uses_hypothesis(item: Any) -> bool:
+            return is_decorated(item) or detector.may_call_hypothesis(item)
+
+        def leave_out(name: str, reason: str) -> None:
+            self.left_out.setdefault(reason, []).append(name)
+
+        for item in items:
+            if uses_hypothesis(item):
+                self._items[item.nodeid] = item
+            elif hasattr(item, "function") and is_relevant(item.module):
+                leave_out(item.nodeid, _PLAIN)
+        selected = {item.nodeid for item in items}
+        for item in self._watcher.collected:
+            if item.nodeid not in selected and uses_hypothesis(item):
+                leave_out(item.nodeid, _DESELECTED)
+        self._watcher.collected.clear()
+        for file, why in self._watcher.skipped.items():
+            leave_out(file, f"the whole file is skipped: {why.removeprefix('Skipped: ')}")
+        for file, why in self._watcher.broken.items():
+            leave_out(file, f"pytest cannot collect the file: {why}")
+
+    def _is_own_module(self, name: str) -> bool:
+        file = getattr(sys.modules.get(name), "__file__", None)
+        return name.partition(".")[0] in self.installed() or bool(file and self.is_own(file))
+
+    def is_plain(self, test: str) -> bool:
+        """Return whether a test calls `@given` functions, rather than being one."""
+        return not is_decorated(self._items[test])
+
+    def _leave_out(self, *names: str) -> None:
+        plugins = self._config.pluginmanager
+        for name in names:
+            if plugins.has_plugin(name):
+                plugins.unregister(name=name)
+
+    def turn(
+        self, test: str, body: Body, after: str | None, explicit: Callable[[str], bool]
+    ) -> Ended:
+        """Run one time slice: set up the test, let `body` run its test cases, and tear it down.
+
+        `after` is the test that runs next. Fixtures that both tests share, such as those of their
+        module, stay set up. `explicit` takes the label of a call, and returns whether to run its
+        explicit examples.
+        """
+        import pytest
+
+        item = self._items[test]
+        # pytest keeps the scopes that contain `nextitem`. To set up the same test again, pass its
+        # parent.
+        next_item = item.parent if after == test else self._items.get(after or "")
+        if _is_expected_to_fail(item):
+            self._tear_down(next_item)
+            return Ended(
+                reason="expected to fail: marked with xfail or expectedFailure", meant=True
+            )
+        unpatched.remember()
+        self._watcher.begin(Calls(body, explicit, self.is_plain(test)))
+        left: str | None = None
+        try:
+            with self.patches.applied():
+                item.config.hook.pytest_runtest_protocol(item=item, nextitem=next_item)
+        except (pytest.exit.Exception, KeyboardInterrupt) as error:  # a fixture ended pytest
+            left = first_line(error)
+        ended = self._watcher.end()
+        if left is not None:  # any teardown failure now comes from a fixture of other tests
+            return dataclasses.replace(self.close(), reason=f"setup failed: {left}")
+        if ended.error is None:
+            return ended
+        return dataclasses.replace(ended, test=self._user_of(ended.error) or test)
+
+    def close(self) -> Ended:
+        """Tear down the fixtures that stayed set up between time slices, and return any failure."""
+        return self._tear_down(None)
+
+    def _tear_down(self, next_item: Any) -> Ended:
+        try:
+            with self.patches.applied():
+                self._session._setupstate.teardown_exact(next_item)
+        except BaseException as error:  # a fixture may raise anything
+            return Ended(error=error, test=self._user_of(error))
+        return Ended()
+
+    def _user_of(self, error: BaseException) -> str:
+        """Return a test that uses the fixture that raised `error`, or else an empty string."""
+        codes = {frame.f_code for frame, _ in traceback.walk_tb(error.__traceback__)}
+        for name, item in self._items.items():
+            for several in item._fixtureinfo.name2fixturedefs.values():
+                if any(getattr(one.func, "__code__", None) in codes for one in several):
+                    return name
+        return ""
+
+    @unpatched.unpatched  # a test case may import a module
+    def is_own(self, path: str) -> bool:
+        """Return whether a file is project code: below the root, and not an installed package."""
+        file = pathlib.Path(path)
+        if not file.is_relative_to(self.root) or file.is_relative_to(sys.prefix):
+            return False
+        return _OUTSIDE.isdisjoint(file.relative_to(self.root).parts)
+
+    def installed(self) -> tuple[str, ...]:
+        """Return the top-level modules of the project's own distribution, if it is installed."""
+        return own_modules(self.root)
+
+
+def suite(argument: str) -> TestSuite:
+    """Return the uncollected suite for `pytest ARGUMENT`. Options may follow the path."""
+    try:
+        import pytest  # noqa: F401 - only tests whether pytest is installed
+    except ModuleNotFoundError as error:
+        from fuzzfarm.targets.support import install_advice
+
+        command = install_advice.for_project(["pytest"])
+        raise MissingError(f"fuzzing a test suite needs pytest: {command}") from error
+    return TestSuite([*map(relocated, shlex.split(argument))])
+
+
+def _is_expected_to_fail(item: Any) -> bool:
+    """Return whether an `xfail` mark or unittest's `expectedFailure` applies to the test."""
+    from _pytest.skipping import evaluate_xfail_marks
+
+    if any(getattr(part, "__unittest_expecting_failure__", False) for part in (item.obj, item.cls)):
+        return True
+    return evaluate_xfail_marks(item) is not None

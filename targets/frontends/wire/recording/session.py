@@ -1,0 +1,102 @@
+"""Runs a client command against a server, with the recording proxy between them."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import os
+import socket
+import subprocess
+from collections.abc import Callable, Sequence
+from typing import Final
+
+from fuzzfarm.targets.frontends.wire.recording.proxy import Proxy
+from fuzzfarm.targets.frontends.wire.recording.transcripts import Recording
+from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
+from fuzzfarm.targets.toolkit.servers.launcher import HOST, Server
+from fuzzfarm.targets.toolkit.servers.settings import filled
+from fuzzfarm.targets.toolkit.world.hang_detection import Undecided
+
+POLL_S: Final = 0.02
+LAST_REPLIES_S: Final = 1.0
+STOP_S: Final = 3.0
+"""The seconds that an interrupted client gets to end before it is killed."""
+
+
+class Session:
+    """One run of a client. `is_interrupted` returns whether the user has asked to stop."""
+
+    def __init__(self, server: Server, is_interrupted: Callable[[], bool]) -> None:
+        self._server, self._is_interrupted = server, is_interrupted
+        self.recording = Recording()
+        self.proxy = Proxy(self._address, self.recording)
+        self.failures: list[str] = []
+        """The ways in which the server failed while the client ran."""
+
+    def run(self, command: Sequence[str], port: int) -> int:
+        """Run the client until it ends, and return its exit code. Port 0 means any free one."""
+        try:
+            listener = socket.create_server((HOST, port), backlog=1024)
+        except OSError as error:
+            cause = os.strerror(error.errno or 0)
+            raise FarmError(
+                f"the proxy cannot listen on port {port} ({cause}): choose another --port"
+            ) from None
+        with listener, contextlib.ExitStack() as stack:
+            stack.callback(self._server.stop)
+            self._require_server()
+            client = _start(command, listener.getsockname()[1])
+            stack.callback(_stop, client)
+            asyncio.run(self._serve(listener, client))
+            self._examine()
+        return client.returncode
+
+    def _require_server(self) -> None:
+        host, port = self._server.address
+        if self._server.pid is None:
+            try:
+                socket.create_connection((host, port), STOP_S).close()
+            except OSError:
+                raise MissingError(
+                    f"nothing listens on {host}:{port}: start server {self._server.settings.name}"
+                ) from None
+
+    async def _serve(self, listener: socket.socket, client: subprocess.Popen[bytes]) -> None:
+        door = await asyncio.start_server(self.proxy.accept, sock=listener, backlog=1024)
+        while client.poll() is None and not self._is_interrupted():
+            await asyncio.sleep(POLL_S)
+        await asyncio.sleep(POLL_S)  # a client may end before its connection was accepted
+        await self.proxy.finish(LAST_REPLIES_S)
+        door.close()
+
+    def _address(self) -> tuple[str, int]:
+        self._examine()  # a server that has died is started again for the next connection
+        return self._server.address
+
+    def _examine(self) -> None:
+        try:
+            self._server.examine()
+        except (ServerFailure, Undecided) as failure:
+            self.failures.append(str(failure).partition("\n")[0])
+
+
+def _start(command: Sequence[str], port: int) -> subprocess.Popen[bytes]:
+    values = {"host": HOST, "port": port, "address": f"{HOST}:{port}"}
+    variables = {f"FUZZ_{name.upper()}": str(value) for name, value in values.items()}
+    words = [filled(word, values) for word in command]
+    try:
+        return subprocess.Popen(words, env=os.environ | variables)
+    except OSError as error:
+        raise MissingError(
+            f"the client {words[0]} did not start ({error.strerror}): check the command after --"
+        ) from None
+
+
+def _stop(client: subprocess.Popen[bytes]) -> None:
+    client.terminate()
+    try:
+        client.wait(STOP_S)
+    except subprocess.TimeoutExpired:
+        client.kill()
+        client.wait()
