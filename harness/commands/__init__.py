@@ -8,13 +8,16 @@ from fuzzfarm.harness.subcommands import Verbs, python_option
 
 VERBS = (
     *("list", "suggest", "record", "run", "gate", "replay", "new", "instrument"),
-    *("coverage", "corpus", "clean", "cluster", "doctor"),
+    *("coverage", "corpus", "clean", "distributed", "doctor"),
 )
+ALIASES = {"cluster": "distributed"}
 OFFERS = "fuzzfarm.verbs"
 """The entry-point group through which other packages add subcommands to `fuzz`."""
 
 
-@click.group(cls=Verbs, package="fuzzfarm.harness.commands", verbs=VERBS, offers=OFFERS)
+@click.group(
+    cls=Verbs, package="fuzzfarm.harness.commands", verbs=VERBS, aliases=ALIASES, offers=OFFERS
+)
 @python_option
 @click.version_option(package_name="fuzzfarm")
 def fuzz() -> None:

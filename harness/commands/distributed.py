@@ -1,4 +1,4 @@
-"""`fuzz cluster`: examines a dask cluster before a distributed run."""
+"""`fuzz distributed`: examines a dask cluster before a distributed run."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from fuzzfarm.harness.commands.distributed_options import connection_options
 from fuzzfarm.harness.subcommands import python_option
 
 
-@click.group("cluster")
+@click.group("distributed")
 def command() -> None:
     """Examine the machines of a distributed run."""
 

@@ -12,7 +12,7 @@ import click
 
 from fuzzfarm.harness import completion
 from fuzzfarm.harness.commands import help_texts, libfuzzer_flags
-from fuzzfarm.harness.commands.distributed_options import cluster_options
+from fuzzfarm.harness.commands.distributed_options import distributed_options
 from fuzzfarm.harness.commands.interrupted import summarized
 from fuzzfarm.harness.commands.output import run_console, sinks
 from fuzzfarm.harness.commands.sandbox_option import sandbox_argument
@@ -96,7 +96,7 @@ METRICS = "Serve Prometheus metrics on 127.0.0.1:PORT during the run."
 @click.option("--junit", type=pathlib.Path, metavar="FILE", help=help_texts.JUNIT)
 @click.option("--fail-on", default="new,regressed", show_default=True, metavar="KINDS", help=FAIL)
 @click.option("--metrics-port", type=click.IntRange(1, 65535), metavar="PORT", help=METRICS)
-@cluster_options
+@distributed_options
 @sandbox_argument
 @python_option
 @summarized(sinks)

@@ -1,4 +1,4 @@
-"""Surveys the nodes of a cluster for `fuzz cluster check`. Nothing is sent, built or run."""
+"""Surveys the nodes of a cluster for `fuzz distributed check`. Nothing is sent, built or run."""
 
 from __future__ import annotations
 
@@ -56,7 +56,7 @@ def check(request: RunRequest, warn: Callable[[str], None]) -> ClusterCheck:
     """Survey all nodes. Without selections, use the project's jobs or else the built-in ones."""
     if not request.selections and not planning.has_own_jobs():
         request = dataclasses.replace(request, selections=[ALL_BUILT_IN])
-    with connect(request) as nodes, shipped(request, "fuzz cluster check", warn) as shipment:
+    with connect(request) as nodes, shipped(request, "fuzz distributed check", warn) as shipment:
         members = sorted(nodes.members(), key=lambda it: (len(it.name), it.name))
         pool = concurrent.futures.ThreadPoolExecutor(AT_ONCE)
         try:

@@ -61,11 +61,13 @@ def of_project(registry: Registry) -> list[Finding]:
 
 
 def of_cluster_extra(*, required: bool = False) -> Finding:
-    """Report whether the extra `cluster` is installed, without the slow import of dask."""
+    """Report whether the extra `distributed` is installed, without the slow import of dask."""
     if version := requirements.installed("distributed"):
-        return Finding("--cluster", "ok", f"dask.distributed {version}", required=required)
+        return Finding("--distribute", "ok", f"dask.distributed {version}", required=required)
     detail = "not found; runs on many machines need dask"
-    return Finding("--cluster", "missing", detail, install_advice.for_extra("cluster"), required)
+    return Finding(
+        "--distribute", "missing", detail, install_advice.for_extra("distributed"), required
+    )
 
 
 @contextlib.contextmanager

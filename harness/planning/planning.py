@@ -83,7 +83,7 @@ def _plan(request: RunRequest, command: str, warn: Callable[[str], None], make: 
     flags = libfuzzer_arguments.options_of(request.libfuzzer)
     runs = 0 if files else runs
     if runs == 0 and for_nodes:
-        raise FarmError("-runs=0 and input files are replayed on this machine: remove --cluster")
+        raise FarmError("-runs=0 and input files are replayed on this machine: remove --distribute")
     given = {**flags, **code_options.options_of(request)}
     selections = selected(named, tuple(map(str, request.pytest)), given, warn, for_nodes)
     code_options.require_use(request, selections)

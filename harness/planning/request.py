@@ -161,7 +161,7 @@ class RunRequest:
         for name in ("tls_ca_file", "tls_cert", "tls_key", "insecure_cluster"):
             if getattr(self, name) and self.cluster in (None, "local"):
                 raise FarmError(
-                    f"{_FIELDS[name][0]} needs a scheduler's address: add --cluster ADDRESS, or "
+                    f"{_FIELDS[name][0]} needs a scheduler's address: add --distribute ADDRESS, or "
                     "remove the option"
                 )
 
@@ -227,7 +227,7 @@ _FIELDS: Final[dict[str, tuple[str, tuple[type, ...], str]]] = {
     "fail_on": ("--fail-on", (str,), "a list of strings"),
     "sandbox": ("--no-sandbox", (bool,), "true or false"),
     "python": ("--python", _PATH, "a path"),
-    "cluster": ("--cluster", (str,), "a string"),
+    "cluster": ("--distribute", (str,), "a string"),
     "tls_ca_file": ("--tls-ca-file", _PATH, "a path"),
     "tls_cert": ("--tls-cert", _PATH, "a path"),
     "tls_key": ("--tls-key", _PATH, "a path"),

@@ -118,7 +118,7 @@ class Rig:
     def start(self, *arguments):
         """Start a `fuzz` command on the cluster, once all nodes have registered."""
         self.wait_for_nodes()
-        self.command = self.farm.start(*arguments, "--cluster", self.address, *self.tls)
+        self.command = self.farm.start(*arguments, "--distribute", self.address, *self.tls)
 
     def events(self, kind):
         """Return the events of one kind that the running command has logged so far."""

@@ -1,4 +1,4 @@
-"""The options and the connection of `--cluster`, against real schedulers on loopback."""
+"""The options and the connection of `--distribute`, against real schedulers on loopback."""
 
 import pathlib
 import signal
@@ -66,7 +66,7 @@ def test_only_loopback_may_be_reached_without_tls(text, is_allowed):
         ({"cluster": "tls://127.0.0.1", "tls_cert": "absent.pem"}, "cannot read this file"),
         ({"cluster": "127.0.0.1", "tls_cert": __file__, "tls_ca_file": __file__}, "PEM format"),
         ({"cluster": "tcp://127.0.0.1", "tls_cert": __file__}, "write tls://"),
-        ({"tls_key": __file__}, "add --cluster ADDRESS"),
+        ({"tls_key": __file__}, "add --distribute ADDRESS"),
     ],
 )
 def test_wrong_options_are_rejected_before_any_connection(fields, words, monkeypatch):
@@ -157,7 +157,7 @@ def test_an_adaptive_cluster_has_a_node_for_as_long_as_the_run_lasts(farm, tmp_p
     with managed_cluster(tmp_path / "dask") as cluster:
         adaptive = cluster.adapt(minimum=0, maximum=2, interval="100ms", wait_count=2)
         address = cluster.scheduler_address
-        done = farm.fuzz("run", "resp:parse", "--executions", "300", "--cluster", address)
+        done = farm.fuzz("run", "resp:parse", "--executions", "300", "--distribute", address)
         assert done.code == 0, done.stderr
         assert "1 node with 1 core took part" in done.stdout
         until(lambda: not cluster.scheduler.workers and not cluster.scheduler.tasks)
@@ -190,7 +190,9 @@ def test_a_run_from_python_ends_on_a_local_cluster_when_its_finite_job_is_done(t
 @pytest.mark.nightly
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGKILL])
 def test_a_run_on_a_local_cluster_leaves_nothing_after_a_signal(farm, number):
-    command = farm.start("run", "resp:parse", "--minutes", "5", "--cluster", "local", "--jobs", "1")
+    command = farm.start(
+        "run", "resp:parse", "--minutes", "5", "--distribute", "local", "--jobs", "1"
+    )
     until(lambda: any('"Progress"' in log.read_text() for log in farm.journals()))
     descendants = psutil.Process(command.pid).children(recursive=True)
     folder = pathlib.Path(descendants[-1].environ()["TMPDIR"])
@@ -201,3 +203,18 @@ def test_a_run_on_a_local_cluster_leaves_nothing_after_a_signal(farm, number):
     if number == signal.SIGINT:
         assert done.code == 130
         assert "1 node with 1 core took part" in done.stdout
+
+
+@pytest.mark.parametrize("command", ["run", "nightly"])
+def test_the_earlier_option_works_and_is_hidden(farm, command):
+    new, old = (farm.fuzz(command, it, "a.invalid") for it in ("--distribute", "--cluster"))
+    assert (old.code, old.stderr) == (new.code, new.stderr)
+    assert "--distribute tcp://a.invalid:8786: without TLS" in old.stderr
+    assert " --cluster" not in farm.fuzz(command, "--help").stdout
+
+
+@pytest.mark.parametrize("group", [(), ("bench",)])
+def test_the_earlier_command_works_and_is_hidden(farm, group):
+    new, old = (farm.fuzz(*group, name, "--help") for name in ("distributed", "cluster"))
+    assert old.stdout.partition("\n")[2] == new.stdout.partition("\n")[2] != ""
+    assert "  cluster " not in farm.fuzz(*group, "--help").stdout

@@ -88,7 +88,7 @@ def run(tmp_path, monkeypatch):
     def run(cluster, selections=(JOB,), jobs=None, **fields):
         fields = fields or {"seconds": 60}
         request = RunRequest(selections=selections, home=tmp_path, jobs=1, seed=7, **fields)
-        with planned(request, "fuzz run --cluster tls://secret-host:8786", print) as plan:
+        with planned(request, "fuzz run --distribute tls://secret-host:8786", print) as plan:
             cluster.plan, cluster.request = plan, request
             with contextlib.closing(Hub(plan)) as hub:
                 parts = loop.Parts(cluster, cluster, hub, Merger(plan, hub))

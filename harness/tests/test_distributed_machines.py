@@ -289,7 +289,7 @@ def test_the_sandbox_applies_on_nodes(rig):
 
 @pytest.mark.nightly
 def test_plain_tcp_beyond_loopback_is_rejected(rig):
-    done = rig.farm.fuzz("run", "plain", "--cluster", rig.address.replace("tls:", "tcp:"))
+    done = rig.farm.fuzz("run", "plain", "--distribute", rig.address.replace("tls:", "tcp:"))
     assert done.code == 2
     assert "--insecure-cluster" in done.line
 
@@ -313,7 +313,7 @@ def test_check_lists_the_nodes_and_what_they_can_run(rig, tmp_path):
     add_tool_node(rig, tmp_path)
     rig.add_node("bare")
     rig.wait_for_nodes()
-    done = rig.farm.fuzz("cluster", "check", rig.address, "plain", "tool", "--json", *rig.tls)
+    done = rig.farm.fuzz("distributed", "check", rig.address, "plain", "tool", "--json", *rig.tls)
     assert done.code == 3
     nodes = {node["name"]: node for node in json.loads(done.stdout)["nodes"]}
     assert "0.0.1" in nodes["outdated"]["error"]

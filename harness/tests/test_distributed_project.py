@@ -368,12 +368,14 @@ def test_a_moved_project_gives_the_same_names_and_crashes(project, node):
 def test_cluster_check_lists_nodes_and_jobs(project):
     server = '[tool.fuzzfarm.servers.db]\ntarget = "kv"\ncommand = ["no-such-server", "{port}"]\n'
     write(project, {"pyproject.toml": server})
-    done = fuzz("cluster", "check", "local", "fuzz_shop.py", "kv:agree@db", "--json", cwd=project)
+    done = fuzz(
+        "distributed", "check", "local", "fuzz_shop.py", "kv:agree@db", "--json", cwd=project
+    )
     result = json.loads(done.stdout)
     assert (done.returncode, result["nowhere"]) == (3, ["kv:agree@server://db"])
     for one in result["nodes"]:
         assert (one["cores"], one["machine"]["system"]) == (1, "Linux")
         assert one["can_run"] == ["pyharness:atheris@file://fuzz_shop.py"]
-    done = fuzz("cluster", "check", "local", "resp:parse", cwd=project)
+    done = fuzz("distributed", "check", "local", "resp:parse", cwd=project)
     assert done.returncode == 0
     assert "can run 1 of 1 job: resp:parse@reference" in done.stdout

@@ -366,6 +366,6 @@ def test_no_field_of_an_event_is_trusted(cluster):
 
 @pytest.mark.nightly
 def test_the_benchmark_runs(farm):
-    done = farm.fuzz("bench", "cluster", JOB, "--nodes", "6", "--seconds", "9")
+    done = farm.fuzz("bench", "distributed", JOB, "--nodes", "6", "--seconds", "9")
     assert done.code == 0, done.stderr
     assert "coordinator: cores" in done.stdout

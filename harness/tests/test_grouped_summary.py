@@ -34,7 +34,7 @@ def farm(tmp_path):
     [
         RUN,
         pytest.param(("gate", *RUN[1:]), marks=pytest.mark.nightly),
-        pytest.param((*RUN[:4], "--cluster", "local"), marks=pytest.mark.nightly),
+        pytest.param((*RUN[:4], "--distribute", "local"), marks=pytest.mark.nightly),
     ],
     ids=["run", "gate", "cluster"],
 )

@@ -23,7 +23,7 @@ LIVE: Final = (
     *(events.JobStarted, events.JobReady, events.Progress),
 )
 """The events that do not depend on any single input, and so may be shown during the run."""
-_CLUSTER_OPTION: Final = re.compile(r"(--cluster[ =])('[^']*'|[^\s']+)")
+_CLUSTER_OPTION: Final = re.compile(r"(--(?:distribute|cluster)[ =])('[^']*'|[^\s']+)")
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

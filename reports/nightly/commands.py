@@ -14,7 +14,7 @@ import click
 
 from fuzzfarm.harness import signals
 from fuzzfarm.harness.commands import help_texts
-from fuzzfarm.harness.commands.distributed_options import cluster_options
+from fuzzfarm.harness.commands.distributed_options import distributed_options
 from fuzzfarm.harness.commands.sandbox_option import sandbox_argument
 from fuzzfarm.harness.home import default_root, open_home, write_atomic
 from fuzzfarm.harness.planning.request import LARGEST_SCALE, LEAST_PLATEAU_S, RunRequest
@@ -45,7 +45,7 @@ from fuzzfarm.targets.support.errors import FarmError
     metavar="FILE",
     help="Also write the results to FILE as Markdown.",
 )
-@cluster_options
+@distributed_options
 @sandbox_argument
 def nightly(
     names: tuple[str, ...],
@@ -57,7 +57,7 @@ def nightly(
 ) -> int:
     """Run the jobs that [tool.fuzzfarm.nightly] selects, one after another.
 
-    The jobs run on this machine, or each on all nodes of --cluster.
+    The jobs run on this machine, or each on all nodes of --distribute.
     At the end, print a table of thresholds and measured values. Exit with code 1 if a job failed, 3
     if a job did not run or could not be measured, and 130 if interrupted.
     """

@@ -34,9 +34,10 @@ class Address(NamedTuple):
 
 
 def parse(text: str) -> Address:
-    """Return the address in the value of `--cluster`. Raise FarmError if it is malformed."""
+    """Return the address in the value of `--distribute`. Raise FarmError if it is malformed."""
     mistake = FarmError(
-        f"--cluster {text!r}: give the address of a dask scheduler, such as tls://scheduler:8786, "
+        f"--distribute {text!r}: give the address of a dask scheduler, such as "
+        "tls://scheduler:8786, "
         f"or the word '{LOCAL}'"
     )
     if not re.fullmatch(r"((tls|tcp)://)?([\w.-]+|\[[0-9A-Fa-f:.]+\])(:\d+)?/?", text, re.ASCII):
@@ -56,7 +57,7 @@ def require_safe(address: Address, *, is_insecure_allowed: bool) -> None:
     """Raise FarmError for an address beyond loopback without TLS, unless the user allows it."""
     if address.scheme != "tls" and not address.is_loopback and not is_insecure_allowed:
         raise FarmError(
-            f"--cluster {address}: without TLS, anyone on the network can read your code and run "
-            "programs on the cluster and on this machine; use tls:// with --tls-ca-file, "
+            f"--distribute {address}: without TLS, anyone on the network can read your code and "
+            "run programs on the cluster and on this machine; use tls:// with --tls-ca-file, "
             "--tls-cert and --tls-key, or accept the risk with --insecure-cluster"
         )

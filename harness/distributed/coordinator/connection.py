@@ -36,7 +36,8 @@ _TLS_OPTIONS: Final = "--tls-ca-file, --tls-cert and --tls-key"
 def connect(request: RunRequest) -> Iterator[Nodes]:
     """Yield the nodes of `request.cluster`, of which there is at least one.
 
-    Only the request's fields for the cluster and `jobs` matter, so the values of `cluster_options`
+    Only the request's fields for the cluster and `jobs` matter, so
+    the values of `distributed_options`
     make a sufficient request. Raise FarmError for a wrong option, and MissingError if the cluster
     cannot be used.
     """
@@ -74,7 +75,7 @@ def _await_node(nodes: Nodes, address: Address, *, is_managed: bool) -> None:
         fix = "call `scale` or `adapt` on its manager, and check that it can start a worker"
     raise MissingError(
         f"the cluster at {address} has no nodes: {fix} in an environment that has fuzzfarm with "
-        "its extra `cluster`"
+        "its extra `distributed`"
     )
 
 
@@ -112,9 +113,9 @@ def _secured(address: Address, request: RunRequest) -> tuple[Address, Security]:
         if path is not None and not (os.access(path, os.R_OK) and pathlib.Path(path).is_file()):
             raise FarmError(f"{option} {path}: cannot read this file; name a file in PEM format")
     if address.scheme == "tcp" and given:
-        raise FarmError(f"--cluster {address}: tcp:// does not use {_TLS_OPTIONS}; write tls://")
+        raise FarmError(f"--distribute {address}: tcp:// does not use {_TLS_OPTIONS}; write tls://")
     try:
-        with extras.needed("cluster", "--cluster"):
+        with extras.needed("distributed", "--distribute"):
             from distributed import Security
 
         # dask has no type annotations for this call.
@@ -126,7 +127,7 @@ def _secured(address: Address, request: RunRequest) -> tuple[Address, Security]:
     require_safe(address, is_insecure_allowed=request.insecure_cluster)
     if address.scheme == "tls" and not has_tls:
         raise FarmError(
-            f"--cluster {address} needs a certificate: give {_TLS_OPTIONS}, or set "
+            f"--distribute {address} needs a certificate: give {_TLS_OPTIONS}, or set "
             "distributed.comm.tls in dask's configuration"
         )
     try:

@@ -45,7 +45,7 @@ def run(handler, message):
     except BaseException as error:
         text = f"{type(error).__name__}: {error}"
         if isinstance(error, ImportError):
-            fix = "install it there from the same source as here, with its extra `cluster`"
+            fix = "install it there from the same source as here, with its extra `distributed`"
             text = f"fuzzfarm is missing or too old ({error}): {fix}"
         return json.dumps({"header": {"error": text}, "sizes": []}).encode() + b"\\n"
 """

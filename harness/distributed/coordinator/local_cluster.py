@@ -1,4 +1,4 @@
-"""Starts and stops the cluster of `--cluster local`, which `local_keeper` runs."""
+"""Starts and stops the cluster of `--distribute local`, which `local_keeper` runs."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ def started(count: int, program: Sequence[str] = _KEEPER) -> Iterator[tuple[Addr
     assert keeper.stdin is not None
     assert keeper.stdout is not None
     try:
-        with extras.needed("cluster", "--cluster local"):
+        with extras.needed("distributed", "--distribute local"):
             import cryptography  # noqa: F401 (the keeper needs it)
             from distributed import Security
 

@@ -168,7 +168,7 @@ class Coordinator:
                 yield from self._look_around()
                 if self._is_deserted():
                     text = "no node is usable" if self._began_s is None else "no node came back"
-                    yield self._said(Noticed(f"{text}; `fuzz cluster check` shows their state"))
+                    yield self._said(Noticed(f"{text}; `fuzz distributed check` shows their state"))
                     return CLUSTER_LOST
             if not self._board.unfinished:
                 ended = "executions" if self._is_complete else "nothing-left"

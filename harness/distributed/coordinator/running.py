@@ -1,4 +1,4 @@
-"""Executes a request on a cluster, for `fuzz run --cluster` and `fuzzfarm.run`."""
+"""Executes a request on a cluster, for `fuzz run --distribute` and `fuzzfarm.run`."""
 
 from __future__ import annotations
 

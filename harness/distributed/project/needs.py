@@ -60,12 +60,12 @@ def obstacle(item: Selected) -> str:
         address = entry.address if entry else spelled(item.subject_name).argument
         return (
             f"it tests the server at {address}, which the nodes cannot reach: give the server a "
-            "`command` in the settings, or run it without --cluster"
+            "`command` in the settings, or run it without --distribute"
         )
     if entry and entry.password:
         return (
             "its server needs a password from an environment variable, and variables are not sent "
-            "to nodes: run it without --cluster"
+            "to nodes: run it without --distribute"
         )
     return ""
 

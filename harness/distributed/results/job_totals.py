@@ -164,7 +164,10 @@ class JobTotals:
         worst = max(judged, key=lambda lane: lane.figures.executions, default=None)
         if worst is not None and worst.problem and (worst.figures.executions or not executions):
             return worst.problem
-        fix = "check the scheduler and the nodes with `fuzz cluster check`, and start the run again"
+        fix = (
+            "check the scheduler and the nodes with `fuzz distributed check`, "
+            "and start the run again"
+        )
         if executions:
             cause = (
                 f"the run lost contact with every node that ran it, after {executions:,} executions"

@@ -8,11 +8,11 @@ from fuzzfarm.harness.subcommands import Verbs
 
 VERBS = (
     *("keepgoing", "overhead", "proxy", "start", "bugs", "choices", "suites"),
-    *("coverage", "fingerprint", "harnesses", "minimize", "sandbox", "wire", "cluster", "estimate"),
-    *("groups", "size"),
+    *("coverage", "fingerprint", "harnesses", "minimize", "sandbox", "wire"),
+    *("distributed", "estimate", "groups", "size"),
 )
 
 
-@click.group("bench", cls=Verbs, package=__name__, verbs=VERBS)
+@click.group("bench", cls=Verbs, package=__name__, verbs=VERBS, aliases={"cluster": "distributed"})
 def command() -> None:
     """Benchmark fuzzfarm itself."""

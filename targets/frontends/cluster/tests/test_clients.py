@@ -116,7 +116,7 @@ def test_a_resp_replica_rejects_writes():
 @pytest.mark.nightly
 def test_resp_redirects_are_followed():
     need("redis-server")
-    create = "redis-cli --cluster create $(echo {peers} | tr , ' ') --cluster-yes"
+    create = "redis-cli --distribute create $(echo {peers} | tr , ' ') --cluster-yes"
     settings = redis(
         command=(*REDIS, "--cluster-enabled", "yes", "--bind-source-addr", "{address}"),
         arguments={},

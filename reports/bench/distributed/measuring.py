@@ -31,8 +31,8 @@ from fuzzfarm.harness.planning.options import Stop
 from fuzzfarm.harness.planning.planning import Plan, planned
 from fuzzfarm.harness.planning.request import RunRequest
 from fuzzfarm.harness.runs.execution import execute_elsewhere
-from fuzzfarm.reports.bench.cluster import recording
-from fuzzfarm.reports.bench.cluster.table import Load
+from fuzzfarm.reports.bench.distributed import recording
+from fuzzfarm.reports.bench.distributed.table import Load
 
 
 class _Delivered(NamedTuple):
@@ -80,7 +80,7 @@ def measure(folder: pathlib.Path, home: pathlib.Path, count: int, seconds: float
     with (
         local_cluster.started(count, keeper) as (address, security),
         contextlib.closing(DaskNodes()) as nodes,
-        planned(request, "fuzz bench cluster", lambda _: None) as plan,
+        planned(request, "fuzz bench distributed", lambda _: None) as plan,
     ):
         nodes.open(str(address), security)
         return _run(cast("Shipment", _Delivered(plan, request)), _Metered(nodes), count)

@@ -15,8 +15,8 @@ from typing import Final
 from fuzzfarm.harness.distributed import messages
 from fuzzfarm.harness.distributed.coordinator import local_keeper
 from fuzzfarm.harness.distributed.node import entry
-from fuzzfarm.reports.bench.cluster import recording
-from fuzzfarm.reports.bench.cluster.simulated_node import SimulatedNode
+from fuzzfarm.reports.bench.distributed import recording
+from fuzzfarm.reports.bench.distributed.simulated_node import SimulatedNode
 
 NODES_PER_PROCESS: Final = 50
 

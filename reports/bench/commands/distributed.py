@@ -1,4 +1,4 @@
-"""`fuzz bench cluster`: the load on the coordinator of a distributed run."""
+"""`fuzz bench distributed`: the load on the coordinator of a distributed run."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ import click
 from fuzzfarm.harness import extras
 from fuzzfarm.harness.durations import SECONDS
 from fuzzfarm.harness.home import Home
-from fuzzfarm.reports.bench.cluster import recording, table
+from fuzzfarm.reports.bench.distributed import recording, table
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 
 USUAL = ("resp:parse@reference", "resp:parse@redis-py")
@@ -22,7 +22,7 @@ SPARE_S = 180.0
 """The time for starting and ending a cluster, in addition to the run."""
 
 
-@click.command("cluster")
+@click.command("distributed")
 @click.argument("selections", nargs=-1, metavar="[SELECTION...]")
 @click.option(
     "--nodes",
@@ -46,7 +46,7 @@ def command(selections: tuple[str, ...], nodes: tuple[int, ...], seconds: float)
     """
     if seconds < 3:
         raise FarmError(f"--seconds {seconds:g}: a run must last at least one slice of 3 s")
-    with extras.needed("cluster", "this benchmark"):
+    with extras.needed("distributed", "this benchmark"):
         import distributed  # noqa: F401 - only the child processes use it
 
     loads = []

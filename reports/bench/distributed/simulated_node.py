@@ -24,7 +24,7 @@ from fuzzfarm.harness.distributed.results.parcel import CrashNews, Parcel
 from fuzzfarm.harness.events import events
 from fuzzfarm.harness.events.events import Said, to_json
 from fuzzfarm.harness.protocol.corpus_index import IDLE, NEEDED
-from fuzzfarm.reports.bench.cluster.recording import Recording
+from fuzzfarm.reports.bench.distributed.recording import Recording
 
 REPEATED: Final = 1 / 3
 """The share of the recording that is repeated."""
