@@ -53,7 +53,7 @@ jobs:
           persist-credentials: false
       - run: pipx install 'uv>=0.5,<1'
       - run: uv run fuzz run resp@reference --executions 2000 # other subjects have known bugs
-      - run: uv run --extra dev pytest harness/tests/test_without_atheris.py
+      - run: uv run --extra dev pytest harness/engines/atheris/tests/test_without_atheris.py
 
   audit:
     runs-on: ubuntu-24.04

@@ -8,9 +8,9 @@ from pathlib import Path
 import pytest
 
 from fuzzfarm.harness.crashes.store import record
+from fuzzfarm.harness.crashes.tests.test_crashes import seen
 from fuzzfarm.harness.home import open_home
 from fuzzfarm.harness.tests.farm import ROOT
-from fuzzfarm.harness.tests.test_crashes import seen
 from fuzzfarm.targets.support import install_advice
 
 WITHOUT = """

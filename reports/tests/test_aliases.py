@@ -8,11 +8,11 @@ import pytest
 from fuzzfarm.harness import exit_status
 from fuzzfarm.harness.crashes import store
 from fuzzfarm.harness.crashes.rulings import NONE, Merged, Rulings, Split
+from fuzzfarm.harness.crashes.tests.test_older_crashes import hang
 from fuzzfarm.harness.events import events
 from fuzzfarm.harness.events.event_log import Journal
 from fuzzfarm.harness.home import open_home
 from fuzzfarm.harness.tests.older import make_older
-from fuzzfarm.harness.tests.test_older_crashes import hang
 from fuzzfarm.reports.cli import reports
 from fuzzfarm.reports.nightly.jobs import Job
 from fuzzfarm.reports.nightly.results import result

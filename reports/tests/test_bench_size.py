@@ -15,9 +15,9 @@ from fuzzfarm.harness.crashes.rulings import Accepted, Rulings, Ungrouped
 from fuzzfarm.harness.grouping import groups, traces
 from fuzzfarm.harness.grouping.fixes import contradict
 from fuzzfarm.harness.grouping.groups import groups_of
+from fuzzfarm.harness.grouping.tests.test_grouping import raised, refusal
 from fuzzfarm.harness.home import open_home
 from fuzzfarm.harness.output.group_description import of_run
-from fuzzfarm.harness.tests.test_grouping import raised, refusal
 from fuzzfarm.reports import journals
 from fuzzfarm.reports.aliases import Aliases
 from fuzzfarm.reports.bench import size_data

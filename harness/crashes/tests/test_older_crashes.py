@@ -1,0 +1,129 @@
+"""Crashes that an older farm stored: brought up to date, with nothing lost."""
+
+import dataclasses
+import shutil
+from pathlib import Path
+
+import pytest
+
+from fuzzfarm.harness.crashes import store as crashes
+from fuzzfarm.harness.crashes.crash import Crash, Sighting
+from fuzzfarm.harness.crashes.store import Trial, change, load, record, tried
+from fuzzfarm.harness.crashes.tests.test_crashes import seen
+from fuzzfarm.harness.failures.failure import Frame
+from fuzzfarm.harness.home import Home, open_home
+from fuzzfarm.harness.tests.farm import Farm
+from fuzzfarm.harness.tests.older import make_older
+
+STORED = Path(__file__).parent / "data" / "stored"
+"""A home, as far as its crashes go, that such a farm wrote in `/srv/farm`."""
+
+
+@pytest.fixture
+def home(tmp_path: Path) -> Home:
+    """An empty home."""
+    return open_home(tmp_path)
+
+
+def hang(data: bytes = b"abc", function: str = "parse", run: str = "run-1") -> Sighting:
+    """A sighting of a hang: the farm's name of its type had a module's name in it."""
+    sighting = seen(data, function, run=run)
+    failure = dataclasses.replace(sighting.failure, kind="hang", type="Hang")
+    return dataclasses.replace(sighting, failure=failure)
+
+
+def test_what_an_older_farm_wrote_is_understood(home: Home) -> None:
+    """The id of then still names the crash."""
+    for sighting in (hang(), seen(function="other")):
+        crash, _ = record(home, sighting)
+        then = make_older(home, crash)
+        assert (then != crash.id) == (crash.kind == "hang")
+        assert load(home, then) == load(home, crash.id) == crash
+        assert crash in list(crashes.crashes(home))
+
+
+def test_what_an_older_farm_wrote_is_gone_on_with(home: Home) -> None:
+    """The next sighting joins it; there is one folder, under the id of today."""
+    crash, _ = record(home, hang(b"long"))
+    then = make_older(home, crash)
+    (home.crash(then) / "original").write_bytes(b"what lies beside it")
+    again, new = record(home, hang(b"s", run="run-2"))
+    assert not new
+    assert (again.id, again.count, again.data) == (crash.id, 2, b"s")
+    assert (home.crash(crash.id) / "original").exists()
+    assert not home.crash(then).exists()
+
+
+def test_what_an_older_farm_wrote_and_todays_are_one(home: Home) -> None:
+    """Two folders of one crash, as a copy of an older home leaves them, are told as one."""
+    crash, _ = record(home, hang(b"long"))
+    then = make_older(home, crash)
+    home.crash(then).rename(home.root / then)
+    record(home, hang(b"s", run="run-2"))
+    (home.root / then).rename(home.crash(then))
+    (known,) = crashes.crashes(home)
+    assert isinstance(known, Crash)
+    assert (known.id, known.count) == (crash.id, 2)
+    changed = change(home, known.id, lambda stored: tried(stored, Trial(None, 1.0, 1, 1)))
+    assert changed.state == "confirmed"
+
+
+def test_a_stored_home_is_known_again(tmp_path: Path) -> None:
+    """Four crashes that an older farm really wrote, of one kind each: whole, and known by the ids
+    of then, also to whoever sees them now."""
+    home = Home(tmp_path / "home")
+    shutil.copytree(STORED, home.root)
+    then = {path.name for path in home.crashes.glob("crash-*")}
+    known = [crash for crash in crashes.crashes(home) if isinstance(crash, Crash)]
+    assert {crash.kind for crash in known} == {"exception", "oracle", "hang", "memory"}
+    assert len(then) == len(known) == 4
+    for crash in known:
+        assert then & {crash.id, *crash.aliases}
+        assert "fuzzfarm" not in crash.fingerprint
+        assert all(frame.module.startswith("fuzzfarm.") for frame in _ours(crash))
+
+
+def _ours(crash: Crash) -> list[Frame]:
+    """The farm's frames in it, but for the module that started the process."""
+    frames = crash.example.failure.frames
+    return [
+        frame
+        for frame in frames
+        if frame.file.startswith("/srv/farm/") and frame.module != "__main__"
+    ]
+
+
+def test_a_run_counts_them_as_known(tmp_path: Path) -> None:
+    """The canary fails in the ways that are stored: nothing is new."""
+    farm = Farm(tmp_path / "home", tmp_path)
+    shutil.copytree(STORED, farm.home)
+    done = farm.hunt(
+        "run",
+        "canary",
+        "--seconds",
+        "60",
+        until=lambda: bool(farm.journals()) and len(farm.said("CrashFound")) == 3,
+    )
+    assert done.code == 130, done.stdout
+    assert "0 new crashes, 3 known" in done.stdout
+
+
+def test_what_lies_beside_a_crash_has_a_place_at_once(tmp_path: Path) -> None:
+    """No other command has to come first to give a crash the name of today."""
+    home = Home(tmp_path / "home")
+    shutil.copytree(STORED, home.root)
+    for crash in list(crashes.crashes(home)):
+        (crashes.place(home, crash.id) / "beside").write_bytes(b"")
+        assert isinstance(crash, Crash)
+        assert home.crash(crash.id).is_dir()
+
+
+def test_the_first_command_on_an_older_home_may_write(tmp_path: Path) -> None:
+    """It makes an input smaller, by the id that the crash had."""
+    shutil.copytree(STORED, tmp_path / "home")
+    project = tmp_path / "project"
+    project.mkdir()
+    farm = Farm(tmp_path / "home", project)
+    done = farm.triage("minimize", "crash-3c0f912f754f", "--seconds", "5")
+    assert done.code == 0, done.stderr
+    assert "replays failed" in done.stdout

@@ -1,0 +1,100 @@
+"""Comparisons are told part of the time; the subject does the same all the time."""
+
+from __future__ import annotations
+
+import json
+import pathlib
+import sys
+
+import pytest
+
+from fuzzfarm.harness.instrumentation.comparisons import Pace
+from fuzzfarm.harness.workers.tests.test_children import python
+
+pytest.importorskip("atheris")
+SUBJECT = """
+class Reader:
+    def read(self, number):
+        return [self.size(part) for part in range(number) if part > 1]
+
+    @staticmethod
+    def size(number):
+        return "large" if number > 2 else "small"
+"""
+SCRIPT = """
+import ctypes, json, sys
+import atheris
+from fuzzfarm.harness.instrumentation import branch_counts as counts, import_hook as instrument
+from fuzzfarm.harness.instrumentation.comparisons import Compares
+from fuzzfarm.harness.instrumentation.patch_cache import COUNTS
+sys.path.insert(0, sys.argv[1])
+instrument.install(["subject"], hooks=COUNTS)
+import subject
+memory = (ctypes.c_ubyte * 4096)()
+counts.begin(ctypes.addressof(memory))
+told, usual = [], atheris._trace_cmp
+atheris._trace_cmp = lambda *terms: told.append(terms[:2]) or usual(*terms)
+compares, seen = Compares(("subject",)), []
+for turn in range(4):
+    told.clear()
+    counts.clear()
+    result = subject.Reader().read(5)
+    counts.write()
+    seen.append([len(told), result, bytes(memory).hex()])
+    compares.tell(turn % 2 == 1)
+print(json.dumps(seen))
+"""
+
+
+def test_they_are_told_in_turns(tmp_path: pathlib.Path) -> None:
+    """Results and counts of branches do not depend on it."""
+    (tmp_path / "subject.py").write_text(SUBJECT, encoding="utf-8")
+    done = python(SCRIPT, str(tmp_path))
+    assert done.returncode == 0, done.stderr
+    first, quiet, again, quiet_again = json.loads(done.stdout)
+    assert first[0] == again[0] == (3 if sys.version_info < (3, 12) else 8)  # with those inlined
+    assert quiet[0] == quiet_again[0] == 0
+    assert first[1:3] == quiet[1:3] == again[1:3]
+
+
+@pytest.mark.parametrize(
+    ("when_told", "in_pauses", "least", "most"),
+    [(0, 0, 0.02, 0.025), (1, 0, 0.45, 0.5), (1, 1, 0.05, 0.07), (0, 1, 0.05, 0.07)],
+)
+def test_their_share_follows_what_they_find(when_told, in_pauses, least, most):
+    pace, told = Pace(), [True]
+    for _ in range(2000):
+        told.append(pace.tells(when_told if told[-1] else in_pauses))
+    assert least <= sum(told) / len(told) <= most
+
+
+LONG = """
+import json, sys
+from fuzzfarm.harness.instrumentation import import_hook as instrument
+from fuzzfarm.harness.engines.choices import string_hooks as questions
+from fuzzfarm.harness.engines.choices.feedback import Feedback
+from fuzzfarm.harness.instrumentation.patch_cache import COUNTS
+sys.path.insert(0, sys.argv[1])
+instrument.install(["subject"], questions.rewritten, COUNTS)
+import subject
+feedback, seen = Feedback(("subject",)), []
+feedback.install()
+telling = subject.Reader.size.__code__
+for size in (5, *[6000] * 9, 5):
+    feedback.begin()
+    subject.Reader().read(size)
+    tells = subject.Reader.size.__code__ is telling
+    seen.append([tells, sorted(feedback.branches()), len(feedback.operands)])
+print(json.dumps(seen))
+"""
+
+
+def test_most_long_test_cases_stop_telling_them(tmp_path: pathlib.Path) -> None:
+    """Their features stay the same, and a short one behind them tells all."""
+    (tmp_path / "subject.py").write_text(SUBJECT, encoding="utf-8")
+    done = python(LONG, str(tmp_path))
+    assert done.returncode == 0, done.stderr
+    short, *long, short_again = json.loads(done.stdout)
+    assert short == short_again
+    assert [tells for tells, _, _ in long] == [True, *[False] * 7, True]
+    assert all(features == long[0][1] != short[1] for _, features, _ in long)

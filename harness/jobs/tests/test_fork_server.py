@@ -1,0 +1,198 @@
+"""One process imports a subject, and workers for all jobs on it come from there."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import pathlib
+import signal
+import sys
+from collections.abc import Iterator
+from typing import TypeVar
+
+import pytest
+
+from fuzzfarm.harness.engines.atheris.engine import WORKER
+from fuzzfarm.harness.engines.python_program import PythonProgram
+from fuzzfarm.harness.jobs.fork_servers import Fork, Prepared
+from fuzzfarm.harness.jobs.tests.test_worker import gone, hear
+from fuzzfarm.harness.jobs.worker import Worker
+from fuzzfarm.harness.protocol.messages import Apart, Begun, Died, Ended, Ready
+from fuzzfarm.harness.protocol.spec import Spec
+from fuzzfarm.harness.tests.farm import Example, write_project
+
+COUNTS = """
+    import os, pathlib
+    with open(pathlib.Path(__file__).with_name("imports"), "a") as imports:
+        print(os.getpid(), file=imports)
+
+    def make():
+        return len
+"""
+DIES = COUNTS.replace("return len", "return lambda data: data == b'dies' and os.abort()")
+THREADS = f"""{COUNTS}
+    import threading
+    threading.Thread(target=threading.Event().wait, daemon=True).start()
+"""
+
+
+Said = TypeVar("Said")
+LATE = """
+    import threading
+    made = []
+
+    def make():
+        made.append(1)
+        if len(made) > 1:
+            threading.Thread(target=threading.Event().wait, daemon=True).start()
+        return len
+"""
+
+
+@pytest.fixture
+def prepared() -> Iterator[Prepared]:
+    """A process that is blank still."""
+    made = Prepared(sys.executable)
+    yield made
+    made.close()
+
+
+def begin(prepared: Prepared, project: pathlib.Path, name: str, job: str) -> Worker:
+    """A worker on the example, with a corpus of its own."""
+    folder = project / job
+    (folder / "corpus").mkdir(parents=True)
+    spec = Spec(
+        job=job,
+        package=f"examples.{name}",
+        check="read",
+        subject="own",
+        folder=str(folder / "0"),
+        corpus=str(folder / "corpus"),
+        seeds=(str(project / "examples" / name / "corpus" / "seeds"),),
+        sys_path=(str(project),),
+    )
+
+    def fork(path: pathlib.Path, fds: tuple[int, int, int]) -> Fork:
+        return prepared.fork(WORKER, path, fds)
+
+    return Worker(PythonProgram(WORKER, pathlib.Path(sys.executable)), spec, begin=fork)
+
+
+@contextlib.contextmanager
+def working(prepared: Prepared, project: pathlib.Path, *jobs: str) -> Iterator[tuple[Worker, ...]]:
+    """Workers on the only example of a project, one for each job; they end with the block."""
+    (name,) = (path.name for path in (project / "examples").iterdir() if path.is_dir())
+    with contextlib.ExitStack() as stack:
+        workers = []
+        for job in jobs:
+            workers.append(begin(prepared, project, name, job))
+            stack.callback(workers[-1].close)
+        yield tuple(workers)
+
+
+def hear_until(worker: Worker, kind: type[Said]) -> Said:
+    """The next message of that kind; others before it are passed over."""
+    while True:
+        for message in hear(worker):
+            if isinstance(message, kind):
+                return message
+
+
+def imports(project: pathlib.Path, name: str) -> list[str]:
+    return (project / "examples" / name / "imports").read_text().split()
+
+
+def test_a_subject_is_imported_once_for_all_jobs(
+    prepared: Prepared, tmp_path: pathlib.Path
+) -> None:
+    """Each works in a process and a process group of its own."""
+    project = write_project(tmp_path, {"counts": Example(COUNTS)})
+    with working(prepared, project, "one", "two") as (one, two):
+        hear_until(one, Ready)
+        hear_until(two, Ready)
+        assert imports(project, "counts") == [str(prepared.pid)]
+        assert len({one.pid, two.pid, prepared.pid}) == 3
+        assert (os.getpgid(one.pid), os.getpgid(two.pid)) == (one.pid, two.pid)
+        one.ask_to_stop()
+        assert one.wait(10.0)
+        assert hear_until(one, Ended).code == 0
+        assert one.ended() == 0
+        assert two.ended() is None
+
+
+def test_after_a_death_another_fork_goes_on(prepared: Prepared, tmp_path: pathlib.Path) -> None:
+    """As soon as it is told what to avoid; nothing is imported again."""
+    example = Example(DIES, seeds=(b"dies",))
+    project = write_project(tmp_path, {"counts": example})
+    with working(prepared, project, "one") as (worker,):
+        died = hear_until(worker, Died)
+        assert died.code == -signal.SIGABRT
+        assert worker.ended() is None
+        worker.request({"inputs": [], "seeds": [], "seed": 2})
+        assert hear_until(worker, Begun).pid != died.pid
+        hear_until(worker, Ready)
+        assert imports(project, "counts") == [str(prepared.pid)]
+
+
+def test_a_subject_with_threads_has_a_process_for_each_job(
+    prepared: Prepared, tmp_path: pathlib.Path
+) -> None:
+    """A fork would have none of them. Jobs that were asked for too late are sent elsewhere."""
+    project = write_project(tmp_path, {"threads": Example(THREADS)})
+    with working(prepared, project, "one", "two") as (one, two):
+        hear_until(one, Ready)
+        assert one.pid == prepared.pid
+        hear_until(two, Apart)
+        assert two.ended() == 0
+        with pytest.raises(ConnectionError):
+            begin(prepared, project, "threads", "three")
+        assert one.ended() is None
+
+
+def test_a_job_that_starts_threads_later_is_sent_elsewhere(
+    prepared: Prepared, tmp_path: pathlib.Path
+) -> None:
+    """Those that work already go on; after a death, they are begun anew as well."""
+    project = write_project(tmp_path, {"late": Example(LATE)})
+    with working(prepared, project, "one", "two") as (one, two):
+        hear_until(one, Ready)
+        hear_until(two, Apart)
+        assert two.ended() == 0
+        with pytest.raises(ConnectionError):
+            begin(prepared, project, "late", "three")
+        assert one.ended() is None
+        os.kill(one.pid, signal.SIGKILL)
+        hear_until(one, Died)
+        one.request({"seed": 2})
+        assert one.ended() == 0
+
+
+def test_workers_end_with_their_prepared_process(
+    prepared: Prepared, tmp_path: pathlib.Path
+) -> None:
+    """Whoever ends it, nothing of it is left behind."""
+    project = write_project(tmp_path, {"counts": Example(COUNTS)})
+    with working(prepared, project, "one") as (worker,):
+        hear_until(worker, Ready)
+        os.kill(prepared.pid, signal.SIGKILL)
+        assert gone(worker.pid, 5.0)
+        assert worker.wait(5.0)
+        while worker.ended() is None:
+            os.sched_yield()
+        assert worker.ended() == -signal.SIGKILL
+
+
+def test_why_it_could_not_start_is_in_the_log(tmp_path: pathlib.Path) -> None:
+    """Also if it ended before it had a job, and a log to write to."""
+    python = tmp_path / "python"
+    python.write_text("#!/bin/sh\necho 'no such interpreter' >&2\nexit 7\n")
+    python.chmod(0o755)
+    project = write_project(tmp_path, {"counts": Example(COUNTS)})
+    with (
+        contextlib.closing(Prepared(str(python))) as prepared,
+        working(prepared, project, "one") as (worker,),
+    ):
+        while worker.ended() is None:
+            os.sched_yield()
+        assert worker.ended() == 7
+        assert "no such interpreter" in (worker.folder / "log.txt").read_text()

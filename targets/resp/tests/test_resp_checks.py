@@ -1,0 +1,311 @@
+"""Every check is silent on the reference and catches the parsers that break its promise."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import functools
+import pathlib
+import random
+import time
+from collections.abc import Callable
+
+import pytest
+
+from fuzzfarm.targets.resp import (
+    chunks,
+    differences,
+    differential,
+    grammar,
+    meter,
+    parse,
+    roundtrip,
+    subjects,
+)
+from fuzzfarm.targets.resp.frames import encode
+from fuzzfarm.targets.resp.implementation import Decoder, Implementation, run
+from fuzzfarm.targets.resp.reference import CONTRACT
+from fuzzfarm.targets.resp.tests import faulty_resp as faulty
+from fuzzfarm.targets.toolkit import deviations, resource
+from fuzzfarm.targets.toolkit.oracles import Violation
+
+Check = Callable[[bytes, Implementation], None]
+
+CHECKS: dict[str, Check] = {
+    "parse": parse.check,
+    "chunks": chunks.check,
+    "roundtrip": roundtrip.check,
+    "differential": differential.check,
+}
+SEEDS = [
+    path.read_bytes()
+    for path in sorted((pathlib.Path(__file__).parents[3] / "corpus/resp/seeds").iterdir())
+]
+SMALL = [data for data in SEEDS if len(data) < 2000]
+
+
+@pytest.fixture(autouse=True)
+def _measure_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Measuring has its own tests; elsewhere it would only take time."""
+    monkeypatch.setattr(resource, "every", 10**9)
+
+
+def planted(decoder: Callable[[], Decoder]) -> Implementation:
+    """A subject that claims to be the reference."""
+    return Implementation(
+        name="reference",
+        decoder=decoder,
+        limits=CONTRACT,
+        states_reasons=True,
+        serves=True,
+        encode=encode,
+        modules=("fuzzfarm.targets.resp.tests.faulty_resp", "fuzzfarm.targets.resp.reference"),
+    )
+
+
+@functools.cache
+def inputs(count: int, seed: int = 1) -> tuple[bytes, ...]:
+    """The small seeds, and mutations of them."""
+    draw = random.Random(seed)
+    found = list(SMALL)
+    while len(found) < count:
+        found.append(grammar.mutate(draw.choice(found[: len(SMALL)]), 4096, draw))
+    return tuple(found)
+
+
+def caught(check: Check, subject: Implementation, oracle: str) -> set[str]:
+    """Names of the oracles that speak on seeds and mutations of them, until this one does."""
+    names: set[str] = set()
+    for data in inputs(3000):
+        try:
+            check(data, subject)
+        except Violation as violation:
+            names.add(violation.oracle)
+            if violation.oracle.startswith(oracle):
+                break
+    return names
+
+
+@pytest.mark.parametrize("name", CHECKS)
+def test_the_reference_is_clean(name: str) -> None:
+    """No oracle speaks on the reference, on seeds nor on thousands of mutations."""
+    subject = subjects.reference()
+    for data in [*SEEDS, *inputs(1500, seed=2)]:
+        CHECKS[name](data, subject)
+
+
+@pytest.mark.parametrize(
+    ("check", "decoder", "oracle"),
+    [
+        (
+            "parse",
+            lambda: faulty.limited(depth=1),
+            "parse: accepts what must be refused: array nest",
+        ),
+        ("parse", lambda: faulty.limited(depth=-1), "parse: refuses what must be accepted"),
+        (
+            "parse",
+            lambda: faulty.limited(array=1),
+            "parse: accepts what must be refused: invalid m",
+        ),
+        ("parse", lambda: faulty.limited(array=-1), "parse: refuses what must be accepted"),
+        ("parse", lambda: faulty.limited(bulk=1), "parse: accepts what must be refused: invalid b"),
+        ("parse", lambda: faulty.limited(bulk=-1), "parse: refuses what must be accepted"),
+        ("parse", faulty.Strict, "parse: refuses what must be accepted"),
+        ("parse", faulty.Lenient, "parse: accepts what must be refused: invalid integer"),
+        ("parse", faulty.Echoing, "parse: the error text repeats a line end of the input"),
+        ("parse", faulty.Echoing, "parse: the error text repeats the input without bound"),
+        (
+            "chunks",
+            faulty.Forgetting,
+            "chunks: the sequence of frames depends on the chunks",
+        ),
+        ("roundtrip", faulty.Stripping, "roundtrip: a frame does not come back: bulk for bulk"),
+        (
+            "roundtrip",
+            faulty.Unsigned,
+            "roundtrip: a frame does not come back: integer for integer",
+        ),
+        ("roundtrip", faulty.EmptyForNull, "roundtrip: a frame does not come back: bulk for null"),
+    ],
+)
+def test_a_planted_fault_is_caught(check: str, decoder: Callable[[], Decoder], oracle: str) -> None:
+    """Each faulty parser is caught by the check whose promise it breaks."""
+    names = caught(CHECKS[check], planted(decoder), oracle)
+    assert any(name.startswith(oracle) for name in names), names
+
+
+@pytest.mark.parametrize(
+    ("data", "kind"),
+    [
+        (b"*1\r\n$-1\r\n" * 2, "broken"),
+        (b"*1\r\n:1\r\n" * 2, "broken"),
+        (b"*1\r\n$0\r\n\r\n" * 2, "proper"),
+    ],
+)
+def test_a_stream_of_what_is_no_command_is_not_proper_to_a_server(data: bytes, kind: str) -> None:
+    """Only arrays of bulk strings come from a client; a client may get all of them."""
+    client = planted(faulty.Forgetting)
+    with pytest.raises(Violation, match="splitting a valid stream"):
+        chunks.check(data, client)
+    with pytest.raises(Violation) as found:
+        chunks.check(data, dataclasses.replace(client, commands=True))
+    assert found.value.oracle.endswith(f"of a {kind} stream")
+
+
+def test_an_undocumented_error_escapes() -> None:
+    """What is not the documented error is a crash as it is."""
+    with pytest.raises(ValueError, match="invalid literal"):
+        parse.check(b":x\r\n", planted(faulty.Escaping))
+
+
+@pytest.mark.parametrize("decoder", [faulty.Unsigned, faulty.EmptyForNull, faulty.Stripping])
+def test_a_wrong_value_is_caught_by_comparison(decoder: Callable[[], Decoder]) -> None:
+    """A parser that is wrong without an error differs from hiredis."""
+    pytest.importorskip("hiredis")
+    oracle = "differential: reference against hiredis: another value"
+    names = caught(differential.check, planted(decoder), oracle)
+    assert any(name.startswith(oracle) for name in names), names
+
+
+@pytest.mark.parametrize(
+    ("decoder", "oracle"),
+    [
+        (faulty.Copying, "resources: bytes allocated not linear in the bytes received, frames"),
+        (faulty.Rescanning, "resources: work not linear in the bytes received, as payload, in"),
+        (
+            faulty.Restarting,
+            "resources: work not linear in the bytes received, frames repeated, in",
+        ),
+        (faulty.Reserving, "resources: peak memory not linear in the bytes received, as sent"),
+    ],
+)
+def test_a_costly_parser_is_caught_within_a_few_thousand_executions(
+    decoder: Callable[[], Decoder], oracle: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """One of 64 is measured as in a worker, on seeds and mutations of them."""
+    monkeypatch.setattr(resource, "every", 64)
+    monkeypatch.setattr(resource, "SHARE", float("inf"))  # a count, on whatever machine
+    monkeypatch.setattr(resource, "_sampling", resource._Sampling())
+    subject = dataclasses.replace(planted(decoder), limits=None, serves=False)
+    pool = [data for data in SMALL if data[:1] in b"*$:+" and b"X" not in data]
+    draw = random.Random(5)
+    names: set[str] = set()
+    for _ in range(4096):
+        if any(name.startswith(oracle) for name in names):
+            break
+        data = draw.choice(pool)
+        try:
+            parse.check(grammar.mutate(data, 4096, draw) if draw.random() < 0.5 else data, subject)
+        except Violation as violation:
+            names.add(violation.oracle)
+        except ValueError:
+            continue  # the planted parser is lazy about bad numbers, which is not its fault here
+    assert any(name.startswith(oracle) for name in names), names
+
+
+@pytest.mark.parametrize(
+    ("element", "size"),
+    [
+        (b":1\r\n", 16384),
+        (b"*1\r\n*1\r\n:1\r\n", 65536),
+        (b"_\r\n", 16384),
+        (b"%1\r\n+\r\n+\r\n", 16384),
+    ],
+)
+def test_the_reference_stays_far_below_the_bounds(element: bytes, size: int) -> None:
+    """The costliest elements, so many bytes in one piece and 8 KiB in chunks: half the bound, or
+    less."""
+    subject = subjects.reference_resp3()
+    for total, cut in ((size, False), (8192, True)):
+        count = total // len(element)
+        data = b"*%d\r\n%b" % (count, element * count)
+        pieces = meter.pieces(data) if cut else (data,)
+        use = resource.measure(functools.partial(run, subject, pieces), subject.modules)
+        assert use.lines < meter.WORK.at(len(data)) / 2
+        assert use.volume_bytes < meter.VOLUME.at(len(data)) / 2
+        assert use.peak_bytes < meter.PEAK.at(len(data)) / 2
+
+
+def test_measuring_seeds_raises_no_false_alarm(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Every execution measured, as in replay: the reference is clean."""
+    monkeypatch.setattr(resource, "every", 1)
+    for data in inputs(0)[::10]:
+        parse.check(data, subjects.reference())
+
+
+def test_a_known_defect_is_found_where_it_is_the_subject() -> None:
+    """What is passed over in a partner is reported of the subject."""
+    pytest.importorskip("hiredis")
+    with pytest.raises(Violation, match="hiredis rejects a frame that reference-resp3"):
+        differential.check(b"!3\r\nERR\r\n", subjects.hiredis())
+    differential.check(b"!3\r\nERR\r\n", subjects.reference())
+
+
+@pytest.mark.parametrize(
+    "data",
+    [
+        b"%3\r\n+a\r\n:1\r\n+b\r\n:2\r\n+a\r\n:3\r\n",
+        b"%3\r\n:0\r\n+x\r\n+b\r\n+y\r\n#f\r\n+z\r\n",
+    ],
+)
+def test_a_value_at_the_key_of_another_is_found(data: bytes) -> None:
+    """hiredis mixes up values when a key comes again; redis-py keeps the last, and is clean."""
+    pytest.importorskip("hiredis")
+    pytest.importorskip("redis")
+    with pytest.raises(Violation, match=r"different value .* for a map with duplicate keys"):
+        differential.check(data, subjects.hiredis())
+    for clean in (subjects.redis_py_resp3(), subjects.reference()):
+        differential.check(data, clean)
+
+
+def test_every_declared_difference_fires() -> None:
+    """None is declared in vain: each ends some comparison of seeds and mutations."""
+    for package in ("redis", "hiredis", "fakeredis"):
+        pytest.importorskip(package)
+    deviations.fired.clear()
+    deviations.declare((*differences.DIFFERENCES, differences.CLAIMS))
+    names = ("reference", "redis-py", "redis-py-resp3", "redis-py-async", "redis-py-hiredis")
+    made = [differential.ADAPTERS[name]() for name in (*names, "hiredis", "fakeredis")]
+    for data in inputs(1500, seed=4):
+        for subject in made:
+            # Findings of real subjects are not this test's business.
+            with contextlib.suppress(Exception):
+                differential.check(data, subject)
+        if not deviations.silent():
+            break
+    assert deviations.silent() == ()
+
+
+def test_chunkings_are_a_function_of_the_input() -> None:
+    """Replay cuts where the fuzzer cut, every cut is inside, and the pieces make the whole."""
+    for data in SMALL:
+        if len(data) < 2:
+            continue
+        cuttings = list(chunks.cuttings(data))
+        assert cuttings == list(chunks.cuttings(data))
+        for _, cuts in cuttings:
+            assert all(0 < cut < len(data) for cut in cuts)
+            assert b"".join(chunks.split(data, cuts)) == data
+
+
+def test_checks_are_fast_enough() -> None:
+    """A small input takes no longer than 2,000 rounds of a loop that adds, on whatever machine."""
+    subject = subjects.reference()
+    data = b"*2\r\n$4\r\nECHO\r\n$2\r\nhi\r\n"
+
+    def checked() -> None:
+        for _ in range(500):
+            parse.check(data, subject)
+
+    def added() -> None:
+        total = 0
+        for number in range(500 * 2000):
+            total += number
+
+    def used_s(action: Callable[[], None]) -> float:
+        start = time.thread_time()
+        action()
+        return time.thread_time() - start
+
+    assert min(used_s(checked) / used_s(added) for _ in range(6)) < 1
