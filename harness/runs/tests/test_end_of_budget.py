@@ -20,7 +20,8 @@ from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import require
 
 ENDING = """
 import glob, sys
-from fuzzfarm.harness.runs import overtime, slots
+from fuzzfarm.harness.confirmation import overtime
+from fuzzfarm.harness.runs import slots
 
 def left_s(self, reserve_s=0.0):
     if glob.glob({mark!r}):
