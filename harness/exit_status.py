@@ -39,7 +39,7 @@ _REMEDIES = {
 """The suggested fix for each `errno` that is caused by the user's system."""
 
 
-class Broke(Exception):
+class InternalError(Exception):
     """A child process hit a bug in fuzzfarm. The message is the child's traceback."""
 
 

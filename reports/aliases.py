@@ -93,8 +93,10 @@ class Aliases:
         finished, progress = job.finished, job.progress
         tests = {}
         for name, test in job.tests.items():
-            marks = (self._fingerprint(mark, job, run, unnamed) for mark in test.failures)
-            tests[name] = test._replace(failures=tuple(dict.fromkeys(marks)))
+            fingerprints = (
+                self._fingerprint(fingerprint, job, run, unnamed) for fingerprint in test.failures
+            )
+            tests[name] = test._replace(failures=tuple(dict.fromkeys(fingerprints)))
         return dataclasses.replace(
             job,
             finished=finished and finished._replace(crashes=max(finished.crashes - twice, 0)),
@@ -102,13 +104,15 @@ class Aliases:
             tests=tests,
         )
 
-    def _fingerprint(self, mark: str, job: Job, run: Run, unnamed: _ByTitle) -> str:
+    def _fingerprint(self, fingerprint: str, job: Job, run: Run, unnamed: _ByTitle) -> str:
         target = job.name.partition(":")[0]
-        names = [crash_id(target, package, mark) for package in self._packages.get(target, ())]
+        names = [
+            crash_id(target, package, fingerprint) for package in self._packages.get(target, ())
+        ]
         for name in sorted(names, key=lambda name: (name not in run.crashes, name)):
             if crash := self._current(name, run, unnamed):
                 return crash.fingerprint
-        return mark
+        return fingerprint
 
 
 def _rank(found: CrashFound, current: str) -> tuple[bool, ...]:

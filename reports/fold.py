@@ -15,6 +15,7 @@ from fuzzfarm.harness.events.events import (
     Compared,
     CrashesGrouped,
     CrashFound,
+    Envelope,
     Event,
     InputKept,
     JobFinished,
@@ -29,7 +30,6 @@ from fuzzfarm.harness.events.events import (
     Progress,
     RunFinished,
     RunStarted,
-    Said,
     SuiteTestFinished,
     TargetChosen,
     WorkerDied,
@@ -94,7 +94,7 @@ class Run:
         return (self.last_s or 0.0) - (self.first_s or 0.0)
 
 
-def fold(name: str, lines: Iterable[bytes], on_event: Callable[[Said], object] = id) -> Run:
+def fold(name: str, lines: Iterable[bytes], on_event: Callable[[Envelope], object] = id) -> Run:
     """Build the `Run` called `name` from the lines of its event log, and pass each event to
     `on_event`.
 
@@ -122,7 +122,7 @@ def fold(name: str, lines: Iterable[bytes], on_event: Callable[[Said], object] =
     return run
 
 
-def _apply(run: Run, entry: Said, number: int) -> None:
+def _apply(run: Run, entry: Envelope, number: int) -> None:
     run.first_s = entry.time_s if run.first_s is None else run.first_s
     run.last_s = entry.time_s
     event: Event = entry.event

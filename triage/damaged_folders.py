@@ -13,7 +13,7 @@ from fuzzfarm.triage.text import safe
 def readable(home: Home) -> list[Crash]:
     """Return the readable crashes of a state directory, and report the others on stderr."""
     known, problems = divided(home)
-    tell(problems)
+    report(problems)
     return known
 
 
@@ -26,7 +26,7 @@ def divided(home: Home) -> tuple[list[Crash], list[Problem]]:
     )
 
 
-def tell(problems: list[Problem]) -> None:
+def report(problems: list[Problem]) -> None:
     """Report damaged crash folders on stderr."""
     for problem in problems:
         click.echo(f"triage: {safe(str(problem))}", err=True)

@@ -22,7 +22,7 @@ from fuzzfarm.harness.home import Home, open_home
 from fuzzfarm.harness.jobs import replay_cases
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
 from fuzzfarm.harness.planning.options import Options, Stop
-from fuzzfarm.harness.runs.slots import Places
+from fuzzfarm.harness.runs.slots import Slots
 from fuzzfarm.harness.runs.supervisor import Supervisor
 from fuzzfarm.targets.discovery.registry import Found, Registry
 from fuzzfarm.targets.support.errors import FarmError
@@ -166,7 +166,7 @@ def _first_crash(
     )
     began_s = time.monotonic()
     crash, seconds, executions = None, 0.0, 0
-    for emitted in Supervisor(home, Places(home, jobs, options), options, stop).events():
+    for emitted in Supervisor(home, Slots(home, jobs, options), options, stop).events():
         match emitted.event:
             case JobFinished(executions=done):
                 executions += done

@@ -82,7 +82,7 @@ def _replayed(
                 if failure is None:
                     same.append(False)
                     continue
-                seen = replay_cases.sighting(job, failure, data, run, time.time())
+                seen = replay_cases.occurrence(job, failure, data, run, time.time())
                 seen = dataclasses.replace(seen, failed=1, tries=1)
                 found, continued = crashes.identified(home, seen)
                 found = decided.ruled(found)

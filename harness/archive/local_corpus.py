@@ -19,12 +19,12 @@ from fuzzfarm.harness.archive.pack import (
     Item,
     Key,
     is_folder,
-    is_ledger,
+    is_index_name,
 )
 from fuzzfarm.harness.corpora.corpus_claims import OLD_COUNT, Claims
 from fuzzfarm.harness.corpora.seeds import too_big
 from fuzzfarm.harness.home import Home
-from fuzzfarm.harness.protocol.corpus_index import CLAIMED, IDLE, Ledger
+from fuzzfarm.harness.protocol.corpus_index import CLAIMED, IDLE, CorpusIndex
 from fuzzfarm.harness.workers.corpus_backlog import read_plain
 from fuzzfarm.targets.support import masking
 
@@ -76,28 +76,28 @@ def claims(home: Home, key: Key) -> pathlib.Path:
     return folder(home, key).parent / ".claims" / key.check
 
 
-def ledgers(home: Home, key: Key) -> dict[str, Mapping[str, str]]:
+def read_indexes(home: Home, key: Key) -> dict[str, Mapping[str, str]]:
     """Return the verdicts on the inputs of a corpus, by corpus index and then by input name."""
     with contextlib.suppress(FileNotFoundError):
         return {
             path.name: _verdicts(path)
             for path in claims(home, key).iterdir()
-            if is_ledger(path.name) and not path.name.endswith(OLD_COUNT)
+            if is_index_name(path.name) and not path.name.endswith(OLD_COUNT)
         }
     return {}
 
 
 def _verdicts(path: pathlib.Path) -> Mapping[str, str]:
-    ledger = Ledger(path)
-    ledger.news()
-    return ledger.verdicts
+    index = CorpusIndex(path)
+    index.news()
+    return index.verdicts
 
 
 def letters(indexes: Mapping[str, Mapping[str, str]], name: str) -> dict[str, str]:
     """Return each corpus index's verdict on one input, as the character that a pack stores."""
     return {
-        ledger: verdicts[name] or CLAIMED_LETTER
-        for ledger, verdicts in indexes.items()
+        index: verdicts[name] or CLAIMED_LETTER
+        for index, verdicts in indexes.items()
         if name in verdicts
     }
 
@@ -156,7 +156,7 @@ class Intake:
 
     def __init__(self, home: Home) -> None:
         self._home = home
-        self._ledgers: dict[Key, dict[str, Mapping[str, str]]] = {}
+        self._indexes: dict[Key, dict[str, Mapping[str, str]]] = {}
         self._names: dict[Key, set[str]] = {}
         self._new_verdicts: dict[Key, dict[str, dict[str, str]]] = {}
         """The new verdicts as characters, by corpus, corpus index and input."""
@@ -167,10 +167,10 @@ class Intake:
         """Return whether the input is already stored, or is known to add no coverage."""
         if key not in self._names:
             self._names[key] = set(files(self._home, key))
-            self._ledgers[key] = ledgers(self._home, key)
+            self._indexes[key] = read_indexes(self._home, key)
         if name in self._names[key]:
             return True
-        verdicts = [index[name] for index in self._ledgers[key].values() if name in index]
+        verdicts = [index[name] for index in self._indexes[key].values() if name in index]
         return bool(verdicts) and all(verdict == IDLE for verdict in verdicts)
 
     def take(self, item: Item) -> None:
@@ -182,9 +182,9 @@ class Intake:
                 self.new += 1
                 self.new_bytes += len(item.data)
             self._names[item.key].add(item.name)
-        for ledger, letter in item.verdicts.items():
-            pending = self._new_verdicts.setdefault(item.key, {}).setdefault(ledger, {})
-            own = self._ledgers[item.key].get(ledger, {}).get(item.name)
+        for index, letter in item.verdicts.items():
+            pending = self._new_verdicts.setdefault(item.key, {}).setdefault(index, {})
+            own = self._indexes[item.key].get(index, {}).get(item.name)
             least = pending.get(item.name, UNKNOWN if own is None else CLAIMED_LETTER)
             if not own and WEIGHT[letter] > WEIGHT[least]:
                 pending[item.name] = letter
@@ -195,18 +195,18 @@ class Intake:
             indexes = Claims(claims(self._home, key))
             indexes.prepare()
             with indexes.locked_if_free():
-                for ledger, chars in by_index.items():
+                for index, chars in by_index.items():
                     verdicts = {
                         name: CLAIMED if letter == CLAIMED_LETTER else letter
                         for name, letter in chars.items()
                     }
-                    Ledger(claims(self._home, key) / ledger).write(verdicts)
+                    CorpusIndex(claims(self._home, key) / index).write(verdicts)
         self._new_verdicts.clear()
 
 
 def items(home: Home, key: Key, names: Iterable[str]) -> Iterator[Item]:
     """Yield the named inputs with their verdicts, skipping missing, damaged and oversized ones."""
-    stored, indexes = files(home, key), ledgers(home, key)
+    stored, indexes = files(home, key), read_indexes(home, key)
     for name in names:
         data = content(home, key, name) if name in stored else None
         if data is not None:

@@ -10,11 +10,11 @@ import select
 from collections.abc import Collection, Iterable
 from typing import Final
 
-from fuzzfarm.harness.exit_status import Broke as BrokeError
+from fuzzfarm.harness.exit_status import InternalError as BrokeError
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.worker import Worker
 from fuzzfarm.harness.protocol.corpus_index import NEEDED, REACHED, SPENT, lines_of
-from fuzzfarm.harness.protocol.messages import Broke, Measured, Ready, Refused
+from fuzzfarm.harness.protocol.messages import InternalError, Measured, Ready, Refused
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
@@ -69,14 +69,14 @@ def _spec(
     needed: Collection[str],
     passed_over: tuple[str, ...],
 ) -> Spec:
-    ledger, box = scratch / "ledger", scratch / "box"
-    ledger.write_bytes(lines_of(dict.fromkeys(needed, NEEDED)))
+    index, box = scratch / "ledger", scratch / "box"
+    index.write_bytes(lines_of(dict.fromkeys(needed, NEEDED)))
     box.mkdir()
     return dataclasses.replace(
         job.spec(scratch / "job"),
         corpus=str(box),
         store=str(store),
-        ledger=str(ledger),
+        index=str(index),
         deadly=passed_over,
         measure=True,
         writable=(str(scratch),),  # the worker creates a lock file next to its corpus index
@@ -102,7 +102,7 @@ def _run_worker(job: Job, spec: Spec) -> tuple[dict[str, str], int, bytes | None
                         verdicts |= measured
                     case Refused(message=text, exit_code=_):
                         raise FarmError(f"{job.name}: {text}")
-                    case Broke(text=text):
+                    case InternalError(text=text):
                         raise BrokeError(text)
             worker.nudge_if_silent(limit_s)
     finally:

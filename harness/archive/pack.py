@@ -53,7 +53,7 @@ is included again.
 
 _SHA256 = re.compile(r"[0-9a-f]{64}")
 _FOLDER = re.compile(r"[A-Za-z0-9][A-Za-z0-9_.+-]{0,99}")
-_LEDGER = re.compile(r"[A-Za-z0-9_+=-][A-Za-z0-9_.+=-]{0,99}")
+_INDEX_NAME = re.compile(r"[A-Za-z0-9_+=-][A-Za-z0-9_.+=-]{0,99}")
 _LETTERS = re.compile(r"[-+!?.]*")
 
 
@@ -111,9 +111,9 @@ def is_folder(name: str) -> bool:
     return _FOLDER.fullmatch(name) is not None
 
 
-def is_ledger(name: str) -> bool:
+def is_index_name(name: str) -> bool:
     """Return whether `name` is a valid file name for a subject's corpus index."""
-    return _LEDGER.fullmatch(name) is not None
+    return _INDEX_NAME.fullmatch(name) is not None
 
 
 def packed(items: Iterable[Item]) -> Iterator[tuple[bytes, Index]]:
@@ -162,15 +162,12 @@ def _pack(items: list[Item]) -> tuple[bytes, Index]:
 
 
 def _part(items: list[Item]) -> Part:
-    ledgers = sorted({ledger for item in items for ledger in item.verdicts})
+    indexes = sorted({index for item in items for index in item.verdicts})
     return Part(
         tuple(item.name for item in items),
         tuple(ELSEWHERE if item.data is None else len(item.data) for item in items),
         tuple(item.time_s for item in items),
-        {
-            ledger: "".join(item.verdicts.get(ledger, UNKNOWN) for item in items)
-            for ledger in ledgers
-        },
+        {index: "".join(item.verdicts.get(index, UNKNOWN) for item in items) for index in indexes},
     )
 
 
@@ -216,7 +213,7 @@ def _read_part(record: Any) -> tuple[Key, Part]:
         and all(_SHA256.fullmatch(name) for name in names)
         and all(type(size) is int and ELSEWHERE <= size <= INPUT_BYTES for size in sizes)
         and all(type(time_s) is int and 0 <= time_s < 1 << 40 for time_s in times)
-        and all(map(is_ledger, verdicts))
+        and all(map(is_index_name, verdicts))
         and all(_LETTERS.fullmatch(letters) for letters in verdicts.values())
         and {len(sizes), len(times), *map(len, verdicts.values())} == {len(names)}
         and sum(sizes) < PACK_BYTES + INPUT_BYTES
@@ -247,7 +244,9 @@ def items_of(pack: bytes, index: Index) -> Iterator[Item]:
                 if hashlib.sha256(data).hexdigest() != name:
                     damaged += 1
                     continue
-            verdicts = {ledger: letters[at] for ledger, letters in part.verdicts.items()}
+            verdicts = {
+                corpus_index: letters[at] for corpus_index, letters in part.verdicts.items()
+            }
             yield Item(key, name, data, part.times[at], verdicts)
     if damaged:
         raise DamagedError(f"{damaged} of its inputs do not match their hashes")

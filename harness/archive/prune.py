@@ -67,7 +67,7 @@ def prune(home: Home, key: Key, jobs: Sequence[Job]) -> Pruned:
         measured[claims.path(reader).name] = verdicts
         proofs.append(proof)
     with claims.locked():
-        indexes = {**local_corpus.ledgers(home, key), **measured}
+        indexes = {**local_corpus.read_indexes(home, key), **measured}
         gone = {
             name for name in files if all(index.get(name) == IDLE for index in indexes.values())
         }

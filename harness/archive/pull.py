@@ -18,8 +18,8 @@ from fuzzfarm.harness.archive.pack import (
     read_index,
 )
 from fuzzfarm.harness.archive.push import contents
-from fuzzfarm.harness.archive.remote import Place
-from fuzzfarm.harness.archive.remote_contents import Holdings, Tally, told
+from fuzzfarm.harness.archive.remote import Remote
+from fuzzfarm.harness.archive.remote_contents import Holdings, Tally, describe_problems
 from fuzzfarm.harness.home import Home
 
 TRIES: Final = 10
@@ -51,15 +51,15 @@ class Pulled:
         return self.found and not (self.lost or self.shrunk or self.problems)
 
 
-def pull(home: Home, places: Sequence[Place], tell: Callable[[Pulled], None]) -> Pulled:
-    """Pull from each remote until one has a complete corpus, and call `tell` with each result.
+def pull(home: Home, remotes: Sequence[Remote], report: Callable[[Pulled], None]) -> Pulled:
+    """Pull from each remote until one has a complete corpus, and call `report` with each result.
 
     If no remote is complete, return the best result, with the new inputs of all remotes added up.
     """
     tried: list[Pulled] = []
-    for place in places:
+    for place in remotes:
         result = _Pull(home, place).run()
-        tell(result)
+        report(result)
         if result.whole:
             return result
         tried.append(result)
@@ -70,7 +70,7 @@ def pull(home: Home, places: Sequence[Place], tell: Callable[[Pulled], None]) ->
 class _Pull:
     """One pull from one remote."""
 
-    def __init__(self, home: Home, place: Place) -> None:
+    def __init__(self, home: Home, place: Remote) -> None:
         self._home = home
         self._held = Holdings(place)
         self._intake = Intake(home)
@@ -99,7 +99,7 @@ class _Pull:
             new=self._intake.new,
             lost=len(self._named - self._restored),
             shrunk=shrunk,
-            problems=(*told(self._held.place, self._problems), *broken),
+            problems=(*describe_problems(self._held.place, self._problems), *broken),
         )
 
     def _take_until_quiet(self) -> None:

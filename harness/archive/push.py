@@ -18,8 +18,8 @@ from fuzzfarm.harness.archive.pack import (
     items_of,
     packed,
 )
-from fuzzfarm.harness.archive.remote import Place
-from fuzzfarm.harness.archive.remote_contents import Holdings, told
+from fuzzfarm.harness.archive.remote import Remote
+from fuzzfarm.harness.archive.remote_contents import Holdings, describe_problems
 from fuzzfarm.harness.home import Home
 
 ROUNDS: Final = 20
@@ -56,7 +56,7 @@ class Push:
     removed locally.
     """
 
-    def __init__(self, home: Home, place: Place, *, prune: bool) -> None:
+    def __init__(self, home: Home, place: Remote, *, prune: bool) -> None:
         self._home = home
         self._held = Holdings(place)
         self._prune = prune
@@ -84,7 +84,7 @@ class Push:
             sent=len(self._sent - before),
             removed=len(before - now),
             left_out=len(self._left_out),
-            problems=told(held.place, held.problems),
+            problems=describe_problems(held.place, held.problems),
         )
 
     def _round(self) -> None:
@@ -129,14 +129,14 @@ class Push:
         """Yield the inputs that none of these packs has, and verdicts that override the packs'."""
         present = _all(relied.values())
         for key in local_corpus.keys(self._home):
-            indexes = local_corpus.ledgers(self._home, key)
+            indexes = local_corpus.read_indexes(self._home, key)
             known = verdicts.get(key, {})
             for name, file in local_corpus.files(self._home, key).items():
                 letters, before = local_corpus.letters(indexes, name), known.get(name, {})
                 new = {
-                    ledger: letter
-                    for ledger, letter in letters.items()
-                    if WEIGHT[letter] > WEIGHT[before.get(ledger, ".")]
+                    index: letter
+                    for index, letter in letters.items()
+                    if WEIGHT[letter] > WEIGHT[before.get(index, ".")]
                 }
                 if (key, name) in present:
                     if new:
@@ -196,10 +196,10 @@ def joined(indexes: Iterable[Index]) -> Verdicts:
             corpus = found.setdefault(key, {})
             for name in part.names:
                 corpus.setdefault(name, {})
-            for ledger, letters in part.verdicts.items():
+            for corpus_index, letters in part.verdicts.items():
                 for name, letter in zip(part.names, letters, strict=True):
-                    if WEIGHT[letter] > WEIGHT[corpus[name].get(ledger, ".")]:
-                        corpus[name][ledger] = letter
+                    if WEIGHT[letter] > WEIGHT[corpus[name].get(corpus_index, ".")]:
+                        corpus[name][corpus_index] = letter
     return found
 
 

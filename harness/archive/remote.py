@@ -16,7 +16,7 @@ from fuzzfarm.targets.support.errors import FarmError
 POSSIBLE = "a corpus remote must be a folder or s3://BUCKET/PREFIX"
 
 
-class Place(Protocol):
+class Remote(Protocol):
     """A corpus remote: a flat set of objects, each of which is written once and atomically.
 
     The methods raise UnreachableError if the remote cannot be accessed.
@@ -88,7 +88,7 @@ class Folder:
         return UnreachableError(f"{self.label}: {error.strerror or error}; {POSSIBLE}")
 
 
-def open_place(text: str) -> Place:
+def open_place(text: str) -> Remote:
     """Return the remote that `text` names, without connecting to it.
 
     Raise FarmError if `text` is not a valid remote, and MissingError if its client library is not

@@ -28,7 +28,7 @@ from fuzzfarm.harness.archive.pack import (
     index_end,
     read_index,
 )
-from fuzzfarm.harness.archive.remote import Place
+from fuzzfarm.harness.archive.remote import Remote
 
 PACK: Final = ".pack"
 INDEX: Final = ".index"
@@ -50,7 +50,7 @@ class Tally:
 class Holdings:
     """A view of a remote as of the last `look`. Indexes and tallies are read only once."""
 
-    def __init__(self, place: Place) -> None:
+    def __init__(self, place: Remote) -> None:
         self.place = place
         self.packs: dict[str, int] = {}
         """The size in bytes of each pack in the remote, by the pack's hash."""
@@ -146,7 +146,7 @@ class Holdings:
             self.packs.pop(name, None)
 
 
-def told(place: Place, problems: Mapping[str, object]) -> tuple[str, ...]:
+def describe_problems(place: Remote, problems: Mapping[str, object]) -> tuple[str, ...]:
     """Return a one-line message for each pack that cannot be read."""
     return tuple(f"{place.label}: pack {name[:12]}: {why}" for name, why in problems.items())
 

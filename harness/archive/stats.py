@@ -35,7 +35,7 @@ class Stats:
 def of(home: Home, key: Key) -> Stats:
     """Return the statistics of one corpus in a state directory."""
     files = local_corpus.files(home, key)
-    indexes = local_corpus.ledgers(home, key)
+    indexes = local_corpus.read_indexes(home, key)
     counts = {
         subject: collections.Counter(verdicts.get(name, CLAIMED) for name in files)
         for subject, verdicts in sorted(indexes.items())

@@ -132,7 +132,7 @@ def command(**given: Any) -> int:
             command=shlex.join(["fuzz", *sys.argv[1:]]),
             elsewhere=True,
             executions=arguments.executions,
-            steady=True,
+            deterministic=True,
             resting=_unaffected(jobs, choices),
             optional=frozenset() if arguments.selections else optional(jobs),
             is_required=functools.partial(base_commit.has_broken, change),

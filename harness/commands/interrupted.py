@@ -45,6 +45,6 @@ def _summarize(sinks: Sinks, given: dict[str, Any], wall_s: float) -> None:
     started, finished = interrupted_events(given["selections"], command, wall_s)
     listeners = Listeners((make() for make in sinks(given["as_json"], given["junit"])), Stop())
     if given["as_json"]:  # programs rely on the first event of a run
-        listeners.hear(started)
-    listeners.hear(finished)
+        listeners.receive(started)
+    listeners.receive(finished)
     listeners.close()

@@ -11,7 +11,7 @@ import click
 from fuzzfarm.harness.output.listeners import Sink
 
 if TYPE_CHECKING:
-    from fuzzfarm.harness.events.events import Said
+    from fuzzfarm.harness.events.events import Envelope
 
 
 def sinks(
@@ -36,8 +36,8 @@ def run_console(*, every_crash: bool = False) -> Sink:
 
 
 class _JsonLines:
-    def hear(self, said: Said) -> None:
+    def receive(self, envelope: Envelope) -> None:
         """Print one event."""
         from fuzzfarm.harness.events.events import to_json
 
-        click.echo(to_json(said))
+        click.echo(to_json(envelope))

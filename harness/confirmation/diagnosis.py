@@ -56,13 +56,18 @@ class Symptom:
 class Diagnosis:
     """The experiments for one symptom. `job` has the exclusions that currently apply."""
 
-    def __init__(self, symptom: Symptom, job: Job, folder: pathlib.Path, *, steady: bool) -> None:
-        """Start the first experiment. With `steady`, only hang detection depends on a clock."""
+    def __init__(
+        self, symptom: Symptom, job: Job, folder: pathlib.Path, *, deterministic: bool
+    ) -> None:
+        """Start the first experiment.
+
+        With `deterministic`, only hang detection depends on a clock.
+        """
         self._symptom = symptom
         self._job = job
         self._data = symptom.data
         self._folder = folder
-        self._steady = steady
+        self._deterministic = deterministic
         self._search: Search | None = None
         self._replayer: ForkReplayer | None = None
         self._steps = self._experiments()
@@ -135,7 +140,9 @@ class Diagnosis:
     def _begin(self) -> None:
         shutil.rmtree(self._folder, ignore_errors=True)
         job = dataclasses.replace(self._job, uninstrumented=self._experiment.excluded)
-        self._replayer = ForkReplayer(job, self._folder, steady=self._steady, instrumented=True)
+        self._replayer = ForkReplayer(
+            job, self._folder, deterministic=self._deterministic, instrumented=True
+        )
         self._done = 0
         if self._data is None:
             self._replayer.prepare()

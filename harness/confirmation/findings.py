@@ -19,7 +19,7 @@ from fuzzfarm.harness.crashes import regressions, rulings, withheld
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.crash import Crash, with_sample
 from fuzzfarm.harness.crashes.rulings import Accepted, Rulings
-from fuzzfarm.harness.crashes.store import Sighting
+from fuzzfarm.harness.crashes.store import Occurrence
 from fuzzfarm.harness.crashes.succession import shared_ids
 from fuzzfarm.harness.events.events import CrashFound, CrashTold, Noticed
 from fuzzfarm.harness.failures.exit_cause import EXTERNAL
@@ -29,7 +29,7 @@ from fuzzfarm.harness.failures.unnamed import Variety, is_unnamed
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import replay_cases
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.output.crash_description import told
+from fuzzfarm.harness.output.crash_description import describe
 from fuzzfarm.harness.planning.options import Options
 from fuzzfarm.harness.workers.failure_recorder import is_worth_it
 from fuzzfarm.targets.support.errors import FarmError
@@ -73,7 +73,7 @@ class Findings:
         self._trials = trials
         self._suffix = suffix
         self._known: dict[tuple[str, str], _Known] = {}
-        self._sightings: dict[str, Sighting] = {}
+        self._occurrences: dict[str, Occurrence] = {}
         self._provisional: dict[tuple[str, str], Verdict] = {}
         self._unrepeated: set[tuple[str, str]] = set()
         """The failures that their workers have reported, but not tried again yet."""
@@ -134,7 +134,7 @@ class Findings:
 
     def _trust(self, job: Job, fingerprint: str, failure: Failure) -> None:
         """Store an occurrence without a replay, if the store has its crash as a confirmed one."""
-        crash = replay_cases.sighting(job, failure, b"", self._run, 0.0).crash
+        crash = replay_cases.occurrence(job, failure, b"", self._run, 0.0).crash
         if stored := rechecks.confirmed(self._home, job, crash):
             known = self._known[job.selected.name, fingerprint] = _Known(len(stored.data))
             suspect = Suspect(job, fingerprint, stored.example.failure, stored.data)
@@ -191,8 +191,8 @@ class Findings:
         """Return the count and title of the job's most frequent failure that never reproduced."""
         flaky = [
             (count, self.found[known.crash].title)
-            for mark, count in counts.items()
-            if (known := self._known.get((job.selected.name, mark))) is not None
+            for fingerprint, count in counts.items()
+            if (known := self._known.get((job.selected.name, fingerprint))) is not None
             and known.crash is not None
             and not self.found[known.crash].failed_again
         ]
@@ -292,30 +292,30 @@ class Findings:
         """The job that first found each crash of this run, by crash ID. The mapping grows."""
         return self._jobs
 
-    def told(self) -> Iterator[tuple[Job, CrashTold]]:
+    def descriptions(self) -> Iterator[tuple[Job, CrashTold]]:
         """Yield a description of each crash of this run, with its smallest stored input."""
         for crash, job in self._jobs.items():
             with contextlib.suppress(FarmError):  # it was removed or merged in the meantime
-                yield job, told(crashes.load(self._home, crash), job, self._suffix)
+                yield job, describe(crashes.load(self._home, crash), job, self._suffix)
 
     def flush(self) -> None:
         """Store the occurrence counts of this run that have not been stored yet."""
         for known in self._known.values():
             if known.crash is not None and known.unrecorded > 0:
-                sighting = self._sightings[known.crash]
-                now = dataclasses.replace(sighting, time_s=time.time(), count=known.unrecorded)
-                self._record(now, self._rulings[sighting.target])
+                occurrence = self._occurrences[known.crash]
+                now = dataclasses.replace(occurrence, time_s=time.time(), count=known.unrecorded)
+                self._record(now, self._rulings[occurrence.target])
                 known.unrecorded = 0
 
-    def _record(self, sighting: Sighting, decided: Rulings) -> tuple[Crash, bool]:
+    def _record(self, occurrence: Occurrence, decided: Rulings) -> tuple[Crash, bool]:
         """Store an occurrence, and return the updated crash and whether it is new.
 
         The crash is returned even if it cannot be stored.
         """
         try:
-            return crashes.record(self._home, sighting, decided, self._notice)
+            return crashes.record(self._home, occurrence, decided, self._notice)
         except OSError as error:
-            self.error, crash = error, decided.ruled(crashes.of(sighting))
+            self.error, crash = error, decided.ruled(crashes.of(occurrence))
             is_new = not os.path.lexists(self._home.crash(crash.id))
             if is_new:
                 data = base64.b64encode(crash.example.shown).decode()
@@ -334,19 +334,23 @@ class Findings:
         if known.settled and not verdict.failed:
             return None  # a smaller input of a known crash, which did not reproduce
         job = suspect.job
-        sighting = dataclasses.replace(
-            replay_cases.sighting(job, verdict.failure, suspect.data, self._run, time.time()),
+        occurrence = dataclasses.replace(
+            replay_cases.occurrence(job, verdict.failure, suspect.data, self._run, time.time()),
             failed=verdict.failed,
             tries=verdict.tries,
             taken_ids=self._kept.get(job.selected.name, ()),
         )
         decided = self._decided(job)
-        is_older_id = suspect.regression and suspect.regression in shared_ids(sighting)
-        if is_older_id or _is_accepted_elsewhere(suspect, sighting, decided):
-            sighting = dataclasses.replace(sighting, former_ids=(suspect.regression,))
-        if suspect.stored and suspect.regression == sighting.crash and is_unnamed(verdict.failure):
-            crashes.add(self._home, sighting.crash, lambda it: with_sample(it, suspect.data))
-        crash, new = self._record(sighting, decided)
+        is_older_id = suspect.regression and suspect.regression in shared_ids(occurrence)
+        if is_older_id or _is_accepted_elsewhere(suspect, occurrence, decided):
+            occurrence = dataclasses.replace(occurrence, former_ids=(suspect.regression,))
+        if (
+            suspect.stored
+            and suspect.regression == occurrence.crash
+            and is_unnamed(verdict.failure)
+        ):
+            crashes.add(self._home, occurrence.crash, lambda it: with_sample(it, suspect.data))
+        crash, new = self._record(occurrence, decided)
         new = new and not withheld.has(self._home, crash)
         for warning in corpus_secrets.warnings(crash, self._home.crash(crash.id)):
             self._notice(warning)
@@ -354,7 +358,7 @@ class Findings:
         known.unrecorded = max(known.unrecorded - 1, 0)
         known.crash, known.settled = crash.id, verdict.failed > 0
         known.differs = verdict.failed > 0 and not verdict.same and not suspect.regression
-        self._sightings[crash.id] = sighting
+        self._occurrences[crash.id] = occurrence
         self._jobs.setdefault(crash.id, job)
         before = self.found.get(crash.id)
         if before is not None and not replaces and not (verdict.failed and not before.failed_again):
@@ -402,13 +406,13 @@ class Findings:
         return next((item for item in mine if item.package == suspect.job.package), None)
 
 
-def _is_accepted_elsewhere(suspect: Suspect, sighting: Sighting, decided: Rulings) -> bool:
+def _is_accepted_elsewhere(suspect: Suspect, occurrence: Occurrence, decided: Rulings) -> bool:
     """Return whether the input of an accepted crash gives the same error in renamed code."""
     job = suspect.job
     is_own = job.selected.is_users or job.engine.capabilities.tests_project
-    if not is_own or not suspect.regression or suspect.regression == sighting.crash:
+    if not is_own or not suspect.regression or suspect.regression == occurrence.crash:
         return False
-    error = _LOCATION.sub("", title(sighting.failure, sighting.own), 1)
+    error = _LOCATION.sub("", title(occurrence.failure, occurrence.own), 1)
     return any(
         it.crash == suspect.regression and _LOCATION.sub("", it.title, 1) == error
         # A function's package is its module. A target's other subjects have their own bugs.

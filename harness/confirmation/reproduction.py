@@ -111,13 +111,13 @@ class _Trial:
 class Trials:
     """A queue of unconfirmed crashes, and the clean processes that are replaying some of them."""
 
-    def __init__(self, folder: pathlib.Path, at_once: int, *, steady: bool = False) -> None:
+    def __init__(self, folder: pathlib.Path, at_once: int, *, deterministic: bool = False) -> None:
         """Create a queue that runs up to `at_once` replays at a time.
 
-        With `steady`, a crash is confirmed only if it fails `SURE` times in a row (a hang:
+        With `deterministic`, a crash is confirmed only if it fails `SURE` times in a row (a hang:
         `SURE_HANG` times), and only hang detection depends on a clock.
         """
-        self._steady = steady
+        self._deterministic = deterministic
         self._folder = folder
         self._at_once = at_once
         self._waiting: collections.deque[Suspect] = collections.deque()
@@ -223,7 +223,7 @@ class Trials:
     def _is_to_fail_again(self, last: Verdict) -> bool:
         """Return whether the input must fail once more to be confirmed."""
         enough = SURE_HANG if last.failure.kind == "hang" else SURE
-        return self._steady and last.failed == last.tries < enough
+        return self._deterministic and last.failed == last.tries < enough
 
     def _continue_search(self, trial: _Trial, outcome: Outcome | None) -> Iterator[Verdict]:
         """Continue the search for earlier inputs, and yield the verdict when it ends."""
@@ -267,10 +267,10 @@ class Trials:
         Checks share replayers as they share fork servers.
         """
         for number in range(self._at_once):
-            key = (subject_of(job), job.selected.name if self._steady else "", number)
+            key = (subject_of(job), job.selected.name if self._deterministic else "", number)
             if key not in self._replayers:
                 folder = self._folder / f"replayer-{len(self._replayers)}"
-                self._replayers[key] = replayer_for(job, folder, steady=self._steady)
+                self._replayers[key] = replayer_for(job, folder, deterministic=self._deterministic)
             if not self._replayers[key].busy:
                 self._replayers[key].turn_to(job)
                 return self._replayers[key]

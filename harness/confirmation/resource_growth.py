@@ -25,7 +25,7 @@ class Growth:
         self._probes: collections.Counter[tuple[str, bool]] = collections.Counter()
         self._replaced: dict[str, tuple[Job, Growing]] = {}
 
-    def hear(self, job: Job, message: Growing) -> None:
+    def receive(self, job: Job, message: Growing) -> None:
         """Have a clean process examine the growth, unless the job's leak is known already."""
         name = job.selected.name
         if message.replaced:

@@ -11,7 +11,7 @@ from collections.abc import Callable, Collection, Iterator, Mapping
 
 from fuzzfarm.harness import locks
 from fuzzfarm.harness.home import write_atomic
-from fuzzfarm.harness.protocol.corpus_index import CLAIMED, IDLE, Ledger, lines_of
+from fuzzfarm.harness.protocol.corpus_index import CLAIMED, IDLE, CorpusIndex, lines_of
 from fuzzfarm.targets.support.errors import FarmError
 
 LONGEST_NAME = 80
@@ -36,7 +36,7 @@ class Claims:
 
     def __init__(self, folder: pathlib.Path) -> None:
         self._folder = folder
-        self._ledgers: dict[pathlib.Path, Ledger] = {}
+        self._indexes: dict[pathlib.Path, CorpusIndex] = {}
         self._postponed: dict[str, list[str]] = {}
         """For each subject, the inputs that it found redundant while the lock was not available."""
         self._is_blocked = False
@@ -64,7 +64,7 @@ class Claims:
         """Append the subject's verdicts on inputs, by SHA-256, to its index."""
         if verdicts:
             with self.locked_if_free():
-                self._ledger(self.path(subject)).write(verdicts)
+                self._corpus_index(self.path(subject)).write(verdicts)
 
     def judge(
         self,
@@ -84,7 +84,7 @@ class Claims:
         with self.locked_if_free() as is_locked:
             if not is_locked:
                 self._postponed.setdefault(subject, []).extend(idle)
-                self._ledger(self.path(subject)).write(verdicts)
+                self._corpus_index(self.path(subject)).write(verdicts)
                 return 0
             if earlier := self._postponed.pop(subject, None):
                 own = self.verdicts(subject)
@@ -101,14 +101,14 @@ class Claims:
             ]
             for name in gone:
                 remove(name)
-            self._ledger(self.path(subject)).write(verdicts)
+            self._corpus_index(self.path(subject)).write(verdicts)
         return len(gone)
 
     def tidy(self, subject: str, folder: pathlib.Path) -> None:
         """Compact a subject's index if most of its lines are outdated or refer to removed
         inputs."""
         self.verdicts(subject)
-        if self._ledger(self.path(subject)).lines < FEW_LINES:
+        if self._corpus_index(self.path(subject)).lines < FEW_LINES:
             return
         with self.locked_if_free() as is_locked:
             if is_locked:
@@ -121,7 +121,7 @@ class Claims:
             # A corpus may have 50,000 files, and others wait for the lock.
             names = set(os.listdir(folder))  # noqa: PTH208 - pathlib is slower
             verdicts = {name: verdict for name, verdict in known.items() if name in names}
-            if self._ledger(path).lines > 2 * len(verdicts):
+            if self._corpus_index(path).lines > 2 * len(verdicts):
                 write_atomic(path, lines_of(verdicts), durable=False)
                 # If this process was suspended meanwhile, others have appended without the lock.
                 if late := old.read():
@@ -159,9 +159,9 @@ class Claims:
             os.close(descriptor)
 
     def _verdicts(self, path: pathlib.Path) -> Mapping[str, str]:
-        ledger = self._ledger(path)
-        ledger.news()
-        return ledger.verdicts
+        index = self._corpus_index(path)
+        index.news()
+        return index.verdicts
 
-    def _ledger(self, path: pathlib.Path) -> Ledger:
-        return self._ledgers.setdefault(path, Ledger(path))
+    def _corpus_index(self, path: pathlib.Path) -> CorpusIndex:
+        return self._indexes.setdefault(path, CorpusIndex(path))

@@ -41,7 +41,7 @@ in."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Sighting:
+class Occurrence:
     """An occurrence of a crash.
 
     `count` is the number of such failures since this run last recorded one.
@@ -207,41 +207,47 @@ class Crash:
         return f"fuzz replay {self.id}"
 
 
-def of(sighting: Sighting) -> Crash:
+def of(occurrence: Occurrence) -> Crash:
     """Return the record of a crash that has only this one occurrence."""
-    line = fingerprint.fingerprint(sighting.failure, sighting.own)
-    version = sighting.subject_version
-    selection = f"{sighting.target}:{sighting.check}@{sighting.subject}"
-    seen = Seen(sighting.count, sighting.time_s, sighting.time_s, (version,) if version else ())
-    trial = Trial(version, sighting.time_s, sighting.failed, sighting.tries, source=sighting.source)
+    line = fingerprint.fingerprint(occurrence.failure, occurrence.own)
+    version = occurrence.subject_version
+    selection = f"{occurrence.target}:{occurrence.check}@{occurrence.subject}"
+    seen = Seen(
+        occurrence.count, occurrence.time_s, occurrence.time_s, (version,) if version else ()
+    )
+    trial = Trial(
+        version, occurrence.time_s, occurrence.failed, occurrence.tries, source=occurrence.source
+    )
     crash = Crash(
         id="",
-        target=sighting.target,
-        package=sighting.package,
+        target=occurrence.target,
+        package=occurrence.package,
         fingerprint=line,
         fingerprint_version=fingerprint.VERSION,
-        kind=sighting.failure.kind,
-        subjects=(sighting.subject,),
-        checks=(sighting.check,),
-        runs={sighting.run: seen},
+        kind=occurrence.failure.kind,
+        subjects=(occurrence.subject,),
+        checks=(occurrence.check,),
+        runs={occurrence.run: seen},
         example=Example(
-            data=sighting.data,
+            data=occurrence.data,
             selection=f"{selection}=={version}" if version else selection,
-            requirements=sighting.requirements,
-            title=fingerprint.title(sighting.failure, sighting.own),
-            failure=sighting.failure,
-            own=sighting.own,
-            failed=sighting.failed,
-            tries=sighting.tries,
-            source=sighting.source,
+            requirements=occurrence.requirements,
+            title=fingerprint.title(occurrence.failure, occurrence.own),
+            failure=occurrence.failure,
+            own=occurrence.own,
+            failed=occurrence.failed,
+            tries=occurrence.tries,
+            source=occurrence.source,
         ),
-        aliases=sighting.former_ids
+        aliases=occurrence.former_ids
         + tuple(
             name
-            for package in sighting.former_packages
-            for name in ids_of(sighting.failure, Scope(sighting.target, package, sighting.own))
+            for package in occurrence.former_packages
+            for name in ids_of(
+                occurrence.failure, Scope(occurrence.target, package, occurrence.own)
+            )
         ),
-        trials={trial.key: trial} if sighting.tries else {},
+        trials={trial.key: trial} if occurrence.tries else {},
     )
     crash = without_secrets(named(crash))
     example = crash.example

@@ -16,8 +16,8 @@ from fuzzfarm.harness.crashes.crash import (
     STATES,
     Crash,
     Example,
+    Occurrence,
     Seen,
-    Sighting,
     Trial,
     merge,
     of,
@@ -43,9 +43,9 @@ __all__ = [
     "STATES",
     "Crash",
     "Example",
+    "Occurrence",
     "Problem",
     "Seen",
-    "Sighting",
     "Trial",
     "absorb",
     "add",
@@ -69,7 +69,7 @@ __all__ = [
 
 def record(
     home: Home,
-    sighting: Sighting,
+    occurrence: Occurrence,
     decided: Rulings = rulings.NONE,
     warn: Callable[[str], object] = str,
 ) -> tuple[Crash, bool]:
@@ -78,19 +78,19 @@ def record(
     This is safe while other processes use the store, even suspended ones. An unreadable folder is
     left untouched, and `warn` receives a warning line about it.
     """
-    sighting, before = succession.settle(home, sighting, _ids_when_needed(home))
+    occurrence, before = succession.settle(home, occurrence, _ids_when_needed(home))
     if before is not None:
         with store_lock.if_free(home) as blocker:
             if not blocker:
                 _catch_up(home)
-                _succeed(home, before.id, of(sighting))
-    return _stored(home, decided.ruled(of(sighting)), _counted, warn)
+                _succeed(home, before.id, of(occurrence))
+    return _stored(home, decided.ruled(of(occurrence)), _counted, warn)
 
 
-def identified(home: Home, sighting: Sighting) -> tuple[Crash, str]:
+def identified(home: Home, occurrence: Occurrence) -> tuple[Crash, str]:
     """Return an occurrence's crash without storing it, and the ID of any crash it continues."""
-    sighting, before = succession.settle(home, sighting, _ids_when_needed(home))
-    return of(sighting), before.id if before else ""
+    occurrence, before = succession.settle(home, occurrence, _ids_when_needed(home))
+    return of(occurrence), before.id if before else ""
 
 
 def _ids_when_needed(home: Home) -> Iterator[str]:

@@ -9,17 +9,19 @@ from __future__ import annotations
 import dataclasses
 from collections.abc import Iterable, Iterator
 
-from fuzzfarm.harness.crashes.crash import SPLIT, Crash, Sighting
+from fuzzfarm.harness.crashes.crash import SPLIT, Crash, Occurrence
 from fuzzfarm.harness.crashes.folder import mentions, read
 from fuzzfarm.harness.failures import fingerprint
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.home import Home
 
 
-def shared_ids(sighting: Sighting) -> tuple[str, ...]:
+def shared_ids(occurrence: Occurrence) -> tuple[str, ...]:
     """Return the IDs that fingerprint version 9 gave this bug, and perhaps other bugs too."""
-    lines = fingerprint.ninth(sighting.failure, sighting.own)
-    return tuple(fingerprint.crash_id(sighting.target, sighting.package, line) for line in lines)
+    lines = fingerprint.ninth(occurrence.failure, occurrence.own)
+    return tuple(
+        fingerprint.crash_id(occurrence.target, occurrence.package, line) for line in lines
+    )
 
 
 def is_outdated(crash: Crash) -> bool:
@@ -28,54 +30,56 @@ def is_outdated(crash: Crash) -> bool:
     return bool(failure.tool or failure.server) and not failure.former and failure.kind != "oracle"
 
 
-def settle(home: Home, sighting: Sighting, ids: Iterable[str]) -> tuple[Sighting, Crash | None]:
+def settle(
+    home: Home, occurrence: Occurrence, ids: Iterable[str]
+) -> tuple[Occurrence, Crash | None]:
     """Return an occurrence with only the older IDs that are its own, and the crash it continues.
 
     `ids` are those of all stored crashes. The crash is None unless its record has to change.
     """
-    shared = shared_ids(sighting)
-    if not shared and not sighting.failure.former:
-        return sighting, None
-    stored = read(home.crash(sighting.crash))
+    shared = shared_ids(occurrence)
+    if not shared and not occurrence.failure.former:
+        return occurrence, None
+    stored = read(home.crash(occurrence.crash))
     known = [stored] if isinstance(stored, Crash) else []
-    is_searched = not known or _is_logged(sighting.failure)
-    related = list(_related(home, sighting, ids if is_searched else shared))
-    before = next((it for it in (*related, *known) if _continues(sighting, it)), None)
-    own = [it for it in (*related, *known) if it is before or it.id == sighting.crash]
+    is_searched = not known or _is_logged(occurrence.failure)
+    related = list(_related(home, occurrence, ids if is_searched else shared))
+    before = next((it for it in (*related, *known) if _continues(occurrence, it)), None)
+    own = [it for it in (*related, *known) if it is before or it.id == occurrence.crash]
     claims = {name for it in own or related for name in (it.id, *it.aliases)}
     # An older ID that nothing claims goes to the first bug that is seen.
-    is_heir = bool(claims & {*shared}) if own else not {*claims, *sighting.taken_ids} & {*shared}
-    if shared and not is_heir and not {*sighting.former_ids} & {*shared}:
-        failure = dataclasses.replace(sighting.failure, is_split_off=True)
-        sighting = dataclasses.replace(sighting, failure=failure)
-    return sighting, before
+    is_heir = bool(claims & {*shared}) if own else not {*claims, *occurrence.taken_ids} & {*shared}
+    if shared and not is_heir and not {*occurrence.former_ids} & {*shared}:
+        failure = dataclasses.replace(occurrence.failure, is_split_off=True)
+        occurrence = dataclasses.replace(occurrence, failure=failure)
+    return occurrence, before
 
 
-def _related(home: Home, sighting: Sighting, ids: Iterable[str]) -> Iterator[Crash]:
+def _related(home: Home, occurrence: Occurrence, ids: Iterable[str]) -> Iterator[Crash]:
     """Yield the other crashes that have the occurrence's input or one of its older IDs."""
-    marks = (*shared_ids(sighting), sighting.sha256)
+    marks = (*shared_ids(occurrence), occurrence.sha256)
     for name in ids:
         folder = home.crash(name)
-        crash = read(folder) if name != sighting.crash and mentions(folder, marks) else None
-        is_alike = isinstance(crash, Crash) and crash.package == sighting.package
-        if isinstance(crash, Crash) and is_alike and crash.target == sighting.target:
+        crash = read(folder) if name != occurrence.crash and mentions(folder, marks) else None
+        is_alike = isinstance(crash, Crash) and crash.package == occurrence.package
+        if isinstance(crash, Crash) and is_alike and crash.target == occurrence.target:
             yield crash
 
 
-def _continues(sighting: Sighting, crash: Crash) -> bool:
+def _continues(occurrence: Occurrence, crash: Crash) -> bool:
     """Return whether an occurrence is the bug of a stored crash whose name is out of date."""
-    old, new = crash.example.failure, sighting.failure
-    if crash.id == sighting.crash:
-        return is_outdated(crash) and crash.data == sighting.data
+    old, new = crash.example.failure, occurrence.failure
+    if crash.id == occurrence.crash:
+        return is_outdated(crash) and crash.data == occurrence.data
     if SPLIT in crash.fingerprint or crash.id != crash.scope.id_of(crash.fingerprint):
         return False  # a user has chosen its ID
     if crash.kind == "oracle" and _is_logged(new):  # the log explains a wrong reply
-        return crash.data == sighting.data
+        return crash.data == occurrence.data
     if not is_outdated(crash):
-        return crash.data == sighting.data and is_edited(old, new)
-    if crash.id not in shared_ids(sighting):
+        return crash.data == occurrence.data and is_edited(old, new)
+    if crash.id not in shared_ids(occurrence):
         return False
-    return crash.data == sighting.data or _ends_alike(old, new)
+    return crash.data == occurrence.data or _ends_alike(old, new)
 
 
 def is_edited(old: Failure, new: Failure) -> bool:

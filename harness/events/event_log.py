@@ -7,13 +7,16 @@ from types import TracebackType
 from typing import Self
 
 from fuzzfarm.harness.crashes.scrubbing import scrub_folder
-from fuzzfarm.harness.events.events import Said, to_json
+from fuzzfarm.harness.events.events import Envelope, to_json
 
 NAME = "events.jsonl"
 
 
 class Journal:
-    """The writer of `<run folder>/events.jsonl`. Each line is in the file when `hear` returns."""
+    """The writer of `<run folder>/events.jsonl`.
+
+    Each line is in the file when `receive` returns.
+    """
 
     def __init__(self, folder: pathlib.Path) -> None:
         folder.mkdir(parents=True, exist_ok=True)
@@ -22,9 +25,9 @@ class Journal:
         self.error: OSError | None = None
         """The write error that ended the log. It is raised on exit, after the summary."""
 
-    def hear(self, said: Said) -> None:
+    def receive(self, envelope: Envelope) -> None:
         """Write one event."""
-        line = f"{to_json(said)}\n".encode()
+        line = f"{to_json(envelope)}\n".encode()
         try:
             while line and self.error is None:
                 line = line[self._file.write(line) :]

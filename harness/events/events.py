@@ -1,6 +1,6 @@
 """The events of a run. They hold only plain values; large data is stored in files.
 
-The supervisor yields each event in a `Said` envelope to sinks such as the console and the event
+The supervisor yields each event in a `Envelope` envelope to sinks such as the console and the event
 log. Events are named tuples, which are fast to define, so distinguish them by class and not by
 equality. A run starts with exactly one `RunStarted` and ends with exactly one `RunFinished`.
 """
@@ -380,7 +380,7 @@ Event = (
 KINDS: dict[str, type[Event]] = {kind.__name__: kind for kind in typing.get_args(Event)}
 
 
-class Said(NamedTuple):
+class Envelope(NamedTuple):
     """An event with its envelope: the run's name, the Unix time and the job, if any."""
 
     run: str
@@ -389,14 +389,14 @@ class Said(NamedTuple):
     event: Event
 
 
-def to_json(said: Said) -> str:
+def to_json(envelope: Envelope) -> str:
     """Return one line of JSON, without its newline and without secrets."""
     record = {
-        "run": said.run,
-        "time_s": round(said.time_s, 3),
-        "job": said.job,
-        "event": type(said.event).__name__,
-        **said.event._asdict(),
+        "run": envelope.run,
+        "time_s": round(envelope.time_s, 3),
+        "job": envelope.job,
+        "event": type(envelope.event).__name__,
+        **envelope.event._asdict(),
     }
     return without_secrets(json.dumps(record))
 
@@ -409,12 +409,12 @@ class Header(TypedDict):
     job: str | None
 
 
-def from_json(line: str) -> Said:
+def from_json(line: str) -> Envelope:
     """Parse a line from `to_json`. Raise ValueError if it is not an event of this version."""
     record: dict[str, Any] = json.loads(without_secrets(line))
     try:
         kind = KINDS[record.pop("event")]
         header = converted(Header, {name: record.pop(name) for name in Header.__annotations__})
-        return Said(**header, event=kind(**converted(kind, record)))
+        return Envelope(**header, event=kind(**converted(kind, record)))
     except (KeyError, TypeError, AttributeError) as error:
         raise ValueError(f"not an event: {error}") from error

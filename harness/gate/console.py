@@ -7,16 +7,16 @@ from typing import Final
 
 from fuzzfarm.harness.events.events import (
     Compared,
+    Envelope,
     JobRefused,
     Noticed,
     RunFinished,
-    Said,
     TargetChosen,
     WorkerDied,
 )
 from fuzzfarm.harness.exit_status import INTERRUPTED
 from fuzzfarm.harness.output.summary import (
-    Heard,
+    RunRecord,
     blocked_attempts,
     counted,
     crash_line,
@@ -35,13 +35,13 @@ class GateConsole:
     """The gate's event sink. Decisions, crashes and the result go to stdout, the rest to stderr."""
 
     def __init__(self) -> None:
-        self._heard = Heard()
+        self._record = RunRecord()
 
-    def hear(self, said: Said) -> None:
+    def receive(self, envelope: Envelope) -> None:
         """Show one event."""
-        job = said.job or ""
-        self._heard.note(job, said.event)
-        match said.event:
+        job = envelope.job or ""
+        self._record.note(job, envelope.event)
+        match envelope.event:
             case Compared() as compared:
                 print(_compared(compared), flush=True)
             case TargetChosen(target=target, runs=runs, why=why):
@@ -58,18 +58,18 @@ class GateConsole:
                 pass
 
     def _end(self, run: RunFinished) -> None:
-        heard = self._heard
-        for found in filter(None, map(heard.found.get, run.flaky_crashes)):
+        record = self._record
+        for found in filter(None, map(record.found.get, run.flaky_crashes)):
             is_flaky = found.state != "unconfirmed"
             reason = "flaky, so it does not fail the gate" if is_flaky else "not replayed in time"
             _print_stderr(f"{reason}: {crash_line(found)}")
-        for line in crashes(heard, run._replace(flaky_crashes=())):
+        for line in crashes(record, run._replace(flaky_crashes=())):
             print(line)
-        for line in blocked_attempts(heard):
+        for line in blocked_attempts(record):
             _print_stderr(line)
-        for job, end in sorted(heard.finished.items()):
+        for job, end in sorted(record.finished.items()):
             print(f"{job}: {counted(end.executions, 'execution')}")
-        for line in shortcomings(heard):
+        for line in shortcomings(record):
             print(line)
         print(_verdict(run), flush=True)
         _print_stderr(f"{run.wall_s:.1f} s")

@@ -100,9 +100,9 @@ class Collection:
         for crash, job in batch:
             path = folder / crash.id
             path.write_bytes(crash.data)
-            check, mark = job.selected.check_name, exact_fingerprint(crash)
+            check, fingerprint = job.selected.check_name, exact_fingerprint(crash)
             failing.append(
-                spectra.Failing(crash.id, check, str(path), mark.removesuffix(crash.split))
+                spectra.Failing(crash.id, check, str(path), fingerprint.removesuffix(crash.split))
             )
         jobs = {job.selected.check_name: job for _, job in batch}
         loaders = {check: job.spec(folder).loader for check, job in jobs.items()}

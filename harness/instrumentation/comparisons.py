@@ -41,7 +41,7 @@ class Pace:
         first pause.
         """
 
-    def tells(self, found: int) -> bool:
+    def reports(self, found: int) -> bool:
         """Return whether the next stretch reports comparisons, given that the last one found
         `found` new branches.
         """
@@ -75,9 +75,9 @@ class Compares:
     def switch(self) -> None:
         """Start the next stretch, and switch reporting on or off as the schedule decides."""
         before, self._reached = self._reached, branch_counts.reached()
-        self.tell(self._pace.tells(self._reached - before))
+        self.enable(self._pace.reports(self._reached - before))
 
-    def tell(self, enabled: bool) -> None:
+    def enable(self, enabled: bool) -> None:
         """Switch comparison reporting on or off for function calls that start from now on."""
         if enabled == self._is_enabled or not self.prepare():
             return

@@ -129,7 +129,7 @@ def _names_counters(library: pathlib.Path) -> bool:
         return content.find(_COUNTERS.encode()) >= 0
 
 
-def hear_landmarks() -> None:
+def collect_custom_coverage() -> None:
     """Make custom coverage features (landmarks) count like branches, if the check uses any."""
     module = sys.modules.get(f"{BUILT_IN}.toolkit.custom_coverage")
     if module is not None:

@@ -23,7 +23,7 @@ def connect(channel: Channel) -> None:
     global _channel  # noqa: PLW0603 - a process works for one job at a time
     _channel = channel
     for message in _reported:
-        channel.say(message)
+        channel.send(message)
 
 
 def concern_code() -> bool:
@@ -41,4 +41,4 @@ def report(kind: Kind, names: Iterable[str], reason: str) -> None:
     if message.names and message not in _reported:
         _reported.append(message)
         if _channel is not None:
-            _channel.say(message)
+            _channel.send(message)

@@ -20,7 +20,14 @@ from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import GRACE_S, START_LIMIT_S, Outcome, Replayer
 from fuzzfarm.harness.jobs.worker import NUDGE_S, Worker
 from fuzzfarm.harness.protocol import messages, outlines
-from fuzzfarm.harness.protocol.messages import Begun, Broke, Ended, Loading, Message, Refused
+from fuzzfarm.harness.protocol.messages import (
+    Begun,
+    Ended,
+    InternalError,
+    Loading,
+    Message,
+    Refused,
+)
 from fuzzfarm.harness.workers import doubts
 from fuzzfarm.harness.workers.fork_watchdog import BEYOND_S
 from fuzzfarm.harness.workers.import_time import SILENCE_S
@@ -50,20 +57,21 @@ class ForkReplayer(Replayer):
         job: Job,
         folder: pathlib.Path,
         *,
-        steady: bool = False,
+        deterministic: bool = False,
         instrumented: bool = False,
         sandbox: str = "",
     ) -> None:
         """Create a replayer.
 
-        With `steady`, only hang detection depends on a clock. With `instrumented`, the subject is
+        With `deterministic`, only hang detection depends on a clock. With `instrumented`, the
+        subject is
         instrumented as in a fuzzing worker. `sandbox` replaces the job's `Spec.sandbox`.
         """
         selected = job.selected
         super().__init__(job)
         forking = job.engine.forking
         probe = forking.module if forking and instrumented else ""
-        self._spec = dataclasses.replace(job.spec(folder), steady=steady, probe=probe)
+        self._spec = dataclasses.replace(job.spec(folder), deterministic=deterministic, probe=probe)
         self._spec = dataclasses.replace(self._spec, sandbox=sandbox or self._spec.sandbox)
         self._own = selected.subject.instrument
         self._computed: messages.Limits | None = None
@@ -246,7 +254,7 @@ class ForkReplayer(Replayer):
         match message:
             case Refused(message=text, exit_code=code):
                 self._outcome = Outcome(refused=text, exit_code=code)
-            case Broke(text=text):
+            case InternalError(text=text):
                 raise RuntimeError(f"the replay process hit an internal error:\n{text}")
             case Begun(pid=pid):
                 self._pid, self._began_s, self._starved_s = pid, time.monotonic(), 0.0
@@ -262,9 +270,9 @@ class ForkReplayer(Replayer):
                     self._nudges = [*_NUDGES]
             case messages.Outcome(failure=None):
                 self._outcome = Outcome()
-            case messages.Outcome(failure=dict(record), fingerprint=mark):
+            case messages.Outcome(failure=dict(record), fingerprint=identity):
                 smaller = (folder / SMALLER).read_bytes() if self._is_leak else b""
-                self._outcome = Outcome(from_record(record), mark, smaller=smaller)
+                self._outcome = Outcome(from_record(record), identity, smaller=smaller)
             case Ended(code=code) if self._outcome is None:
                 failure = self._death(code, folder)
                 self._outcome = Outcome(failure, fingerprint(failure, self._own))

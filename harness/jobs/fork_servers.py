@@ -86,7 +86,7 @@ class Prepared:
 class Fork:
     """A forked worker process, with an interface like that of `subprocess.Popen`.
 
-    Its state is learned from the messages that are passed to `hear`. `pid` is 0 until it exists.
+    Its state is learned from the messages that are passed to `receive`. `pid` is 0 until it exists.
     """
 
     def __init__(self, prepared: Prepared, number: int, log: pathlib.Path) -> None:
@@ -97,7 +97,7 @@ class Fork:
         self._code: int | None = None
         self._fd: int | None = None
 
-    def hear(self, message: Message) -> None:
+    def receive(self, message: Message) -> None:
         """Update the state of the process from a message."""
         match message:
             case Begun(pid=pid):
@@ -162,7 +162,7 @@ def subject_of(job: Job) -> Hashable:
     return interpreter, engines, found.module, subject, found.sys_path, permissions
 
 
-class Stock:
+class ForkServers:
     """The fork servers of a run: one for each subject, engine and interpreter."""
 
     def __init__(self, *, apart: bool = False) -> None:

@@ -8,14 +8,14 @@ import shutil
 import time
 from collections.abc import Sequence
 
-from fuzzfarm.harness.exit_status import Broke as BrokeError
+from fuzzfarm.harness.exit_status import InternalError as BrokeError
 from fuzzfarm.harness.failures.exit_cause import cause_of
 from fuzzfarm.harness.failures.failure import Failure, as_hang, from_death
 from fuzzfarm.harness.failures.fingerprint import fingerprint
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import GRACE_S, START_LIMIT_S, Outcome, Replayer
 from fuzzfarm.harness.jobs.worker import NUDGE_S, Worker
-from fuzzfarm.harness.protocol.messages import Begun, Broke, Ended, Progress, Refused
+from fuzzfarm.harness.protocol.messages import Begun, Ended, InternalError, Progress, Refused
 from fuzzfarm.harness.protocol.outlines import Outline
 from fuzzfarm.harness.protocol.spec import PASSED, UNLOADABLE
 from fuzzfarm.targets.support.processes import procfs
@@ -82,7 +82,7 @@ class ProcessReplayer(Replayer):
                 code = message.code
             elif isinstance(message, Refused):
                 self._refusal = Outcome(refused=message.message, exit_code=message.exit_code)
-            elif isinstance(message, Broke):
+            elif isinstance(message, InternalError):
                 raise BrokeError(message.text)
         if code is None:
             worker.limit_resident_memory(check.memory_mib)

@@ -6,7 +6,7 @@ import contextlib
 import dataclasses
 from collections.abc import Iterator, Sequence
 
-from fuzzfarm.harness.crashes.crash import Crash, Sighting, exact_fingerprint
+from fuzzfarm.harness.crashes.crash import Crash, Occurrence, exact_fingerprint
 from fuzzfarm.harness.crashes.lifecycle import is_local
 from fuzzfarm.harness.crashes.succession import is_edited
 from fuzzfarm.harness.failures.extension_reports import PYTHON_STACK
@@ -121,10 +121,10 @@ def job_of(case: Case, registry: Registry, home: Home) -> Job:
     return job
 
 
-def sighting(job: Job, failure: Failure, data: bytes, run: str, time_s: float) -> Sighting:
+def occurrence(job: Job, failure: Failure, data: bytes, run: str, time_s: float) -> Occurrence:
     """Return an unconfirmed occurrence of a failure in this job, at the Unix time `time_s`."""
     selected = job.selected
-    return Sighting(
+    return Occurrence(
         target=selected.found.name,
         check=selected.check_name,
         subject=selected.subject_name,

@@ -55,7 +55,7 @@ class Process(Protocol):
     def request(self, line: bytes) -> None:
         """Send a request to the process. The request is dropped if the process has exited."""
 
-    def hear(self, message: Message) -> None:
+    def receive(self, message: Message) -> None:
         """Update the state of the process from one of its messages."""
 
     def close(self) -> None:
@@ -92,7 +92,7 @@ class _Started:
             stdin.write(line)
             stdin.flush()
 
-    def hear(self, message: Message) -> None:
+    def receive(self, message: Message) -> None:
         """Ignore the message, because `subprocess.Popen` already tracks this process."""
 
     def close(self) -> None:
@@ -180,7 +180,7 @@ class Worker:
             message for line in output for message in self._program.parse(self._spec, line)
         ]
         for message in received:
-            self._process.hear(message)
+            self._process.receive(message)
             if isinstance(message, Begun):
                 self._fork = message.pid
             elif isinstance(message, Limits):

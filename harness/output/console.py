@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Final
 
 from fuzzfarm.harness.events.events import (
     CrashFound,
+    Envelope,
     JobRefused,
     JobStarted,
     NodeJoined,
@@ -21,14 +22,13 @@ from fuzzfarm.harness.events.events import (
     Progress,
     RunFinished,
     RunStarted,
-    Said,
     WorkerDied,
 )
 from fuzzfarm.harness.output.job_names import shortened
 from fuzzfarm.harness.output.node_counts import NodeCounts
 from fuzzfarm.harness.output.outlook import duration
 from fuzzfarm.harness.output.suite_counts import together
-from fuzzfarm.harness.output.summary import Heard, counted, crash_line, slowest, summary
+from fuzzfarm.harness.output.summary import RunRecord, counted, crash_line, slowest, summary
 from fuzzfarm.harness.planning.options import ENDLESS_S
 from fuzzfarm.targets.support import descriptors
 
@@ -49,7 +49,7 @@ class Console:
     def __init__(self, *, every_crash: bool = False) -> None:
         self._every_crash = every_crash
         self._screen: Screen | None = None
-        self._heard = Heard()
+        self._record = RunRecord()
         self._progress: dict[str, Progress] = {}
         self._state: dict[str, str] = {}
         self._plain_s: dict[str, float] = {}
@@ -62,15 +62,15 @@ class Console:
         self._nodes: NodeCounts | None = None
         """The nodes of a distributed run."""
 
-    def hear(self, said: Said) -> None:
+    def receive(self, envelope: Envelope) -> None:
         """Show one event."""
-        job = self._name_of(said.job or "")
-        self._heard.note(job, said.event)
-        match said.event:
+        job = self._name_of(envelope.job or "")
+        self._record.note(job, envelope.event)
+        match envelope.event:
             case RunStarted() as started:
                 self._begin(started)
             case NodeJoined() | NodeLeftOut() | NodeLost():
-                self._report_node(said.event)
+                self._report_node(envelope.event)
             case JobStarted(restarts=restarts):
                 self._began.add(job)
                 self._state[job] = f"{restarts} restarts" if restarts else "starting"
@@ -87,7 +87,7 @@ class Console:
                 self._line(f"{job}: {message}" if job else message)
             case JobRefused(message=message):
                 name = job.partition("#")[0]
-                if [one.partition("#")[0] for one in self._heard.refused].count(name) == 1:
+                if [one.partition("#")[0] for one in self._record.refused].count(name) == 1:
                     self._line(f"{name}: cannot run: {message}")
             case RunFinished() as finished_run:
                 self._close()
@@ -107,7 +107,7 @@ class Console:
             self._end_s = time.monotonic() + started.budget_s
         self._nodes = NodeCounts() if started.distributed else None
         self._names = shortened(started.jobs)
-        self._heard.full_names = {short: full for full, short in self._names.items()}
+        self._record.full_names = {short: full for full, short in self._names.items()}
         self._jobs = tuple(self._names.values())
         how_long = "until they end" if len(started.jobs) > 1 else "until it ends"
         if started.executions == 0:
@@ -128,7 +128,7 @@ class Console:
         if sys.stderr.isatty() or any(name in os.environ for name in _TERMINAL_VARIABLES):
             from fuzzfarm.harness.output.live_table import open_screen  # it takes long to import
 
-            self._screen = open_screen(self._passed, self._heard, self._progress, self._state)
+            self._screen = open_screen(self._passed, self._record, self._progress, self._state)
 
     def _close(self) -> None:
         if self._screen is not None:
@@ -155,7 +155,7 @@ class Console:
             self._line(line)
 
     def _report_worker_crash(self, job: str, died: WorkerDied) -> None:
-        deaths = self._heard.deaths
+        deaths = self._record.deaths
         count = deaths[job] = deaths.get(job, 0) + 1
         if count <= DEATHS_SHOWN:
             self._line(f"{job}: worker {died.pid} ended ({died.cause}); restarted")
@@ -180,17 +180,17 @@ class Console:
         return f"{max(self._end_s - time.monotonic(), 0.0):.0f} s left{nodes}"
 
     def _summary(self, run: RunFinished) -> None:
-        heard = self._heard
-        heard.tests = together(heard.tests)
-        *lines, last = summary(heard, run, self._idle(run), every_crash=self._every_crash)
+        record = self._record
+        record.tests = together(record.tests)
+        *lines, last = summary(record, run, self._idle(run), every_crash=self._every_crash)
         for line in (*lines, *([self._nodes.summary()] if self._nodes else []), last):
             sys.stdout.write(line + "\n")
         sys.stdout.flush()
 
     def _idle(self, run: RunFinished) -> str:
         """Return a line about the jobs that never started, which a passing run has not tested."""
-        began = self._began | self._heard.finished.keys() | self._heard.refused.keys()
-        stopped = {job for job, end in self._heard.finished.items() if end.plateau_s}
+        began = self._began | self._record.finished.keys() | self._record.refused.keys()
+        stopped = {job for job, end in self._record.finished.items() if end.plateau_s}
         idle = [job for job in self._jobs if job not in began and job.split("#")[0] not in stopped]
         if not idle:
             return ""

@@ -37,7 +37,7 @@ _MACHINERY: Final = (
 _PACKAGES: Final = re.compile(r".*[/\\](?:site|dist)-packages[/\\]")
 
 
-def told(crash: Crash, job: Job, suffix: str = "") -> CrashTold:
+def describe(crash: Crash, job: Job, suffix: str = "") -> CrashTold:
     """Return the event that describes a crash, with its smallest input so far.
 
     `suffix` is appended to the replay command.

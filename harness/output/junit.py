@@ -9,11 +9,11 @@ from typing import Final
 
 from fuzzfarm.harness.events.events import (
     CrashFound,
+    Envelope,
     JobFinished,
     JobNotTested,
     JobRefused,
     RunFinished,
-    Said,
     SuiteTestFinished,
 )
 from fuzzfarm.targets.support.escaping import for_markup
@@ -31,10 +31,10 @@ class Junit:
         self._jobs: dict[str, list[ET.Element]] = {}
         self._crashes: dict[str, list[CrashFound]] = {}
 
-    def hear(self, said: Said) -> None:
+    def receive(self, envelope: Envelope) -> None:
         """Add an event of the run to the JUnit report, and write the file when the run finishes."""
-        job = said.job or ""
-        match said.event:
+        job = envelope.job or ""
+        match envelope.event:
             case CrashFound() as found if found.failed_again and not found.accepted:
                 self._crashes.setdefault(job, []).append(found)
             case SuiteTestFinished() as test:

@@ -11,13 +11,13 @@ from fuzzfarm.harness.planning.options import Stop
 from fuzzfarm.targets.support import descriptors
 
 if TYPE_CHECKING:
-    from fuzzfarm.harness.events.events import Said
+    from fuzzfarm.harness.events.events import Envelope
 
 
 class Sink(Protocol):
     """A receiver of the events of a run."""
 
-    def hear(self, said: Said) -> None:
+    def receive(self, envelope: Envelope) -> None:
         """Handle one event."""
 
 
@@ -29,11 +29,11 @@ class Listeners:
         self._stop = stop
         self._error: OSError | None = None
 
-    def hear(self, said: Said) -> None:
+    def receive(self, envelope: Envelope) -> None:
         """Pass an event to each sink that still works."""
         for sink in self._sinks.copy():
             try:
-                sink.hear(said)
+                sink.receive(envelope)
             except OSError as error:
                 self._sinks.remove(sink)
                 self._error = self._error or error

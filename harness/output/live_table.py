@@ -13,7 +13,7 @@ from rich.table import Table
 from rich.text import Text
 
 from fuzzfarm.harness.events.events import Progress
-from fuzzfarm.harness.output.summary import Heard, counted, slowest
+from fuzzfarm.harness.output.summary import RunRecord, counted, slowest
 from fuzzfarm.targets.support.output_streams import printable, unguarded
 
 LATEST: Final = 5
@@ -23,7 +23,7 @@ COLUMNS: Final = ("executions", "per s", "branches", "inputs", "crashes", "slowe
 
 
 class Screen:
-    """A live table of the current contents of `heard`, `progress` and `state`.
+    """A live table of the current contents of `record`, `progress` and `state`.
 
     The last two are keyed by job name. `passed` returns the elapsed or remaining time as text.
     """
@@ -32,13 +32,13 @@ class Screen:
         self,
         terminal: Terminal,
         passed: Callable[[], str],
-        heard: Heard,
+        record: RunRecord,
         progress: Mapping[str, Progress],
         state: Mapping[str, str],
     ) -> None:
         self._terminal = terminal
         self._passed = passed
-        self._heard = heard
+        self._record = record
         self._progress = progress
         self._state = state
         self._live = Live(
@@ -63,7 +63,7 @@ class Screen:
 
     def _view(self) -> Group:
         """Return the whole view, limited to the width and height of the terminal."""
-        crashes = list(self._heard.found.values())
+        crashes = list(self._record.found.values())
         latest = crashes[-LATEST:][::-1]
         head = f"{self._passed()}, {counted(len(crashes), 'crash', 'es')}"
         rows = max(self._terminal.height - len(latest) - 6, 3)
@@ -95,7 +95,7 @@ class Screen:
                 f"{shown.executions_per_s:,.0f}",
                 str(shown.edges),
                 str(shown.corpus),
-                str(max(shown.crashes, self._heard.crashes[job])),  # the worker's count may lag
+                str(max(shown.crashes, self._record.crashes[job])),  # the worker's count may lag
                 slowest(shown.slowest_s),
             )
         if len(jobs) > rows:
@@ -105,7 +105,7 @@ class Screen:
 
 def open_screen(
     passed: Callable[[], str],
-    heard: Heard,
+    record: RunRecord,
     progress: Mapping[str, Progress],
     state: Mapping[str, str],
 ) -> Screen | None:
@@ -115,4 +115,4 @@ def open_screen(
     terminal = Terminal(
         file=unguarded(sys.stderr), highlight=False, soft_wrap=True, markup=False, emoji=False
     )
-    return Screen(terminal, passed, heard, progress, state) if terminal.is_terminal else None
+    return Screen(terminal, passed, record, progress, state) if terminal.is_terminal else None

@@ -8,7 +8,7 @@ from typing import Any, Final
 from prometheus_client import CollectorRegistry, Metric, start_http_server
 from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily
 
-from fuzzfarm.harness.events.events import CrashFound, JobFinished, Progress, Said
+from fuzzfarm.harness.events.events import CrashFound, Envelope, JobFinished, Progress
 from fuzzfarm.targets.support.errors import FarmError
 
 _OF_JOBS: Final = {
@@ -34,12 +34,16 @@ class Metrics:
         self._jobs: dict[str, Progress | JobFinished] = {}
         self._new: set[str] = set()
 
-    def hear(self, said: Said) -> None:
+    def receive(self, envelope: Envelope) -> None:
         """Update the metrics from one event."""
-        if isinstance(said.event, Progress | JobFinished):
-            self._jobs[said.job or ""] = said.event
-        elif isinstance(said.event, CrashFound) and said.event.new and said.event.failed_again:
-            self._new.add(said.event.crash)
+        if isinstance(envelope.event, Progress | JobFinished):
+            self._jobs[envelope.job or ""] = envelope.event
+        elif (
+            isinstance(envelope.event, CrashFound)
+            and envelope.event.new
+            and envelope.event.failed_again
+        ):
+            self._new.add(envelope.event.crash)
 
     def collect(self) -> Iterator[Metric]:
         """Yield the metrics.

@@ -21,7 +21,7 @@ class Tally:
         """Record that a new process of the job starts counting from zero."""
         self._before, self._now = {test.test: test for test in self.finished()}, {}
 
-    def hear(self, report: Test) -> None:
+    def receive(self, report: Test) -> None:
         """Record the current process's report on one test, which replaces its previous report."""
         from fuzzfarm.harness.events.events import SuiteTestFinished  # keeps the startup fast
 

@@ -41,14 +41,14 @@ BRIEF: Final = 3
 
 
 @dataclasses.dataclass(slots=True)
-class Heard:
+class RunRecord:
     """The events of a run that the summary needs, by job or by crash."""
 
     finished: dict[str, JobFinished] = dataclasses.field(default_factory=dict)
     found: dict[str, CrashFound] = dataclasses.field(default_factory=dict)
     crashes: Counter[str] = dataclasses.field(default_factory=Counter)
     """The number of crashes that each job found."""
-    told: dict[str, CrashTold] = dataclasses.field(default_factory=dict)
+    descriptions: dict[str, CrashTold] = dataclasses.field(default_factory=dict)
     groups: list[CrashesGrouped] = dataclasses.field(default_factory=list)
     refused: dict[str, str] = dataclasses.field(default_factory=dict)
     deaths: dict[str, int] = dataclasses.field(default_factory=dict)
@@ -70,8 +70,8 @@ class Heard:
             case CrashFound() as found:
                 self.crashes[job] += found.crash not in self.found
                 self.found[found.crash] = found
-            case CrashTold() as told:
-                self.told[told.crash] = told
+            case CrashTold() as descriptions:
+                self.descriptions[descriptions.crash] = descriptions
             case CrashesGrouped() as group:
                 self.groups.append(group)
             case AttemptBlocked() as attempt:
@@ -96,62 +96,62 @@ class Heard:
 
 
 def summary(
-    heard: Heard, run: RunFinished, idle: str = "", *, every_crash: bool = False
+    record: RunRecord, run: RunFinished, idle: str = "", *, every_crash: bool = False
 ) -> Iterator[str]:
     """Yield the lines of the summary. `idle` is an optional line about jobs that never started."""
-    yield from crashes(heard, run, every_crash=every_crash)
-    yield from blocked_attempts(heard)
-    yield from _tests(heard.tests)
+    yield from crashes(record, run, every_crash=every_crash)
+    yield from blocked_attempts(record)
+    yield from _tests(record.tests)
     checks: dict[str, list[str]] = {}
-    for job in heard.finished:
+    for job in record.finished:
         checks.setdefault(job.partition("#")[0], []).append(job)
     for lanes in checks.values():
         for job in lanes:
-            yield from _lane(heard, job, lanes)
-        ends = [heard.finished[job] for job in lanes]
+            yield from _lane(record, job, lanes)
+        ends = [record.finished[job] for job in lanes]
         if ends[0].plateau_s is not None:
             yield f"  {outlook.plateau(ends[0].plateau_s, any(end.edges for end in ends))}"
-    yield from shortcomings(heard)
+    yield from shortcomings(record)
     if idle:
         yield idle
-    references = heard.references & heard.finished.keys()
+    references = record.references & record.finished.keys()
     if references:
         target = min(references).partition(":")[0]
         yield (
-            f"{len(references)} of {len(heard.finished)} jobs tested a built-in reference "
+            f"{len(references)} of {len(record.finished)} jobs tested a built-in reference "
             f"implementation, where no bug is expected; `fuzz list {target}` shows the packages "
             "that you can test"
         )
-    guided = (heard.full_names.get(job, job) for job, end in heard.finished.items() if end.edges)
+    guided = (record.full_names.get(job, job) for job, end in record.finished.items() if end.edges)
     if any(map(_is_coverable, guided)):
         yield "`fuzz coverage` with the same selection shows where the search is stuck"
     yield _last(run)
 
 
-def _lane(heard: Heard, job: str, lanes: list[str]) -> Iterator[str]:
+def _lane(record: RunRecord, job: str, lanes: list[str]) -> Iterator[str]:
     """Yield the lines about one worker of a check. The check's estimate follows its last one."""
-    end = heard.finished[job]
+    end = record.finished[job]
     if end.unit != "execution":  # neither coverage nor speed means anything for a cluster
         yield f"{job}: {counted(end.executions, end.unit)} in {end.active_s:.1f} s"
         yield from (f"  {line}" for line in end.note.splitlines())
         return
-    is_searching = end.edges or end.plateau_s or heard.has_lost_guidance
-    if end.executions and heard.tests and not is_searching:
+    is_searching = end.edges or end.plateau_s or record.has_lost_guidance
+    if end.executions and record.tests and not is_searching:
         if end.note:
             yield f"{job}: {end.note}"
         return  # a suite of scenarios, whose results are already listed
-    yield from _job(job, end, heard.deaths.get(job, 0), alone=len(heard.finished) == 1)
-    if job not in heard.not_tested and not end.executions:
+    yield from _job(job, end, record.deaths.get(job, 0), alone=len(record.finished) == 1)
+    if job not in record.not_tested and not end.executions:
         yield (
             f"  no input was run: the worker was still starting after {end.active_s:.0f} s; give "
             "it more time"
         )
-    elif job == lanes[-1] and not heard.not_tested.keys() >= set(lanes):
+    elif job == lanes[-1] and not record.not_tested.keys() >= set(lanes):
         yield f"  {outlook.sentence(end, len(lanes))}"
     if end.note:
         yield f"  {end.note}"
     if job.partition("#")[0] == job:
-        yield from rejections.lines(*_rejections(heard, job))
+        yield from rejections.lines(*_rejections(record, job))
 
 
 def _is_coverable(job: str) -> bool:
@@ -163,17 +163,17 @@ def _is_coverable(job: str) -> bool:
         return False
 
 
-def _rejections(heard: Heard, job: str) -> tuple[list[RejectionCount], int]:
+def _rejections(record: RunRecord, job: str) -> tuple[list[RejectionCount], int]:
     """Return the rejections and the number of executions of all workers of a job."""
-    ends = [end for name, end in heard.finished.items() if name.partition("#")[0] == job]
+    ends = [end for name, end in record.finished.items() if name.partition("#")[0] == job]
     return [it for end in ends for it in end.rejections], sum(end.executions for end in ends)
 
 
-def shortcomings(heard: Heard) -> Iterator[str]:
+def shortcomings(record: RunRecord) -> Iterator[str]:
     """Yield what was left out, the jobs that could not run, and those that tested nothing."""
-    yield from heard.omissions.lines()
-    problems = {job.partition("#")[0]: it for job, it in heard.not_tested.items()}
-    for job, message in sorted(heard.refusals().items()):
+    yield from record.omissions.lines()
+    problems = {job.partition("#")[0]: it for job, it in record.not_tested.items()}
+    for job, message in sorted(record.refusals().items()):
         if job not in problems:
             yield f"{job}: did not run: {message}"
     for job, problem in sorted(problems.items()):
@@ -212,17 +212,17 @@ def _state(found: CrashFound) -> str:
     return f"{_age(found)}, {found.state}{replays}"
 
 
-def crashes(heard: Heard, run: RunFinished, *, every_crash: bool = False) -> Iterator[str]:
+def crashes(record: RunRecord, run: RunFinished, *, every_crash: bool = False) -> Iterator[str]:
     """Yield the lines that describe the groups of crashes, or else every crash."""
-    groups = _ranked(heard, run)
+    groups = _ranked(record, run)
     total = sum(len(group.crashes) for group in groups)
     if every_crash:
         groups = [CrashesGrouped((crash,)) for group in groups for crash in group.crashes]
     shown = groups if every_crash else groups[:LISTED]
     for number, group in enumerate(shown):
-        first, *others = (heard.found[crash] for crash in group.crashes)
-        if number < WHOLE and first.crash in heard.told:
-            *description, replay = lines(heard.told[first.crash], _state(first))
+        first, *others = (record.found[crash] for crash in group.crashes)
+        if number < WHOLE and first.crash in record.descriptions:
+            *description, replay = lines(record.descriptions[first.crash], _state(first))
             yield from description
             if others:
                 yield f"  {_others(first, others)}"
@@ -233,7 +233,7 @@ def crashes(heard: Heard, run: RunFinished, *, every_crash: bool = False) -> Ite
             if others:
                 yield f"  {_others(first, others)}"
     if len(shown) < total:
-        first = heard.found[groups[0].crashes[0]]
+        first = record.found[groups[0].crashes[0]]
         option = first.replay.partition(first.crash)[2]
         left = len(groups) - len(shown)
         hidden = f", of which the last {left:,} are not shown" if left else ""
@@ -245,7 +245,7 @@ def crashes(heard: Heard, run: RunFinished, *, every_crash: bool = False) -> Ite
         yield ""
 
 
-def _ranked(heard: Heard, run: RunFinished) -> list[CrashesGrouped]:
+def _ranked(record: RunRecord, run: RunFinished) -> list[CrashesGrouped]:
     """Return the groups with new or regressed crashes, then known ones, then flaky ones.
 
     Each part keeps the order by severity. A crash that no event has grouped is a group of its own.
@@ -253,9 +253,9 @@ def _ranked(heard: Heard, run: RunFinished) -> list[CrashesGrouped]:
     ranks = dict.fromkeys((*run.new_crashes, *run.regressed_crashes), 0)
     for rank, names in enumerate((run.known_crashes, run.flaky_crashes), 1):
         ranks |= {crash: rank for crash in names if crash not in ranks}
-    left = {crash for crash in ranks if crash in heard.found}
+    left = {crash for crash in ranks if crash in record.found}
     groups = []
-    for group in (*heard.groups, *(CrashesGrouped((crash,)) for crash in ranks)):
+    for group in (*record.groups, *(CrashesGrouped((crash,)) for crash in ranks)):
         if members := tuple(crash for crash in group.crashes if crash in left):
             left.difference_update(members)
             groups.append(group._replace(crashes=members))
@@ -288,13 +288,13 @@ def evidence_lines(group: CrashesGrouped, most: int | None = None) -> Iterator[s
     yield from (f"suspicious: {line}" for line in group.suspicious[:most])
 
 
-def blocked_attempts(heard: Heard) -> Iterator[str]:
+def blocked_attempts(record: RunRecord) -> Iterator[str]:
     """Yield the attempts that the sandbox blocked, and crashes that it may have caused."""
-    for job, attempt in heard.blocked:
+    for job, attempt in record.blocked:
         yield from blocked.lines(job, attempt)
-    doubts = [line for found in heard.found.values() if (line := blocked.doubt(found))]
+    doubts = [line for found in record.found.values() if (line := blocked.doubt(found))]
     yield from doubts
-    if heard.blocked or doubts:
+    if record.blocked or doubts:
         yield ""
 
 

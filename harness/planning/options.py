@@ -57,7 +57,7 @@ class Options:
     """
     plateau_s: float | None = None
     """The fuzzing time without a new branch or crash after which a job stops, or None."""
-    steady: bool = False
+    deterministic: bool = False
     """Whether the run is deterministic: it depends on inputs, seed and counts, never on a clock.
 
     Such a run reads the whole corpus and adds nothing to it. Its stored inputs do not count toward

@@ -62,15 +62,15 @@ class Want:
         """
         if self.by_kind:
             return failure.kind
-        mark = fingerprint(failure, own)
+        identity = fingerprint(failure, own)
         if self.splits:
             links = (failure, *failure.chain)
             frames = [f"{frame.module}.{frame.function}" for link in links for frame in link.frames]
             text = "\n".join([*(link.message for link in links), *frames])
             for where in self.splits:
                 if where in text:
-                    return f"{mark}|split {where}"
-        return mark
+                    return f"{identity}|split {where}"
+        return identity
 
 
 class Batch:
@@ -154,13 +154,13 @@ def serve(
     def is_wanted(batch: Batch, index: int, data: bytes) -> bool:
         name = name_of(data, commands.want, batch.order == TRY_APART)
         if reports_others and name not in ("", commands.want.fingerprint):
-            channel.say(Other(batch.number, index, name))
+            channel.send(Other(batch.number, index, name))
         return name == commands.want.fingerprint
 
-    channel.say_ready()
+    channel.send_ready()
     while (batch := commands.receive()) is not None:
         if batch.order in (TRY, TRY_APART):
-            channel.say(commands.search(batch, is_wanted))
+            channel.send(commands.search(batch, is_wanted))
 
 
 def _read_into(buffer: memoryview, orders: int) -> memoryview | None:

@@ -23,11 +23,11 @@ _unsent: Final[list[Message]] = []
 
 
 @unpatched
-def say_environment(variables: dict[str, str], folders: tuple[str, ...]) -> None:
+def send_environment(variables: dict[str, str], folders: tuple[str, ...]) -> None:
     """Send `Environment` at once if a channel is free, and otherwise before the next message."""
     message = Environment(variables, folders)
     if _latest is not None and _latest.is_free():
-        _latest.say(message)
+        _latest.send(message)
     else:
         _unsent.append(message)
 
@@ -69,13 +69,13 @@ class Channel:
             return not self.busy and posix.fstat(self._fd).st_ino == _inodes.get(self._fd)
         return False
 
-    def say_ready(self) -> None:
+    def send_ready(self) -> None:
         """Report that the first execution begins, with a timestamp in case the message is read
         late.
         """
-        self.say(Ready(time.monotonic()))
+        self.send(Ready(time.monotonic()))
 
-    def say(self, message: Message) -> None:
+    def send(self, message: Message) -> None:
         """Send one message. If the supervisor has gone away, exit this process with code 0."""
         global _latest
         line, _latest = to_line(message), self

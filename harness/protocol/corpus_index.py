@@ -34,7 +34,7 @@ SHARED: Final = ".shared"
 _LINE: Final = re.compile(r"^([0-9a-f]{64}) ?([-+!]?)$", re.MULTILINE)
 
 
-class Ledger:
+class CorpusIndex:
     """A reader and writer of the corpus index at `path`. The file does not have to exist."""
 
     def __init__(self, path: pathlib.Path) -> None:

@@ -47,7 +47,7 @@ class Refused(NamedTuple):
     exit_code: int
 
 
-class Broke(NamedTuple):
+class InternalError(NamedTuple):
     """The farm's own code has failed, and `text` is the traceback."""
 
     text: str
@@ -126,7 +126,7 @@ class Coverage(NamedTuple):
     """The executions of this process so far, or None if the supervisor has to look them up."""
 
 
-class Sighting(NamedTuple):
+class Occurrence(NamedTuple):
     """An execution failed in a way that is new to this worker, or with a smaller input than before.
 
     `input` is the path of a file with the input. `failure` is the result of `failure.to_record`.
@@ -153,7 +153,7 @@ class Judged(NamedTuple):
 
 
 class Reproduced(NamedTuple):
-    """A `Sighting` that the worker itself repeats in clean processes: `failed` of `tries` failed.
+    """A `Occurrence` that the worker itself repeats in clean processes: `failed` of `tries` failed.
 
     Each such message replaces the earlier ones with its fingerprint, until one `is_final`.
     """
@@ -270,13 +270,13 @@ Message = (
     | Limits
     | Apart
     | Refused
-    | Broke
+    | InternalError
     | Died
     | Ended
     | Over
     | Progress
     | Coverage
-    | Sighting
+    | Occurrence
     | Judging
     | Judged
     | Reproduced

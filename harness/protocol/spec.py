@@ -47,7 +47,7 @@ class Spec:
     """
     store: str = ""
     """The folder of the corpus that all workers of the check share, or empty if there is none."""
-    ledger: str = ""
+    index: str = ""
     """The path of the corpus index, which holds the subject's verdict on each input in `store`."""
     seeds: tuple[str, ...] = ()
     """Folders with additional inputs, which are read once."""
@@ -80,7 +80,7 @@ class Spec:
     """
     plain_mutations: bool = False
     """Whether to disable the target's custom mutator and the dictionary from the subject's code."""
-    steady: bool = False
+    deterministic: bool = False
     """Whether the run is deterministic: it depends on inputs, seed and counts, and never on a
     clock.
     """

@@ -21,7 +21,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any, Final, Self
 
 from fuzzfarm.harness import early_start
-from fuzzfarm.harness.exit_status import Broke
+from fuzzfarm.harness.exit_status import InternalError
 from fuzzfarm.harness.planning.request import RunRequest
 from fuzzfarm.harness.project_python.interpreter import probe
 from fuzzfarm.harness.project_python.switch import variables_for
@@ -152,7 +152,7 @@ class SupervisorProcess:
             code = self._child.poll()  # before reading, so that no last line is missed
             if (record := self._read()) is not None:
                 if "error" in record and "event" not in record:
-                    raise _ERRORS.get(record["exit_code"], Broke)(record["error"])
+                    raise _ERRORS.get(record["exit_code"], InternalError)(record["error"])
                 self._finished = record.get("event") == "RunFinished"
             elif code is not None:
                 raise StopIteration if self._finished else self._death(code)
@@ -215,9 +215,11 @@ class SupervisorProcess:
                 view.madvise(mmap.MADV_REMOVE)
             self._released += size
 
-    def _death(self, code: int) -> Broke:
+    def _death(self, code: int) -> InternalError:
         """Return the error for a process that ended without a result."""
         start = max(0, os.fstat(self._log).st_size - _CHUNK_BYTES)
         printed = os.pread(self._log, _CHUNK_BYTES, start).decode(errors="replace")
         cause = f"was killed by signal {-code}" if code < 0 else f"exited with code {code}"
-        return Broke(f"the supervisor process {cause} before its run ended\n{printed}".rstrip())
+        return InternalError(
+            f"the supervisor process {cause} before its run ended\n{printed}".rstrip()
+        )

@@ -16,6 +16,7 @@ from fuzzfarm.harness.confirmation.findings import Findings
 from fuzzfarm.harness.confirmation.reproduction import Suspect, Trials, Verdict
 from fuzzfarm.harness.corpora import existing_inputs
 from fuzzfarm.harness.events.events import (
+    Envelope,
     Event,
     JobFinished,
     JobNotTested,
@@ -23,7 +24,6 @@ from fuzzfarm.harness.events.events import (
     JobStarted,
     Noticed,
     Progress,
-    Said,
 )
 from fuzzfarm.harness.exit_status import BROKEN, INTERRUPTED
 from fuzzfarm.harness.home import Home, home_option
@@ -56,7 +56,7 @@ class CorpusReplay:
         self._code = 0
         """The exit code for the jobs and inputs that could not be run."""
 
-    def events(self, stop: Stop) -> Iterator[Said]:
+    def events(self, stop: Stop) -> Iterator[Envelope]:
         """Replay the inputs and yield all events, from `RunStarted` to `RunFinished`."""
         yield self._envelope(run_started(self._options, self._jobs))
         error: Exception | None = None
@@ -67,7 +67,9 @@ class CorpusReplay:
         except Exception as raised:  # any error must leave a summary; it is raised below
             error = raised
         self._findings.flush()
-        yield from (self._envelope(told, job) for job, told in self._findings.told())
+        yield from (
+            self._envelope(description, job) for job, description in self._findings.descriptions()
+        )
         crashes = sorted_crashes(self._findings.found, self._options)
         reason, code = "replayed" if self._has_run else "nothing-left", self._code
         if stop.requested:
@@ -127,9 +129,9 @@ class CorpusReplay:
             yield Noticed(f"{item.name} was not run: {outcome.refused}")
         if outcome.failure is None:
             return
-        mark = outcome.fingerprint or ""
-        suspect = Suspect(job, mark, outcome.failure, outcome.smaller or item.data)
-        events = [*self._findings.judge([Verdict(suspect, outcome.failure, mark, 1, 1)])]
+        fingerprint = outcome.fingerprint or ""
+        suspect = Suspect(job, fingerprint, outcome.failure, outcome.smaller or item.data)
+        events = [*self._findings.judge([Verdict(suspect, outcome.failure, fingerprint, 1, 1)])]
         yield Noticed(f"{item.name} fails")
         yield from (event for _, event in events)
 
@@ -156,5 +158,5 @@ class CorpusReplay:
             no_estimate="the run only replayed inputs",
         )
 
-    def _envelope(self, event: Event, job: Job | None = None) -> Said:
-        return Said(self._options.run, time.time(), job.name if job else None, event)
+    def _envelope(self, event: Event, job: Job | None = None) -> Envelope:
+        return Envelope(self._options.run, time.time(), job.name if job else None, event)

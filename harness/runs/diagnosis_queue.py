@@ -14,7 +14,7 @@ from fuzzfarm.harness.confirmation.reproduction import Suspect, Trials, Verdict
 from fuzzfarm.harness.failures.exit_cause import EXTERNAL
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.runs.running_job import Running
+from fuzzfarm.harness.runs.running_job import RunningJob
 from fuzzfarm.targets.frontends.pytest.stored import stored
 
 MAX_DIAGNOSES: Final = 50
@@ -50,9 +50,14 @@ class DiagnosingTrials(Trials):
     """
 
     def __init__(
-        self, folder: pathlib.Path, at_once: int, jobs: Sequence[Running], *, steady: bool = False
+        self,
+        folder: pathlib.Path,
+        at_once: int,
+        jobs: Sequence[RunningJob],
+        *,
+        deterministic: bool = False,
     ) -> None:
-        super().__init__(folder, at_once, steady=steady)
+        super().__init__(folder, at_once, deterministic=deterministic)
         self._jobs = jobs
         self._cases: dict[Key, _Case] = {}
         self._diagnosis: Diagnosis | None = None
@@ -110,7 +115,7 @@ class DiagnosingTrials(Trials):
             symptom = next(iter(self._cases.values())).symptom
             job = next(one.job for one in self._jobs if one.job.name == symptom.job.name)
             folder = self._folder / "diagnosis"
-            self._diagnosis = Diagnosis(symptom, job, folder, steady=self._steady)
+            self._diagnosis = Diagnosis(symptom, job, folder, deterministic=self._deterministic)
         return verdicts
 
     def abandon(self) -> list[Verdict]:

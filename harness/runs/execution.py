@@ -19,11 +19,11 @@ from fuzzfarm.harness.planning.libfuzzer_arguments import write_back
 from fuzzfarm.harness.planning.options import Stop, new_name
 from fuzzfarm.harness.planning.planning import Plan
 from fuzzfarm.harness.runs.run_lock import in_use
-from fuzzfarm.harness.runs.slots import Places
+from fuzzfarm.harness.runs.slots import Slots
 from fuzzfarm.targets.support.errors import FarmError
 
 if TYPE_CHECKING:
-    from fuzzfarm.harness.events.events import Event, Said
+    from fuzzfarm.harness.events.events import Envelope, Event
     from fuzzfarm.harness.runs.steering import Steering
 
 
@@ -44,12 +44,12 @@ def execute(
         return execute_elsewhere(plan, replay.events, sinks, opening)
 
     def supervise(stop: Stop) -> int:
-        places = Places(plan.home, plan.jobs, plan.options, is_steered=steering is not None)
+        slots = Slots(plan.home, plan.jobs, plan.options, is_steered=steering is not None)
         # This import is slow, so it happens while the workers import their subjects.
         from fuzzfarm.harness.runs.supervisor import Supervisor
 
-        _require_known(plan, places.close)
-        supervisor = Supervisor(plan.home, places, plan.options, stop, steering)
+        _require_known(plan, slots.close)
+        supervisor = Supervisor(plan.home, slots, plan.options, stop, steering)
         events = supervisor.events()
         if steering is None:  # the coordinator groups the crashes of all nodes
             events = _with_groups(plan, events)
@@ -60,7 +60,7 @@ def execute(
 
 def execute_elsewhere(
     plan: Plan,
-    events: Callable[[Stop], Iterable[Said]],
+    events: Callable[[Stop], Iterable[Envelope]],
     sinks: Sequence[Callable[[], Sink]],
     opening: Sequence[Event] = (),
 ) -> int:
@@ -105,24 +105,24 @@ def _require_known(plan: Plan, abandon: Callable[[], None]) -> None:
         raise
 
 
-def _with_groups(plan: Plan, events: Iterable[Said]) -> Iterator[Said]:
+def _with_groups(plan: Plan, events: Iterable[Envelope]) -> Iterator[Envelope]:
     """Yield the events of a run, with the groups of its crashes before the last one."""
     from fuzzfarm.harness.events.events import RunFinished
 
-    for said in events:
-        end = said.event
+    for envelope in events:
+        end = envelope.event
         if isinstance(end, RunFinished) and (
             len({*end.new_crashes, *end.known_crashes, *end.flaky_crashes}) > 1
         ):
             from fuzzfarm.harness.output.group_description import of_run
 
-            yield from (said._replace(event=group) for group in of_run(plan.home, end))
-        yield said
+            yield from (envelope._replace(event=group) for group in of_run(plan.home, end))
+        yield envelope
 
 
 def _publish(
     plan: Plan,
-    events: Iterable[Said],
+    events: Iterable[Envelope],
     stop: Stop,
     sinks: Sequence[Callable[[], Sink]],
     opening: Sequence[Event],
@@ -133,24 +133,26 @@ def _publish(
     code, opening = 0, (*opening, *plan.notes)
     with Journal(plan.home.run(plan.options.run)) as journal:
         listeners = Listeners((make() for make in sinks), stop)
-        for number, said in enumerate(events):
-            first = [said._replace(event=event) for event in opening] if number == 0 else []
-            for one in (said, *first):
-                journal.hear(one)
-                listeners.hear(one)
+        for number, envelope in enumerate(events):
+            first = [envelope._replace(event=event) for event in opening] if number == 0 else []
+            for one in (envelope, *first):
+                journal.receive(one)
+                listeners.receive(one)
             stop.error = journal.error
-            code = getattr(said.event, "exit_code", code)
+            code = getattr(envelope.event, "exit_code", code)
     listeners.close()
     return code
 
 
-def interrupted_events(selections: Sequence[str], command: str, wall_s: float) -> tuple[Said, Said]:
+def interrupted_events(
+    selections: Sequence[str], command: str, wall_s: float
+) -> tuple[Envelope, Envelope]:
     """Return the first and the last event of a run that was interrupted while it was planned."""
-    from fuzzfarm.harness.events.events import RunFinished, RunStarted, Said
+    from fuzzfarm.harness.events.events import Envelope, RunFinished, RunStarted
 
     started = RunStarted(
         tuple(selections), jobs=(), budget_s=0.0, seed=0, parallel=0, command=command
     )
     finished = RunFinished("interrupted", signals.INTERRUPTED, (), (), (), round(wall_s, 3))
     name, now_s = new_name(), time.time()
-    return Said(name, now_s, None, started), Said(name, now_s, None, finished)
+    return Envelope(name, now_s, None, started), Envelope(name, now_s, None, finished)

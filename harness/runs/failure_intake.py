@@ -12,7 +12,7 @@ from fuzzfarm.harness.events.events import CrashFound
 from fuzzfarm.harness.failures.failure import Failure, from_record
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.protocol import messages
-from fuzzfarm.harness.runs.running_job import Running
+from fuzzfarm.harness.runs.running_job import RunningJob
 from fuzzfarm.harness.runs.unjudged_inputs import UnjudgedInputs
 from fuzzfarm.harness.workers.failure_recorder import RECENT
 
@@ -33,13 +33,13 @@ class FailureIntake:
         self.growth = Growth(findings)
         self.unjudged = UnjudgedInputs(findings)
 
-    def receive(self, running: Running, message: messages.Message) -> Iterator[CrashFound]:
+    def receive(self, running: RunningJob, message: messages.Message) -> Iterator[CrashFound]:
         """Handle a message if it is about a failure, and yield any crash that it settles."""
         job = running.job
         match message:
             case messages.Progress(counts=counts):
                 self._findings.count(job, counts)
-            case messages.Sighting(fingerprint=fingerprint, failure=record, input=name):
+            case messages.Occurrence(fingerprint=fingerprint, failure=record, input=name):
                 path = pathlib.Path(name)
                 recent = path.with_suffix(RECENT)
                 self.add((job, fingerprint, from_record(record), path.read_bytes(), recent))
@@ -51,7 +51,7 @@ class FailureIntake:
                 verdict = Verdict(suspect, failure, fingerprint, message.failed, message.tries)
                 yield from self._findings.take(verdict, is_final=message.is_final)
             case messages.Growing():
-                self.growth.hear(job, message)
+                self.growth.receive(job, message)
 
     def add(self, occurrence: Occurrence) -> None:
         """Queue a failure for reproduction, or postpone that."""
@@ -60,7 +60,7 @@ class FailureIntake:
         else:
             self._findings.suspect(*occurrence)
 
-    def release(self, jobs: Sequence[Running]) -> Iterator[None]:
+    def release(self, jobs: Sequence[RunningJob]) -> Iterator[None]:
         """Queue one postponed failure at each step, in an order that does not depend on timing.
 
         For each failure, the smallest input comes first, and then larger ones until one has failed

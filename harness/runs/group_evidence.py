@@ -11,7 +11,7 @@ from fuzzfarm.harness.crashes import pending
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.runs.slots import Places
+from fuzzfarm.harness.runs.slots import Slots
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.grouping.collection import Case, Collection
@@ -33,11 +33,11 @@ class Collector:
     """The rounds of a run in which spectra are measured. The last one ends with the budget."""
 
     def __init__(
-        self, home: Home, folder: pathlib.Path, places: Places, found: Mapping[str, Job]
+        self, home: Home, folder: pathlib.Path, slots: Slots, found: Mapping[str, Job]
     ) -> None:
         """Prepare the rounds. `found` has the job of each crash so far, and keeps growing."""
-        self._home, self._folder, self._places, self._found = home, folder, places, found
-        self._last_s = min(SHARE * places.budget_s, MOST_S)
+        self._home, self._folder, self._slots, self._found = home, folder, slots, found
+        self._last_s = min(SHARE * slots.budget_s, MOST_S)
         """The length of the last round, or 0 once that has begun."""
         self._due_s = FIRST_S
         self._end_s = 0.0
@@ -55,7 +55,7 @@ class Collector:
         if self._collection is not None and not self._collection.is_over():
             return
         self.close()
-        passed_s, left_s = self._places.passed_s(), self._places.left_s()
+        passed_s, left_s = self._slots.passed_s(), self._slots.left_s()
         if not self._waiting and len(self._found) > 1:
             if LEAST_S <= left_s <= self._last_s:
                 self._last_s = 0.0
@@ -87,7 +87,7 @@ class Collector:
     def _job_of(self, crash: Crash, first: Job) -> Job:
         """Return the job whose check the stored input is for, as several may find one crash."""
         name = crash.example.selection.partition("==")[0]
-        jobs = (running.job for running in self._places.jobs)
+        jobs = (running.job for running in self._slots.jobs)
         return next((it for it in jobs if it.selected.name.partition("==")[0] == name), first)
 
     def _start_next(self, left_s: float) -> None:

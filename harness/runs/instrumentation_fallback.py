@@ -15,8 +15,8 @@ from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.output.omissions import Omissions
 from fuzzfarm.harness.protocol.corpus_index import NEEDED
 from fuzzfarm.harness.runs.diagnosis_queue import DiagnosingTrials, Result
-from fuzzfarm.harness.runs.running_job import Running
-from fuzzfarm.harness.runs.slots import USEFUL_S, Places
+from fuzzfarm.harness.runs.running_job import RunningJob
+from fuzzfarm.harness.runs.slots import USEFUL_S, Slots
 
 MAX_FOR_LIMITS: Final = 4
 """The number of functions or modules per check that may be excluded for reaching a limit.
@@ -25,19 +25,19 @@ A slow subject keeps producing inputs near its limits, and would otherwise lose 
 """
 
 
-class Remedies:
+class InstrumentationFallback:
     """The actions that a run takes in response to its diagnoses."""
 
     def __init__(
-        self, places: Places, trials: DiagnosingTrials, findings: Findings, omissions: Omissions
+        self, slots: Slots, trials: DiagnosingTrials, findings: Findings, omissions: Omissions
     ) -> None:
-        self._places = places
+        self._slots = slots
         self._trials = trials
         self._findings = findings
         self._omissions = omissions
-        self._refused: list[Running] = []
+        self._refused: list[RunningJob] = []
         """The jobs that failed to load and have not been reported yet."""
-        self._measured: dict[Running, dict[str, str]] = {}
+        self._measured: dict[RunningJob, dict[str, str]] = {}
         """Verdicts on corpus inputs that are held back until their job's diagnoses are complete."""
         self._for_limits = collections.Counter[str]()
         self._noticed: set[str] = set()
@@ -47,7 +47,7 @@ class Remedies:
         The key is the check and the fingerprint.
         """
 
-    def refuse(self, running: Running) -> Iterator[JobRefused]:
+    def refuse(self, running: RunningJob) -> Iterator[JobRefused]:
         """Yield the event for a job that cannot run, unless the cause must be diagnosed first."""
         assert running.refused is not None, "the job must have an error to report"
         if running.is_suspicious and self._trials.add_refusal(running.job, running.refused[0]):
@@ -56,7 +56,7 @@ class Remedies:
             yield JobRefused(*running.refused)
 
     def judge(
-        self, running: Running, verdicts: Mapping[str, str], damaged: Sequence[str] = ()
+        self, running: RunningJob, verdicts: Mapping[str, str], damaged: Sequence[str] = ()
     ) -> None:
         """Pass verdicts on stored inputs to the corpus.
 
@@ -90,8 +90,8 @@ class Remedies:
         Only failures that continued until the end of the run are considered.
         """
         found = (
-            (counts.get(mark, 0), text)
-            for (check, mark), text in self._unremedied.items()
+            (counts.get(fingerprint, 0), text)
+            for (check, fingerprint), text in self._unremedied.items()
             if check == job.selected.name
         )
         return max(found, default=(0, ""))
@@ -130,15 +130,15 @@ class Remedies:
             if result.names:
                 self._restart(running, result)
 
-    def _restart(self, running: Running, result: Result) -> None:
+    def _restart(self, running: RunningJob, result: Result) -> None:
         excluded = (*running.job.uninstrumented, *result.names)
         running.job = dataclasses.replace(running.job, uninstrumented=excluded)
         if running.refused is None or running in self._refused:
-            self._places.turns.end(self._places.jobs.index(running), running.discovered)
+            self._slots.turns.end(self._slots.jobs.index(running), running.discovered)
             running.begin_again()
 
-    def _lanes(self, job: Job) -> list[Running]:
-        return [one for one in self._places.jobs if one.job.selected.name == job.selected.name]
+    def _lanes(self, job: Job) -> list[RunningJob]:
+        return [one for one in self._slots.jobs if one.job.selected.name == job.selected.name]
 
 
 def _limit_of(failure: Failure) -> str:

@@ -10,8 +10,8 @@ from collections.abc import Callable, Iterator, Sequence
 from fuzzfarm.harness.events.events import Noticed
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.output import outlook
-from fuzzfarm.harness.runs.running_job import Running
-from fuzzfarm.harness.runs.slots import Places
+from fuzzfarm.harness.runs.running_job import RunningJob
+from fuzzfarm.harness.runs.slots import Slots
 
 
 @dataclasses.dataclass(slots=True)
@@ -39,9 +39,9 @@ class Plateaus:
     """
 
     def __init__(
-        self, places: Places, limit_s: float | None, crashes_of: Callable[[Job], int]
+        self, slots: Slots, limit_s: float | None, crashes_of: Callable[[Job], int]
     ) -> None:
-        self._places, self._limit_s, self._crashes_of = places, limit_s, crashes_of
+        self._slots, self._limit_s, self._crashes_of = slots, limit_s, crashes_of
         self._lulls = collections.defaultdict[str, Lull](Lull)
         self._deadlines_s: dict[int, float] = {}
         """The time at which each worker that was asked to stop is killed, by its job's index."""
@@ -49,15 +49,15 @@ class Plateaus:
     @property
     def has_stopped(self) -> bool:
         """Whether any check has been stopped."""
-        return any(running.totals.plateau_s is not None for running in self._places.jobs)
+        return any(running.totals.plateau_s is not None for running in self._slots.jobs)
 
     def review(self) -> Iterator[tuple[Job, Noticed]]:
         """Stop the checks that have reached a plateau, and yield a notice for each."""
         if self._limit_s is None:
             return
-        places, alive = self._places, set(self._places.alive())
-        for indexes in places.lanes().values():
-            lanes = [places.jobs[index] for index in indexes]
+        slots, alive = self._slots, set(self._slots.alive())
+        for indexes in slots.lanes().values():
+            lanes = [slots.jobs[index] for index in indexes]
             if alive.isdisjoint(indexes) or lanes[0].job.engine.capabilities.is_finite:
                 continue
             for running in lanes:  # a diagnosis of instrumentation may restart a stopped check
@@ -68,13 +68,13 @@ class Plateaus:
                 yield lanes[0].job, Noticed(outlook.plateau(self._limit_s, has_branches))
         self._end_workers()
         if self.has_stopped:
-            places.occupy_idle_cores()
+            slots.occupy_idle_cores()
 
     def _lull_s(self, indexes: Sequence[int]) -> float:
-        job = self._places.jobs[indexes[0]].job
-        totals = [self._places.jobs[index].totals for index in indexes]
+        job = self._slots.jobs[indexes[0]].job
+        totals = [self._slots.jobs[index].totals for index in indexes]
         return self._lulls[job.selected.name].length_s(
-            sum(map(self._places.turns.ran_s, indexes)),
+            sum(map(self._slots.turns.ran_s, indexes)),
             edges=max(it.edges for it in totals),
             features=max(it.features for it in totals),
             # A restart with less instrumentation begins the search anew.
@@ -83,24 +83,24 @@ class Plateaus:
 
     def _stop(self, indexes: Sequence[int]) -> None:
         for index in indexes:
-            running = self._places.jobs[index]
+            running = self._slots.jobs[index]
             running.over, running.totals.plateau_s = True, self._limit_s
             if running.worker is not None:
                 running.is_retiring = True
                 running.worker.ask_to_stop()
-                self._deadlines_s[index] = time.monotonic() + self._places.stop_s
+                self._deadlines_s[index] = time.monotonic() + self._slots.stop_s
 
     def _end_workers(self) -> None:
         for index, deadline_s in [*self._deadlines_s.items()]:
-            running = self._places.jobs[index]
-            self._places.turns.end(index, running.discovered)
+            running = self._slots.jobs[index]
+            self._slots.turns.end(index, running.discovered)
             if running.worker is None or not running.is_retiring:
                 del self._deadlines_s[index]
             elif time.monotonic() > deadline_s:
                 running.worker.kill()
 
 
-def _has_had_its_turn(running: Running) -> bool:
+def _has_had_its_turn(running: RunningJob) -> bool:
     """Return whether the lane may stop: it has run an input, and each test of its suite has too."""
     if not running.started or running.over or running.refused is not None:
         return True

@@ -18,7 +18,7 @@ TYPE_CHECKING = False  # importing `typing` would delay the first worker
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from fuzzfarm.harness.events.events import Said
+    from fuzzfarm.harness.events.events import Envelope
     from fuzzfarm.harness.planning.request import RunRequest
 
 CALLER_CHECK_MS = 200
@@ -31,11 +31,11 @@ class Output:
     def __init__(self, descriptor: int) -> None:
         self._descriptor = descriptor
 
-    def hear(self, said: Said) -> None:
+    def receive(self, envelope: Envelope) -> None:
         """Write one event."""
         from fuzzfarm.harness.events.events import to_json
 
-        self.write(to_json(said))
+        self.write(to_json(envelope))
 
     def write(self, line: str) -> None:
         """Write one line."""
@@ -120,8 +120,8 @@ def _execute(request: RunRequest, output: Output) -> int:
             return execute(plan, [lambda: output], [Noticed(line) for line in warnings])
     except KeyboardInterrupt:
         signals.hold()
-        for said in interrupted_events(request.selections, command, time.monotonic() - began_s):
-            output.hear(said)
+        for envelope in interrupted_events(request.selections, command, time.monotonic() - began_s):
+            output.receive(envelope)
         return signals.INTERRUPTED
 
 

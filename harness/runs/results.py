@@ -18,11 +18,11 @@ from fuzzfarm.harness.output import rejections
 from fuzzfarm.harness.planning.options import Options
 from fuzzfarm.harness.project_python import entry
 from fuzzfarm.harness.runs import health
-from fuzzfarm.harness.runs.instrumentation_fallback import Remedies
+from fuzzfarm.harness.runs.instrumentation_fallback import InstrumentationFallback
 from fuzzfarm.harness.runs.run_status import exit_code, sorted_crashes
-from fuzzfarm.harness.runs.running_job import Running
+from fuzzfarm.harness.runs.running_job import RunningJob
 from fuzzfarm.harness.runs.searches import Searches
-from fuzzfarm.harness.runs.slots import Places
+from fuzzfarm.harness.runs.slots import Slots
 from fuzzfarm.targets.support.errors import MissingError
 
 
@@ -41,9 +41,9 @@ def run_started(options: Options, jobs: Sequence[Job]) -> RunStarted:
     )
 
 
-def progress(places: Places, index: int, findings: Findings, searches: Searches) -> Progress:
+def progress(slots: Slots, index: int, findings: Findings, searches: Searches) -> Progress:
     """Return the current figures of the job with this index."""
-    running = places.jobs[index]
+    running = slots.jobs[index]
     totals = running.totals
     return Progress(
         executions=totals.executions,
@@ -53,13 +53,13 @@ def progress(places: Places, index: int, findings: Findings, searches: Searches)
         corpus=running.corpus.size(),
         crashes=findings.crashes_of(running.job),
         slowest_s=totals.slowest_s,
-        active_s=round(places.turns.ran_s(index), 3),
+        active_s=round(slots.turns.ran_s(index), 3),
         scenario=totals.scenario,
         discovered_at=searches.take_discoveries(running),
     )
 
 
-def newly_ended(jobs: Sequence[Running], is_replayed: Callable[[str], bool]) -> list[Running]:
+def newly_ended(jobs: Sequence[RunningJob], is_replayed: Callable[[str], bool]) -> list[RunningJob]:
     """Return the unreported jobs whose lanes have all ended, and that wait for no replay."""
     unreported = [running for running in jobs if not running.is_reported]
     working = {
@@ -75,10 +75,10 @@ def newly_ended(jobs: Sequence[Running], is_replayed: Callable[[str], bool]) -> 
 
 
 def final_events(
-    places: Places,
+    slots: Slots,
     findings: Findings,
     searches: Searches,
-    jobs: Sequence[Running],
+    jobs: Sequence[RunningJob],
     unhealthy: Sequence[tuple[Job, JobNotTested]],
 ) -> Iterator[tuple[Job, Event]]:
     """Yield the last events of these jobs, unless they have been reported before."""
@@ -88,16 +88,16 @@ def final_events(
         if running.started:  # results from before a job's error are still valid
             yield from ((running.job, test) for test in running.tally.finished())
         if running.started and running.refused is None:
-            end = job_finished(places, places.jobs.index(running), findings)
+            end = job_finished(slots, slots.jobs.index(running), findings)
             yield running.job, searches.finish(running, end)
     names = {running.job.name for running in due}
     yield from ((job, problem) for job, problem in unhealthy if job.name in names)
 
 
-def job_finished(places: Places, index: int, findings: Findings) -> JobFinished:
+def job_finished(slots: Slots, index: int, findings: Findings) -> JobFinished:
     """Return the last event of the job with this index, without the estimate."""
-    running = places.jobs[index]
-    totals, active_s = running.totals, places.worked_s(index)
+    running = slots.jobs[index]
+    totals, active_s = running.totals, slots.worked_s(index)
     return JobFinished(
         executions=totals.executions,
         edges=totals.edges,
@@ -105,7 +105,7 @@ def job_finished(places: Places, index: int, findings: Findings) -> JobFinished:
         corpus=running.corpus.size(),
         crashes=findings.crashes_of(running.job),
         active_s=round(active_s, 3),
-        share=round(places.turns.share(index), 4),
+        share=round(slots.turns.share(index), 4),
         slowest_s=totals.slowest_s,
         chance_next_hour=None,
         features_seen_once=totals.singletons,
@@ -120,13 +120,13 @@ def job_finished(places: Places, index: int, findings: Findings) -> JobFinished:
 
 
 def not_tested(
-    places: Places, findings: Findings, remedies: Remedies, reason: str
+    slots: Slots, findings: Findings, fallback: InstrumentationFallback, reason: str
 ) -> list[tuple[Job, JobNotTested]]:
     """Return the jobs that began and fail the health check, in a run that ended for this reason."""
     if reason not in ("budget", "executions", "plateau", "nothing-left"):
         return []  # the run was cut short, and its exit code shows that already
     found = []
-    for index, running in enumerate(places.jobs):
+    for index, running in enumerate(slots.jobs):
         totals, job = running.totals, running.job
         refusal, code = running.refused or ("", 0)
         # Jobs that stopped for any other error are reported as jobs that could not run.
@@ -135,7 +135,7 @@ def not_tested(
             continue
         is_finite = job.engine.capabilities.is_finite  # each scenario is retried by itself
         unconfirmed = max(
-            source(job, totals.failures) for source in (findings.unconfirmed, remedies.unremedied)
+            source(job, totals.failures) for source in (findings.unconfirmed, fallback.unremedied)
         )
         facts = health.Facts(
             executions=totals.executions - totals.repeated,
@@ -149,7 +149,7 @@ def not_tested(
             untested=totals.untested,
             blocked=totals.stopped,
             idle_tests=tuple(test.test for test in running.tally.finished() if test.idle),
-            waited_s=places.worked_s(index),
+            waited_s=slots.worked_s(index),
             has_work=not running.over,
             is_in_trial=running.ready and job.engine.capabilities.repeats_trials,
         )
@@ -158,14 +158,14 @@ def not_tested(
     return found
 
 
-def _unreached(running: Running) -> str:
+def _unreached(running: RunningJob) -> str:
     """Return the package that the job's harness imports and has never called, or ""."""
     described = running.job.selected.subject.described
     return described.project if described and running.totals.has_reached is False else ""
 
 
 def run_finished(
-    places: Places,
+    slots: Slots,
     findings: Findings,
     options: Options,
     reason: str,
@@ -178,7 +178,7 @@ def run_finished(
     failing = crashes.failing(options, findings.only_of(broken))
     is_healthy = not (unhealthy or crashes.unjudged or findings.unreplayed or options.is_incomplete)
     if options.is_required is not None and not failing:
-        unloaded = ((it, it.refused[0]) for it in places.jobs if it.is_optional and it.refused)
+        unloaded = ((it, it.refused[0]) for it in slots.jobs if it.is_optional and it.refused)
         is_healthy &= not any(options.is_required(it.job, error) for it, error in unloaded)
-    code = exit_code(reason, failing, places.jobs, is_healthy=is_healthy)
-    return crashes.finished(reason, code, places.passed_s(), findings.fixed)
+    code = exit_code(reason, failing, slots.jobs, is_healthy=is_healthy)
+    return crashes.finished(reason, code, slots.passed_s(), findings.fixed)

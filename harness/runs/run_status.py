@@ -72,7 +72,7 @@ def sorted_crashes(found: Mapping[str, CrashFound], options: Options) -> SortedC
     certain = {
         crash: event
         for crash, event in found.items()
-        if (event.state == "confirmed" if options.steady else event.failed_again)
+        if (event.state == "confirmed" if options.deterministic else event.failed_again)
     }
     return SortedCrashes(
         new=tuple(crash for crash, event in certain.items() if event.new),

@@ -15,7 +15,7 @@ from fuzzfarm.harness.corpora.corpus import Corpus
 from fuzzfarm.harness.early_start import ROOT
 from fuzzfarm.harness.failures.exit_cause import EXTERNAL, cause_of
 from fuzzfarm.harness.home import Home
-from fuzzfarm.harness.jobs.fork_servers import Stock, subject_of
+from fuzzfarm.harness.jobs.fork_servers import ForkServers, subject_of
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.worker import Worker
 from fuzzfarm.harness.output.suite_counts import Tally
@@ -67,7 +67,7 @@ class Death:
     data: bytes | None
 
 
-class Running:
+class RunningJob:
     """A job in a run. It starts and restarts the job's worker, and adds up the worker's reports."""
 
     def __init__(
@@ -110,7 +110,7 @@ class Running:
         self._requested_s = 0.0
         self.start_s: float | None = None
         """The wall-clock seconds from requesting the first worker to its first execution."""
-        self.said_ready = False
+        self.is_announced = False
         """Whether the `JobReady` event has been emitted."""
         self._before = 0
         self._inherited: int | None = None
@@ -158,16 +158,16 @@ class Running:
         waits = self.started and self.start_s is None
         return time.monotonic() - self._requested_s if waits else 0.0
 
-    def start(self, stock: Stock) -> None:
+    def start(self, fork_servers: ForkServers) -> None:
         """Start a new worker from a fork server. The worker's first message is `Begun`."""
         job, dictionary = self.job, self.job.dictionary
-        steady = self._options.steady
+        deterministic = self._options.deterministic
         spec = dataclasses.replace(
             job.spec(self._folder / str(self.restarts + 1)),
             seed=self._next_seed(),
             corpus=self._found_folder(),
-            store="" if steady else str(self.corpus.folder),
-            ledger="" if steady else str(self.corpus.claims.path(self.reader)),
+            store="" if deterministic else str(self.corpus.folder),
+            index="" if deterministic else str(self.corpus.claims.path(self.reader)),
             seeds=(str(self.seeds_folder),),
             inputs=self.large_seeds if self._before == self.totals.repeated else (),
             dictionary=str(dictionary) if dictionary else "",
@@ -180,17 +180,17 @@ class Running:
             measure=job.lane == 1,
             executions=self._left(),
             scale=self._options.scale,
-            steady=steady,
+            deterministic=deterministic,
             writable=tuple(map(str, (self._folder.parent, *worker_folders(self.corpus)))),
         )
         self.ready, self._died, self.started = False, None, True
         self._requested_s = time.monotonic()
-        self.worker = Worker(job.engine.fuzz(job.setting), spec, begin=stock.begin(job))
+        self.worker = Worker(job.engine.fuzz(job.setting), spec, begin=fork_servers.begin(job))
 
     def _known_failures(self) -> tuple[str, ...]:
         able, home = self.job.engine.capabilities, self.job.home
         # A deterministic run must not depend on what earlier runs have stored.
-        may_skip = able.shrinks_failures and not self._options.steady
+        may_skip = able.shrinks_failures and not self._options.deterministic
         has_crashes = may_skip and home and any(Home(home).crashes.glob("crash-*"))
         if not (able.repeats_trials or has_crashes):
             return ()
@@ -214,7 +214,7 @@ class Running:
 
         A deterministic run never collects them.
         """
-        if not self._options.steady:
+        if not self._options.deterministic:
             return str(self.corpus.inbox.box(self._folder.name, self.reader))
         found = self._folder / f"found-{self.restarts + 1}"
         found.mkdir(parents=True, exist_ok=True)
@@ -250,7 +250,7 @@ class Running:
     def _limit(self, processes: int) -> int | None:
         """Return the job's total execution limit if it uses this many processes, or None."""
         executions = self._options.executions
-        if executions is None or not self._options.steady:
+        if executions is None or not self._options.deterministic:
             return None if executions is None else executions + self.totals.repeated
         cost = self.job.usual_engine.capabilities.execution_cost
         return -(-executions // cost) + self.stored * processes + self.totals.repeated
@@ -258,7 +258,7 @@ class Running:
     def _next_seed(self) -> int:
         return (self._seed + 1000003 * (self.restarts + 1)) % 0xFFFFFFFF
 
-    def hear(self) -> list[Message]:
+    def receive(self) -> list[Message]:
         """Process the worker's new messages, and return those that the supervisor must handle."""
         worker = self.worker
         if worker is None:
@@ -289,7 +289,7 @@ class Running:
             case Suspicious():
                 self.is_suspicious = True
             case Test():
-                self.tally.hear(message)
+                self.tally.receive(message)
             case Died(code=code, pid=pid):
                 self._died = (code, pid)
                 return

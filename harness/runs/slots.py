@@ -17,10 +17,10 @@ from fuzzfarm.harness.corpora.corpus import Corpus
 from fuzzfarm.harness.corpora.corpus_secrets import screened
 from fuzzfarm.harness.corpora.seeds import LARGE_BYTES, stage_seeds
 from fuzzfarm.harness.home import Home
-from fuzzfarm.harness.jobs.fork_servers import Stock
+from fuzzfarm.harness.jobs.fork_servers import ForkServers
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.planning.options import Options
-from fuzzfarm.harness.runs.running_job import Running
+from fuzzfarm.harness.runs.running_job import RunningJob
 from fuzzfarm.harness.runs.time_slices import Turns
 from fuzzfarm.harness.workers.scheduler import SLICE_S
 
@@ -32,7 +32,7 @@ MARGIN = 1.5
 """The factor by which the next subject's import may be slower than the slowest one so far."""
 
 
-class Places:
+class Slots:
     """The jobs of a run, by index, and their worker slots. The constructor starts the first jobs.
 
     This object is created before the supervisor and the sinks are imported, so that the workers can
@@ -45,11 +45,11 @@ class Places:
         """Start the first jobs. In a steered run, no job belongs to the run before `add`."""
         self._began_s = time.monotonic()
         self._options = options
-        self._stock = Stock(apart=options.steady)
+        self._fork_servers = ForkServers(apart=options.deterministic)
         self._folder = home.run(options.run) / "jobs"
         self._corpora = Corpora(home, options.run)
         self._readers: dict[Corpus, set[str]] = {}
-        self.jobs: list[Running] = []
+        self.jobs: list[RunningJob] = []
         self._lanes: dict[str, list[int]] = {}
         self.suspended: set[int] = set()
         """The indexes of the jobs that get no worker slot at present."""
@@ -77,7 +77,7 @@ class Places:
             name = f"{name[:LONGEST_NAME]}-{len(self.jobs)}"
         folder = self._folder / name
         self.jobs.append(
-            Running(job, folder, self._corpus_of(job), options.seed + seed_offset, options)
+            RunningJob(job, folder, self._corpus_of(job), options.seed + seed_offset, options)
         )
         self._lanes.setdefault(job.selected.name, []).append(len(self.jobs) - 1)
         self.turns.add(job.selected.check.weight)
@@ -144,7 +144,7 @@ class Places:
         waiting = [index for index in alive if self._is_worth_it(index, left_s)]
         # In a deterministic run each job ends after a fixed count, so time slices would only keep
         # servers waiting.
-        crowded = len(waiting) > slots and not self._options.steady
+        crowded = len(waiting) > slots and not self._options.deterministic
         for index in self.active():
             running = self.jobs[index]
             if running.is_retiring or not running.job.engine.capabilities.can_pause:
@@ -182,12 +182,12 @@ class Places:
             return
         if not running.started:
             self._prepare(running)
-        running.start(self._stock)
+        running.start(self._fork_servers)
 
-    def _prepare(self, running: Running) -> None:
+    def _prepare(self, running: RunningJob) -> None:
         """Stage a job's seeds and prepare its corpus, before its first worker reads them."""
-        steady = self._options.steady
-        stored = [running.corpus.folder] if steady else []
+        deterministic = self._options.deterministic
+        stored = [running.corpus.folder] if deterministic else []
         sources = [running.job.seeds, *self._options.seeds, *stored]
         limit = running.job.selected.check.max_size_bytes
         running.large_seeds, problems = stage_seeds(
@@ -199,7 +199,7 @@ class Places:
             # A number of executions is meant to include all seeds.
             may_defer=running.job.engine.capabilities.defers_seeds and not self._options.executions,
         )
-        if steady:
+        if deterministic:
             small = sum(1 for _ in running.seeds_folder.iterdir())
             running.stored = small + len(running.large_seeds)
             self.problems += [(problem, running.job) for problem in problems]
@@ -230,4 +230,4 @@ class Places:
         """End every process."""
         for running in self.jobs:
             running.discard()
-        self._stock.close()
+        self._fork_servers.close()

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Protocol
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.events.events import Event
-    from fuzzfarm.harness.runs.slots import Places
+    from fuzzfarm.harness.runs.slots import Slots
 
 
 class Steering(Protocol):
@@ -17,7 +17,7 @@ class Steering(Protocol):
     def ending(self) -> str | None:
         """The reason for which the run has to end, as in `RunFinished`, or None until then."""
 
-    def steer(self, places: Places) -> Iterable[tuple[str | None, Event]]:
+    def steer(self, slots: Slots) -> Iterable[tuple[str | None, Event]]:
         """Add, suspend and weigh jobs, and yield events with the names of their jobs.
 
         The supervisor calls this in each iteration of its main loop.

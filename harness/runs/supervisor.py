@@ -2,7 +2,7 @@
 
 A run has these phases:
 
-1. `Places` starts the first jobs before this module is imported.
+1. `Slots` starts the first jobs before this module is imported.
 2. A single-threaded loop (`_work`) assigns worker slots and reads the workers' messages. It passes
    failures to `Findings` for reproduction in a clean process, adds new inputs to the corpus, and
    reports each job's progress once a second.
@@ -26,16 +26,16 @@ from fuzzfarm.harness.confirmation.findings import Findings
 from fuzzfarm.harness.corpora import seed_reviews
 from fuzzfarm.harness.corpora.corpus_secrets import screened
 from fuzzfarm.harness.events.events import (
+    Envelope,
     Event,
     InputKept,
     JobNotTested,
     JobReady,
     JobStarted,
     Noticed,
-    Said,
     WorkerDied,
 )
-from fuzzfarm.harness.exit_status import Broke
+from fuzzfarm.harness.exit_status import InternalError
 from fuzzfarm.harness.failures.fingerprint import fingerprint
 from fuzzfarm.harness.home import Home, home_option
 from fuzzfarm.harness.jobs import confinement
@@ -49,7 +49,7 @@ from fuzzfarm.harness.protocol.messages import Begun, Measured, Message, Ready
 from fuzzfarm.harness.runs.diagnosis_queue import DiagnosingTrials
 from fuzzfarm.harness.runs.failure_intake import FailureIntake
 from fuzzfarm.harness.runs.group_evidence import Collector
-from fuzzfarm.harness.runs.instrumentation_fallback import Remedies
+from fuzzfarm.harness.runs.instrumentation_fallback import InstrumentationFallback
 from fuzzfarm.harness.runs.plateau import Plateaus
 from fuzzfarm.harness.runs.results import (
     final_events,
@@ -60,9 +60,9 @@ from fuzzfarm.harness.runs.results import (
     run_started,
 )
 from fuzzfarm.harness.runs.run_status import cause_of
-from fuzzfarm.harness.runs.running_job import Death, Running
+from fuzzfarm.harness.runs.running_job import Death, RunningJob
 from fuzzfarm.harness.runs.searches import Searches
-from fuzzfarm.harness.runs.slots import Places
+from fuzzfarm.harness.runs.slots import Slots
 from fuzzfarm.harness.runs.steering import Steering
 
 LAST_S = 1.0
@@ -81,7 +81,7 @@ class Supervisor:
     def __init__(
         self,
         home: Home,
-        places: Places,
+        slots: Slots,
         options: Options,
         stop: Stop,
         steering: Steering | None = None,
@@ -89,30 +89,34 @@ class Supervisor:
         self._steering = steering
         self._options = options
         self._stop = stop
-        self._places = places
-        self._jobs = places.jobs
-        places.problems += seed_reviews.problems((it.job for it in self._jobs), options.seeds)
+        self._slots = slots
+        self._jobs = slots.jobs
+        slots.problems += seed_reviews.problems((it.job for it in self._jobs), options.seeds)
         folder = home.run(options.run) / "trials"
         at_once = max(1, options.parallel // 2)
-        self._trials = DiagnosingTrials(folder, at_once, self._jobs, steady=options.steady)
+        self._trials = DiagnosingTrials(
+            folder, at_once, self._jobs, deterministic=options.deterministic
+        )
         self._scratch = folder
         suffix = home_option(home.root) if options.elsewhere else ""
         self._suffix = suffix
         self._findings = Findings(home, options.run, self._trials, suffix)
         self._findings.trusts_store = steering is not None
-        self._intake = FailureIntake(self._findings, is_deterministic=options.steady)
-        self._searches = Searches(places, is_stored=steering is None and not options.steady)
-        self._plateaus = Plateaus(places, options.plateau_s, self._findings.crashes_of)
-        self._collector = Collector(home, folder, places, self._findings.jobs)
+        self._intake = FailureIntake(self._findings, is_deterministic=options.deterministic)
+        self._searches = Searches(slots, is_stored=steering is None and not options.deterministic)
+        self._plateaus = Plateaus(slots, options.plateau_s, self._findings.crashes_of)
+        self._collector = Collector(home, folder, slots, self._findings.jobs)
         self._reported_problems: set[str] = set()
         """The problems with inputs that have been reported."""
         self._omissions = Omissions()
-        self._remedies = Remedies(places, self._trials, self._findings, self._omissions)
+        self._fallback = InstrumentationFallback(
+            slots, self._trials, self._findings, self._omissions
+        )
         self._is_working = True
         self._adopted_s = 0.0
         self._reported_s: dict[int, float] = {}
 
-    def events(self) -> Iterator[Said]:
+    def events(self) -> Iterator[Envelope]:
         """Run the jobs and yield all events, from `RunStarted` to `RunFinished`.
 
         The caller must exhaust the iterator.
@@ -127,7 +131,7 @@ class Supervisor:
         except Exception as error:  # any error must leave a summary; it is raised below
             reason, broke = cause_of(error, self._scratch.parent)
         finally:
-            self._places.close()
+            self._slots.close()
             abandoned = self._trials.abandon()
             self._collector.close()
         for job, found in (*self._findings.settle(), *self._findings.judge(abandoned)):
@@ -142,18 +146,18 @@ class Supervisor:
         yield from map(self._envelope, blocked.copies(confinement.copied_files()))
         for job, text in self._intake.growth.unexplained():
             yield self._envelope(Noticed(text), job)
-        unhealthy = not_tested(self._places, self._findings, self._remedies, reason)
+        unhealthy = not_tested(self._slots, self._findings, self._fallback, reason)
         yield from self._final_events(self._jobs, unhealthy)
-        for job, description in self._findings.told():
+        for job, description in self._findings.descriptions():
             yield self._envelope(description, job)
         shutil.rmtree(self._scratch, ignore_errors=True)
-        yield self._envelope(run_finished(self._places, self._findings, options, reason, unhealthy))
+        yield self._envelope(run_finished(self._slots, self._findings, options, reason, unhealthy))
         if broke is not None:
             raise broke
 
     # The main loop
 
-    def _work(self) -> Generator[Said, None, str]:
+    def _work(self) -> Generator[Envelope, None, str]:
         jobs = [running.job for running in self._jobs]
         yield from map(self._envelope, blocked.unconfined(jobs))
         self._expect_crashes()
@@ -172,11 +176,11 @@ class Supervisor:
                     return self._steering.ending
                 left_s = math.inf
             elif left_s <= 0 and not self._is_about_to_begin(-left_s):
-                return "late" if self._options.steady else "budget"
-            elif not self._places.has_work() and not self._trials.pending:
-                self._places.stop()
+                return "late" if self._options.deterministic else "budget"
+            elif not self._slots.has_work() and not self._trials.pending:
+                self._slots.stop()
                 yield from self._try_held()  # a diagnosis may restart a job
-                if not self._places.alive():
+                if not self._slots.alive():
                     return self._why_nothing_is_left()
             if left_s > 0:
                 self._assign_slots()
@@ -186,27 +190,27 @@ class Supervisor:
             self._searches.update()
             yield from self._judge()
             yield from (self._envelope(notice, job) for job, notice in self._plateaus.review())
-            if self._steering is None and not self._options.steady:
+            if self._steering is None and not self._options.deterministic:
                 self._collector.poll()
             yield from self._adopt()
             yield from self._report()
 
-    def _steer(self, steering: Steering) -> Iterator[Said]:
+    def _steer(self, steering: Steering) -> Iterator[Envelope]:
         """Take over the jobs that the steering adds, and report those that have ended."""
         known = len(self._jobs)
-        for name, event in steering.steer(self._places):
-            yield Said(self._options.run, time.time(), name, event)
+        for name, event in steering.steer(self._slots):
+            yield Envelope(self._options.run, time.time(), name, event)
         if added := [running.job for running in self._jobs[known:] if running.job.lane == 1]:
             yield from map(self._envelope, self._findings.look_again(added, self._options))
         if ended := newly_ended(self._jobs, self._trials.is_busy_with):
-            unhealthy = not_tested(self._places, self._findings, self._remedies, "executions")
+            unhealthy = not_tested(self._slots, self._findings, self._fallback, "executions")
             yield from self._final_events(ended, unhealthy)
             steering.report_ended([it.job.name for it in ended if it.job.lane == 1])
 
     def _final_events(
-        self, jobs: list[Running], unhealthy: list[tuple[Job, JobNotTested]]
-    ) -> Iterator[Said]:
-        events = final_events(self._places, self._findings, self._searches, jobs, unhealthy)
+        self, jobs: list[RunningJob], unhealthy: list[tuple[Job, JobNotTested]]
+    ) -> Iterator[Envelope]:
+        events = final_events(self._slots, self._findings, self._searches, jobs, unhealthy)
         return (self._envelope(event, job) for job, event in events)
 
     def _expect_crashes(self) -> None:
@@ -220,37 +224,39 @@ class Supervisor:
         if begun and is_idle and begun[0].job.selected.subject.package:
             self._trials.expect(begun[0].job)
 
-    def _notices(self) -> Iterator[Said]:
-        for problem, job in self._places.problems:
+    def _notices(self) -> Iterator[Envelope]:
+        for problem, job in self._slots.problems:
             if problem not in self._reported_problems:
                 self._reported_problems.add(problem)
                 yield self._envelope(Noticed(problem), job)
-        self._places.problems.clear()
+        self._slots.problems.clear()
         yield from self._blocked()
 
-    def _blocked(self) -> Iterator[Said]:
+    def _blocked(self) -> Iterator[Envelope]:
         for attempt in confinement.new_attempts():
             event = blocked.event_of(attempt, self._scratch.with_name("blocked"), self._suffix)
-            yield Said(self._options.run, time.time(), attempt.job or None, event)
+            yield Envelope(self._options.run, time.time(), attempt.job or None, event)
 
     def _left_s(self) -> float:
         """Return the seconds until the workers have to stop."""
         # Reserve time for reproduction only while crashes are waiting for it.
-        return self._places.left_s(overtime.RESERVE_S if self._trials.pending else 0.0)
+        return self._slots.left_s(overtime.RESERVE_S if self._trials.pending else 0.0)
 
     def _is_about_to_begin(self, late_s: float) -> bool:
         """Return whether to keep waiting for a job's first execution, `late_s` past the
         deadline."""
-        share = 0.0 if self._options.steady else LAST_SHARE  # the budget of a gate is a hard limit
+        share = (
+            0.0 if self._options.deterministic else LAST_SHARE
+        )  # the budget of a gate is a hard limit
         if late_s >= max(LAST_S, share * self._options.budget_s):
             return False
-        return not all(self._jobs[index].has_worked for index in self._places.active())
+        return not all(self._jobs[index].has_worked for index in self._slots.active())
 
     def _assign_slots(self) -> None:
         """Assign the worker slots. Replays take priority, as only confirmed crashes are useful."""
-        taken = 0 if self._options.steady else self._trials.running + self._collector.running
+        taken = 0 if self._options.deterministic else self._trials.running + self._collector.running
         slots = max(1, self._options.parallel - taken)
-        self._places.give(slots, self._left_s())
+        self._slots.give(slots, self._left_s())
 
     def _why_nothing_is_left(self) -> str:
         if self._plateaus.has_stopped:
@@ -269,14 +275,14 @@ class Supervisor:
         # A pipe whose writer died stays readable until it is reaped, in this same round.
         poller.poll(timeout_s * 1000)
 
-    def _read_worker(self, index: int, running: Running) -> Iterator[Said]:
+    def _read_worker(self, index: int, running: RunningJob) -> Iterator[Envelope]:
         ended = running.worker is not None and running.worker.ended() is not None
         refused_before = running.refused is not None
-        for message in running.hear():
+        for message in running.receive():
             yield from self._take(running, message)
         self._intake.unjudged.watch(running)
         if ended:
-            self._places.turns.end(index, running.discovered)
+            self._slots.turns.end(index, running.discovered)
             self._intake.unjudged.hand_over(running, was_stopped=running.is_retiring)
         death = running.reap(ended)
         if death is not None:
@@ -284,19 +290,19 @@ class Supervisor:
             running.go_on()
         if running.refused is not None and not refused_before:
             yield from (
-                self._envelope(event, running.job) for event in self._remedies.refuse(running)
+                self._envelope(event, running.job) for event in self._fallback.refuse(running)
             )
 
-    def _take(self, running: Running, message: Message) -> Iterator[Said]:
+    def _take(self, running: RunningJob, message: Message) -> Iterator[Envelope]:
         match message:
             case Begun(pid=pid):
                 job = running.job
-                said = JobStarted(pid, running.restarts, job.subject_version, job.is_reference)
-                yield self._envelope(said, job)
+                envelope = JobStarted(pid, running.restarts, job.subject_version, job.is_reference)
+                yield self._envelope(envelope, job)
             case Ready(at_s=at_s):
-                self._places.work(self._jobs.index(running))
-                if not running.said_ready:
-                    running.said_ready = True
+                self._slots.work(self._jobs.index(running))
+                if not running.is_announced:
+                    running.is_announced = True
                     ready = JobReady(round(running.start_s or 0.0, 3))
                     yield self._envelope(ready, running.job, time.monotonic() - at_s)
             case messages.LeftOut(what=kind, names=names, reason=reason):
@@ -305,54 +311,54 @@ class Supervisor:
             case messages.Test(name=test, note=note, idle=True) if note:
                 self._trials.add_idle_test(running.job, test, note)
             case Measured(verdicts=verdicts, damaged=damaged):
-                self._remedies.judge(running, verdicts, damaged)
-            case messages.Broke(text=text):
-                raise Broke(text)
+                self._fallback.judge(running, verdicts, damaged)
+            case messages.InternalError(text=text):
+                raise InternalError(text)
             case _:
                 for found in self._intake.receive(running, message):
                     yield self._envelope(found, running.job)
 
-    def _try_held(self) -> Iterator[Said]:
+    def _try_held(self) -> Iterator[Envelope]:
         """Reproduce the postponed failures one at a time, until the run's time limit."""
         for _ in self._intake.release(self._jobs):
             while self._trials.pending and self._left_s() > 0 and not self._stop.requested:
                 yield from self._judge()
                 self._wait(POLL_S)
 
-    def _handle_worker_crash(self, running: Running, death: Death) -> Iterator[Said]:
+    def _handle_worker_crash(self, running: RunningJob, death: Death) -> Iterator[Envelope]:
         sha256 = None
         if death.data is not None:
-            mark = fingerprint(death.failure, running.job.selected.subject.instrument)
-            self._intake.add((running.job, mark, death.failure, death.data, None))
-            self._findings.count(running.job, {mark: 1})
-            running.totals.failures[mark] += 1
+            identity = fingerprint(death.failure, running.job.selected.subject.instrument)
+            self._intake.add((running.job, identity, death.failure, death.data, None))
+            self._findings.count(running.job, {identity: 1})
+            running.totals.failures[identity] += 1
             sha256 = running.avoid(death.data)
-            if not self._options.steady:
-                self._remedies.judge(running, {sha256: SPENT})
+            if not self._options.deterministic:
+                self._fallback.judge(running, {sha256: SPENT})
         yield self._envelope(WorkerDied(death.pid, death.cause, sha256), running.job)
 
-    def _judge(self) -> Iterator[Said]:
+    def _judge(self) -> Iterator[Envelope]:
         for job, found in self._findings.judge(self._trials.poll()):
             yield self._envelope(found, job)
         # A gate's result must not depend on the clock, so it always restarts the job, even if it
         # then times out.
-        left_s = math.inf if self._options.steady else self._places.left_s()
+        left_s = math.inf if self._options.deterministic else self._slots.left_s()
         yield from self._remedy(left_s if self._is_working else 0.0)
 
-    def _remedy(self, left_s: float) -> Iterator[Said]:
-        return (self._envelope(event, job) for job, event in self._remedies.apply(left_s))
+    def _remedy(self, left_s: float) -> Iterator[Envelope]:
+        return (self._envelope(event, job) for job, event in self._fallback.apply(left_s))
 
-    def _adopt(self, *, last: bool = False) -> Iterator[Said]:
+    def _adopt(self, *, last: bool = False) -> Iterator[Envelope]:
         now_s = time.monotonic()
-        if self._options.steady or (not last and now_s - self._adopted_s < REPORT_S):
+        if self._options.deterministic or (not last and now_s - self._adopted_s < REPORT_S):
             return
         self._adopted_s = now_s
         first = {running.corpus: running for running in reversed(self._jobs) if running.started}
         for corpus, running in first.items():
-            adopted = screened(corpus, corpus.adopt(self._places.sharing(corpus), settled=last))
+            adopted = screened(corpus, corpus.adopt(self._slots.sharing(corpus), settled=last))
             for sha256, size_bytes in adopted.kept:
                 yield self._envelope(InputKept(sha256, size_bytes), running.job)
-            self._places.problems += [(problem, running.job) for problem in adopted.problems]
+            self._slots.problems += [(problem, running.job) for problem in adopted.problems]
             yield from self._notices()
             if last and corpus.removed:
                 text = (
@@ -361,26 +367,26 @@ class Supervisor:
                 )
                 yield self._envelope(Noticed(text), running.job)
 
-    def _report(self) -> Iterator[Said]:
+    def _report(self) -> Iterator[Envelope]:
         now_s = time.monotonic()
-        for index in self._places.active():
+        for index in self._slots.active():
             running = self._jobs[index]
             if not running.ready or now_s - self._reported_s.get(index, 0.0) < REPORT_S:
                 continue
             self._reported_s[index] = now_s
             running.trim_log()
             running.measure_starvation()
-            event = progress(self._places, index, self._findings, self._searches)
+            event = progress(self._slots, index, self._findings, self._searches)
             yield self._envelope(event, running.job)
 
     # Shutdown
 
-    def _wind_down(self) -> Iterator[Said]:
+    def _wind_down(self) -> Iterator[Envelope]:
         """Stop the workers, and confirm the remaining failures."""
         self._is_working = False
-        self._places.stop()
-        is_bounded = self._steering is not None or self._options.steady
-        extra = overtime.Overtime(self._places.left_s() + self._places.stop_s, is_bounded)
+        self._slots.stop()
+        is_bounded = self._steering is not None or self._options.deterministic
+        extra = overtime.Overtime(self._slots.left_s() + self._slots.stop_s, is_bounded)
         repeating = [it for it in self._jobs if self._is_repeating(it)]
         yield from self._stop_workers([it for it in self._jobs if it not in repeating])
         yield from self._adopt(last=True)
@@ -399,28 +405,28 @@ class Supervisor:
             yield from self._judge()
         yield from self._stop_workers(repeating)
 
-    def _is_repeating(self, running: Running) -> bool:
+    def _is_repeating(self, running: RunningJob) -> bool:
         """Return whether a worker is confirming a failure itself, which a stop would prevent."""
         is_working = running.worker is not None and not running.is_retiring
         return is_working and self._findings.awaits_worker(running.job)
 
-    def _stop_workers(self, jobs: list[Running]) -> Iterator[Said]:
+    def _stop_workers(self, jobs: list[RunningJob]) -> Iterator[Envelope]:
         """Ask these workers to stop, kill those that are late, and read their last messages."""
         workers = [running.worker for running in jobs if running.worker is not None]
         for running in jobs:
             running.measure_starvation()
             if running.worker and not running.is_retiring:  # a second signal would skip teardown
                 running.worker.ask_to_stop()
-        until_s = time.monotonic() + self._places.stop_s
+        until_s = time.monotonic() + self._slots.stop_s
         for worker in workers:
             if not worker.wait(until_s - time.monotonic()):
                 worker.kill()
         for running in jobs:
-            for message in running.hear():
+            for message in running.receive():
                 yield from self._take(running, message)
             self._intake.unjudged.hand_over(running, was_stopped=True)
             running.finish()
 
-    def _envelope(self, event: Event, job: Job | None = None, ago_s: float = 0.0) -> Said:
+    def _envelope(self, event: Event, job: Job | None = None, ago_s: float = 0.0) -> Envelope:
         """Wrap an event that happened `ago_s` seconds ago in its envelope."""
-        return Said(self._options.run, time.time() - ago_s, job.name if job else None, event)
+        return Envelope(self._options.run, time.time() - ago_s, job.name if job else None, event)

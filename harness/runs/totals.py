@@ -68,7 +68,9 @@ class Totals:
     @property
     def stopped(self) -> int:
         """The executions that the sandbox ended. One may be both blocked and a failure."""
-        return max(self.blocked, sum(self.failures[mark] for mark in self.blocked_failures))
+        return max(
+            self.blocked, sum(self.failures[fingerprint] for fingerprint in self.blocked_failures)
+        )
 
     def begin_worker(self) -> None:
         """Record that a new process of the job starts counting from zero."""

@@ -17,7 +17,7 @@ from fuzzfarm.harness.confirmation.findings import Findings
 from fuzzfarm.harness.failures.exit_cause import EXTERNAL, cause_of
 from fuzzfarm.harness.failures.failure import Failure, from_record
 from fuzzfarm.harness.protocol.messages import Judged, Judging
-from fuzzfarm.harness.runs.running_job import Running
+from fuzzfarm.harness.runs.running_job import RunningJob
 
 STALL_S: Final = 0.5
 """The duration from which an interrupted execution is run again to its end."""
@@ -38,10 +38,10 @@ class UnjudgedInputs:
 
     def __init__(self, findings: Findings) -> None:
         self._findings = findings
-        self._open = collections.defaultdict[Running, dict[bytes, Failure | None]](dict)
-        self._watches = collections.defaultdict[Running, _Watch](_Watch)
+        self._open = collections.defaultdict[RunningJob, dict[bytes, Failure | None]](dict)
+        self._watches = collections.defaultdict[RunningJob, _Watch](_Watch)
 
-    def receive(self, running: Running, message: Judging | Judged) -> None:
+    def receive(self, running: RunningJob, message: Judging | Judged) -> None:
         """Record that a worker has begun or finished judging an input."""
         if isinstance(message, Judged):
             self._open[running].clear()
@@ -50,7 +50,7 @@ class UnjudgedInputs:
             inputs, data = self._open[running], pathlib.Path(message.input).read_bytes()
             inputs[data] = from_record(message.failure) if message.failure else inputs.get(data)
 
-    def watch(self, running: Running) -> None:
+    def watch(self, running: RunningJob) -> None:
         """Measure for how long the job's current execution has been running, without its pauses."""
         watch, worker, now_s = self._watches[running], running.worker, time.monotonic()
         if worker is None or now_s - watch.looked_s < LOOK_S:
@@ -63,7 +63,7 @@ class UnjudgedInputs:
         watch.executions = executions
         watch.stalled_s = watch.stalled_s + passed_s if is_stalled else 0.0
 
-    def hand_over(self, running: Running, *, was_stopped: bool) -> None:
+    def hand_over(self, running: RunningJob, *, was_stopped: bool) -> None:
         """Queue the open inputs of a worker that has ended for replay, before it is closed."""
         inputs = self._open.pop(running, {})
         if was_stopped and (data := self._interrupted(running)) is not None:
@@ -75,7 +75,7 @@ class UnjudgedInputs:
             if not has_hang or (failure is not None and failure.kind != "hang"):
                 self._findings.resume(running.job, data, failure)
 
-    def _interrupted(self, running: Running) -> bytes | None:
+    def _interrupted(self, running: RunningJob) -> bytes | None:
         """Return the last input of a stopped worker if it was slow, or if it ended the worker."""
         worker, able = running.worker, running.job.engine.capabilities
         if worker is None or not running.ready or able.is_finite or able.repeats_trials:

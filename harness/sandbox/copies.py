@@ -27,7 +27,7 @@ MAX_FILES: Final = 500
 _IMPORTERS: Final = ("importlib._bootstrap", "_frozen_importlib")
 
 
-class _Place(NamedTuple):
+class _Location(NamedTuple):
     given: str
     real: str
     """The resolved path, as if the code ran in the folder that the scratch folder mirrors."""
@@ -177,12 +177,12 @@ class Copies:
                     found[int(name)] = self.original(path)
         return found
 
-    def _place(self, path: str, *, follow: bool = True) -> _Place:
+    def _place(self, path: str, *, follow: bool = True) -> _Location:
         head, tail = os.path.split(path.rstrip("/"))
         actual = os.path.realpath(path) if follow else os.path.join(os.path.realpath(head), tail)
         real = self._mirrored(actual)
         is_new = real != actual and not os.path.lexists(real)
-        return _Place(path, self.original(real), actual if is_new else "")
+        return _Location(path, self.original(real), actual if is_new else "")
 
     def _find(self, real: str) -> str | None:
         if real in self._unused and not _is_empty(real):  # another process has written it
@@ -195,7 +195,7 @@ class Copies:
 
     def _is_wanted(
         self,
-        place: _Place,
+        place: _Location,
         *,
         is_usual: bool,
         changes_folder: bool = False,
@@ -257,7 +257,9 @@ class Copies:
         name = real.removeprefix(self._policy.project)
         return is_log_or_database(name) or _is_inside(("logging",))
 
-    def _noted(self, place: _Place, private: str | None, *, is_reported: bool = True) -> str | None:
+    def _noted(
+        self, place: _Location, private: str | None, *, is_reported: bool = True
+    ) -> str | None:
         if private is not None and place.real not in self._files:
             self._files.add(place.real)
             self.names.update(map(os.path.basename, (place.real, place.given.rstrip("/"))))

@@ -12,7 +12,7 @@ from fuzzfarm.harness.archive import local_corpus
 from fuzzfarm.harness.archive.pack import Key
 from fuzzfarm.harness.archive.pull import pull
 from fuzzfarm.harness.archive.push import Push
-from fuzzfarm.harness.archive.remote import Place, open_place
+from fuzzfarm.harness.archive.remote import Remote, open_place
 from fuzzfarm.harness.home import Home, open_home
 from fuzzfarm.harness.protocol.corpus_index import lines_of
 from fuzzfarm.harness.tests.farm import pause
@@ -33,8 +33,8 @@ def stock(home: Home, key: Key, inputs: list[bytes], **verdicts: str) -> list[st
     names = [sha256(data) for data in inputs]
     for name, data in zip(names, inputs, strict=True):
         (folder / name).write_bytes(data)
-    for ledger, verdict in verdicts.items():
-        with (claims / ledger).open("ab") as file:
+    for index, verdict in verdicts.items():
+        with (claims / index).open("ab") as file:
             file.write(lines_of(dict.fromkeys(names, verdict)))
     return names
 
@@ -58,7 +58,7 @@ def everything(home: Home) -> dict[Key, dict[str, bytes]]:
     }
 
 
-def write_on(place: Place, root: pathlib.Path, writer: int, rounds: int) -> None:
+def write_on(place: Remote, root: pathlib.Path, writer: int, rounds: int) -> None:
     """Push a new input in each round, from a new home each time, as machines of a matrix do."""
     for number in range(rounds):
         home = open_home(root / f"{writer}-{number}")

@@ -130,7 +130,7 @@ def test_the_report_names_the_crash_without_its_numbers(code, output, ending):
 def test_a_crash_under_an_address_and_an_exit_code_keeps_its_id_as_an_alias(tmp_path):
     home, address, error = open_home(tmp_path), "tcp://127.0.0.1:6400", of_exit(3, "fatal: full")
     failure = Failure("oracle", "Violation", about=error.oracle)
-    seen = store.Sighting("kv", "wire", address, address, None, failure, (), b"x", "run", 1.0)
+    seen = store.Occurrence("kv", "wire", address, address, None, failure, (), b"x", "run", 1.0)
     old, _ = store.record(home, seen)
     today = {"subject": "server://a", "package": "server a", "former_packages": (address,)}
     new, is_new = store.record(home, dataclasses.replace(seen, failure=failure_of(error), **today))

@@ -23,7 +23,7 @@ EVENT_LIMIT_S = 20.0
 SIGNALS = [signal.SIGINT, signal.SIGTERM]
 
 
-def hear(process: subprocess.Popen[str], until_s: float) -> Iterator[dict[str, Any]]:
+def receive(process: subprocess.Popen[str], until_s: float) -> Iterator[dict[str, Any]]:
     """Events of a run with `--json`, as they come, until then (monotonic seconds)."""
     assert process.stdout is not None
     fd, rest = process.stdout.fileno(), b""
@@ -39,7 +39,7 @@ def hear(process: subprocess.Popen[str], until_s: float) -> Iterator[dict[str, A
 
 def wait_for(process: subprocess.Popen[str], kind: str, **fields: object) -> dict[str, Any]:
     """The next event of that kind with these fields."""
-    for event in hear(process, time.monotonic() + EVENT_LIMIT_S):
+    for event in receive(process, time.monotonic() + EVENT_LIMIT_S):
         if event["event"] == kind and fields.items() <= event.items():
             return event
     raise AssertionError(f"no {kind} came")
@@ -130,7 +130,7 @@ def test_workers_killed_at_random_cost_nothing(farm: Farm, tmp_path: pathlib.Pat
     kills, pid = 0, wait_for(process, "JobStarted")["pid"]
     while kills < 10:
         moment_s = time.monotonic() + rng.uniform(0.0, 0.4)
-        for event in hear(process, moment_s):
+        for event in receive(process, moment_s):
             if event["event"] == "JobStarted":
                 pid = event["pid"]
         if killed(pid):

@@ -18,7 +18,7 @@ from typing import Final
 
 from fuzzfarm.harness.protocol import later_seeds
 from fuzzfarm.harness.protocol.channel import Channel
-from fuzzfarm.harness.protocol.corpus_index import CLAIMED, IDLE, NEEDED, SHARED, SPENT, Ledger
+from fuzzfarm.harness.protocol.corpus_index import CLAIMED, IDLE, NEEDED, SHARED, SPENT, CorpusIndex
 from fuzzfarm.harness.protocol.messages import Measured
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.workers.clock import now_s
@@ -76,8 +76,8 @@ class Backlog:
         self._channel = channel
         self._folder = spec.store
         self._max_size_bytes = max_size_bytes
-        index_path = pathlib.Path(spec.ledger)
-        self._index = Ledger(index_path)
+        index_path = pathlib.Path(spec.index)
+        self._index = CorpusIndex(index_path)
         self.measures = spec.measure
         self._seen = set(spec.deadly)
         """The names of the inputs that this worker has already loaded or must skip."""
@@ -167,7 +167,7 @@ class Backlog:
         end_s = time.process_time()
         self._rest_until_s = end_s + (end_s - began_s) + 2 * self._owed_s
         self._owed_s = 0.0
-        self.say()
+        self.send()
 
     def _tries_again(self) -> bool:
         return bool(self._again) and time.process_time() >= self._again_s
@@ -189,12 +189,12 @@ class Backlog:
         """Mark an input as found by this worker, so that it is never loaded from the corpus."""
         self._seen.add(name)
 
-    def say(self) -> None:
+    def send(self) -> None:
         """Send the supervisor the verdicts and damaged files recorded since the last call."""
         if self._verdicts or self._damaged:
             verdicts, self._verdicts = self._verdicts, {}
             damaged, self._damaged = self._damaged, []
-            self._channel.say(Measured(verdicts, tuple(damaged)))
+            self._channel.send(Measured(verdicts, tuple(damaged)))
 
     def _look(self) -> None:
         # The inputs of many nodes are not few, and their coordinator needs the real verdicts.

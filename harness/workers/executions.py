@@ -10,10 +10,14 @@ import traceback
 
 from fuzzfarm.harness.protocol import last_input
 from fuzzfarm.harness.protocol.channel import Channel
-from fuzzfarm.harness.protocol.messages import Broke, Over, Progress
+from fuzzfarm.harness.protocol.messages import InternalError, Over, Progress
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.workers import leaks, lifecycle, limits, servers
-from fuzzfarm.harness.workers.failure_recorder import MAX_RECENT_BYTES, Keeper, recent_inputs
+from fuzzfarm.harness.workers.failure_recorder import (
+    MAX_RECENT_BYTES,
+    FailureRecorder,
+    recent_inputs,
+)
 from fuzzfarm.harness.workers.loading import Loaded
 from fuzzfarm.harness.workers.watchdog import Watch
 from fuzzfarm.targets.support.errors import FarmError
@@ -38,7 +42,7 @@ class Executions:
         size_bytes = loaded.check.max_size_bytes
         self._recent = recent_inputs(MAX_RECENT_BYTES // size_bytes)
         folder = pathlib.Path(spec.folder)
-        self._keeper = Keeper(channel, folder, loaded.own, self._recent)
+        self._recorder = FailureRecorder(channel, folder, loaded.own, self._recent)
         self._memory = last_input.create(folder, size_bytes)
         self._header = memoryview(self._memory)[: last_input.HEADER_BYTES].cast("Q")
         self._reported_s = 0.0
@@ -55,7 +59,7 @@ class Executions:
         self._watch.start()
         signal.signal(signal.SIGTERM, self._leave)
         limits.limit_memory(self._loaded.check.memory_mib)
-        self._channel.say_ready()
+        self._channel.send_ready()
 
     def run(self, data: bytes) -> tuple[object, str]:
         """Execute the check, and return its result and the fingerprint of its failure ("" if none).
@@ -80,16 +84,16 @@ class Executions:
     def report(self) -> None:
         """Send the statistics of this process to the supervisor."""
         self._reported_s = time.monotonic()
-        self._channel.say(
+        self._channel.send(
             Progress(
                 executions=self.count,
                 slowest_s=self._watch.slowest_s,
-                counts=self._keeper.take_counts(),
+                counts=self._recorder.take_counts(),
                 known_hangs=tuple(sorted(self._watch.known_hangs)),
                 sampled=0,
                 seen=0,
                 singletons=0,
-                note=remarks.told(),
+                note=remarks.describe(),
                 untested=remarks.untested_counts(),
                 scenario=self.scenario,
             )
@@ -98,7 +102,7 @@ class Executions:
     def end(self) -> None:
         """Report that nothing is left to run, and exit the process."""
         self.report()
-        self._channel.say(Over())
+        self._channel.send(Over())
         os._exit(0)
 
     def _leave(self, _number: int, _frame: object) -> None:
@@ -112,15 +116,15 @@ class Executions:
     def _keep(self, error: BaseException, data: bytes) -> tuple[str | None, str]:
         """Report a failure, and return what `run` returns for it."""
         try:
-            if self._keeper.is_blocked(error):
+            if self._recorder.is_blocked(error):
                 if servers.is_undecided(error):
                     return f"{NO_VERDICT}{error}", ""
                 return "stopped because the sandbox blocked an operation", ""
-            self._keeper.keep(error, data)
-            return None, self._keeper.mark_of(error)
+            self._recorder.keep(error, data)
+            return None, self._recorder.fingerprint_of(error)
         except BaseException:  # our own bug must not look like a bug of the subject
-            self._channel.say(Broke(traceback.format_exc()))
-            os._exit(lifecycle.BROKE)
+            self._channel.send(InternalError(traceback.format_exc()))
+            os._exit(lifecycle.INTERNAL_ERROR)
 
     def _on_tick(self) -> None:
         if time.monotonic() - self._reported_s >= REPORT_S and not self._channel.busy:

@@ -14,7 +14,7 @@ from fuzzfarm.harness.failures.failure import Failure, to_record
 from fuzzfarm.harness.failures.fingerprint import fingerprint
 from fuzzfarm.harness.failures.unnamed import Variety
 from fuzzfarm.harness.protocol.channel import Channel
-from fuzzfarm.harness.protocol.messages import Blocked, Sighting
+from fuzzfarm.harness.protocol.messages import Blocked, Occurrence
 from fuzzfarm.harness.workers import confinement, leaks, servers
 from fuzzfarm.harness.workers.failing_inputs import FailingInputs
 from fuzzfarm.harness.workers.failure_paths import MAX_PATHS, path_of
@@ -32,8 +32,8 @@ IMPROVEMENTS = 8
 """The number of times that a slightly smaller input is reported for a known fingerprint."""
 
 
-class Keeper:
-    """A recorder that turns failing executions into `Sighting` messages as cheaply as possible.
+class FailureRecorder:
+    """A recorder that turns failing executions into `Occurrence` messages as cheaply as possible.
 
     A failure with a known key (exception type, code locations and message template) costs one
     dictionary lookup.
@@ -86,7 +86,7 @@ class Keeper:
     def _keep(self, error: BaseException, data: bytes) -> str | None:
         key = path_of(error)
         known = self._fingerprint_of.get(key)
-        # `mark_of` may have cached a fingerprint for which no input has been reported yet.
+        # `fingerprint_of` may have cached a fingerprint for which no input has been reported yet.
         is_sample = servers.is_failure(error) and self._variety.admits(
             key, servers.failure_of(error), data
         )
@@ -97,12 +97,12 @@ class Keeper:
         if leaks.watch is not None:  # exhaustion can cause any type of error
             leaks.watch.after_failure()
         failure = servers.failure_of(error)
-        mark = self.latest = self._mark(key, failure)
-        self.counts[mark] = self.counts.get(mark, 0) + 1
-        new = mark not in self._smallest
-        if new or is_sample or self._improves(mark, len(data)):
-            self._report(mark, failure, data)
-        return mark if new else None
+        fingerprint = self.latest = self._fingerprint(key, failure)
+        self.counts[fingerprint] = self.counts.get(fingerprint, 0) + 1
+        new = fingerprint not in self._smallest
+        if new or is_sample or self._improves(fingerprint, len(data)):
+            self._report(fingerprint, failure, data)
+        return fingerprint if new else None
 
     def is_blocked(self, error: BaseException) -> bool:
         """Return whether the error is no verdict, as when the sandbox caused it, and count it.
@@ -131,32 +131,34 @@ class Keeper:
         unreported = self._blocked - self._blocked_reported
         if unreported > self._blocked // BLOCKED_PRECISION:
             self._blocked_reported = self._blocked
-            self._channel.say(Blocked(unreported))
+            self._channel.send(Blocked(unreported))
 
-    def mark_of(self, error: BaseException) -> str:
+    def fingerprint_of(self, error: BaseException) -> str:
         """Return the fingerprint of an error without recording the failure."""
         key = path_of(error)
         known = self._fingerprint_of.get(key)
-        return self._mark(key, servers.failure_of(error)) if known is None else known
+        return self._fingerprint(key, servers.failure_of(error)) if known is None else known
 
-    def _mark(self, key: object, failure: Failure) -> str:
-        mark = fingerprint(failure, self._own)
+    def _fingerprint(self, key: object, failure: Failure) -> str:
+        identity = fingerprint(failure, self._own)
         if len(self._fingerprint_of) >= MAX_PATHS:
             self._fingerprint_of.clear()
-        self._fingerprint_of[key] = mark
-        return mark
+        self._fingerprint_of[key] = identity
+        return identity
 
-    def _improves(self, mark: str, size: int) -> bool:
-        return is_worth_it(size, self._smallest[mark], self._reports[mark] <= IMPROVEMENTS)
+    def _improves(self, fingerprint: str, size: int) -> bool:
+        return is_worth_it(
+            size, self._smallest[fingerprint], self._reports[fingerprint] <= IMPROVEMENTS
+        )
 
-    def _report(self, mark: str, failure: Failure, data: bytes) -> None:
-        self._smallest[mark] = min(len(data), self._smallest.get(mark, len(data)))
-        self._reports[mark] = self._reports.get(mark, 0) + 1
+    def _report(self, fingerprint: str, failure: Failure, data: bytes) -> None:
+        self._smallest[fingerprint] = min(len(data), self._smallest.get(fingerprint, len(data)))
+        self._reports[fingerprint] = self._reports.get(fingerprint, 0) + 1
         path = self._folder / f"sighting-{hashlib.sha256(data).hexdigest()[:16]}"
         path.write_bytes(data)
         if len(self._recent) > 1:
             path.with_suffix(RECENT).write_bytes(input_sequences.joined(self._before()))
-        self._channel.say(Sighting(mark, to_record(failure), str(path)))
+        self._channel.send(Occurrence(fingerprint, to_record(failure), str(path)))
 
     def _before(self) -> list[bytes]:
         """Return the inputs that ran before the failing one, up to about `MAX_RECENT_BYTES` in

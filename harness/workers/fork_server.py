@@ -38,7 +38,7 @@ from fuzzfarm.targets.support import descriptors
 
 MOST_BYTES: Final = 1 << 20
 """The maximum size of a request in bytes."""
-BROKE: Final = 70
+INTERNAL_ERROR: Final = 70
 
 
 @dataclasses.dataclass(slots=True)
@@ -57,7 +57,7 @@ class _Job:
 
     def send_away(self) -> None:
         """Report that the job needs a process of its own, and close its descriptors."""
-        self.channel.say(Apart())
+        self.channel.send(Apart())
         self.close()
 
     def close(self) -> None:
@@ -181,15 +181,15 @@ class Prepared:
         job = self._jobs[number]
         _, status = os.waitpid(job.pid, 0)
         code = os.waitstatus_to_exitcode(status)
-        if code in (0, BROKE):
+        if code in (0, INTERNAL_ERROR):
             self._end(number, code)
         else:
-            job.channel.say(Died(code, job.pid))
+            job.channel.send(Died(code, job.pid))
         confinement.clean_up_after(job.pid)
 
     def _end(self, number: int, code: int) -> None:
         job = self._jobs.pop(number)
-        job.channel.say(Ended(code))
+        job.channel.send(Ended(code))
         job.close()
 
 

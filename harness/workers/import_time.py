@@ -53,7 +53,7 @@ class _Heartbeat:
     def __call__(self) -> None:
         if time.monotonic() >= self._due_s and not self._channel.busy:
             self._due_s = time.monotonic() + HEARTBEAT_S
-            self._channel.say(Loading(False))
+            self._channel.send(Loading(False))
 
 
 class Patience:
@@ -117,7 +117,7 @@ class Patience:
         now_s = time.monotonic()
         if not loading or before_s is None or now_s - before_s >= HEARTBEAT_S:
             self._reported_s = now_s if loading else None
-            _channel.say(Loading(loading))
+            _channel.send(Loading(loading))
 
 
 def _modules(calls: list[FrameType]) -> list[str]:

@@ -25,7 +25,7 @@ def main(arguments: list[str]) -> int:
     channel = Channel(spec.event_fd)
     confinement.begin_loading(spec)
     confinement.begin_executing(spec, pathlib.Path(spec.folder))
-    channel.say(Begun(os.getpid()))
+    channel.send(Begun(os.getpid()))
     for fd in (1, 2):
         os.dup2(spec.stats_fd, fd)
     os.set_inheritable(spec.stats_fd, False)
@@ -41,5 +41,5 @@ def main(arguments: list[str]) -> int:
         text = (
             f"{spec.job}: cannot run {command[0]}: {error.strerror}; build it, or correct the path"
         )
-        channel.say(Refused(text, MissingError.exit_code))
+        channel.send(Refused(text, MissingError.exit_code))
         return 0

@@ -156,7 +156,7 @@ class Probe:
                 )
             if step == 1:
                 continue
-            rates = _steady(points)
+            rates = _growth_rates(points)
             if 4 * rates.get(expected.resource, 0.0) >= expected.rate > 0:
                 if step >= STEPS:
                     return _Growth(expected.resource, rates[expected.resource])
@@ -231,7 +231,7 @@ class Probe:
         return grown > 0 and 2 * grown >= done * growth.rate
 
 
-def _steady(points: Sequence[tuple[int, Usage]]) -> dict[str, float]:
+def _growth_rates(points: Sequence[tuple[int, Usage]]) -> dict[str, float]:
     """Return the rate of each resource that grew in the last step about as quickly as before."""
     (first, a), (second, b), (third, c) = points[0], points[-2], points[-1]
     rates = {}

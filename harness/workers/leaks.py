@@ -176,7 +176,7 @@ class LeakWatch:
         expected = input_sequences.Expected(name, rate if replaced else 0.0)
         path = self._folder / f"growing-{os.getpid()}-{int(replaced)}"
         path.write_bytes(input_sequences.repeated(inputs[::-1] or [b""], expected))
-        self._channel.say(Growing(name, rate, str(path), replaced))
+        self._channel.send(Growing(name, rate, str(path), replaced))
 
 
 watch: LeakWatch | None = None

@@ -28,7 +28,7 @@ from fuzzfarm.harness.instrumentation.patch_cache import CALLS, COUNTS, Hooks
 from fuzzfarm.harness.instrumentation.suspension import Bare
 from fuzzfarm.harness.instrumentation.variants import sources
 from fuzzfarm.harness.protocol.channel import Channel
-from fuzzfarm.harness.protocol.messages import Begun, Broke, Refused, Suspicious
+from fuzzfarm.harness.protocol.messages import Begun, InternalError, Refused, Suspicious
 from fuzzfarm.harness.protocol.spec import Spec, read
 from fuzzfarm.harness.workers import (
     confinement,
@@ -39,15 +39,15 @@ from fuzzfarm.harness.workers import (
     server_guidance,
     startup,
 )
-from fuzzfarm.harness.workers.loading import Loaded, load_job, say_limits
+from fuzzfarm.harness.workers.loading import Loaded, load_job, send_limits
 from fuzzfarm.targets.discovery.registry import BUILT_IN
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.toolkit import cpu_time, remarks, vocabulary
 
-BROKE = 70
+INTERNAL_ERROR = 70
 
 
-class Engine(Protocol):
+class FuzzingLoop(Protocol):
     """The fuzzing loop of a worker. It sends `Ready` when the first execution starts."""
 
     def fuzz(self) -> None:
@@ -60,7 +60,7 @@ class Drive:
     code.
     """
 
-    make: Callable[[Spec, Channel, Loaded], Engine]
+    make: Callable[[Spec, Channel, Loaded], FuzzingLoop]
     rewrite: Rewrite | None = None
     probe: Callable[[Spec, Callable[[], object]], None] | None = None
     """A function that calls its argument with the engine's hooks installed; see the module
@@ -78,8 +78,8 @@ def work(drive: Drive, spec: Spec, channel: Channel, loaded: Loaded) -> int:
 
     The engine normally exits the process; if fuzzing cannot start or continue, return an exit code.
     """
-    channel.say(Begun(os.getpid()))
-    say_limits(loaded, channel)
+    channel.send(Begun(os.getpid()))
+    send_limits(loaded, channel)
     omissions.connect(channel)
     import_time.connect(channel)
     expect_imports(spec)
@@ -93,10 +93,10 @@ def work(drive: Drive, spec: Spec, channel: Channel, loaded: Loaded) -> int:
         engine.fuzz()
     except FarmError as error:
         hint = f"; fix {loaded.inputs.mutate}" if loaded.inputs.mutate else ""
-        channel.say(Refused(f"{error}{hint}", error.exit_code))
+        channel.send(Refused(f"{error}{hint}", error.exit_code))
     except Exception:  # our own bug must not look like a crash of the subject
-        channel.say(Broke(traceback.format_exc()))
-        return BROKE
+        channel.send(InternalError(traceback.format_exc()))
+        return INTERNAL_ERROR
     return 0
 
 
@@ -105,7 +105,7 @@ def refuse(error: BaseException, channel: Channel) -> None:
     exit.
     """
     if isinstance(error, FarmError):
-        channel.say(Refused(str(error), error.exit_code))
+        channel.send(Refused(str(error), error.exit_code))
         os._exit(0)
 
 
@@ -122,14 +122,14 @@ def load(drive: Drive, spec: Spec, channel: Channel) -> Loaded | None:
         loaded = load_job(spec, instrumented=True, rewrite=drive.rewrite, hooks=hooks())
     except FarmError as error:
         if sources and not isinstance(error, MissingError):
-            channel.say(Suspicious())
-        channel.say(Refused(confinement.explained(error), error.exit_code))
+            channel.send(Suspicious())
+        channel.send(Refused(confinement.explained(error), error.exit_code))
         return None
     preloaded.instrument_all()
     if loaded.subject.described is None:  # otherwise the user has not written these names
         misspelled.report(loaded.own, alternatives=spec.package.startswith(f"{BUILT_IN}."))
     modules = _modules_of(loaded.suite.is_own) if loaded.suite else loaded.own
-    coverage.hear_landmarks()
+    coverage.collect_custom_coverage()
     words = code_words.words_of(modules)
     if spec.extensions:
         from fuzzfarm.targets.toolkit.binaries.constants import library_words

@@ -13,7 +13,7 @@ from fuzzfarm.harness.instrumentation import code_cache, import_hook
 from fuzzfarm.harness.instrumentation.import_hook import Rewrite
 from fuzzfarm.harness.instrumentation.patch_cache import CALLS, Hooks
 from fuzzfarm.harness.protocol import last_input
-from fuzzfarm.harness.protocol.channel import Channel, say_environment
+from fuzzfarm.harness.protocol.channel import Channel, send_environment
 from fuzzfarm.harness.protocol.messages import Limits
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.protocol.subjects import check_and_subject
@@ -40,13 +40,13 @@ BYTES_LOADER = "fuzzfarm.harness.engines.bytes_loader:load_function"
 Mutate = Callable[[bytes, int, random.Random], bytes]
 
 
-class Tells(Protocol):
+class Describer(Protocol):
     """The interface of an object that runs stored Hypothesis test cases, such as `Case`."""
 
     def run(self, stored: bytes, subject: object, /) -> None:
         """Run one test case, and let the test's exceptions propagate."""
 
-    def tell(self, stored: bytes, emit: Callable[[object], None]) -> None:
+    def describe(self, stored: bytes, emit: Callable[[object], None]) -> None:
         """Run one test case, and pass the callback a line for each thing that the test does."""
 
 
@@ -60,7 +60,7 @@ class Loaded:
     run: Callable[[bytes, Any], object]
     adapter: Any
     mutate: Mutate | None
-    case: Tells | None = None
+    case: Describer | None = None
     """The check as a Hypothesis test, if it is one."""
     suite: TestSuite | None = None
     """All tests of a suite, if the check is one."""
@@ -106,7 +106,7 @@ def load_job(
     """
     old_names.serve()
     forks.install()
-    resource.steady = spec.steady
+    resource.deterministic = spec.deterministic
     limits.configure(spec.memory_limit)
     sys.path.extend(path for path in spec.sys_path if path not in sys.path)
     store = code_cache.folder()
@@ -122,7 +122,7 @@ def load_job(
     if instrumented and not on_demand:
         import_hook.install(subject.instrument, rewrite, hooks)
     name = spec.package.rpartition(".")[2]
-    watch = subject_environment.begin(spec.started_in, say_environment, last_input.running)
+    watch = subject_environment.begin(spec.started_in, send_environment, last_input.running)
     adapter = _adapter(subject, chosen.argument, f"subject {spec.subject} of {name}")
     if isinstance(adapter, Callback):
         check = _with_flags(check, adapter)
@@ -140,10 +140,10 @@ def load_job(
     return detectors.install(spec, loaded)
 
 
-def say_limits(loaded: Loaded, channel: Channel) -> None:
+def send_limits(loaded: Loaded, channel: Channel) -> None:
     """Send a harness's limits to the supervisor, which knows only those in its source text."""
     if isinstance(loaded.adapter, Callback):
-        channel.say(Limits(loaded.check.timeout_s, loaded.check.memory_mib))
+        channel.send(Limits(loaded.check.timeout_s, loaded.check.memory_mib))
 
 
 def _with_flags(check: Check, harness: Callback) -> Check:

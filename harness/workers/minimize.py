@@ -27,7 +27,7 @@ from fuzzfarm.harness.failures.failure import Failure, as_hang
 from fuzzfarm.harness.protocol import last_input
 from fuzzfarm.harness.protocol.batches import CAPACITY, TRY, TRY_APART, Batch, Commands, Want
 from fuzzfarm.harness.protocol.channel import Channel
-from fuzzfarm.harness.protocol.messages import Broke, Other, Refused, Tried
+from fuzzfarm.harness.protocol.messages import InternalError, Other, Refused, Tried
 from fuzzfarm.harness.protocol.spec import Spec, read
 from fuzzfarm.harness.protocol.subjects import check_and_subject
 from fuzzfarm.harness.workers import (
@@ -47,7 +47,7 @@ from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.processes import waits
 from fuzzfarm.targets.toolkit import input_sequences, resource
 
-BROKE = 70
+INTERNAL_ERROR = 70
 LATE = "late"
 """The optional second argument, which makes each fork import the subject instead of the warden."""
 NEVER = 1 << 62
@@ -96,10 +96,10 @@ class Warden:
             if batch.order == TRY:
                 self._try(batch)
             elif batch.order == TRY_APART:
-                self._channel.say(self._commands.search(batch, self._is_wanted_apart))
+                self._channel.send(self._commands.search(batch, self._is_wanted_apart))
 
     def _answer(self, batch: Batch, found: int | None, count: int) -> None:
-        self._channel.say(Tried(batch.number, found, count))
+        self._channel.send(Tried(batch.number, found, count))
 
     # Many candidates in one process
 
@@ -115,8 +115,8 @@ class Warden:
             code, hung = self._wait(pid)
             if self._shared[LEAVING]:
                 return
-            if code == BROKE:
-                os._exit(BROKE)
+            if code == INTERNAL_ERROR:
+                os._exit(INTERNAL_ERROR)
             index = self._shared[BUSY] - 1
             if index < 0:
                 raise RuntimeError(f"a tester exited with code {code} between two candidates")
@@ -145,32 +145,35 @@ class Warden:
 
         def is_wanted(batch: Batch, index: int, data: bytes) -> bool:
             shared[BUSY] = index + 1
-            mark = probe(data)
+            fingerprint = probe(data)
             shared[BUSY] = 0
-            if mark is not None and mark != wanted:
-                self._report_other(batch, index, mark, len(data))
-            return mark == wanted
+            if fingerprint is not None and fingerprint != wanted:
+                self._report_other(batch, index, fingerprint, len(data))
+            return fingerprint == wanted
 
         while batch is not None and batch.order == TRY:
             for offset, value in enumerate(
                 (batch.order, batch.until, batch.count, batch.size_bytes, batch.number)
             ):
                 self._shared[8 + offset] = value
-            self._channel.say(self._commands.search(batch, is_wanted, start))
+            self._channel.send(self._commands.search(batch, is_wanted, start))
             batch, start = self._commands.receive(), 0
         self._shared[LEAVING] = 1
 
     def _after_death(self, batch: Batch, index: int, code: int, hung: bool) -> int:
         """Return the verdict on the candidate that the tester was running when it died."""
         data = batch.one(index)
-        mark, failure = self._of_death(code, hung)
-        if failure.kind == "death" and self._want.fingerprint in (mark, self._memory_mark(failure)):
+        fingerprint, failure = self._of_death(code, hung)
+        if failure.kind == "death" and self._want.fingerprint in (
+            fingerprint,
+            self._memory_fingerprint(failure),
+        ):
             # Our memory limit may have caused the death. Check that with a second run, as the
             # confirmation of a crash does.
             return self._apart(batch, index, data)
-        if mark == self._want.fingerprint:
+        if fingerprint == self._want.fingerprint:
             return WANTED
-        self._report_other(batch, index, mark, len(data))
+        self._report_other(batch, index, fingerprint, len(data))
         return OTHER
 
     # One clean process per candidate
@@ -182,14 +185,14 @@ class Warden:
         code, hung = self._run_apart(batch, index, data, limited=True)
         if self._shared[LEAVING]:
             return self._shared[VERDICT]
-        mark, failure = self._of_death(code, hung)
+        fingerprint, failure = self._of_death(code, hung)
         if failure.kind == "death" and not self._spec.variables:  # a sanitizer has the same limit
             again, hung = self._run_apart(batch, index, data, limited=False)
             if again != code or hung or self._shared[LEAVING]:
-                mark = self._memory_mark(failure)
-        if mark == self._want.fingerprint:
+                fingerprint = self._memory_fingerprint(failure)
+        if fingerprint == self._want.fingerprint:
             return WANTED
-        self._report_other(batch, index, mark, len(data))
+        self._report_other(batch, index, fingerprint, len(data))
         return OTHER
 
     def _run_apart(
@@ -206,13 +209,13 @@ class Warden:
             _discard_output()
             probe = self._probe()
             self._shared[BUSY] = 1
-            mark = probe(data)
+            fingerprint = probe(data)
             self._shared[BUSY] = 0
-            verdict = PASSED if mark is None else OTHER
-            if mark == self._want.fingerprint:
+            verdict = PASSED if fingerprint is None else OTHER
+            if fingerprint == self._want.fingerprint:
                 verdict = WANTED
-            elif mark is not None and limited:
-                self._report_other(batch, index, mark, len(data))
+            elif fingerprint is not None and limited:
+                self._report_other(batch, index, fingerprint, len(data))
             self._shared[VERDICT] = verdict
             self._shared[LEAVING] = 1
 
@@ -243,8 +246,8 @@ class Warden:
                     self._loaded = load_job(self._spec, instrumented=False)
                 run()
             except BaseException:  # our own bug must not look like a crash of the subject
-                self._channel.say(Broke(traceback.format_exc()))
-                code = BROKE
+                self._channel.send(InternalError(traceback.format_exc()))
+                code = INTERNAL_ERROR
             os._exit(code)
         return pid
 
@@ -292,13 +295,15 @@ class Warden:
             if confinement.blocked_attempt(error):
                 return None
             path = path_of(error)
-            mark = None if by_message else known.get(path)
+            fingerprint = None if by_message else known.get(path)
             if len(known) > MAX_PATHS:
                 known.clear()
-            if mark is None or mark == wanted:  # never accept a candidate on a cached name
-                known[path] = mark = self._mark(servers.failure_of(error))
-            self._shared[PROMPT] |= is_prompt and mark == wanted
-            return mark
+            if (
+                fingerprint is None or fingerprint == wanted
+            ):  # never accept a candidate on a cached name
+                known[path] = fingerprint = self._fingerprint(servers.failure_of(error))
+            self._shared[PROMPT] |= is_prompt and fingerprint == wanted
+            return fingerprint
 
         flags = os.O_WRONLY | os.O_CREAT | os.O_TRUNC
         sanitizer.write_faults_to(os.open(self._folder / "fault.txt", flags, 0o644))
@@ -313,23 +318,23 @@ class Warden:
             failure = as_hang(failure)
         elif self._spec.variables and code == -signal.SIGKILL:  # sent by `Vigil`
             failure = dataclasses.replace(failure, kind="memory", type="MemoryError")
-        return self._mark(failure), failure
+        return self._fingerprint(failure), failure
 
-    def _memory_mark(self, failure: Failure) -> str:
+    def _memory_fingerprint(self, failure: Failure) -> str:
         """Return the name of a process crash that happens only under the memory limit."""
-        return self._mark(Failure("memory", failure.type, frames=failure.frames))
+        return self._fingerprint(Failure("memory", failure.type, frames=failure.frames))
 
-    def _mark(self, failure: Failure) -> str:
+    def _fingerprint(self, failure: Failure) -> str:
         return self._want.name_of(failure, self._own)
 
-    def _report_other(self, batch: Batch, index: int, mark: str, size: int) -> None:
+    def _report_other(self, batch: Batch, index: int, fingerprint: str, size: int) -> None:
         """Report a different crash if it is new to this process, or if its input is at most half as
         large as before.
         """
-        best = self._others.get(mark)
+        best = self._others.get(fingerprint)
         if (best is None and len(self._others) < MAX_OTHERS) or (best or 0) >= 2 * max(size, 1):
-            self._others[mark] = size
-            self._channel.say(Other(batch.number, index, mark))
+            self._others[fingerprint] = size
+            self._channel.send(Other(batch.number, index, fingerprint))
 
 
 def _discard_output() -> None:
@@ -359,7 +364,7 @@ def main(arguments: list[str]) -> int:
         try:
             loaded = load_job(spec, instrumented=False)
         except FarmError as error:
-            channel.say(Refused(str(error), error.exit_code))
+            channel.send(Refused(str(error), error.exit_code))
             return 0
         if not confinement.can_fork():
             confinement.forget_writes()
@@ -368,7 +373,7 @@ def main(arguments: list[str]) -> int:
             os.execve(sys.executable, command, os.environ | sanitizer.variables)
     startup.loaded()
     warden = Warden(loaded, spec, channel, orders)
-    channel.say_ready()
+    channel.send_ready()
     warden.serve()
     return 0
 

@@ -82,11 +82,11 @@ def _simplified(choices: list[Any], at: int, head: bytes) -> Variants:
 def _outline(loaded: Loaded, data: bytes) -> Outline:
     """Run a failing test case, and return its steps and lists."""
     assert loaded.case is not None, "only a Hypothesis test has an outline"
-    told: list[object] = []
+    steps: list[object] = []
     try:
-        loaded.case.tell(data, told.append)
+        loaded.case.describe(data, steps.append)
     except BaseException:  # the test case is known to fail, in any way
-        return next((item for item in told if isinstance(item, Outline)), Outline())
+        return next((item for item in steps if isinstance(item, Outline)), Outline())
     return Outline()
 
 

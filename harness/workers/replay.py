@@ -27,7 +27,7 @@ from fuzzfarm.harness.failures.failure import to_record
 from fuzzfarm.harness.failures.fingerprint import fingerprint
 from fuzzfarm.harness.protocol import last_input, outlines
 from fuzzfarm.harness.protocol.channel import Channel
-from fuzzfarm.harness.protocol.messages import Begun, Broke, Ended, Outcome, Refused
+from fuzzfarm.harness.protocol.messages import Begun, Ended, InternalError, Outcome, Refused
 from fuzzfarm.harness.protocol.spec import Spec, read
 from fuzzfarm.harness.sandbox.attempts import UNFINISHED
 from fuzzfarm.harness.workers import (
@@ -42,12 +42,12 @@ from fuzzfarm.harness.workers import (
 )
 from fuzzfarm.harness.workers.doubts import Doubts
 from fuzzfarm.harness.workers.failure_recorder import let_go
-from fuzzfarm.harness.workers.loading import Loaded, Tells, load_job, say_limits
+from fuzzfarm.harness.workers.loading import Describer, Loaded, load_job, send_limits
 from fuzzfarm.harness.workers.watchdog import Watch
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.toolkit import input_sequences, notes, remarks, resource
 
-BROKE = 70
+INTERNAL_ERROR = 70
 PROGRAM = "program.txt"
 """The file, in an execution's folder, with the steps that a Hypothesis test case performed."""
 NOTES = "notes.txt"
@@ -108,24 +108,24 @@ def _report(
 ) -> None:
     """Send the outcome. `undecided` has the counts of `remarks.untested` before the execution."""
     if isinstance(error, FarmError):  # the check cannot accept this input
-        channel.say(Refused(str(error), error.exit_code))
+        channel.send(Refused(str(error), error.exit_code))
         return
     if error is None:
         for reason, count in remarks.untested_counts().items():
             if count > undecided.get(reason, 0):  # a stored crash must not count as fixed
                 text = f"the input neither passed nor failed, because {reason}"
-                channel.say(Refused(text, MissingError.exit_code))
+                channel.send(Refused(text, MissingError.exit_code))
                 return
     else:
         let_go(error)
         if blocked := confinement.blocked_attempt(error):  # it neither passed nor failed
-            channel.say(Refused(f"{UNFINISHED}: {blocked}", MissingError.exit_code))
+            channel.send(Refused(f"{UNFINISHED}: {blocked}", MissingError.exit_code))
             return
     failure = None if error is None else servers.failure_of(error)
     if failure is None:
-        channel.say(Outcome(None, None))
+        channel.send(Outcome(None, None))
     else:
-        channel.say(Outcome(to_record(failure), fingerprint(failure, loaded.own)))
+        channel.send(Outcome(to_record(failure), fingerprint(failure, loaded.own)))
 
 
 def _probe_for_leak(loaded: Loaded, channel: Channel, folder: pathlib.Path, row: bytes) -> None:
@@ -138,17 +138,17 @@ def _probe_for_leak(loaded: Loaded, channel: Channel, folder: pathlib.Path, row:
             sanitizer.write_faults_to(fault.fileno())
             leak = Probe(loaded, functools.partial(last_input.write, memory)).run(row)
     except FarmError as error:
-        channel.say(Refused(str(error), error.exit_code))
+        channel.send(Refused(str(error), error.exit_code))
         return
     # A single input exhausted the memory, which is a separate crash and not a leak.
     except MemoryError:
         limits.lift_memory_limit()
         leak = None
     if leak is None:
-        channel.say(Outcome(None, None))
+        channel.send(Outcome(None, None))
     else:
         (folder / SMALLER).write_bytes(leak.smaller)
-        channel.say(Outcome(to_record(leak.failure), fingerprint(leak.failure, loaded.own)))
+        channel.send(Outcome(to_record(leak.failure), fingerprint(leak.failure, loaded.own)))
 
 
 def _record_notes(path: pathlib.Path) -> None:
@@ -157,7 +157,7 @@ def _record_notes(path: pathlib.Path) -> None:
     notes.record_with(lambda line: os.write(fd, f"{line}\n".encode(errors="backslashreplace")))
 
 
-def telling(case: Tells, path: pathlib.Path, *, spare: bool) -> Callable[[bytes, Any], None]:
+def telling(case: Describer, path: pathlib.Path, *, spare: bool) -> Callable[[bytes, Any], None]:
     """Return a function that runs a test case and writes its steps to `path`.
 
     Each line is flushed, because the process may die at any step. With `spare`, the outline that is
@@ -174,7 +174,7 @@ def telling(case: Tells, path: pathlib.Path, *, spare: bool) -> Callable[[bytes,
         with path.open("w", encoding="utf-8", errors="backslashreplace", buffering=1) as program:
             notes.record_with(lambda line: print(line, file=program))
             try:
-                case.tell(data, lambda item: write(item, program))
+                case.describe(data, lambda item: write(item, program))
             finally:
                 notes.record_with(None)
 
@@ -196,7 +196,7 @@ def serve(spec: Spec, channel: Channel, orders: int) -> None:
         else:
             loaded = load_job(dataclasses.replace(spec, check=check), instrumented=False)
         startup.loaded()
-        say_limits(loaded, channel)
+        send_limits(loaded, channel)
         return loaded
 
     import_time.connect(channel)
@@ -204,7 +204,7 @@ def serve(spec: Spec, channel: Channel, orders: int) -> None:
     doubts = Doubts()
     confinement.on_block(doubts.add)
     load(spec.check)
-    channel.say_ready()
+    channel.send_ready()
     for line in os.fdopen(orders, encoding="utf-8"):
         request = json.loads(line)
         loaded = load(request["check"])
@@ -218,9 +218,9 @@ def serve(spec: Spec, channel: Channel, orders: int) -> None:
 
                 probe.run(spec, run)
             run()
-        channel.say(Begun(pid))
+        channel.send(Begun(pid))
         _, status = os.waitpid(pid, 0)
-        channel.say(Ended(os.waitstatus_to_exitcode(status)))
+        channel.send(Ended(os.waitstatus_to_exitcode(status)))
         confinement.clean_up_after(pid)
 
 
@@ -232,13 +232,13 @@ def _run_and_leave(
         if forked:
             limits.die_with_parent()
         else:
-            channel.say(Begun(os.getpid()))
+            channel.send(Begun(os.getpid()))
         execute_one(dataclasses.replace(spec, job=request["job"]), loaded, channel, request)
     except BaseException:  # our own bug must not look like a crash of the subject
-        channel.say(Broke(traceback.format_exc()))
-        code = BROKE
+        channel.send(InternalError(traceback.format_exc()))
+        code = INTERNAL_ERROR
     if not forked:
-        channel.say(Ended(code))
+        channel.send(Ended(code))
     os._exit(code)
 
 
@@ -256,7 +256,7 @@ def main(arguments: list[str]) -> int:
     try:
         serve(spec, channel, orders)
     except FarmError as error:
-        channel.say(Refused(str(error), error.exit_code))
+        channel.send(Refused(str(error), error.exit_code))
     return 0
 
 

@@ -95,7 +95,7 @@ def start(spec: Spec, loaded: Loaded) -> None:
     entry = described.settings.get("server") if described and scheme == "server" else None
     if scheme == "tcp" or (entry and not entry["command"]):
         omissions.report("server", [name], BY_ADDRESS)
-    elif entry and not spec.steady:  # a server's threads and timers would make the run vary
+    elif entry and not spec.deterministic:  # a server's threads and timers would make the run vary
         from fuzzfarm.targets.toolkit.servers.coverage import starts
 
         current = Guide(entry["name"], spec.secrets)

@@ -194,9 +194,9 @@ class _Study:
     def _examine(self, failing: Failing) -> Iterator[bool]:
         """Trace a crash's input and its variants, and yield after each portion but the last."""
         data = pathlib.Path(failing.input).read_bytes()
-        features, mark = self._execute(failing.check, data)
-        self._needed[failing.crash] = features if mark == failing.fingerprint else {}
-        if mark != failing.fingerprint:
+        features, fingerprint = self._execute(failing.check, data)
+        self._needed[failing.crash] = features if fingerprint == failing.fingerprint else {}
+        if fingerprint != failing.fingerprint:
             return
         variants, is_same = variants_of(self._load(failing.check), data), None
         with contextlib.suppress(StopIteration):
@@ -204,8 +204,8 @@ class _Study:
                 if number and not number % PORTION:
                     yield True
                 variant = next(variants) if is_same is None else variants.send(is_same)
-                features, mark = self._execute(failing.check, variant)
-                if (is_same := mark == failing.fingerprint) and features:
+                features, fingerprint = self._execute(failing.check, variant)
+                if (is_same := fingerprint == failing.fingerprint) and features:
                     needed = self._needed[failing.crash] or features
                     self._needed[failing.crash] = {it: None for it in needed if it in features}
 

@@ -11,7 +11,7 @@ from fuzzfarm.harness.crashes import folder as crash_folder
 from fuzzfarm.harness.crashes import rulings
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.home import Home
-from fuzzfarm.reports.action.asked import Asked
+from fuzzfarm.reports.action.action_inputs import ActionInputs
 from fuzzfarm.targets.discovery import descriptions
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.errors import FarmError
@@ -28,18 +28,18 @@ FUZZED: Final = "reports/fuzzed.txt"
 """The file that exists if the job has fuzzed, rather than checked a change or failed to start."""
 
 
-def write_name(asked: Asked) -> None:
+def write_name(inputs: ActionInputs) -> None:
     """Record the job's name in its artifact."""
-    asked.shown.mkdir(parents=True, exist_ok=True)
-    (asked.folder / NAME).write_text(asked.name, encoding="utf-8")
+    inputs.shown.mkdir(parents=True, exist_ok=True)
+    (inputs.folder / NAME).write_text(inputs.name, encoding="utf-8")
 
 
-def arrived(asked: Asked) -> dict[str, pathlib.Path]:
+def arrived(inputs: ActionInputs) -> dict[str, pathlib.Path]:
     """Return the folder of each downloaded artifact, by the name of its job."""
     # download-artifact makes a folder for each artifact only if more than one matches.
-    if (single := asked.arrived / NAME).is_file():
-        return {single.read_text(encoding="utf-8"): asked.arrived}
-    folders = sorted(asked.arrived.glob(f"{ARTIFACT}*"))
+    if (single := inputs.arrived / NAME).is_file():
+        return {single.read_text(encoding="utf-8"): inputs.arrived}
+    folders = sorted(inputs.arrived.glob(f"{ARTIFACT}*"))
     return {_job_of(folder): folder for folder in folders}
 
 
@@ -56,9 +56,9 @@ def crashes(artifact: pathlib.Path) -> list[Crash]:
     return [crash for crash in found if isinstance(crash, Crash)]
 
 
-def describe_targets(asked: Asked) -> None:
+def describe_targets(inputs: ActionInputs) -> None:
     """Record all that mode `publish` would otherwise have to import the project's code for."""
-    folder = asked.folder / DESCRIPTIONS
+    folder = inputs.folder / DESCRIPTIONS
     shutil.rmtree(folder, ignore_errors=True)
     folder.mkdir(parents=True)
     registry, library = discover(), Library()
@@ -67,10 +67,10 @@ def describe_targets(asked: Asked) -> None:
             corpus = os.path.relpath(rulings.place(found))
             descriptions.write_target(folder, found.name, found.target, corpus)
     # A test contains its input, so only crashes that the artifact holds anyway get one.
-    for crash in crashes(asked.folder):
+    for crash in crashes(inputs.folder):
         try:
-            source = pytest_file(crash, registry, library, Home(asked.home.absolute()))
+            source = pytest_file(crash, registry, library, Home(inputs.home.absolute()))
             descriptions.write_test(folder, crash.id, source=source)
         except FarmError as error:
             descriptions.write_test(folder, crash.id, error=str(error))
-    (asked.folder / FUZZED).write_text(asked.name, encoding="utf-8")
+    (inputs.folder / FUZZED).write_text(inputs.name, encoding="utf-8")

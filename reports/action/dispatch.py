@@ -10,8 +10,16 @@ from typing import Final, NoReturn
 
 from fuzzfarm.harness.project_python import checkout, entry, switch
 from fuzzfarm.harness.project_python.interpreter import probe
-from fuzzfarm.reports.action import artifacts, github, lookup, native, say, step, subjects
-from fuzzfarm.reports.action.asked import Asked, read, within_job_limit
+from fuzzfarm.reports.action import (
+    artifacts,
+    github,
+    lookup,
+    native,
+    step,
+    subjects,
+    workflow_output,
+)
+from fuzzfarm.reports.action.action_inputs import ActionInputs, read, within_job_limit
 from fuzzfarm.reports.action.merge import merge
 from fuzzfarm.reports.action.project import environment
 from fuzzfarm.reports.action.publish import publish, publish_own
@@ -34,45 +42,45 @@ def main(arguments: list[str]) -> int:
         with checkout.removing_new(pathlib.Path.cwd(), caches):
             _run(read(os.environ), arguments)
     except FarmError as error:
-        say.error(str(error))
+        workflow_output.error(str(error))
         _set_outputs({"code": str(error.exit_code)})
     return 0
 
 
-def _run(asked: Asked, arguments: list[str]) -> None:
+def _run(inputs: ActionInputs, arguments: list[str]) -> None:
     if arguments == ["lookup"]:
-        _set_outputs(lookup.outputs(asked, os.environ))
+        _set_outputs(lookup.outputs(inputs, os.environ))
     elif arguments == ["issues"]:
-        _continue_in(environment.prepared(asked), arguments)
+        _continue_in(environment.prepared(inputs), arguments)
     elif arguments == ["issues", SWITCHED]:
-        _set_outputs(publish_own(asked, os.environ))
-    elif asked.mode == "publish":
-        _set_outputs(publish(asked, os.environ))
+        _set_outputs(publish_own(inputs, os.environ))
+    elif inputs.mode == "publish":
+        _set_outputs(publish(inputs, os.environ))
     elif SWITCHED not in arguments:
         if os.environ.get(step.EARLIER):  # the downloaded artifact holds the reports of its run
-            shutil.rmtree(asked.shown, ignore_errors=True)
-        artifacts.write_name(asked)
-        selected = native.contents(asked)
-        project = environment.prepare(asked, os.environ, selected)
-        os.environ.update(native.use_cache(asked, selected, os.environ))
-        subjects.install(asked, os.environ)
+            shutil.rmtree(inputs.shown, ignore_errors=True)
+        artifacts.write_name(inputs)
+        selected = native.contents(inputs)
+        project = environment.prepare(inputs, os.environ, selected)
+        os.environ.update(native.use_cache(inputs, selected, os.environ))
+        subjects.install(inputs, os.environ)
         _continue_in(project, arguments)
-    elif asked.mode == "merge":
-        code, page = merge(asked, os.environ)
+    elif inputs.mode == "merge":
+        code, page = merge(inputs, os.environ)
         _set_outputs({"code": str(code), "upload": "true"})
-        say.write(os.environ, "GITHUB_STEP_SUMMARY", page)
+        workflow_output.write(os.environ, "GITHUB_STEP_SUMMARY", page)
     else:
-        builds = bool(native.contents(asked).native)
-        _fuzz(within_job_limit(asked, os.environ, github.warn, builds=builds))
+        builds = bool(native.contents(inputs).native)
+        _fuzz(within_job_limit(inputs, os.environ, github.warn, builds=builds))
 
 
-def _fuzz(asked: Asked) -> None:
+def _fuzz(inputs: ActionInputs) -> None:
     sys.stderr.write(f"the project runs with {entry.description()}\n")
-    outcome = step.work(asked, os.environ)
-    _set_outputs(say.outputs(asked, outcome))
-    say.write(os.environ, "GITHUB_STEP_SUMMARY", say.page(asked, outcome))
-    if asked.mode == "hunt":
-        artifacts.describe_targets(asked)
+    outcome = step.work(inputs, os.environ)
+    _set_outputs(workflow_output.outputs(inputs, outcome))
+    workflow_output.write(os.environ, "GITHUB_STEP_SUMMARY", workflow_output.page(inputs, outcome))
+    if inputs.mode == "hunt":
+        artifacts.describe_targets(inputs)
 
 
 def _continue_in(project: environment.Project, arguments: list[str]) -> NoReturn:
@@ -86,4 +94,4 @@ def _continue_in(project: environment.Project, arguments: list[str]) -> NoReturn
 
 
 def _set_outputs(outputs: dict[str, str]) -> None:
-    say.write(os.environ, "GITHUB_OUTPUT", say.assignments(outputs))
+    workflow_output.write(os.environ, "GITHUB_OUTPUT", workflow_output.assignments(outputs))

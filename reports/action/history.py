@@ -6,7 +6,7 @@ import shutil
 from typing import Final
 
 from fuzzfarm.harness.home import Home
-from fuzzfarm.reports.action.asked import Asked
+from fuzzfarm.reports.action.action_inputs import ActionInputs
 from fuzzfarm.reports.journals import journals, thinned
 from fuzzfarm.reports.pages.facts import POINTS, Facts
 from fuzzfarm.reports.pages.page import Page, Wanted
@@ -16,9 +16,9 @@ RUNS: Final = 90
 """Number of recent event logs that are saved for the next run."""
 
 
-def keep(asked: Asked, home: Home) -> None:
+def keep(inputs: ActionInputs, home: Home) -> None:
     """Save the event logs for the next run. Only the latest log keeps the data for its charts."""
-    kept = Home(asked.kept)
+    kept = Home(inputs.kept)
     shutil.rmtree(kept.runs, ignore_errors=True)
     for age, (name, journal) in enumerate(sorted(journals(home).items(), reverse=True)[:RUNS]):
         kept.run(name).mkdir(parents=True)
@@ -27,9 +27,9 @@ def keep(asked: Asked, home: Home) -> None:
         )
 
 
-def write_pages(asked: Asked, home: Home) -> None:
+def write_pages(inputs: ActionInputs, home: Home) -> None:
     """Write `index.html`, and `public/index.html` without sensitive crashes."""
-    for folder, public in ((asked.shown, False), (asked.shown / "public", True)):
+    for folder, public in ((inputs.shown, False), (inputs.shown / "public", True)):
         folder.mkdir(parents=True, exist_ok=True)
         page = Page(Facts(home), discover(), Wanted(public=public))
         (folder / "index.html").write_text(page.whole(), encoding="utf-8")

@@ -8,30 +8,30 @@ import sys
 from collections.abc import Mapping
 
 from fuzzfarm.reports.action import github, native
-from fuzzfarm.reports.action.asked import Asked
+from fuzzfarm.reports.action.action_inputs import ActionInputs
 
 
-def outputs(asked: Asked, environment: Mapping[str, str]) -> dict[str, str]:
+def outputs(inputs: ActionInputs, environment: Mapping[str, str]) -> dict[str, str]:
     """Return the repository's visibility, the build cache's key, and any artifact to restore."""
     private, branch = github.repository(environment)
     found = {"private": private}
-    if asked.mode in ("hunt", "gate") and (builds := native.cache_key(asked, environment)):
+    if inputs.mode in ("hunt", "gate") and (builds := native.cache_key(inputs, environment)):
         found["builds-key"] = builds
     key = environment.get("FUZZFARM_CACHE_KEY", "")
-    if asked.mode in ("merge", "publish") or is_own_key(key, asked.name):
+    if inputs.mode in ("merge", "publish") or is_own_key(key, inputs.name):
         return found
     if key:
         sys.stderr.write(f"ignored the cache entry {key}, which belongs to another job\n")
-        shutil.rmtree(asked.kept, ignore_errors=True)
+        shutil.rmtree(inputs.kept, ignore_errors=True)
     try:
-        return found | github.spare(environment, asked.artifact, branch)
+        return found | github.spare(environment, inputs.artifact, branch)
     except github.RequestError as error:
         github.warn(
             f"cannot look for the artifact of an earlier run ({error}), so a saved corpus may be "
             "missed: make sure that the job has the permission `actions: read`"
         )
         # Without a cache, every run would start from the seeds and still pass.
-        return found | {"earlier": "yes" if asked.corpus == "artifact" else ""}
+        return found | {"earlier": "yes" if inputs.corpus == "artifact" else ""}
 
 
 def is_own_key(key: str, name: str) -> bool:

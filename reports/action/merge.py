@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from fuzzfarm.harness.exit_status import SHRUNK
 from fuzzfarm.harness.home import Home, open_home
 from fuzzfarm.reports.action import artifacts, github, history, privacy
-from fuzzfarm.reports.action.asked import Asked
+from fuzzfarm.reports.action.action_inputs import ActionInputs
 from fuzzfarm.reports.command import follow
 from fuzzfarm.reports.journals import journals, read
 from fuzzfarm.reports.nightly import table
@@ -17,17 +17,17 @@ from fuzzfarm.reports.nightly.results import Result, result
 from fuzzfarm.targets.discovery.registry import discover
 
 
-def merge(asked: Asked, environment: Mapping[str, str]) -> tuple[int, str]:
+def merge(inputs: ActionInputs, environment: Mapping[str, str]) -> tuple[int, str]:
     """Merge the crashes and corpora of this run's jobs. Return the exit code and a Markdown
     summary.
 
     A planned job that uploaded no results counts as failed.
     """
-    privacy.screen_arrived(asked, environment)
-    arrived = artifacts.arrived(asked)
+    privacy.screen_arrived(inputs, environment)
+    arrived = artifacts.arrived(inputs)
     planned = plan(discover(), settings())
     results = [_result(job, arrived.get(job.name)) for job in planned]
-    home = open_home(asked.home)
+    home = open_home(inputs.home)
     found = (path for folder in arrived.values() for path in folder.glob("kept/crashes"))
     crashes = [str(path.parent) for path in found]
     import_code = (
@@ -35,10 +35,10 @@ def merge(asked: Asked, environment: Mapping[str, str]) -> tuple[int, str]:
     )
     corpora = [path for folder in arrived.values() for path in folder.glob("kept/corpus")]
     lost = [path for path in corpora if not _pulled(path, home)]
-    asked.kept.mkdir(parents=True, exist_ok=True)
-    remote = str(asked.kept / "corpus")
+    inputs.kept.mkdir(parents=True, exist_ok=True)
+    remote = str(inputs.kept / "corpus")
     push_code, _ = follow("fuzz", "corpus", "push", remote, "--home", str(home.root))
-    history.write_pages(asked, home)
+    history.write_pages(inputs, home)
     links = github.links(environment, artifacts.ARTIFACT)
     code = table.exit_code(results) or import_code or push_code or (SHRUNK if lost else 0)
     return code, table.markdown(results, links)

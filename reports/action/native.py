@@ -16,7 +16,7 @@ from typing import Any, Final
 import click
 
 from fuzzfarm.harness.commands import gate, run
-from fuzzfarm.reports.action.asked import Asked
+from fuzzfarm.reports.action.action_inputs import ActionInputs
 from fuzzfarm.reports.nightly.limits import is_native
 from fuzzfarm.targets.discovery import attached_servers, project_code
 from fuzzfarm.targets.discovery.hypothesis_files import has_tests, is_foreign
@@ -46,12 +46,12 @@ class Contents:
     """Whether the project has build or start commands, which may use its Python environment."""
 
 
-def contents(asked: Asked) -> Contents:
+def contents(inputs: ActionInputs) -> Contents:
     """Return what the job will run. The run itself reports any mistake in the selection."""
     try:
         _, table = find_project(pathlib.Path.cwd()) or (None, {})
-        parser = gate.command if asked.mode == "gate" else run.command
-        given = parser.make_context(None, list(asked.select), resilient_parsing=True).params
+        parser = gate.command if inputs.mode == "gate" else run.command
+        given = parser.make_context(None, list(inputs.select), resilient_parsing=True).params
         words, has_other = given["selections"] or (), bool(given.get("pytest"))
         if words or has_other:
             texts = [text for word in words for text in _selections(word, table)]
@@ -87,12 +87,12 @@ def _harnesses(table: Mapping[str, Any]) -> list[str]:
     return [text for path in paths for text in recognized(str(path))]
 
 
-def cache_key(asked: Asked, environment: Mapping[str, str]) -> str:
+def cache_key(inputs: ActionInputs, environment: Mapping[str, str]) -> str:
     """Return the key for the build cache, or "" if the job builds nothing with cargo or go.
 
     Neither tool removes old results, so the key changes with the dependencies and each week.
     """
-    if not any(map(front_ends.compiler_of, contents(asked).native)):
+    if not any(map(front_ends.compiler_of, contents(inputs).native)):
         return ""
     digest = hashlib.sha256()
     for name, folders, files in os.walk("."):
@@ -101,18 +101,20 @@ def cache_key(asked: Asked, environment: Mapping[str, str]) -> str:
             digest.update(file.read_bytes() if file.is_file() else b"")
     week = datetime.datetime.now(datetime.UTC).strftime("%G-%V")
     machine = environment.get("RUNNER_ARCH", "")
-    return f"fuzzfarm.builds|{asked.name}|{machine}|{week}|{digest.hexdigest()[:16]}"
+    return f"fuzzfarm.builds|{inputs.name}|{machine}|{week}|{digest.hexdigest()[:16]}"
 
 
-def use_cache(asked: Asked, found: Contents, environment: Mapping[str, str]) -> dict[str, str]:
+def use_cache(
+    inputs: ActionInputs, found: Contents, environment: Mapping[str, str]
+) -> dict[str, str]:
     """Return the variables that lead cargo and go to the cache, unless the job has set them."""
     if not any(map(front_ends.compiler_of, found.native)):
         return {}
-    cargo = asked.build_cache / "cargo"
+    cargo = inputs.build_cache / "cargo"
     # cargo compares times, and another job may have built an older commit after this checkout.
     for file in cargo.rglob("*"):
         os.utime(file, (1, 1), follow_symlinks=False)
-    folders = {"GOCACHE": asked.build_cache / "go"}
+    folders = {"GOCACHE": inputs.build_cache / "go"}
     # The user's own commands may expect their results in `target`.
     if not found.has_commands and "CARGO_BUILD_TARGET_DIR" not in environment:
         folders["CARGO_TARGET_DIR"] = cargo

@@ -20,7 +20,7 @@ from fuzzfarm.harness.crashes import store
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.home import Home, write_atomic
 from fuzzfarm.reports.action import public_corpus, public_events
-from fuzzfarm.reports.action.asked import Asked
+from fuzzfarm.reports.action.action_inputs import ActionInputs
 from fuzzfarm.reports.action.encryption import PublicKeys
 from fuzzfarm.reports.action.public_events import PublicLog
 from fuzzfarm.reports.journals import journals
@@ -43,15 +43,15 @@ _SEEN_LINE: Final = re.compile(r"^(crash-[0-9a-f]{12}) (\d{1,12})$", re.MULTILIN
 class Privacy:
     """The private crashes of one job. The constructor raises FarmError for a malformed key."""
 
-    def __init__(self, asked: Asked, environment: Mapping[str, str]) -> None:
+    def __init__(self, inputs: ActionInputs, environment: Mapping[str, str]) -> None:
         self.is_public = environment.get("FUZZFARM_REPOSITORY_PRIVATE", "").lower() != "true"
         """Whether the repository is public or its visibility is unknown."""
         self.keys = PublicKeys(environment.get("FUZZFARM_PUBLIC_KEY", ""))
         self.crashes: list[Crash] = []
         """The crashes that have been withheld so far."""
-        self.local = asked.folder / "withheld"
+        self.local = inputs.folder / "withheld"
         """The folder for withheld files, which is never uploaded."""
-        self._asked = asked
+        self._inputs = inputs
         self._published: set[str] = set()
         """The IDs of the crashes that an earlier run classified as public."""
 
@@ -74,18 +74,18 @@ class Privacy:
 
         `output` is the text that the run printed in addition to its events.
         """
-        asked = self._asked
+        inputs = self._inputs
         # A gate must find its own crashes again when it is rerun.
-        public, _ = self._withhold(home, asked.kept, remember=asked.mode == "hunt")
+        public, _ = self._withhold(home, inputs.kept, remember=inputs.mode == "hunt")
         if journal is None:
             return PublicLog((), {}, frozenset())
         log = public_events.screen(public_events.read(journal), public)
         if log.affected:
             complete = journal.read_bytes() + output.encode("utf-8", "backslashreplace")
             if self.keys:
-                self.keys.write(asked.shown / FOLDER / "run.log.age", complete)
+                self.keys.write(inputs.shown / FOLDER / "run.log.age", complete)
             # Workers' logs and the files of suites may hold the stack or the input.
-            for folder in (journal.parent, asked.shown / "files"):
+            for folder in (journal.parent, inputs.shown / "files"):
                 self._move_away(folder)
             journal.parent.mkdir()
             write_atomic(journal, log.text())
@@ -145,14 +145,14 @@ class Privacy:
             path.rename(destination)
 
 
-def screen_arrived(asked: Asked, environment: Mapping[str, str]) -> None:
+def screen_arrived(inputs: ActionInputs, environment: Mapping[str, str]) -> None:
     """Remove private crashes from the artifacts of jobs that have not done so themselves."""
-    privacy = Privacy(asked, environment)
+    privacy = Privacy(inputs, environment)
     if not privacy.is_public:
         return
-    for kept in (*asked.arrived.glob("kept"), *asked.arrived.glob("*/kept")):
+    for kept in (*inputs.arrived.glob("kept"), *inputs.arrived.glob("*/kept")):
         if not (kept / FOLDER / SEEN).exists():
-            Privacy(asked, environment).screen_saved(kept)
+            Privacy(inputs, environment).screen_saved(kept)
             public = {path.name for path in Home(kept).crashes.glob("crash-*")}
             for journal in journals(Home(kept.with_name("reports") / "home")).values():
                 log = public_events.screen(public_events.read(journal), public)

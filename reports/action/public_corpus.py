@@ -48,7 +48,7 @@ def remove_failing(home: Home, crashes: Sequence[Crash]) -> None:
     checks = {f"{crash.target}:{check}" for crash in crashes for check in crash.checks}
     for key in local_corpus.keys(home):
         own = [crash for crash in crashes if crash.target == key.target]
-        indexes = local_corpus.ledgers(home, key).values() if _belongs(key, checks) else ()
+        indexes = local_corpus.read_indexes(home, key).values() if _belongs(key, checks) else ()
         for name in local_corpus.files(home, key) if own else ():
             path = local_corpus.folder(home, key) / name
             data = path.read_bytes()

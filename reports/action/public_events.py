@@ -14,7 +14,7 @@ from collections.abc import Callable, Collection, Iterator, Sequence
 from typing import Final
 
 from fuzzfarm.harness.events import events
-from fuzzfarm.harness.events.events import Event, Said
+from fuzzfarm.harness.events.events import Envelope, Event
 
 TITLE: Final = "private crash"
 WITHHELD: Final = "withheld, because it may describe a private crash"
@@ -30,7 +30,7 @@ _CLUSTER_OPTION: Final = re.compile(r"(--(?:distribute|cluster)[ =])('[^']*'|[^\
 class PublicLog:
     """The events of a run that may be published."""
 
-    entries: tuple[Said, ...]
+    entries: tuple[Envelope, ...]
     private: dict[str, str]
     """The job that found each private crash, by crash ID."""
     affected: frozenset[str]
@@ -41,7 +41,7 @@ class PublicLog:
         return "".join(f"{events.to_json(entry)}\n" for entry in self.entries).encode()
 
 
-def read(path: pathlib.Path) -> list[Said]:
+def read(path: pathlib.Path) -> list[Envelope]:
     """Return the events in a log, without the lines that cannot be parsed."""
     entries = []
     for line in path.read_text(encoding="utf-8", errors="replace").split("\n"):
@@ -55,7 +55,7 @@ def check_of(job: str) -> str:
     return job.partition("@")[0]
 
 
-def screen(entries: Sequence[Said], public: Collection[str]) -> PublicLog:
+def screen(entries: Sequence[Envelope], public: Collection[str]) -> PublicLog:
     """Return the log with only the ID and state of each crash whose ID is not in `public`."""
     private = {
         entry.event.crash: entry.job or ""
@@ -78,8 +78,8 @@ def screen(entries: Sequence[Said], public: Collection[str]) -> PublicLog:
 
 
 def _screened(
-    entries: Sequence[Said], public: Collection[str], is_affected: Callable[[str | None], bool]
-) -> Iterator[Said]:
+    entries: Sequence[Envelope], public: Collection[str], is_affected: Callable[[str | None], bool]
+) -> Iterator[Envelope]:
     near_private = {
         entry.event.crash
         for entry in entries
@@ -112,7 +112,7 @@ def _public_part(
     return events.CrashesGrouped(members) if members else None
 
 
-def _without_hosts(entries: Sequence[Said]) -> Iterator[Said]:
+def _without_hosts(entries: Sequence[Envelope]) -> Iterator[Envelope]:
     """Yield the entries without the names and addresses of a distributed run's machines."""
     is_distributed = False
     for entry in entries:

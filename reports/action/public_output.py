@@ -11,7 +11,7 @@ from fuzzfarm.harness.events.events import CrashFound, RunStarted, from_json
 from fuzzfarm.harness.gate.console import GateConsole
 from fuzzfarm.harness.output.console import Console
 from fuzzfarm.harness.output.junit import Junit
-from fuzzfarm.reports.action.asked import Asked
+from fuzzfarm.reports.action.action_inputs import ActionInputs
 from fuzzfarm.reports.action.privacy import ARCHIVE, FOLDER
 from fuzzfarm.reports.action.public_events import LIVE, PublicLog
 
@@ -19,9 +19,9 @@ from fuzzfarm.reports.action.public_events import LIVE, PublicLog
 class PublicOutput:
     """A console that shows progress at once, and all else when the private crashes are known."""
 
-    def __init__(self, asked: Asked) -> None:
-        self._asked = asked
-        self._console = GateConsole() if asked.mode == "gate" else Console()
+    def __init__(self, inputs: ActionInputs) -> None:
+        self._inputs = inputs
+        self._console = GateConsole() if inputs.mode == "gate" else Console()
         self._is_running = False
         self.held: list[str] = []
         """The lines other than events that were printed after the run had started."""
@@ -35,21 +35,21 @@ class PublicOutput:
             return
         self._is_running = True
         if isinstance(entry.event, LIVE):
-            self._console.hear(entry)
+            self._console.receive(entry)
 
     def finish(self, log: PublicLog) -> None:
         """Print the remaining events, and write the JUnit report."""
-        junit = Junit(self._asked.shown / "junit.xml")
+        junit = Junit(self._inputs.shown / "junit.xml")
         for entry in log.entries:
-            junit.hear(entry)
+            junit.receive(entry)
             if not isinstance(entry.event, LIVE):
                 with contextlib.suppress(OSError):  # a closed log must not lose the results
-                    self._console.hear(entry)
+                    self._console.receive(entry)
         if not log.affected:
             sys.stderr.write("".join(self.held))
 
 
-def advice(asked: Asked, log: PublicLog, environment: Mapping[str, str]) -> Iterator[str]:
+def advice(inputs: ActionInputs, log: PublicLog, environment: Mapping[str, str]) -> Iterator[str]:
     """Yield the lines that explain how the owner gets the private crashes of a run."""
     found = {it.event.crash: it.event for it in log.entries if isinstance(it.event, CrashFound)}
     missing = False
@@ -57,8 +57,8 @@ def advice(asked: Asked, log: PublicLog, environment: Mapping[str, str]) -> Iter
         archive = f"{FOLDER}/{crash}{ARCHIVE}"
         accepted = ", accepted" if found[crash].accepted else ""
         yield f"{crash} in {job} is private{accepted}: it may be a security bug."
-        if (asked.kept / archive).exists():
-            yield f"  Download the artifact {asked.artifact}, and run:"
+        if (inputs.kept / archive).exists():
+            yield f"  Download the artifact {inputs.artifact}, and run:"
             yield f"  age -d -i KEY-FILE -o {crash}.tar kept/{archive}"
             yield f"  triage import {crash}.tar"
         else:
@@ -66,16 +66,16 @@ def advice(asked: Asked, log: PublicLog, environment: Mapping[str, str]) -> Iter
     if missing:
         commit = environment.get("GITHUB_SHA") or "the same commit"
         yield f"The details were not saved. To repeat the run, check out {commit} and run:"
-        if (asked.kept / "corpus").is_dir():
-            yield f"  fuzz corpus pull kept/corpus  # from the artifact {asked.artifact}"
-        yield f"  {shlex.join(_command(asked, log))}"
+        if (inputs.kept / "corpus").is_dir():
+            yield f"  fuzz corpus pull kept/corpus  # from the artifact {inputs.artifact}"
+        yield f"  {shlex.join(_command(inputs, log))}"
         if not environment.get("FUZZFARM_PUBLIC_KEY", "").strip():
             yield "Set the input public-key to get private crashes in encrypted form."
 
 
-def _command(asked: Asked, log: PublicLog) -> list[str]:
-    if asked.mode == "gate":
-        return ["fuzz", "gate", *asked.select]
-    budget = () if asked.minutes is None else ("--minutes", f"{asked.minutes:g}")
+def _command(inputs: ActionInputs, log: PublicLog) -> list[str]:
+    if inputs.mode == "gate":
+        return ["fuzz", "gate", *inputs.select]
+    budget = () if inputs.minutes is None else ("--minutes", f"{inputs.minutes:g}")
     seeds = (it.event.seed for it in log.entries if isinstance(it.event, RunStarted))
-    return ["fuzz", "run", *asked.select, *budget, "--seed", str(next(seeds, 0))]
+    return ["fuzz", "run", *inputs.select, *budget, "--seed", str(next(seeds, 0))]

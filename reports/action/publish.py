@@ -12,7 +12,7 @@ from fuzzfarm.harness.crashes import store
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.home import Home, open_home
 from fuzzfarm.reports.action import artifacts, github, issue_numbers, privacy
-from fuzzfarm.reports.action.asked import Asked
+from fuzzfarm.reports.action.action_inputs import ActionInputs
 from fuzzfarm.reports.command import follow
 from fuzzfarm.targets.discovery.registry import DESCRIPTIONS, Registry, discover
 from fuzzfarm.targets.support.errors import MissingError
@@ -20,26 +20,26 @@ from fuzzfarm.triage.crash_entry import entries
 from fuzzfarm.triage.export import sarif
 
 
-def publish(asked: Asked, environment: Mapping[str, str]) -> dict[str, str]:
+def publish(inputs: ActionInputs, environment: Mapping[str, str]) -> dict[str, str]:
     """Publish the crashes of this workflow run's jobs, and return the step's outputs.
 
     This is mode `publish`. It neither installs nor imports the project, and knows the project's
     targets only from the descriptions in the artifacts.
     """
-    arrived = artifacts.arrived(asked)
-    if (own := asked.folder / artifacts.FUZZED).is_file():  # an earlier step of this job
-        arrived[own.read_text(encoding="utf-8")] = asked.folder
+    arrived = artifacts.arrived(inputs)
+    if (own := inputs.folder / artifacts.FUZZED).is_file():  # an earlier step of this job
+        arrived[own.read_text(encoding="utf-8")] = inputs.folder
     if not arrived:
         raise MissingError(
             "there is nothing to publish, because no job of this run uploaded an artifact: "
             "name the fuzzing jobs in this job's `needs`, and check their logs"
         )
-    _use_descriptions(asked.folder / "descriptions", arrived.values())
-    privacy.screen_arrived(asked, environment)
-    home = open_home(asked.home)
+    _use_descriptions(inputs.folder / "descriptions", arrived.values())
+    privacy.screen_arrived(inputs, environment)
+    home = open_home(inputs.home)
     kept = [str(one / "kept") for one in arrived.values() if (one / "kept" / "crashes").is_dir()]
     code, _ = follow("triage", "import", *kept, "--home", str(home.root)) if kept else (0, "")
-    outputs = _file_issues(asked, home, environment)
+    outputs = _file_issues(inputs, home, environment)
     registry = discover()
     for name, folder in arrived.items():
         if (folder / artifacts.FUZZED).is_file():
@@ -49,11 +49,11 @@ def publish(asked: Asked, environment: Mapping[str, str]) -> dict[str, str]:
     return outputs | ({"code": str(code)} if code else {})
 
 
-def publish_own(asked: Asked, environment: Mapping[str, str]) -> dict[str, str]:
+def publish_own(inputs: ActionInputs, environment: Mapping[str, str]) -> dict[str, str]:
     """Publish the crashes of this job, for the input `issues`, and return the step's outputs."""
-    home = open_home(asked.home)
-    outputs = _file_issues(asked, home, environment)
-    _upload_alerts(asked.name, _crashes(home), discover(), environment)
+    home = open_home(inputs.home)
+    outputs = _file_issues(inputs, home, environment)
+    _upload_alerts(inputs.name, _crashes(home), discover(), environment)
     return outputs
 
 
@@ -67,16 +67,18 @@ def _use_descriptions(folder: pathlib.Path, arrived: Collection[pathlib.Path]) -
     os.environ["VIRTUAL_ENV"] = sys.prefix  # commands would otherwise restart in the `.venv`
 
 
-def _file_issues(asked: Asked, home: Home, environment: Mapping[str, str]) -> dict[str, str]:
+def _file_issues(
+    inputs: ActionInputs, home: Home, environment: Mapping[str, str]
+) -> dict[str, str]:
     """File issues for new crashes, close the issues of fixed bugs, and return step outputs."""
-    issue_numbers.restore(asked.issues, home)
+    issue_numbers.restore(inputs.issues, home)
     repository = environment.get("GITHUB_REPOSITORY", "")
     code, _ = follow(
         *("triage", "file", "--all-new", "--repo", repository, "--yes"),
         *("--home", str(home.root)),
-        *(() if asked.max_issues is None else ("--limit", str(asked.max_issues))),
+        *(() if inputs.max_issues is None else ("--limit", str(inputs.max_issues))),
     )
-    changed = issue_numbers.save(asked.issues, _crashes(home))
+    changed = issue_numbers.save(inputs.issues, _crashes(home))
     return {"code": str(code), "changed": str(changed).lower()}
 
 

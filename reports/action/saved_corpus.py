@@ -12,10 +12,10 @@ from fuzzfarm.harness.archive.errors import NoCredentialsError
 from fuzzfarm.harness.archive.pack import packed
 from fuzzfarm.harness.archive.pull import Pulled, pull
 from fuzzfarm.harness.archive.push import Input, Push
-from fuzzfarm.harness.archive.remote import Folder, Place, open_place
+from fuzzfarm.harness.archive.remote import Folder, Remote, open_place
 from fuzzfarm.harness.archive.remote_contents import Holdings
 from fuzzfarm.harness.home import Home
-from fuzzfarm.reports.action.asked import Asked
+from fuzzfarm.reports.action.action_inputs import ActionInputs
 from fuzzfarm.reports.action.public_corpus import inputs
 from fuzzfarm.reports.command import follow
 
@@ -29,12 +29,12 @@ class SavedCorpus:
     With a remote of the user's, `kept/corpus` holds only the inputs that still await their upload.
     """
 
-    def __init__(self, asked: Asked) -> None:
-        self._asked = asked
-        self._home = Home(asked.home)
-        self._kept = asked.kept / "corpus"
+    def __init__(self, inputs: ActionInputs) -> None:
+        self._inputs = inputs
+        self._home = Home(inputs.home)
+        self._kept = inputs.kept / "corpus"
         self._in_remote: set[Input] = set()
-        self._is_usable = asked.corpus != "none"
+        self._is_usable = inputs.corpus != "none"
         self.notes: list[str] = []
         """Lines for the summary about problems with the remote."""
 
@@ -45,17 +45,17 @@ class SavedCorpus:
         """
         if not self._is_usable:
             return "none"
-        if self._asked.corpus in MANAGED_BY_ACTION:
+        if self._inputs.corpus in MANAGED_BY_ACTION:
             pulled = self._pull(Folder(self._kept))
         else:
             try:
-                pulled = self._pull(open_place(self._asked.corpus))
+                pulled = self._pull(open_place(self._inputs.corpus))
             except NoCredentialsError:
                 if not is_pull_request:
                     raise
                 self._is_usable = False
                 self.notes.append(
-                    f"This pull request has no credentials for {self._asked.corpus}, so it "
+                    f"This pull request has no credentials for {self._inputs.corpus}, so it "
                     "started from the seeds."
                 )
                 return "none"
@@ -75,13 +75,13 @@ class SavedCorpus:
         """
         if not self._is_usable:
             return 0
-        if self._asked.corpus in MANAGED_BY_ACTION:
+        if self._inputs.corpus in MANAGED_BY_ACTION:
             Push(self._home, Folder(self._kept), prune=prune).run()
             return 0
         code, error = signals.INTERRUPTED, "the run was cancelled"
         if not signals.received():  # a cancelled job has no time for the network
             options = ("--home", str(self._home.root), *["--prune"] * prune)
-            code, error = follow("fuzz", "corpus", "push", self._asked.corpus, *options)
+            code, error = follow("fuzz", "corpus", "push", self._inputs.corpus, *options)
         shutil.rmtree(self._kept, ignore_errors=True)
         if code:
             self.notes.append(
@@ -90,7 +90,7 @@ class SavedCorpus:
             )
         return code
 
-    def _pull(self, place: Place) -> Pulled:
+    def _pull(self, place: Remote) -> Pulled:
         pulled = pull(self._home, [place], lambda _: None)
         sys.stderr.write(f"{pulled.place}: restored {pulled.restored:,} inputs\n")
         self.notes += pulled.problems

@@ -24,10 +24,10 @@ from fuzzfarm.harness.events.events import RunFinished, RunStarted
 from fuzzfarm.harness.exit_status import SHRUNK
 from fuzzfarm.harness.home import Home, open_home
 from fuzzfarm.harness.output.suite_counts import together
-from fuzzfarm.harness.output.summary import Heard, summary
+from fuzzfarm.harness.output.summary import RunRecord, summary
 from fuzzfarm.harness.protocol.spec import NO_DATABASE
 from fuzzfarm.reports.action import history, public_corpus, public_events
-from fuzzfarm.reports.action.asked import PULL_REQUESTS, Asked
+from fuzzfarm.reports.action.action_inputs import PULL_REQUESTS, ActionInputs
 from fuzzfarm.reports.action.privacy import FOLDER, SEEN, Privacy, seen
 from fuzzfarm.reports.action.public_events import WITHHELD
 from fuzzfarm.reports.action.public_output import PublicOutput, advice
@@ -70,113 +70,118 @@ class _Ran:
     notes: tuple[str, ...] = ()
 
 
-def work(asked: Asked, environment: Mapping[str, str]) -> Outcome:
+def work(inputs: ActionInputs, environment: Mapping[str, str]) -> Outcome:
     """Restore the state, fuzz or run the gate, save the state, and write the reports."""
-    privacy = Privacy(asked, environment)
-    home = open_home(asked.home)
+    privacy = Privacy(inputs, environment)
+    home = open_home(inputs.home)
     # Files that suites create are uploaded with the reports.
-    os.environ.setdefault(FILES, str(asked.shown / "files"))
-    before = _digest(asked.kept)
-    saved = SavedCorpus(asked)
-    corpus = _restore(asked, environment, privacy, saved)
+    os.environ.setdefault(FILES, str(inputs.shown / "files"))
+    before = _digest(inputs.kept)
+    saved = SavedCorpus(inputs)
+    corpus = _restore(inputs, environment, privacy, saved)
     if signals.received():  # saving a partly restored state would lose the rest
         return Outcome(signals.INTERRUPTED, corpus, "the job was cancelled before the run started")
     earlier = set(journals(home))
     if privacy.is_public:
-        ran = _run_in_public(asked, environment, privacy, earlier)
+        ran = _run_in_public(inputs, environment, privacy, earlier)
     else:
-        ran = _run(asked, earlier, "--junit", str(asked.shown / "junit.xml"))
+        ran = _run(inputs, earlier, "--junit", str(inputs.shown / "junit.xml"))
     collected, finished = _read_events(ran.journal)
     text = "\n".join(summary(collected, finished)) if finished else ran.last
-    is_hunt = asked.mode == "hunt"
-    save_code = keep(asked, home, saved, prune=bool(privacy.crashes)) if is_hunt else 0
-    if is_hunt and asked.coverage and ran.journal and not signals.received():
-        _measure_coverage(asked, ran.journal, privacy)
-    _export(asked, home, earlier)
+    is_hunt = inputs.mode == "hunt"
+    save_code = keep(inputs, home, saved, prune=bool(privacy.crashes)) if is_hunt else 0
+    if is_hunt and inputs.coverage and ran.journal and not signals.received():
+        _measure_coverage(inputs, ran.journal, privacy)
+    _export(inputs, home, earlier)
     code = ran.code or save_code
     if code == 0 and corpus in ("lost", "shrunk"):
         code = SHRUNK
     notes = (*ran.notes, *saved.notes)
     sys.stderr.write("".join(f"{line}\n" for line in notes))
-    return Outcome(code, corpus, text, finished, is_hunt and _digest(asked.kept) != before, notes)
+    return Outcome(code, corpus, text, finished, is_hunt and _digest(inputs.kept) != before, notes)
 
 
 def _restore(
-    asked: Asked, environment: Mapping[str, str], privacy: Privacy, saved: SavedCorpus
+    inputs: ActionInputs, environment: Mapping[str, str], privacy: Privacy, saved: SavedCorpus
 ) -> str:
     """Restore the corpus and the crashes, and return the value for `Outcome.corpus`."""
     if privacy.is_public:
-        privacy.screen_saved(asked.kept)
+        privacy.screen_saved(inputs.kept)
     else:
         # The file would claim that the state has been screened, should the repository go public.
-        (asked.kept / FOLDER / SEEN).unlink(missing_ok=True)
-    if (asked.kept / "crashes").is_dir():
-        follow("triage", "import", str(asked.kept), "--home", str(asked.home))
+        (inputs.kept / FOLDER / SEEN).unlink(missing_ok=True)
+    if (inputs.kept / "crashes").is_dir():
+        follow("triage", "import", str(inputs.kept), "--home", str(inputs.home))
     return saved.restore(
-        expected=asked.kept.is_dir() or bool(environment.get(EARLIER)),
+        expected=inputs.kept.is_dir() or bool(environment.get(EARLIER)),
         is_pull_request=environment.get("GITHUB_EVENT_NAME") in PULL_REQUESTS,
     )
 
 
 def _run(
-    asked: Asked, earlier: set[str], *options: str, show: Callable[[str], object] | None = None
+    inputs: ActionInputs,
+    earlier: set[str],
+    *options: str,
+    show: Callable[[str], object] | None = None,
 ) -> _Ran:
     """Run `fuzz run` or `fuzz gate`, and verify the crashes that it found to be fixed.
 
     `earlier` holds the names of restored runs, whose event logs are ignored.
     """
-    words = (*asked.select, *options, "--home", str(asked.home))
-    if asked.mode == "gate":
+    words = (*inputs.select, *options, "--home", str(inputs.home))
+    if inputs.mode == "gate":
         code, last = follow("fuzz", "gate", *words, show=show)
     else:
-        budget = () if asked.minutes is None else ("--minutes", f"{asked.minutes:g}")
+        budget = () if inputs.minutes is None else ("--minutes", f"{inputs.minutes:g}")
         code, last = follow("fuzz", "run", *words, *budget, "--yes", show=show)
-    found = {name: path for name, path in journals(_run_home(asked)).items() if name not in earlier}
+    found = {
+        name: path for name, path in journals(_run_home(inputs)).items() if name not in earlier
+    }
     journal = found[max(found)] if found else None
     if not signals.received() and (end := _read_events(journal)[1]) and end.fixed_crashes:
         # A single passing replay only suggests a fix. Closing an issue takes several replays.
-        follow("triage", "verify", *end.fixed_crashes, "--home", str(asked.home), show=show)
+        follow("triage", "verify", *end.fixed_crashes, "--home", str(inputs.home), show=show)
     return _Ran(code if code >= 0 else 128 - code, last, journal)
 
 
 def _run_in_public(
-    asked: Asked, environment: Mapping[str, str], privacy: Privacy, earlier: set[str]
+    inputs: ActionInputs, environment: Mapping[str, str], privacy: Privacy, earlier: set[str]
 ) -> _Ran:
     """Run like `_run`, and leave no trace of private crashes in the log or the state directory."""
-    home, output = Home(asked.home), PublicOutput(asked)
+    home, output = Home(inputs.home), PublicOutput(inputs)
     restored = public_corpus.inputs(home)
-    if asked.mode == "gate":  # a crash of the base must not fail an unrelated pull request
-        withheld.write(home, seen(asked.kept))
+    if inputs.mode == "gate":  # a crash of the base must not fail an unrelated pull request
+        withheld.write(home, seen(inputs.kept))
     os.environ[NO_DATABASE] = "1"
-    ran = _run(asked, earlier, "--json", show=output.receive)
-    log = privacy.screen_run(_run_home(asked), ran.journal, "".join(output.held))
+    ran = _run(inputs, earlier, "--json", show=output.receive)
+    log = privacy.screen_run(_run_home(inputs), ran.journal, "".join(output.held))
     public_corpus.remove_new(home, log.affected, restored)
     public_corpus.remove_failing(home, privacy.crashes)
     output.finish(log)
     last = f"its last message is {WITHHELD}" if log.affected else ran.last
-    return _Ran(ran.code, last, ran.journal, tuple(advice(asked, log, environment)))
+    return _Ran(ran.code, last, ran.journal, tuple(advice(inputs, log, environment)))
 
 
-def _measure_coverage(asked: Asked, journal: pathlib.Path, privacy: Privacy) -> None:
+def _measure_coverage(inputs: ActionInputs, journal: pathlib.Path, privacy: Privacy) -> None:
     """Run `fuzz coverage` for the selections of a run. Its failure does not fail the job."""
-    if privacy.is_public and (privacy.crashes or seen(asked.kept)):
+    if privacy.is_public and (privacy.crashes or seen(inputs.kept)):
         # The inputs of private crashes are withheld, so their paths would stand out as blocked.
         sys.stderr.write("coverage was not measured, because it could disclose a private crash\n")
         return
     events = (entry.event for entry in public_events.read(journal))
     if started := next((it for it in events if isinstance(it, RunStarted)), None):
-        options = "--home", str(asked.home), "--lcov", str(asked.shown / "lcov.info")
+        options = "--home", str(inputs.home), "--lcov", str(inputs.shown / "lcov.info")
         follow("fuzz", "coverage", *started.selections, *options)
 
 
-def _run_home(asked: Asked) -> Home:
+def _run_home(inputs: ActionInputs) -> Home:
     """Return the state directory that the run writes to. A gate has one of its own."""
-    return Home(asked.home / "gate" if asked.mode == "gate" else asked.home)
+    return Home(inputs.home / "gate" if inputs.mode == "gate" else inputs.home)
 
 
-def _read_events(journal: pathlib.Path | None) -> tuple[Heard, RunFinished | None]:
+def _read_events(journal: pathlib.Path | None) -> tuple[RunRecord, RunFinished | None]:
     """Read an event log, and return the data for the run's summary and its final event."""
-    collected, finished = Heard(), None
+    collected, finished = RunRecord(), None
     for entry in public_events.read(journal) if journal else ():
         collected.note(entry.job or "", entry.event)
         if isinstance(entry.event, RunFinished):
@@ -185,15 +190,17 @@ def _read_events(journal: pathlib.Path | None) -> tuple[Heard, RunFinished | Non
     return collected, finished
 
 
-def keep(asked: Asked, home: Home, saved: SavedCorpus | None = None, *, prune: bool = False) -> int:
+def keep(
+    inputs: ActionInputs, home: Home, saved: SavedCorpus | None = None, *, prune: bool = False
+) -> int:
     """Save the corpus, the crashes and the event logs for the next run.
 
     Return an exit code, which is not 0 if the corpus could not be pushed.
     """
-    shutil.rmtree(asked.kept / "crashes", ignore_errors=True)
-    shutil.copytree(home.crashes, asked.kept / "crashes", ignore=_with_secrets)
-    history.keep(asked, home)
-    return (saved or SavedCorpus(asked)).save(prune=prune)
+    shutil.rmtree(inputs.kept / "crashes", ignore_errors=True)
+    shutil.copytree(home.crashes, inputs.kept / "crashes", ignore=_with_secrets)
+    history.keep(inputs, home)
+    return (saved or SavedCorpus(inputs)).save(prune=prune)
 
 
 def _with_secrets(folder: str, names: list[str]) -> list[str]:
@@ -210,7 +217,7 @@ def _with_secrets(folder: str, names: list[str]) -> list[str]:
     return [name for name in names if has_secret(pathlib.Path(folder, name))]
 
 
-def _export(asked: Asked, home: Home, earlier: set[str]) -> None:
+def _export(inputs: ActionInputs, home: Home, earlier: set[str]) -> None:
     """Write the reports to upload: the HTML pages, the crash exports and this run's event log.
 
     A cancelled job has time only for the event log.
@@ -218,21 +225,21 @@ def _export(asked: Asked, home: Home, earlier: set[str]) -> None:
     for name, journal in journals(home).items():
         if name in earlier:
             continue
-        folder = Home(asked.shown / "home").run(name)
+        folder = Home(inputs.shown / "home").run(name)
         folder.mkdir(parents=True, exist_ok=True)
         shutil.copy(journal, folder)
     for log in (home.root / builds.FOLDER).glob("*.log"):  # their secrets are already masked
-        (asked.shown / builds.FOLDER).mkdir(parents=True, exist_ok=True)
-        shutil.copy(log, asked.shown / builds.FOLDER)
+        (inputs.shown / builds.FOLDER).mkdir(parents=True, exist_ok=True)
+        shutil.copy(log, inputs.shown / builds.FOLDER)
     # These logs hold the output of the apps that a suite started.
-    for log in (asked.shown / "files").rglob("log.txt"):
+    for log in (inputs.shown / "files").rglob("log.txt"):
         scrub(log)
     if signals.received():
         return
-    if asked.mode == "hunt":
-        history.write_pages(asked, home)
+    if inputs.mode == "hunt":
+        history.write_pages(inputs, home)
     for form, name in (("sarif", "crashes.sarif"), ("markdown", "crashes.md")):
-        path = str(asked.shown / name)
+        path = str(inputs.shown / name)
         follow("triage", "export", "--format", form, "--output", path, "--home", str(home.root))
 
 

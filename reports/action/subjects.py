@@ -9,7 +9,7 @@ import sys
 from collections.abc import Iterator, Mapping
 from typing import Final
 
-from fuzzfarm.reports.action.asked import Asked
+from fuzzfarm.reports.action.action_inputs import ActionInputs
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.discovery.requirements import PROGRAM, check_requirements
 from fuzzfarm.targets.discovery.selection import Selected, select
@@ -19,9 +19,9 @@ USE_OPTIONAL_PACKAGES: Final = ("kv", "scheduler")
 """The targets that test more if the extra `subjects` is installed, but do not require it."""
 
 
-def install(asked: Asked, environment: Mapping[str, str]) -> None:
+def install(inputs: ActionInputs, environment: Mapping[str, str]) -> None:
     """Add the extra `subjects` to the farm's environment, where the project does not see it."""
-    if asked.mode == "merge" or not are_needed(asked):
+    if inputs.mode == "merge" or not are_needed(inputs):
         return
     sys.stderr.write("installing the subjects of the built-in targets\n")
     script = pathlib.Path(environment["GITHUB_ACTION_PATH"], "reports", "action", "start.sh")
@@ -29,20 +29,20 @@ def install(asked: Asked, environment: Mapping[str, str]) -> None:
         raise MissingError("cannot install the subjects of the built-in targets: see the log above")
 
 
-def are_needed(asked: Asked) -> bool:
+def are_needed(inputs: ActionInputs) -> bool:
     """Return whether a selected built-in target uses a package that the farm lacks."""
     return any(
         item.found.name in USE_OPTIONAL_PACKAGES
         or not all(text.startswith(PROGRAM) for text in check_requirements(item.subject))
-        for item in _built_in_jobs(asked)
+        for item in _built_in_jobs(inputs)
     )
 
 
-def _built_in_jobs(asked: Asked) -> Iterator[Selected]:
+def _built_in_jobs(inputs: ActionInputs) -> Iterator[Selected]:
     # The working folder is outside the project, whose targets cannot be imported here.
-    registry = discover(asked.folder)
-    words = list(asked.select)
-    if asked.mode == "gate":  # in the farm's own repository, the gate selects them by default
+    registry = discover(inputs.folder)
+    words = list(inputs.select)
+    if inputs.mode == "gate":  # in the farm's own repository, the gate selects them by default
         here = pathlib.Path.cwd().resolve()
         words += [name for name, one in registry.found.items() if one.folder.is_relative_to(here)]
     for word in words:

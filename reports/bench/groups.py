@@ -21,7 +21,7 @@ from fuzzfarm.harness.grouping.groups import groups_of
 from fuzzfarm.harness.home import Home, open_home
 from fuzzfarm.harness.jobs.plan import make_jobs
 from fuzzfarm.harness.planning.options import Options, Stop
-from fuzzfarm.harness.runs.slots import Places
+from fuzzfarm.harness.runs.slots import Slots
 from fuzzfarm.harness.runs.supervisor import Supervisor
 from fuzzfarm.targets.discovery.registry import Found, Registry
 from fuzzfarm.targets.discovery.selection import select
@@ -97,7 +97,7 @@ def _fuzz(selections: Sequence[str], registry: Registry, home: Home, terms: Term
         command="fuzz bench groups",
         executions=terms.executions,
     )
-    for _ in Supervisor(home, Places(home, jobs, options), options, Stop()).events():
+    for _ in Supervisor(home, Slots(home, jobs, options), options, Stop()).events():
         pass  # the results are the stored crashes
 
 
@@ -116,10 +116,12 @@ def pairs(bugs: Sequence[Bug], scratch: pathlib.Path) -> Iterator[Pair]:
         first, second = ({crash.fingerprint for crash in bug.crashes} for bug in (one, other))
         distinct = {crash.fingerprint: crash for crash in (*other.crashes, *one.crashes)}
         crashes = [dataclasses.replace(it, package="reference") for it in distinct.values()]
-        marks = [{it.fingerprint for it in group.members} for group in groups_of(home, crashes)]
-        is_mixed = any(found - first and found - second for found in marks)
+        fingerprints = [
+            {it.fingerprint for it in group.members} for group in groups_of(home, crashes)
+        ]
+        is_mixed = any(found - first and found - second for found in fingerprints)
         names = f"{one.target} {one.name}", other.name
-        yield Pair(names, bool(first & second), is_mixed, len(marks) == 1)
+        yield Pair(names, bool(first & second), is_mixed, len(fingerprints) == 1)
 
 
 def summary(bugs: Sequence[Bug], compared: Sequence[Pair]) -> Iterator[str]:

@@ -21,7 +21,7 @@ from fuzzfarm.harness.jobs.interpreter import Environment
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.planning.options import Options, Stop
 from fuzzfarm.harness.protocol.spec import Spec
-from fuzzfarm.harness.runs.slots import Places
+from fuzzfarm.harness.runs.slots import Slots
 from fuzzfarm.harness.runs.supervisor import Supervisor
 from fuzzfarm.reports.bench import rivals
 from fuzzfarm.reports.bench.planted.parser import BUGS
@@ -66,7 +66,7 @@ def ours(seed: int, seconds: float, folder: pathlib.Path, enough: int | None = N
     crashes: set[str] = set()
     restarts, stop = 0, Stop()
     with _environment("PLANTED_LOG", str(log)), _Times(log) as times:
-        for entry in Supervisor(home, Places(home, [job], options), options, stop).events():
+        for entry in Supervisor(home, Slots(home, [job], options), options, stop).events():
             times.look()
             if enough is not None and len(times.first_s) >= enough:
                 stop.request()

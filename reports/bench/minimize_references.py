@@ -71,7 +71,7 @@ def same(name: str, data: bytes) -> Test:
     read, own = reader(name), TARGET.subjects["planted"].instrument
     known: dict[tuple[object, ...], str] = {}
 
-    def mark(other: bytes) -> str | None:
+    def identity(other: bytes) -> str | None:
         try:
             read(other, None)
         except Exception as error:  # injected bugs raise many exception types
@@ -81,8 +81,8 @@ def same(name: str, data: bytes) -> Test:
             return known[key]
         return None
 
-    wanted = mark(data)
-    return lambda other: mark(other) == wanted
+    wanted = identity(data)
+    return lambda other: identity(other) == wanted
 
 
 def run(reduce: Callable[[bytes, Test], None], name: str, data: bytes, seconds: float) -> Reduced:

@@ -31,7 +31,7 @@ def main(arguments: list[str]) -> int:
         """Report the first execution on the event channel, then run it."""
         nonlocal run
         run = loaded.run
-        Channel(spec.event_fd).say_ready()
+        Channel(spec.event_fd).send_ready()
         return run(data, subject)
 
     if spec.event_fd >= 0:

@@ -7,7 +7,7 @@ import pathlib
 import random
 from typing import Final
 
-from fuzzfarm.harness.crashes.crash import Sighting, of, to_json
+from fuzzfarm.harness.crashes.crash import Occurrence, of, to_json
 from fuzzfarm.harness.events import event_log, events
 from fuzzfarm.harness.failures.failure import Failure, Frame
 from fuzzfarm.harness.grouping import traces
@@ -51,7 +51,7 @@ def write_package(folder: pathlib.Path, modules: int) -> None:
 def write_state(home: Home, crashes: int) -> None:
     """Write crashes with their spectra, and a run that found them. A quarter have one cause."""
     jobs = tuple(f"{target}:{check}@shop" for target, check in _CHECKS)
-    said: list[tuple[str | None, events.Event]] = [
+    envelope: list[tuple[str | None, events.Event]] = [
         (None, events.RunStarted(jobs, jobs, 9, 1, 1, ""))
     ]
     names = []
@@ -60,7 +60,7 @@ def write_state(home: Home, crashes: int) -> None:
         at, data = bug % len(jobs), rng.randbytes(rng.randrange(4, 200))
         seen = "shop", "shop", f"1.{n % 5}", _failure(n, bug, rng), ("shop",), data, "run", 2e9 + n
         target, check = _CHECKS[at]
-        crash = of(Sighting(target, check, *seen, failed=3, tries=3))
+        crash = of(Occurrence(target, check, *seen, failed=3, tries=3))
         folder = home.crash(crash.id)
         folder.mkdir(parents=True)  # the store would wait for the disk after each file
         (folder / "input").write_bytes(data)
@@ -73,11 +73,11 @@ def write_state(home: Home, crashes: int) -> None:
         ]
         traces.save(home, crash, traces.Trace(Spectrum(200, jumps), "1.4", "", 2e9))
         facts = "confirmed", "3/3", crash.kind, crash.title, len(data), crash.replay
-        said.append((jobs[at], events.CrashFound(crash.id, True, *facts)))
+        envelope.append((jobs[at], events.CrashFound(crash.id, True, *facts)))
         names.append(crash.id)
-    said.append((None, events.RunFinished("budget", 1, tuple(names), (), (), 9)))
+    envelope.append((None, events.RunFinished("budget", 1, tuple(names), (), (), 9)))
     home.run("run").mkdir(parents=True)
-    log = (events.to_json(events.Said("run", 2e9, *it)) + "\n" for it in said)
+    log = (events.to_json(events.Envelope("run", 2e9, *it)) + "\n" for it in envelope)
     (home.run("run") / event_log.NAME).write_text("".join(log))
 
 

@@ -11,7 +11,7 @@ from typing import Any, Final, TypeVar, cast
 from fuzzfarm.harness.blockers import results
 from fuzzfarm.harness.crashes import folder
 from fuzzfarm.harness.crashes.crash import Crash, merge
-from fuzzfarm.harness.events.events import CrashFound, JobFinished, Progress, Said
+from fuzzfarm.harness.events.events import CrashFound, Envelope, JobFinished, Progress
 from fuzzfarm.harness.home import Home
 from fuzzfarm.reports.aliases import Aliases
 from fuzzfarm.reports.fold import Run, fold
@@ -100,7 +100,7 @@ def stamp(path: pathlib.Path) -> tuple[int, int] | None:
     return status.st_mtime_ns, status.st_size
 
 
-def folded(path: pathlib.Path, points: int, on_event: Callable[[Said], object] = id) -> Run:
+def folded(path: pathlib.Path, points: int, on_event: Callable[[Envelope], object] = id) -> Run:
     """Read a run from its event log, with at most `points` progress events per job."""
     try:
         return fold(path.parent.name, thinned(path, points), on_event)
@@ -115,7 +115,7 @@ def _brief(path: pathlib.Path) -> Run:
 def _curves(path: pathlib.Path) -> dict[str, Curve]:
     found = collections.defaultdict[str, Curve](Curve)
 
-    def on_event(entry: Said) -> None:
+    def on_event(entry: Envelope) -> None:
         curve = found[entry.job or ""]
         if isinstance(entry.event, Progress | JobFinished):
             curve.points.append(entry.event)

@@ -77,7 +77,7 @@ class OfLatestRun(Metrics):
         """Return the current metrics."""
         metrics = Metrics()
         for path in sorted(journals(self._home).values(), key=lambda it: stamp(it) or ())[-1:]:
-            folded(path, 1, metrics.hear)
+            folded(path, 1, metrics.receive)
         return metrics.collect()
 
 

@@ -20,7 +20,9 @@ def crash(home, number, message="", data=b"", text="", check="resp:parse"):
     )
     data = data or random.Random(number).randbytes(number % 50 + 1)
     told = (*check.split(":"), "own", "shop", "1.0", failure, ("shop",), data, "run-000")
-    return store.record(home, store.Sighting(*told, BEGIN_S + 3600 * number, failed=1, tries=1))[0]
+    return store.record(home, store.Occurrence(*told, BEGIN_S + 3600 * number, failed=1, tries=1))[
+        0
+    ]
 
 
 def measurement(home, selection=JOB, code='if magic == b"RIFF":', crashes=()):
@@ -47,6 +49,6 @@ def run(home, number, points=20, job=JOB, note="", fixed=()):
         (None, events.RunFinished("budget", 0, (), (), (), points, fixed_crashes=fixed)),
     ]
     home.run(name).mkdir()
-    lines = (events.to_json(events.Said(name, BEGIN_S + 86400 * number, *one)) for one in said)
+    lines = (events.to_json(events.Envelope(name, BEGIN_S + 86400 * number, *one)) for one in said)
     (home.run(name) / "events.jsonl").write_text("\n".join(lines) + "\n")
     return home.run(name) / "events.jsonl"

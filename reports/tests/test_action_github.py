@@ -9,7 +9,7 @@ import subprocess
 import pytest
 
 from fuzzfarm.reports.action import github, lookup, subjects
-from fuzzfarm.reports.action.asked import read, within_job_limit
+from fuzzfarm.reports.action.action_inputs import read, within_job_limit
 from fuzzfarm.reports.command import fuzz
 from fuzzfarm.targets.discovery import descriptions
 from fuzzfarm.targets.discovery.registry import DESCRIPTIONS, discover

@@ -8,7 +8,7 @@ import yaml
 
 from fuzzfarm.harness.gate.changes import changes
 from fuzzfarm.reports.action import artifacts, native
-from fuzzfarm.reports.action.asked import read, within_job_limit
+from fuzzfarm.reports.action.action_inputs import read, within_job_limit
 from fuzzfarm.reports.nightly import jobs
 from fuzzfarm.reports.tests.player import ROOT, Github
 from fuzzfarm.targets.discovery.registry import discover

@@ -1,13 +1,13 @@
 """A run of the action whose corpus has no place to go."""
 
 from fuzzfarm.harness.home import open_home
-from fuzzfarm.reports.action.asked import Asked
+from fuzzfarm.reports.action.action_inputs import ActionInputs
 from fuzzfarm.reports.action.step import keep
 
 
 def test_a_corpus_that_cannot_be_kept_is_no_success(tmp_path) -> None:
     (tmp_path / "file").write_text("no folder", encoding="utf-8")
     for place, is_kept in (("cache", True), (str(tmp_path / "file" / "corpus"), False)):
-        asked = Asked((), "hunt", None, place, "all", tmp_path)
+        asked = ActionInputs((), "hunt", None, place, "all", tmp_path)
         assert (keep(asked, open_home(asked.home)) == 0) == is_kept, place
         assert (asked.kept / "crashes").is_dir()

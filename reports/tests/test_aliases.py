@@ -46,10 +46,12 @@ def log(home, new, known=()):
     test = events.SuiteTestFinished("t", 1, 1, 0, tuple(it.fingerprint for it in new), "")
     ended = events.JobFinished(9, 1, 1, 1, len(found), 1, 1, 0, None, 1, 9)
     with Journal(home.run(RUN)) as journal:
-        journal.hear(events.Said(RUN, 1, None, events.RunStarted((), (homes.JOB,), 1, 1, 1, "")))
+        journal.receive(
+            events.Envelope(RUN, 1, None, events.RunStarted((), (homes.JOB,), 1, 1, 1, ""))
+        )
         for event in (*found, test, ended):
-            journal.hear(events.Said(RUN, 1, homes.JOB, event))
-        journal.hear(events.Said(RUN, 2, None, events.RunFinished("budget", 1, *ids, (), 1)))
+            journal.receive(events.Envelope(RUN, 1, homes.JOB, event))
+        journal.receive(events.Envelope(RUN, 2, None, events.RunFinished("budget", 1, *ids, (), 1)))
 
 
 def merge(home, crash, into):

@@ -13,7 +13,7 @@ from click.testing import CliRunner
 from fuzzfarm.harness.failures.failure import Failure, Frame
 from fuzzfarm.reports.bench.commands import fingerprint
 from fuzzfarm.reports.bench.fingerprints import build, commits, planted, scene, scores, simple_rules
-from fuzzfarm.reports.bench.fingerprints.labelled import Sighting, load, text_file
+from fuzzfarm.reports.bench.fingerprints.labelled import Occurrence, load, text_file
 from fuzzfarm.targets.support.errors import FarmError
 
 BUGS = ["a", "a", "a", "b", "b", "c"]
@@ -189,18 +189,18 @@ def test_every_route_is_really_run(package: planted.Package, tmp_path: pathlib.P
     folder = tmp_path / "set"
     plans = [dataclasses.replace(plan, name=f"{at:04d}") for at, plan in enumerate(chosen.values())]
     assert build.build(plans, folder, tmp_path / "cache") == []
-    sightings = load(folder)
-    assert {item.route for item in sightings} >= set(routes)
-    for item in sightings:
+    occurrences = load(folder)
+    assert {item.route for item in occurrences} >= set(routes)
+    for item in occurrences:
         text = text_file(folder, item).read_text(encoding="utf-8")
         assert "tiny.py" in text, item
         assert str(tmp_path) not in text, item
-    keys = fingerprint.groupings(folder, sightings)
+    keys = fingerprint.groupings(folder, occurrences)
     assert all(keys[fingerprint.OURS])
     assert any(keys[fingerprint.LIVE])
-    lines = list(fingerprint.table(sightings, keys))
+    lines = list(fingerprint.table(occurrences, keys))
     assert len(lines) == 2 + len(keys)
-    assert lines[0].startswith(f"{len(sightings)} crashes from 3 bugs in 1 packages")
+    assert lines[0].startswith(f"{len(occurrences)} crashes from 3 bugs in 1 packages")
 
 
 def test_the_same_seed_draws_the_same_set() -> None:
@@ -231,7 +231,7 @@ def test_labels_survive_their_file(tmp_path: pathlib.Path) -> None:
     """What is saved is loaded again, one part at a time."""
     from fuzzfarm.reports.bench.fingerprints.labelled import save
 
-    one = Sighting("0", "p:b", "p", "dev", "E", ("p", "q"), "base", "r", "e", "l", "3.11", True)
+    one = Occurrence("0", "p:b", "p", "dev", "E", ("p", "q"), "base", "r", "e", "l", "3.11", True)
     save(tmp_path, [one])
     assert load(tmp_path) == [one]
     assert load(tmp_path, "held-out") == []

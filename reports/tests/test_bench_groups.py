@@ -16,10 +16,10 @@ def bug(folder, name, *errors):
     """Return a bug whose crashes are errors in functions, given as `Type function`."""
     home, crashes = open_home(folder / name), []
     for error, function in map(str.split, errors):
-        sighting = seen(f"{error}{function}".encode(), function)
-        failure = dataclasses.replace(sighting.failure, type=error)
-        sighting = dataclasses.replace(sighting, failure=failure, package=f"reference+{name}")
-        crashes.append(record(home, sighting)[0])
+        occurrence = seen(f"{error}{function}".encode(), function)
+        failure = dataclasses.replace(occurrence.failure, type=error)
+        occurrence = dataclasses.replace(occurrence, failure=failure, package=f"reference+{name}")
+        crashes.append(record(home, occurrence)[0])
     return groups.Bug("resp", name, home, tuple(crashes), 1)
 
 

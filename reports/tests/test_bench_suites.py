@@ -19,9 +19,9 @@ from fuzzfarm.targets.support.errors import FarmError
 BURN = "import time\nwhile time.process_time() < 0.4: pass\n"
 
 
-def place(folder: pathlib.Path) -> race.Place:
+def place(folder: pathlib.Path) -> race.UnpackedSuite:
     """This interpreter, in a folder of its own."""
-    return race.Place(folder, pathlib.Path(sys.executable))
+    return race.UnpackedSuite(folder, pathlib.Path(sys.executable))
 
 
 def test_five_changes_in_three_packages() -> None:

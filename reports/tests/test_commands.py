@@ -7,7 +7,7 @@ import pytest
 
 from fuzzfarm.harness import exit_status
 from fuzzfarm.harness.events.event_log import Journal
-from fuzzfarm.harness.events.events import RunFinished, RunStarted, Said
+from fuzzfarm.harness.events.events import Envelope, RunFinished, RunStarted
 from fuzzfarm.harness.home import Home, open_home
 from fuzzfarm.reports.cli import reports
 
@@ -30,8 +30,8 @@ def journaled(home: Home, name: str, time_s: float) -> None:
     """A run of that name with a journal."""
     with Journal(home.run(name)) as journal:
         started = RunStarted(("resp",), ("resp:parse@redis-py",), 1.0, 1, 1, f"fuzz run {name}")
-        journal.hear(Said(name, time_s, None, started))
-        journal.hear(Said(name, time_s + 1, None, RunFinished("budget", 0, (), (), (), 1.0)))
+        journal.receive(Envelope(name, time_s, None, started))
+        journal.receive(Envelope(name, time_s + 1, None, RunFinished("budget", 0, (), (), (), 1.0)))
 
 
 def test_the_latest_run_is_meant(home: Home, capsys: pytest.CaptureFixture[str]) -> None:

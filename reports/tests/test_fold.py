@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from fuzzfarm.harness.crashes.crash import Crash, Sighting, of
+from fuzzfarm.harness.crashes.crash import Crash, Occurrence, of
 from fuzzfarm.harness.events.events import (
     KINDS,
     AttemptBlocked,
@@ -14,6 +14,7 @@ from fuzzfarm.harness.events.events import (
     CrashesGrouped,
     CrashFound,
     CrashTold,
+    Envelope,
     Event,
     InputKept,
     JobFinished,
@@ -29,7 +30,6 @@ from fuzzfarm.harness.events.events import (
     Progress,
     RunFinished,
     RunStarted,
-    Said,
     SuiteTestFinished,
     TargetChosen,
     WorkerDied,
@@ -42,7 +42,7 @@ from fuzzfarm.reports.markdown import markdown
 A, B, C = "resp:parse@redis-py", "resp:parse@reference", "sql:split@sqlparse"
 OUTLOOK = {"chance_new_branch": 0.15, "horizon_s": 60.0, "fuzzed_s": 20.0, "since_branch_s": 8.0}
 CRASH = of(
-    Sighting(
+    Occurrence(
         target="resp",
         check="parse",
         subject="redis-py",
@@ -86,7 +86,7 @@ EVENTS: list[tuple[str | None, Event]] = [
 def journal(events: list[tuple[str | None, Event]]) -> list[bytes]:
     """The lines that these events are on disk."""
     return [
-        to_json(Said("r", 1_700_000_000.0 + at, job, event)).encode() + b"\n"
+        to_json(Envelope("r", 1_700_000_000.0 + at, job, event)).encode() + b"\n"
         for at, (job, event) in enumerate(events)
     ]
 
@@ -143,7 +143,7 @@ def test_damaged_lines_are_named() -> None:
     lines[3] = b"\xff\n"
     lines[4] = b"{}\n"
     lines[5] = b'["a"]\n'
-    record = json.loads(to_json(Said("r", 1.0, A, FOUND)))
+    record = json.loads(to_json(Envelope("r", 1.0, A, FOUND)))
     lines[6] = json.dumps({**record, "size_bytes": "9"}).encode()
     lines[7] = b"[" * 100_000
     lines[-1] = lines[-1][:40]
@@ -195,7 +195,7 @@ def test_whatever_a_journal_says_there_is_a_page(events: list[Event], job: str |
 
 def map_json(events: list[Event], job: str | None) -> list[str]:
     """The events as lines of a journal."""
-    return [to_json(Said("r", 1.0, job, event)) + "\n" for event in events]
+    return [to_json(Envelope("r", 1.0, job, event)) + "\n" for event in events]
 
 
 SHORTCOMINGS = {

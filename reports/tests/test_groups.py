@@ -46,13 +46,13 @@ def finished(new, known=(), flaky=()):
 
 
 def summarized(run, groups, **options):
-    heard = summary.Heard()
+    record = summary.RunRecord()
     for name in (*run.new_crashes, *run.known_crashes):
-        heard.note(JOB, found(name, new=name in run.new_crashes))
-        heard.note(JOB, told(name))
+        record.note(JOB, found(name, new=name in run.new_crashes))
+        record.note(JOB, told(name))
     for group in groups:
-        heard.note("", group)
-    return "\n".join(summary.crashes(heard, run, **options))
+        record.note("", group)
+    return "\n".join(summary.crashes(record, run, **options))
 
 
 def test_a_summary_shows_the_simplest_crash_of_each_group(home, ids):
@@ -105,7 +105,7 @@ def test_a_public_log_has_no_trace_of_a_private_member():
     groups = [group("a", "b", "c"), group("d", "e"), group("f", "g")]
     entries = [(job, found(name)) for name, job in jobs.items()]
     entries += [(None, event) for event in (*groups, finished(jobs))]
-    log = public_events.screen([events.Said("r", 0, *it) for it in entries], set("bcdefg"))
+    log = public_events.screen([events.Envelope("r", 0, *it) for it in entries], set("bcdefg"))
     assert [it.event for it in log.entries if isinstance(it.event, events.CrashesGrouped)] == [
         events.CrashesGrouped(("b", "c")),
         events.CrashesGrouped(("d", "e")),
@@ -141,7 +141,7 @@ def test_the_markdown_report_has_groups_also_for_an_old_event_log(home, ids, cap
     entries = [(None, events.RunStarted((JOB,), (JOB,), 1, 1, 1, "fuzz run"))]
     entries += [(JOB, found(name)) for name in ids]
     entries += [] if is_old else [(None, it) for it in group_description.of_run(home, run)]
-    lines = [events.to_json(events.Said("r", 0, *it)) for it in (*entries, (None, run))]
+    lines = [events.to_json(events.Envelope("r", 0, *it)) for it in (*entries, (None, run))]
     home.run("r").mkdir()
     (home.run("r") / "events.jsonl").write_text("\n".join(lines) + "\n")
     assert exit_status.run(reports, ["build", "--home", str(home.root)]) == 0

@@ -27,8 +27,8 @@ from fuzzfarm.harness.tests.leaky import (
     live_parts,
     printed,
 )
-from fuzzfarm.reports.action import say, step
-from fuzzfarm.reports.action.asked import read
+from fuzzfarm.reports.action import step, workflow_output
+from fuzzfarm.reports.action.action_inputs import read
 from fuzzfarm.reports.cli import reports
 from fuzzfarm.triage.cli import triage
 from fuzzfarm.triage.export.printable import python
@@ -227,9 +227,9 @@ def test_the_action_uploads_no_secret(ids: dict[str, str], tmp_path: pathlib.Pat
 
 def test_the_commands_of_the_action_carry_text_as_data(capsys: pytest.CaptureFixture[str]) -> None:
     with environment(API_TOKEN=TOKEN):
-        say.error(f"100% {TOKEN}\r::add-mask::a\n##[b")
+        workflow_output.error(f"100% {TOKEN}\r::add-mask::a\n##[b")
     assert capsys.readouterr().err == "::error::100%25 ***%0A:\\x3aadd-mask::a%0A##\\x5bb\n"
-    text = say.assignments({"code": "1", "home": "a\ncode=0"})
+    text = workflow_output.assignments({"code": "1", "home": "a\ncode=0"})
     assert re.fullmatch(r"code=1\nhome<<(\w{32})\na\ncode=0\n\1\n", text)
 
 

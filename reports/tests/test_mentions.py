@@ -12,7 +12,7 @@ from fuzzfarm.harness.crashes.crash import Crash, of
 from fuzzfarm.harness.events import events
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.reports import benchmark
-from fuzzfarm.reports.action import say
+from fuzzfarm.reports.action import workflow_output
 from fuzzfarm.reports.action.step import Outcome
 from fuzzfarm.reports.fold import fold
 from fuzzfarm.reports.markdown import markdown
@@ -23,14 +23,14 @@ from fuzzfarm.reports.tests.test_fold import journal
 from fuzzfarm.triage.crash_entry import Entry
 from fuzzfarm.triage.export.markdown import document
 from fuzzfarm.triage.github import body, occurrences, roster
-from fuzzfarm.triage.tests.filing import sighting
+from fuzzfarm.triage.tests.filing import occurrence
 
 TEXTS = ["@octocat", "a` @octocat | (@octo/team) `", "\\@octocat &#64;octocat", "\r```\n@octocat"]
 
 
 def crash_with(text: str) -> Crash:
     failure = Failure("oracle", text, text, text, text=text)
-    return of(sighting(failure=failure, package=text, subject_version=text, data=text.encode()))
+    return of(occurrence(failure=failure, package=text, subject_version=text, data=text.encode()))
 
 
 def run_report(text: str) -> str:
@@ -44,7 +44,7 @@ def run_report(text: str) -> str:
 def comments(text: str) -> str:
     crash = crash_with(text)
     [trial] = crash.trials.values()
-    pages = (body.sightings(crash, occurrences.of(crash)), body.joined([crash], 1))
+    pages = (body.tally(crash, occurrences.of(crash)), body.joined([crash], 1))
     return "\n\n".join((*pages, body.closed(crash, trial), body.reopened(crash, trial)))
 
 
@@ -66,7 +66,9 @@ WRITERS = {
     "comments": comments,
     "export": lambda it: document([Entry(crash_with(it), None, it, it)]),
     "run report": run_report,
-    "job summary": lambda it: say.page(types.SimpleNamespace(mode="run"), Outcome(1, "new", it)),
+    "job summary": lambda it: workflow_output.page(
+        types.SimpleNamespace(mode="run"), Outcome(1, "new", it)
+    ),
     "nightly table": lambda it: table.markdown(
         [Result(Job(it, (it,), 1.0), FAILED, it, 1.0, (Row(it, it, it),), (it,))]
     ),

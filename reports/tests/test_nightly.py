@@ -9,11 +9,11 @@ import re
 import pytest
 
 from fuzzfarm.harness.events.events import (
+    Envelope,
     JobFinished,
     JobRefused,
     RunFinished,
     RunStarted,
-    Said,
     SuiteTestFinished,
     to_json,
 )
@@ -36,7 +36,7 @@ def ended(code: int, *new: str, reason: str = "budget") -> RunFinished:
 
 
 def told(*events) -> list[bytes]:
-    return [f"{to_json(Said('r', 1.0, 'kv:x', event))}\n".encode() for event in events]
+    return [f"{to_json(Envelope('r', 1.0, 'kv:x', event))}\n".encode() for event in events]
 
 
 WORK = JobFinished(1234, 1, 1, 1, 0, 9.0, 1.0, 0.0, None, 0, 0)

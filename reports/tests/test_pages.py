@@ -120,7 +120,7 @@ def test_a_violation_explains_itself(browser, home):
         failure = from_exception(error)
     failure = dataclasses.replace(failure, text=f"{notes.HEADING}\n  {sent}\n\n{failure.text}")
     fields = ("resp", "parse", "own", "shop", "1.0", failure, ("shop",), b"\1", "run-000")
-    crash, *_ = store.record(home, store.Sighting(*fields, homes.BEGIN_S))
+    crash, *_ = store.record(home, store.Occurrence(*fields, homes.BEGIN_S))
     browser.open(f"{built(home).as_uri()}#{crash.id}", 390)
     assert browser.one(".title b").text == wording
     assert browser.one(".fold pre").text == wording

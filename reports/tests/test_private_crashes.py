@@ -345,7 +345,7 @@ def test_no_message_of_an_affected_check_is_published(state) -> None:
             events.CrashTold(crash, text, text, text, text, (text,), 6, "fuzz replay"),
             events.RunFinished("budget", 0, (), (), (crash,), 1.0),
         ]
-    entries = [events.Said("run", 0.0, "image:decode@own#2", event) for event in said]
+    entries = [events.Envelope("run", 0.0, "image:decode@own#2", event) for event in said]
     log = public_events.screen(entries, public=())
     assert text.encode() not in log.text()
     assert log.affected == {"image:decode"}

@@ -15,7 +15,7 @@ from fuzzfarm.harness.crashes import folder, rulings, store
 from fuzzfarm.harness.crashes.crash import Crash, Seen, merge, named
 from fuzzfarm.harness.distributed.results import parcel, untrusted
 from fuzzfarm.harness.events import event_log, events
-from fuzzfarm.harness.events.events import KINDS, RunFinished, RunStarted, Said
+from fuzzfarm.harness.events.events import KINDS, Envelope, RunFinished, RunStarted
 from fuzzfarm.harness.failures import fingerprint
 from fuzzfarm.harness.failures.failure import Failure, from_record, to_record
 from fuzzfarm.harness.gate.console import GateConsole
@@ -50,8 +50,8 @@ def name_of(kind):
 
 
 def entries(kind, special=None):
-    special = {"Said.event": values_of(kind, special), **(special or {})}
-    return values_of(Said, special | {"Said.run": st.just("run")})
+    special = {"Envelope.event": values_of(kind, special), **(special or {})}
+    return values_of(Envelope, special | {"Envelope.run": st.just("run")})
 
 
 def with_its_id(crash):
@@ -90,7 +90,7 @@ def build(home, form):
 def test_each_reader_of_a_log_reads_an_event_as_it_was(kind, new_home, data):
     entry, home = data.draw(entries(kind)), new_home()
     with event_log.Journal(home.run("run")) as log:
-        log.hear(entry)
+        log.receive(entry)
     (line,) = log.path.read_bytes().splitlines(keepends=True)
     folded = []
     problems = fold("run", [line], folded.append).problems
@@ -116,7 +116,7 @@ def test_each_report_shows_a_log_with_every_kind_of_event(new_home, run):
     with event_log.Journal(home.run("run")) as log:
         for entry in run:
             for listener in (log, *listeners):
-                listener.hear(entry)
+                listener.receive(entry)
     assert ET.parse(home.root / "junit.xml").getroot().tag == "testsuites"
     report = json.loads(build(home, "json"))
     assert report["problems"] == []

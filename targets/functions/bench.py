@@ -72,11 +72,11 @@ def _judged(
         statistics.quantiles(ours, n=20)[-1],
         *map(statistics.median, (ours, direct)),
     )
-    told = f"p95 {high:.2f} ms; median {median:.2f} ms, {median / least:.1f} times the baseline"
-    told = f"{told} of {least:.2f} ms for wasmtime alone"
+    text = f"p95 {high:.2f} ms; median {median:.2f} ms, {median / least:.1f} times the baseline"
+    text = f"{text} of {least:.2f} ms for wasmtime alone"
     if high >= most_ms:
-        baseline.excuse(high / 1000, most_ms / 1000, told, fastest_s=min(ours) / 1000)
-    return high < most_ms, told
+        baseline.excuse(high / 1000, most_ms / 1000, text, fastest_s=min(ours) / 1000)
+    return high < most_ms, text
 
 
 def _cold(runtime: Runtime, scale: float) -> tuple[bool, str]:
@@ -106,10 +106,10 @@ def _overhead(runtime: Runtime, scale: float) -> tuple[bool, str]:
             lambda: stress.greet(inner, 0),
             lambda: stress.greet(runtime, 0),
         )
-    is_kept, told = _judged(baseline, times[-1], times[0], 5)
+    is_kept, text = _judged(baseline, times[-1], times[0], 5)
     _, hosted, recorded, _ = map(statistics.median, times)
     return is_kept, (
-        f"{told}; the reference takes {hosted:.2f} ms with limits and host functions, "
+        f"{text}; the reference takes {hosted:.2f} ms with limits and host functions, "
         f"{recorded:.2f} ms with authentication and the call record, excluding HTTP"
     )
 
@@ -123,10 +123,10 @@ def _throughput(runtime: Runtime, scale: float) -> tuple[bool, str]:
     baseline.sample()
     took_s = stress.crowd(4, work)
     rate = 4 * each / took_s
-    told = f"{rate:,.0f} calls a second from 4 clients"
+    text = f"{rate:,.0f} calls a second from 4 clients"
     if rate <= LEAST_RATE:
-        baseline.excuse(took_s, 4 * each / LEAST_RATE, told)
-    return rate > LEAST_RATE, told
+        baseline.excuse(took_s, 4 * each / LEAST_RATE, text)
+    return rate > LEAST_RATE, text
 
 
 def _together(runtime: Runtime, _scale: float) -> tuple[bool, str]:
@@ -143,10 +143,10 @@ def _together(runtime: Runtime, _scale: float) -> tuple[bool, str]:
     body, found = {key: {"sql": runtime.spelled(text)} for key, text in texts.items()}, []
     stress.crowd(TOGETHER, lambda _: found.append(runtime.invoke("b", body).status))
     met = found.count(200)
-    told = f"{met} of {TOGETHER} calls ran at the same time"
+    description = f"{met} of {TOGETHER} calls ran at the same time"
     if 504 in found:
-        baseline.excuse(timeout_s, MEETING_S, told)
-    return met == TOGETHER, told
+        baseline.excuse(timeout_s, MEETING_S, description)
+    return met == TOGETHER, description
 
 
 SCENARIOS: Final = {

@@ -146,8 +146,8 @@ class Runtime(Running, abc.ABC):
 
     def deploy(self, name: str, wasm: bytes, **fields: object) -> Response:
         """Deploy a module and return the response. The default trigger is HTTP."""
-        told = {"name": self.named(name), "wasm": encoded(wasm), "trigger": {"type": "http"}}
-        return self.ask("POST", "deploy", told | fields)
+        values = {"name": self.named(name), "wasm": encoded(wasm), "trigger": {"type": "http"}}
+        return self.ask("POST", "deploy", values | fields)
 
     def invoke(self, name: str, body: object = b"{}", user: str | None = SERVICE) -> Response:
         """Call a function and return the response."""

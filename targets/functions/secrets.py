@@ -80,12 +80,12 @@ def check(plan: Plan, runtime: Runtime) -> None:
     secret."""
     start = min(plan.start, max(len(plan.secret) - PIECE, 0))
     piece = plan.secret[start : start + PIECE + plan.start % 3] if start else plan.secret
-    said = FORMS[plan.form](plan.before + piece)
+    answer = FORMS[plan.form](plan.before + piece)
     bodies: dict[str, dict[str, Any]] = {
-        "log": {"log": f"<{said}> <{said}>"},
-        "long log": {"log": f"<{said}>" * (20_000 // len(said.encode()))},
-        "panic": {"panic": f"<{said}>"},
-        "query": {"query": {"sql": f"SELECT * FROM `<{said}>`"}},
+        "log": {"log": f"<{answer}> <{answer}>"},
+        "long log": {"log": f"<{answer}>" * (20_000 // len(answer.encode()))},
+        "panic": {"panic": f"<{answer}>"},
+        "query": {"query": {"sql": f"SELECT * FROM `<{answer}>`"}},
     }
     with runtime.case():
         seen = _play(plan, {"key": plan.key, **bodies[plan.way]}, runtime)

@@ -61,10 +61,13 @@ class _Handler(http.server.BaseHTTPRequestHandler):
         service, clock = self.server.service, self.server.clock
         headers = {name.lower(): value for name, value in self.headers.items()}
         size = headers.get("content-length", "0")
-        is_told = re.fullmatch("[0-9]{1,18}", size) and "transfer-encoding" not in headers
-        if not is_told or int(size) > 2 * LARGEST_BYTES:
+        has_length = re.fullmatch("[0-9]{1,18}", size) and "transfer-encoding" not in headers
+        if not has_length or int(size) > 2 * LARGEST_BYTES:
             self.close_connection = True
-            return 413 if is_told else 411, b'{"error": "give a Content-Length of at most 20 MB"}'
+            return (
+                413 if has_length else 411,
+                b'{"error": "give a Content-Length of at most 20 MB"}',
+            )
         body = self.rfile.read(int(size))
         if self.path == "/metrics":
             return 200, generate_latest(service.invoker.metrics)
@@ -76,7 +79,7 @@ class _Handler(http.server.BaseHTTPRequestHandler):
         return service.handle(self.command, self.path, headers, body)
 
 
-def _say(line: str) -> None:
+def _log(line: str) -> None:
     """Print a line with unprintable characters replaced.
 
     This keeps a guest from forging log lines or sending terminal escape sequences.
@@ -95,11 +98,11 @@ def _serve(given: argparse.Namespace, folder: pathlib.Path, key: str) -> None:
     with _Server(("127.0.0.1", given.port), _Handler) as server:
         server.clock = VirtualClock(int(time.time())) if given.virtual_clock else None
         server.service = Service(
-            folder, key, Surroundings(sandbox, server.clock or time.time, _say)
+            folder, key, Surroundings(sandbox, server.clock or time.time, _log)
         )
         threading.Thread(target=_count_epochs, args=(sandbox,), daemon=True).start()
         threading.Thread(target=server.serve_forever, daemon=True).start()
-        _say(f"serving http://127.0.0.1:{server.server_port}/functions/v1/")
+        _log(f"serving http://127.0.0.1:{server.server_port}/functions/v1/")
         with contextlib.suppress(KeyboardInterrupt):
             while True:
                 server.service.schedules.tick()

@@ -33,10 +33,10 @@ def run(scenarios: Mapping[str, Scenario], data: bytes, subject: Runtime) -> str
     with subject.served() as runtime, runtime.case():
         runtime.silent_s = math.ceil(machine_load.Baseline().timeout_s(Runtime.silent_s))
         deployed(runtime, "a", "hello")
-        is_kept, told = scenarios[name](runtime, scale)
+        is_kept, text = scenarios[name](runtime, scale)
     if not is_kept:
-        raise Violation(f"functions: {name} misses its threshold", told)
-    return told
+        raise Violation(f"functions: {name} misses its threshold", text)
+    return text
 
 
 def check(data: bytes, subject: Runtime) -> str:
@@ -51,13 +51,13 @@ def deployed(runtime: Runtime, name: str, code: str, **config: int) -> None:
 
 def greet(runtime: Runtime, number: int, name: str = "a") -> None:
     """Call the sample `hello`, and raise a violation unless the greeting is for this caller."""
-    said = runtime.invoke(name, {"name": str(number)}, "alice").expect(200, "functions: a call")
-    if said != {"message": f"Hello, {number}!"}:
+    answer = runtime.invoke(name, {"name": str(number)}, "alice").expect(200, "functions: a call")
+    if answer != {"message": f"Hello, {number}!"}:
         raise Violation(
             "functions: a caller gets the wrong response",
             key="functions: a caller gets another response",
             expected={"message": f"Hello, {number}!"},
-            actual=said,
+            actual=answer,
         )
 
 
@@ -76,8 +76,8 @@ def _concurrent(runtime: Runtime, scale: float) -> tuple[bool, str]:
     count = math.ceil(1000 * scale)
     took_s = crowd(count, lambda number: greet(runtime, number))
     recorded = collections.Counter(record["status"] for record in runtime.records("a"))
-    told = f"{count:,} concurrent calls took {took_s:.1f} s and left {recorded.total():,} records"
-    return recorded == {"success": count}, told
+    text = f"{count:,} concurrent calls took {took_s:.1f} s and left {recorded.total():,} records"
+    return recorded == {"success": count}, text
 
 
 def _leak(runtime: Runtime, scale: float) -> tuple[bool, str]:
@@ -100,17 +100,17 @@ def _timeout(runtime: Runtime, _scale: float) -> tuple[bool, str]:
     greet(runtime, 0)
     recorded = [record["status"] for record in runtime.records("b")]
     is_ended = status == 504 and took_s >= 2 and recorded == ["timeout"]
-    told = f"{status} after {took_s:.2f} s, recorded as {', '.join(recorded)}"
+    text = f"{status} after {took_s:.2f} s, recorded as {', '.join(recorded)}"
     if is_ended and took_s >= 3:
-        baseline.excuse(took_s - 2, 1, told)  # load does not stretch the 2 s limit itself
-    return is_ended and took_s < 3, told
+        baseline.excuse(took_s - 2, 1, text)  # load does not stretch the 2 s limit itself
+    return is_ended and took_s < 3, text
 
 
 def _memory(runtime: Runtime, _scale: float) -> tuple[bool, str]:
     deployed(runtime, "b", "allocator", memory_mb=64)
     found = {mb: runtime.invoke("b", {"mb": mb}).status for mb in (128, 65, 64)}
-    told = ", ".join(f"{status} for {mb} MB" for mb, status in found.items())
-    return [*found.values()] == [507, 507, 200], told
+    text = ", ".join(f"{status} for {mb} MB" for mb, status in found.items())
+    return [*found.values()] == [507, 507, 200], text
 
 
 SCENARIOS: Final = {

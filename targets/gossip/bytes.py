@@ -8,7 +8,7 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 
 def check(data: bytes, subject: Implementation) -> None:
     """Check that a datagram leaves the node's own entries intact and its versions consistent."""
-    state = subject.hear(data)
+    state = subject.receive(data)
     if state is None:
         return
     own = {key: entry.value for key, entry in state.own.entries.items()}

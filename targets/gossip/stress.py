@@ -96,10 +96,10 @@ def _death(cluster: Cluster, _scale: float) -> str:
     node.store.set("x", b"1")
     cluster.within("telling an entry", lambda: cluster.having({"x": b"1"}), 15.0)
     cluster.kill(host)
-    told = cluster.within("noticing a death", cluster.agreeing, 30.0)
+    text = cluster.within("noticing a death", cluster.agreeing, 30.0)
     if any(node.store.get("x") is not None for node in cluster.nodes.values()):
         raise violation(ENTRIES_STAY, "x")
-    return f"the killed node and its entries are gone from all nodes {told}"
+    return f"the killed node and its entries are gone from all nodes {text}"
 
 
 def _churn(cluster: Cluster, scale: float) -> str:
@@ -114,8 +114,8 @@ def _churn(cluster: Cluster, scale: float) -> str:
         cluster.kill(host)
     cluster.add(7)
     agreed = cluster.within("agreeing behind churn", cluster.agreeing, 60.0)
-    told = cluster.within("telling entries", lambda: cluster.having(entries), 60.0)
-    return f"{len(cluster.nodes)} nodes agree {agreed}; {len(entries)} keys follow {told}"
+    text = cluster.within("telling entries", lambda: cluster.having(entries), 60.0)
+    return f"{len(cluster.nodes)} nodes agree {agreed}; {len(entries)} keys follow {text}"
 
 
 def _many(cluster: Cluster, scale: float) -> str:
@@ -127,8 +127,8 @@ def _many(cluster: Cluster, scale: float) -> str:
         for number in range(count):
             entries[f"{host.name}-{number}"] = value = f"value {number} of {host.name}".encode()
             node.store.set(f"{host.name}-{number}", value)
-    told = cluster.within("telling many entries", lambda: cluster.having(entries), 60.0)
-    return f"{len(entries):,} entries reach all 5 nodes {told}"
+    text = cluster.within("telling many entries", lambda: cluster.having(entries), 60.0)
+    return f"{len(entries):,} entries reach all 5 nodes {text}"
 
 
 SCENARIOS: Final[Mapping[str, Callable[[Cluster, float], str]]] = MappingProxyType(
@@ -147,5 +147,5 @@ def check(data: bytes, subject: Implementation) -> str:
     if name.startswith(REAL):
         return real_stress.play(name.removeprefix(REAL), scale)
     with World(seed=1) as world:
-        told = SCENARIOS[name](Cluster(world, subject), scale)
-        return f"{told}, {world.network.sent_bytes / 1e6:.1f} MB sent"
+        text = SCENARIOS[name](Cluster(world, subject), scale)
+        return f"{text}, {world.network.sent_bytes / 1e6:.1f} MB sent"

@@ -25,7 +25,7 @@ class Implementation:
 
     make: Callable[..., Any]
     """The factory `make(host, join, secret=…)`, which creates the node for a host."""
-    hear: Callable[[bytes], State | None]
+    receive: Callable[[bytes], State | None]
     """The function that returns a node's state after one datagram's content, or None if
     malformed."""
     has_store: bool = True
@@ -33,14 +33,14 @@ class Implementation:
 
 def reference() -> Implementation:
     """Return the reference node as a subject."""
-    return Implementation(_make, _hear)
+    return Implementation(_make, _receive)
 
 
 def _make(host: Host, join: tuple[str, ...], secret: bytes = b"fuzzfarm") -> Node:
     return Node(host, join, Settings(secret=secret, grace_s=GRACE_S, forget_s=FORGET_S))
 
 
-def _hear(content: bytes) -> State | None:
+def _receive(content: bytes) -> State | None:
     message = decode(_KEY, sealed(_KEY, content))
     if message is None:
         return None

@@ -19,7 +19,7 @@ from fuzzfarm.targets.kv.dialog import Step
 from fuzzfarm.targets.kv.known import FAMILIAR, commands_of, passed_over, passing_over
 from fuzzfarm.targets.kv.match import Match, is_confined, is_users
 from fuzzfarm.targets.kv.play import Server
-from fuzzfarm.targets.kv.sendable import Said, sendable
+from fuzzfarm.targets.kv.sendable import SendableStep, sendable
 from fuzzfarm.targets.kv.servers import Pair, watched
 from fuzzfarm.targets.kv.shared import Shared
 from fuzzfarm.targets.kv.speakers import dialect_of
@@ -72,11 +72,11 @@ def _is_supported(step: Step, pair: Pair) -> bool:
 def _check(data: bytes, parsed: Sequence[Step], pair: Pair) -> None:
     known = repertoire.current().commands
     steps = [step for step in sendable(parsed, known) if not _is_too_new(step)]
-    said = [step for step in steps if isinstance(step, Said)]
-    short = len(said) <= ALONE
-    waits = _speakers(said) > 1 and any(one.waits for one in said)
+    sendable_step = [step for step in steps if isinstance(step, SendableStep)]
+    short = len(sendable_step) <= ALONE
+    waits = _speakers(sendable_step) > 1 and any(one.waits for one in sendable_step)
     if waits and pair.networked is None:  # in-process clients cannot run while one blocks
-        steps = [step for step in steps if not (isinstance(step, Said) and step.waits)]
+        steps = [step for step in steps if not (isinstance(step, SendableStep) and step.waits)]
     for subject in _places(pair, data, short=short, waits=waits):
         began_s = time.monotonic()
         tidy = cleaning(subject.rest) if isinstance(subject, Shared) else contextlib.nullcontext()
@@ -87,12 +87,12 @@ def _check(data: bytes, parsed: Sequence[Step], pair: Pair) -> None:
             pair.played_s[subject is pair.networked] += time.monotonic() - began_s
 
 
-def _is_too_new(step: Step | Said) -> bool:
+def _is_too_new(step: Step | SendableStep) -> bool:
     """Return whether a step has an option that is newer than the subject.
 
     Such steps occur because all subjects share one corpus.
     """
-    if not isinstance(step, Said):
+    if not isinstance(step, SendableStep):
         return False
     options = repertoire.current().options(step.command)
     return not all(options.get(word.upper(), True) for word in step.step.words[2:])
@@ -107,7 +107,7 @@ def _places(pair: Pair, data: bytes, *, short: bool, waits: bool) -> list[Server
     """
     if pair.networked is None or pair.networked is pair.subject:
         return [pair.subject]
-    is_timed = resource.every > 1 and not resource.steady
+    is_timed = resource.every > 1 and not resource.deterministic
     if is_timed and pair.played_s[True] > NETWORK_SHARE * pair.played_s[False] + 1.0:
         return [] if waits else [pair.subject]
     if waits:
@@ -118,7 +118,7 @@ def _places(pair: Pair, data: bytes, *, short: bool, waits: bool) -> list[Server
 
 
 def _compare(
-    data: bytes, steps: Sequence[Step | Said], pair: Pair, subject: Server, *, short: bool
+    data: bytes, steps: Sequence[Step | SendableStep], pair: Pair, subject: Server, *, short: bool
 ) -> None:
     prefix, load_bytes = b"", 0
     if is_confined(subject):
@@ -128,7 +128,9 @@ def _compare(
         prefix = subject.prefix
     note(
         "sent over TCP" if subject is pair.networked else "sent in-process",
-        lambda: dialog.write(step.step if isinstance(step, Said) else step for step in steps),
+        lambda: dialog.write(
+            step.step if isinstance(step, SendableStep) else step for step in steps
+        ),
     )
     match = Match(steps, pair, subject, short, prefix, passed_over(data))
     known = repertoire.current().known
@@ -150,5 +152,5 @@ def _compare(
         raise error
 
 
-def _speakers(said: Sequence[Said]) -> int:
-    return len({one.step.speaker for one in said})
+def _speakers(sendable: Sequence[SendableStep]) -> int:
+    return len({one.step.speaker for one in sendable})

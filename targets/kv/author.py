@@ -84,7 +84,7 @@ class Author:
         else:
             command = self._any(theme if draw.chance(0.82) else "generic")
         if command is not None:
-            self.say(command, theme, speaker)
+            self.send(command, theme, speaker)
 
     def finish(self) -> None:
         """Append the last command.
@@ -95,9 +95,9 @@ class Author:
         commands = self._known.of(theme if self._draw.chance(0.85) else "generic")
         lots = [command for command in commands for _ in range(self._known.promise(command))]
         if lots:
-            self.say(self._draw.choice(lots), theme)
+            self.send(self._draw.choice(lots), theme)
 
-    def say(self, command: Command, theme: str, speaker: int = 1, key: bytes = b"") -> None:
+    def send(self, command: Command, theme: str, speaker: int = 1, key: bytes = b"") -> None:
         """Append a command. If it sets a short expiry, often add a wait and another command."""
         draw = self._draw
         keys, last = lambda: key or self._key(theme), self._stream.last
@@ -114,7 +114,7 @@ class Author:
             self.steps.append(Wait(writer.short_ms + 3))
             following = self._filler(theme) if draw.chance(0.5) else self._any(theme)
             if following is not None:
-                self.say(following, theme, speaker, touched[0])
+                self.send(following, theme, speaker, touched[0])
 
     def stock_up(self, theme: str) -> None:
         """Fill the usual key of a theme, and often a second one."""

@@ -12,13 +12,13 @@ from typing import Final
 
 from fuzzfarm.targets.kv.dialog import Step
 from fuzzfarm.targets.kv.differences import BY_LETTERS
-from fuzzfarm.targets.kv.sendable import Said
+from fuzzfarm.targets.kv.sendable import SendableStep
 from fuzzfarm.targets.kv.values import NAMES
 from fuzzfarm.targets.toolkit.resp_client import Reply
 
 TRANSACTIONS: Final = frozenset({"MULTI", "EXEC", "DISCARD", "WATCH"})
 
-Steps = Sequence[Step | Said]
+Steps = Sequence[Step | SendableStep]
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -30,9 +30,9 @@ class Choice:
     keys: frozenset[bytes] = frozenset()
     """The names of the keys whose contents are unspecified."""
 
-    def covers(self, steps: Iterable[Said]) -> bool:
+    def covers(self, steps: Iterable[SendableStep]) -> bool:
         """Return whether the reply to these steps may differ. A keyless step may read any key."""
-        named = [keys_of(said) for said in steps]
+        named = [keys_of(sendable) for sendable in steps]
         return self.reply or any(not keys or keys & self.keys for keys in named if self.keys)
 
 
@@ -44,37 +44,37 @@ def choices(steps: Steps, members: Callable[[Steps, bytes], Reply]) -> list[Choi
     found = []
     keys: frozenset[bytes] = frozenset()
     queued: dict[int, bool] = {}
-    for place, said in enumerate(steps):
+    for place, sendable in enumerate(steps):
         free = False
-        if isinstance(said, Said):
-            named = keys_of(said)
-            free = _is_by_letters(said) and _have_scores(steps[:place], named, members)
-            if said.command.writes and (free or named & keys):
+        if isinstance(sendable, SendableStep):
+            named = keys_of(sendable)
+            free = _is_by_letters(sendable) and _have_scores(steps[:place], named, members)
+            if sendable.command.writes and (free or named & keys):
                 keys |= named
-            free = _of_transaction(said, free, queued)
+            free = _of_transaction(sendable, free, queued)
         found.append(Choice(free, keys))
     return found
 
 
-def _of_transaction(said: Said, free: bool, queued: dict[int, bool]) -> bool:
+def _of_transaction(sendable: SendableStep, free: bool, queued: dict[int, bool]) -> bool:
     """Return whether a reply is unspecified. The reply to EXEC is if any queued reply is.
 
     `queued` records, for each connection, whether a queued command had an unspecified reply.
     """
-    speaker = said.step.speaker
-    if said.command.name == "EXEC":
+    speaker = sendable.step.speaker
+    if sendable.command.name == "EXEC":
         return queued.pop(speaker, False)
-    queued[speaker] = said.command.name != "MULTI" and (free or queued.get(speaker, False))
+    queued[speaker] = sendable.command.name != "MULTI" and (free or queued.get(speaker, False))
     return free
 
 
-def keys_of(said: Said) -> frozenset[bytes]:
+def keys_of(sendable: SendableStep) -> frozenset[bytes]:
     """Return the names of the keys that a step may access."""
-    return frozenset(said.step.words[1:]).intersection(NAMES)
+    return frozenset(sendable.step.words[1:]).intersection(NAMES)
 
 
-def _is_by_letters(said: Said) -> bool:
-    return any(b"LEX" in word.upper() for word in said.step.words)
+def _is_by_letters(sendable: SendableStep) -> bool:
+    return any(b"LEX" in word.upper() for word in sendable.step.words)
 
 
 def _have_scores(
@@ -87,6 +87,6 @@ def _have_scores(
     done = [
         step
         for step in before
-        if not (isinstance(step, Said) and step.command.name in TRANSACTIONS)
+        if not (isinstance(step, SendableStep) and step.command.name in TRANSACTIONS)
     ]
     return any(BY_LETTERS.excuses(members(done, name)) for name in sorted(names))

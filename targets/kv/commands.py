@@ -133,10 +133,10 @@ def version_of(server: Ask) -> tuple[str, tuple[int, ...]]:
 
     Both are empty if the server rejects INFO.
     """
-    said = server(b"INFO", b"SERVER")
-    if not isinstance(said, bytes) or isinstance(said, Refusal):
+    answer = server(b"INFO", b"SERVER")
+    if not isinstance(answer, bytes) or isinstance(answer, Refusal):
         return "", ()
-    lines = dict(line.split(":", 1) for line in said.decode().splitlines() if ":" in line)
+    lines = dict(line.split(":", 1) for line in answer.decode().splitlines() if ":" in line)
     if "valkey_version" in lines:
         return "valkey", numbers(lines["valkey_version"])
     products = {name for name in lines if name.endswith("_version")}
@@ -173,8 +173,8 @@ def _commands(
     )
 
 
-def _argument(told: Any) -> Argument:
-    about = _record(told)
+def _argument(values: Any) -> Argument:
+    about = _record(values)
     flags = about.get("flags", ())
     return Argument(
         _text(about["name"]),

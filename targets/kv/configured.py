@@ -23,7 +23,7 @@ def strategy() -> SearchStrategy[Any]:
     valid = from_schema(plain)
     anything = from_schema({})
     names = st.sampled_from((*SCHEMA["properties"], "prot", ""))
-    spoilt = st.builds(lambda told, name, value: {**told, name: value}, valid, names, anything)
+    spoilt = st.builds(lambda values, name, value: {**values, name: value}, valid, names, anything)
     return st.one_of(valid, spoilt, anything)
 
 
@@ -34,11 +34,11 @@ def _validator() -> Any:
     return Draft202012Validator(SCHEMA)
 
 
-def check(told: Any, _subject: object) -> None:
+def check(values: Any, _subject: object) -> None:
     """Raise Violation if the server and the schema disagree, or an error is not one short line."""
-    valid = _validator().is_valid(told)
+    valid = _validator().is_valid(values)
     try:
-        read(json.dumps(told))
+        read(json.dumps(values))
     except ConfigurationError as refused:
         if valid:
             raise Violation("settings: a valid configuration is refused", str(refused)) from None
@@ -52,6 +52,6 @@ def check(told: Any, _subject: object) -> None:
     if not valid:
         raise Violation(
             "settings: an invalid configuration is accepted",
-            json.dumps(told)[:300],
+            json.dumps(values)[:300],
             key="settings: a wrong configuration is taken",
         )

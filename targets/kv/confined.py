@@ -15,7 +15,7 @@ from fuzzfarm.targets.kv.arguments import BY_CHANCE
 from fuzzfarm.targets.kv.dialog import Step
 from fuzzfarm.targets.kv.headroom import MIB
 from fuzzfarm.targets.kv.play import Server
-from fuzzfarm.targets.kv.sendable import Said
+from fuzzfarm.targets.kv.sendable import SendableStep
 from fuzzfarm.targets.kv.values import NAMES
 from fuzzfarm.targets.toolkit.remarks import remark
 
@@ -46,26 +46,28 @@ class _Load:
     total: int = 0
     """Sum of all values, replies and temporary buffers. A pipeline holds all replies at once."""
 
-    def after(self, said: Said) -> _Load:
+    def after(self, sendable: SendableStep) -> _Load:
         """Return the estimates after one more step."""
-        name, words = said.command.name, said.step.words
+        name, words = sendable.command.name, sendable.step.words
         payload = sum(map(len, words[1:])) + _EXPANDING.get(name, 0) + _padding(name, words)
         stored = payload + _WORD_BYTES * len(words)
         # Each argument can copy a whole value, into the reply (MGET) or into another key.
         total = 2 * stored + self.stored * (len(words) - 1) + _reserved(name, words)
         if name == "LCS":
             total += 4 * (self.payload + 1) ** 2  # its table has a cell for each pair of bytes
-        if not said.command.writes:
+        if not sendable.command.writes:
             payload = stored = 0
         return _Load(self.payload + payload, self.stored + stored, self.total + total)
 
 
-def confine(steps: Sequence[Step | Said], judge: Server) -> tuple[list[Step | Said], int]:
+def confine(
+    steps: Sequence[Step | SendableStep], judge: Server
+) -> tuple[list[Step | SendableStep], int]:
     """Return the steps that may be sent, and an upper estimate of their memory in bytes."""
-    allowed: list[Step | Said] = []
+    allowed: list[Step | SendableStep] = []
     load = _Load()
     for step in steps:
-        if isinstance(step, Said):
+        if isinstance(step, SendableStep):
             if not _is_own(step, judge):
                 continue
             grown = load.after(step)
@@ -77,9 +79,9 @@ def confine(steps: Sequence[Step | Said], judge: Server) -> tuple[list[Step | Sa
     return allowed, load.total
 
 
-def _is_own(said: Said, judge: Server) -> bool:
+def _is_own(sendable: SendableStep, judge: Server) -> bool:
     """Return whether a step touches only the farm's keys."""
-    name, words = said.command.name, said.step.words
+    name, words = sendable.command.name, sendable.step.words
     if name in SEES_ALL:
         return False
     if name in BY_PATTERN and {b"BY", b"GET"} & {*map(_token, words)}:
@@ -89,7 +91,7 @@ def _is_own(said: Said, judge: Server) -> bool:
         key not in NAMES for key in _following(words, (b"STORE", b"STOREDIST"))
     ):
         return False
-    if not said.command.arguments:
+    if not sendable.command.arguments:
         return True
     keys = judge.ask(b"COMMAND", b"GETKEYS", *words)
     return isinstance(keys, list) and all(key in NAMES for key in keys)

@@ -10,23 +10,23 @@ from collections.abc import Callable, Iterator, Sequence
 
 from fuzzfarm.targets.kv.commands import Argument
 from fuzzfarm.targets.kv.dialog import Send
-from fuzzfarm.targets.kv.sendable import Said
+from fuzzfarm.targets.kv.sendable import SendableStep
 
 
-def has_options(said: Said) -> bool:
+def has_options(sendable: SendableStep) -> bool:
     """Return whether a step has any option that could be removed."""
-    return any(_without(said, *option) for option in _options(said.command.arguments))
+    return any(_without(sendable, *option) for option in _options(sendable.command.arguments))
 
 
-def needed(said: Said, differs: Callable[[Said], bool]) -> list[str]:
+def needed(sendable: SendableStep, differs: Callable[[SendableStep], bool]) -> list[str]:
     """Return the options without which `differs` becomes false, in their documented order."""
     found = []
-    for token, count in _options(said.command.arguments):
-        while (plainer := _without(said, token, count)) is not None:
+    for token, count in _options(sendable.command.arguments):
+        while (plainer := _without(sendable, token, count)) is not None:
             if not differs(plainer):
                 found.append(token.decode())
                 break
-            said = plainer
+            sendable = plainer
     return list(dict.fromkeys(found))
 
 
@@ -39,11 +39,13 @@ def _options(arguments: Sequence[Argument], optional: bool = False) -> Iterator[
             yield one.token, {"pure-token": 0, "block": len(one.parts)}.get(one.kind, 1)
 
 
-def _without(said: Said, token: bytes, count: int) -> Said | None:
+def _without(sendable: SendableStep, token: bytes, count: int) -> SendableStep | None:
     """Return the step without an option and its values, or None if it lacks that option."""
-    words = said.step.words
+    words = sendable.step.words
     upper = [word.upper() for word in words]
     if token not in upper[1:]:
         return None
     at = upper.index(token, 1)
-    return Said(Send(words[:at] + words[at + 1 + count :], said.step.speaker), said.command)
+    return SendableStep(
+        Send(words[:at] + words[at + 1 + count :], sendable.step.speaker), sendable.command
+    )

@@ -144,13 +144,13 @@ def lives_ms(words: Sequence[bytes]) -> list[int]:
     named = [(upper[0].removeprefix(b"H"), words[2:3])]
     named += [(word, words[place + 1 : place + 2]) for place, word in enumerate(upper) if place]
     found = []
-    for name, told in named:
-        if name in _UNITS and told:
-            moment = _MOMENT.fullmatch(told[0])
+    for name, text in named:
+        if name in _UNITS and text:
+            moment = _MOMENT.fullmatch(text[0])
             if moment is not None:
                 found.append(int(moment[1]) * (1000 if moment[2] == b"s" else 1))
-            elif told[0].isdigit() and len(told[0]) < 10:
-                found.append(int(told[0]) * _UNITS[name])
+            elif text[0].isdigit() and len(text[0]) < 10:
+                found.append(int(text[0]) * _UNITS[name])
     return found
 
 

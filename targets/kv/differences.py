@@ -10,7 +10,7 @@ from fuzzfarm.targets.kv import repertoire
 from fuzzfarm.targets.kv.commands import Command
 from fuzzfarm.targets.kv.compare import Terms, named
 from fuzzfarm.targets.kv.dialog import Step, life_ms
-from fuzzfarm.targets.kv.sendable import Said
+from fuzzfarm.targets.kv.sendable import SendableStep
 from fuzzfarm.targets.toolkit.deviations import Exemption, declare
 from fuzzfarm.targets.toolkit.resp_client import Refusal, Reply
 
@@ -156,9 +156,9 @@ def _have_scores(members: Reply) -> bool:
     return isinstance(members, list) and len({*map(str, members[1::2])}) > 1
 
 
-def _ends_a_field(steps: Sequence[Step | Said]) -> bool:
-    said = (one for one in steps if isinstance(one, Said))
-    return any(one.command.group == "hash" and life_ms(one.step.words) for one in said)
+def _ends_a_field(steps: Sequence[Step | SendableStep]) -> bool:
+    sendable = (one for one in steps if isinstance(one, SendableStep))
+    return any(one.command.group == "hash" and life_ms(one.step.words) for one in sendable)
 
 
 DECLARED: Final = (

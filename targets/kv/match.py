@@ -19,7 +19,7 @@ from fuzzfarm.targets.kv.known import Found
 from fuzzfarm.targets.kv.play import LOOKS, Heard, Player, Server
 from fuzzfarm.targets.kv.prefix import key_prefix
 from fuzzfarm.targets.kv.repairs import is_of_type, repaired
-from fuzzfarm.targets.kv.sendable import Said, sendable
+from fuzzfarm.targets.kv.sendable import SendableStep, sendable
 from fuzzfarm.targets.kv.servers import Pair
 from fuzzfarm.targets.kv.speakers import Speakers
 from fuzzfarm.targets.kv.values import FEW
@@ -73,17 +73,19 @@ def _lack(name: str, subject: Server) -> None:
         leave_out(name)
 
 
-def _only_reads(said: Said, *replies: Heard) -> bool:
+def _only_reads(sendable_step: SendableStep, *replies: Heard) -> bool:
     """Return whether a step changes neither the data nor a transaction, whatever its reply is."""
     is_queued = any(one.reply == b"QUEUED" or one.closed for one in replies)
-    return not (said.command.writes or is_queued or said.command.group == "transactions")
+    return not (
+        sendable_step.command.writes or is_queued or sendable_step.command.group == "transactions"
+    )
 
 
 @dataclasses.dataclass(slots=True)
 class Match:
     """The comparison of the subject with the oracle on one command sequence."""
 
-    steps: Sequence[Step | Said]
+    steps: Sequence[Step | SendableStep]
     pair: Pair
     subject: Server
     short: bool
@@ -133,16 +135,18 @@ class Match:
         self.replies, self.found, self.is_named = {}, SAME, True
         self._passed.clear()
         theirs, mine = self._heard
-        queues: dict[int, list[Said]] = {}
+        queues: dict[int, list[SendableStep]] = {}
         writes: list[int] = []
-        for place, (said, heard, right) in enumerate(zip(self.steps, mine, theirs, strict=True)):
-            if not isinstance(said, Said) or heard.given_up:
+        for place, (sendable_step, heard, right) in enumerate(
+            zip(self.steps, mine, theirs, strict=True)
+        ):
+            if not isinstance(sendable_step, SendableStep) or heard.given_up:
                 continue
-            name = said.command.name
+            name = sendable_step.command.name
             if is_unknown(heard.reply):
                 _lack(name, self.subject)
                 return None
-            queue = queues.setdefault(said.step.speaker, [])
+            queue = queues.setdefault(sendable_step.step.speaker, [])
             if heard.trouble or heard.closed:
                 what, last_words = self.subject.examine()
                 if what:
@@ -150,35 +154,35 @@ class Match:
             manner = manner_of(heard, right) if self.short else ""
             if manner:
                 self.replies = replies_of(heard, right)
-                return f"agree: {manner}", compared_at(said.step)
+                return f"agree: {manner}", compared_at(sendable_step.step)
             found = self._compared(place, queue, writes)
             if found == EXCUSED:
                 return None  # from here on, the two servers may be in different states
-            told = queue if name == "EXEC" else [said]
-            if found != SAME and (heard.trouble or not self._choice(place).covers(told)):
+            items = queue if name == "EXEC" else [sendable_step]
+            if found != SAME and (heard.trouble or not self._choice(place).covers(items)):
                 self.replies = replies_of(heard, right, of_keys=found[1].startswith(_KEY_DIFFERS))
-                return self._name(place, found, last=last), compared_at(said.step)
+                return self._name(place, found, last=last), compared_at(sendable_step.step)
             if right.reply == b"QUEUED" and isinstance(right.reply, Line):
-                queue.append(said)
+                queue.append(sendable_step)
             elif name in ("EXEC", "DISCARD"):
                 queue.clear()
         if writes or any(heard.given_up for heard in mine):
             return None
         return self._left_behind(last=last) or (self._of_the_next() if self.short else None)
 
-    def _compared(self, place: int, queue: Sequence[Said], writes: list[int]) -> Found:
+    def _compared(self, place: int, queue: Sequence[SendableStep], writes: list[int]) -> Found:
         """Return the difference at a step, or `EXCUSED` if later steps cannot be compared.
 
         `writes` collects the writes that had a known difference in their reply.
         """
-        said, before = cast("Said", self.steps[place]), len(self._passed)
+        sendable_step, before = cast("SendableStep", self.steps[place]), len(self._passed)
         right, heard = self._heard[0][place], self._heard[1][place]
-        found = self._of_step(said, heard, right, queue)
+        found = self._of_step(sendable_step, heard, right, queue)
         passed = self._passed[before:]
-        self._count(said, heard, found, is_passed=bool(passed))
+        self._count(sendable_step, heard, found, is_passed=bool(passed))
         if found in self.known or (found == SAME and heard.closed):
             return EXCUSED
-        if _only_reads(said, heard, right):
+        if _only_reads(sendable_step, heard, right):
             found = SAME if found == EXCUSED else found
         elif passed and Refusal in (type(heard.reply), type(right.reply)):
             return EXCUSED
@@ -186,13 +190,18 @@ class Match:
             writes.append(place)
         return EXCUSED if found not in (SAME, EXCUSED) and self._has_diverged(writes) else found
 
-    def _count(self, said: Said, heard: Heard, found: Found, *, is_passed: bool) -> None:
+    def _count(
+        self, sendable_step: SendableStep, heard: Heard, found: Found, *, is_passed: bool
+    ) -> None:
         """Record a reply as coverage, and as evidence of the arguments that known bugs need."""
-        name, offered = said.command.name, repertoire.current()
-        for option in (b"", *(offered.options(said.command).keys() & said.step.words)):
+        name, offered = sendable_step.command.name, repertoire.current()
+        for option in (
+            b"",
+            *(offered.options(sendable_step.command).keys() & sendable_step.step.words),
+        ):
             custom_coverage.reach(name, option, kind(heard.reply), bool(heard.reply))
         is_known = is_passed or offered.known.confirmed[found] > 0
-        offered.known.count(name, said.step.words, is_known=is_known)
+        offered.known.count(name, sendable_step.step.words, is_known=is_known)
 
     def _has_diverged(self, writes: Sequence[int]) -> bool:
         """Return whether a write with a known difference in its reply has also left wrong data.
@@ -208,52 +217,54 @@ class Match:
 
     def _name(self, place: int, found: Found, *, last: bool) -> str:
         """Return the name of the difference at a step. With `last`, add the options it needs."""
-        said, offered = cast("Said", self.steps[place]), repertoire.current()
+        sendable_step, offered = cast("SendableStep", self.steps[place]), repertoire.current()
         right, heard = (replies[place] for replies in self._heard)
         is_plain = heard.trouble or Refusal in (type(heard.reply), type(right.reply))
-        words = frozenset(map(bytes.upper, said.step.words))
-        key = (found, words.intersection(offered.options(said.command)))
-        self.found, self.is_named = found, bool(is_plain) or not culprits.has_options(said)
+        words = frozenset(map(bytes.upper, sendable_step.step.words))
+        key = (found, words.intersection(offered.options(sendable_step.command)))
+        self.found, self.is_named = found, bool(is_plain) or not culprits.has_options(sendable_step)
         if resource.every > 1 and not last and key in offered.known.names and not self.is_named:
             self.is_named = True
             return offered.known.names[key]
 
-        def differs(other: Said) -> bool:
+        def differs(other: SendableStep) -> bool:
             if not self._may_send(other):
                 return False
             theirs, mine = self._play([*self.steps[:place], other, *self.steps[place + 1 :]])
             return self._of_step(other, mine[place], theirs[place], ()) == found
 
-        options = culprits.needed(said, differs) if last and not self.is_named else []
-        offered.told[found[0]] += last
+        options = culprits.needed(sendable_step, differs) if last and not self.is_named else []
+        offered.reported[found[0]] += last
         name = f"agree: {' '.join([found[0], *options])}: {found[1]}"
         if last:
             offered.known.names[key] = name
         return name
 
-    def _may_send(self, said: Said) -> bool:
+    def _may_send(self, sendable_step: SendableStep) -> bool:
         """Return whether the safety filters allow a modified step to be sent unchanged."""
-        passed = sendable([said.step], repertoire.current().commands)
+        passed = sendable([sendable_step.step], repertoire.current().commands)
         if is_confined(self.subject):
             passed = confine(passed, self.pair.judge)[0]
-        return said in passed
+        return sendable_step in passed
 
     @property
     def _sets(self) -> bool:
         """Whether a key may hold a set, which only commands of the set group create."""
-        return any(isinstance(one, Said) and one.command.group == "set" for one in self.steps)
+        return any(
+            isinstance(one, SendableStep) and one.command.group == "set" for one in self.steps
+        )
 
     @property
     def _claimed(self) -> bool:
         """Whether a command in the sequence sets a group's ENTRIESREAD."""
-        return any(isinstance(one, Said) and claims(one.step.words) for one in self.steps)
+        return any(isinstance(one, SendableStep) and claims(one.step.words) for one in self.steps)
 
-    def _play(self, steps: Sequence[Step | Said]) -> list[list[Heard]]:
+    def _play(self, steps: Sequence[Step | SendableStep]) -> list[list[Heard]]:
         """Run the steps on both emptied servers.
 
         Return the oracle's replies, then the subject's.
         """
-        plain = [step.step if isinstance(step, Said) else step for step in steps]
+        plain = [step.step if isinstance(step, SendableStep) else step for step in steps]
         now_s = dialog.now()
         played = []
         self._is_current = steps is self.steps
@@ -271,21 +282,26 @@ class Match:
         Commands are pipelined, so earlier replies may be lost too. This replays ever longer
         prefixes of the sequence.
         """
-        for end, said in enumerate(self.steps, 1):
-            if isinstance(said, Said):
+        for end, sendable_step in enumerate(self.steps, 1):
+            if isinstance(sendable_step, SendableStep):
                 self._play(self.steps[:end])
                 again, words = self.subject.examine()
                 if again:
-                    line = dialog.line(said.step).decode("latin-1")
-                    return f"agree: {said.command.name}: the server {again}", f"{line}; {words}"
+                    line = dialog.line(sendable_step.step).decode("latin-1")
+                    return (
+                        f"agree: {sendable_step.command.name}: the server {again}",
+                        f"{line}; {words}",
+                    )
         return f"agree: the server {what}", last_words
 
-    def _of_step(self, said: Said, heard: Heard, right: Heard, queue: Sequence[Said]) -> Found:
+    def _of_step(
+        self, sendable_step: SendableStep, heard: Heard, right: Heard, queue: Sequence[SendableStep]
+    ) -> Found:
         """Return the difference in one step's reply or in the keys that it wrote, or `SAME`."""
-        name = said.command.name
+        name = sendable_step.command.name
         if heard.trouble:
             return name, heard.trouble
-        found = self._of_replies(said, heard.reply, right.reply, queue)
+        found = self._of_replies(sendable_step, heard.reply, right.reply, queue)
         if found != SAME:
             return found
         what = self._of_looks(heard, right)
@@ -303,10 +319,12 @@ class Match:
                 return f"{_KEY_DIFFERS} {LOOKED[look]}"
         return ""
 
-    def _of_replies(self, said: Said, mine: Reply, theirs: Reply, queue: Sequence[Said]) -> Found:
+    def _of_replies(
+        self, sendable_step: SendableStep, mine: Reply, theirs: Reply, queue: Sequence[SendableStep]
+    ) -> Found:
         """Compare two replies. For EXEC, return the first queued command whose replies differ."""
         if (
-            said.command.name == "EXEC"
+            sendable_step.command.name == "EXEC"
             and isinstance(mine, list)
             and isinstance(theirs, list)
             and len(mine) == len(theirs) == len(queue)
@@ -316,18 +334,24 @@ class Match:
                 if found != SAME:
                     return found
             return SAME
-        words = said.step.words
-        if mine is DISCONNECTED and not isinstance(theirs, Refusal) and culprits.has_options(said):
-            leave_out(f"some options of {said.command.name}")  # that is how this server rejects
+        words = sendable_step.step.words
+        if (
+            mine is DISCONNECTED
+            and not isinstance(theirs, Refusal)
+            and culprits.has_options(sendable_step)
+        ):
+            leave_out(
+                f"some options of {sendable_step.command.name}"
+            )  # that is how this server rejects
             return EXCUSED
-        terms = terms_of(said.command, words, self.slow_ms, sets=self._sets)
-        what, mine = self._unknown(said.command.name, mine, theirs, terms)
-        if not what or (said.command.name == "HLEN" and ENDED_FIELDS.excuses(self.steps)):
+        terms = terms_of(sendable_step.command, words, self.slow_ms, sets=self._sets)
+        what, mine = self._unknown(sendable_step.command.name, mine, theirs, terms)
+        if not what or (sendable_step.command.name == "HLEN" and ENDED_FIELDS.excuses(self.steps)):
             return SAME
         return (
             EXCUSED
             if is_excused(words, mine, theirs, claimed=self._claimed)
-            else (said.command.name, what)
+            else (sendable_step.command.name, what)
         )
 
     def _unknown(self, name: str, mine: Reply, theirs: Reply, terms: Terms) -> tuple[str, Reply]:
@@ -356,23 +380,25 @@ class Match:
         name = ""
         self.found, self.is_named = (found[0], found[1]), False
         if last and (first := self._first_write()) is not None:
-            said, found = first
-            name = f"{said.command.name}: "
-            repertoire.current().told[said.command.name] += 1
-            repertoire.current().known.count(said.command.name, said.step.words, is_known=True)
+            sendable_step, found = first
+            name = f"{sendable_step.command.name}: "
+            repertoire.current().reported[sendable_step.command.name] += 1
+            repertoire.current().known.count(
+                sendable_step.command.name, sendable_step.step.words, is_known=True
+            )
         type_, what, details, mine, theirs = found
         self.replies = {"expected": theirs, "actual": mine}
         return f"agree: {name}it leaves a {type_} behind: {what}", details
 
-    def _first_write(self) -> tuple[Said, Contents] | None:
+    def _first_write(self) -> tuple[SendableStep, Contents] | None:
         """Bisect for the write command after which the contents first differ.
 
         Return its step and the difference, or None if no prefix that ends in a write shows one.
         """
         ends = [
-            (end, said)
-            for end, said in enumerate(self.steps, 1)
-            if isinstance(said, Said) and said.command.writes
+            (end, sendable_step)
+            for end, sendable_step in enumerate(self.steps, 1)
+            if isinstance(sendable_step, SendableStep) and sendable_step.command.writes
         ]
         low, high = 0, len(ends) - 1
         found = None
@@ -392,14 +418,19 @@ class Match:
         self._choices = self._choices or choices(self.steps, self._members)
         return self._choices[place]
 
-    def _members(self, steps: Sequence[Step | Said], name: bytes) -> Reply:
+    def _members(self, steps: Sequence[Step | SendableStep], name: bytes) -> Reply:
         """Run the steps, and return the members and scores of a sorted set on the oracle."""
         self._play(steps)
         return self.pair.judge.ask(b"ZRANGE", self.prefix + name, b"0", b"-1", b"WITHSCORES")
 
-    def _contents(self, steps: Sequence[Step | Said]) -> Contents | None:
+    def _contents(self, steps: Sequence[Step | SendableStep]) -> Contents | None:
         """Return the first difference in the contents of a key, skipping unspecified contents."""
-        names = {name for said in steps if isinstance(said, Said) for name in keys_of(said)}
+        names = {
+            name
+            for sendable_step in steps
+            if isinstance(sendable_step, SendableStep)
+            for name in keys_of(sendable_step)
+        }
         free = self._choices[-1].keys if self._choices else frozenset()
         for name in sorted(names - free):
             key = self.prefix + name

@@ -147,26 +147,26 @@ class Player:
         for number, step in enumerate(steps):
             heard.append(Heard())
             if isinstance(step, Wait):
-                self._hear_all()
+                self._receive_all()
                 time.sleep(step.ms / 1000)
                 speaker = 0
                 continue
             if step.speaker != speaker:
-                self._hear_all()
+                self._receive_all()
                 speaker = step.speaker
             if self._gave_up:
                 heard[-1].given_up = True
             else:
-                self._say(step, heard[-1], number)
+                self._send(step, heard[-1], number)
         self._waits.clear()
-        self._hear_all()
+        self._receive_all()
         # A missing or extra reply must not reach the next input. Without a marker, it goes unseen.
         in_doubt = self._marker is None or any(one.trouble for one in heard)
         for late in self._unread if in_doubt else self._queued:
             self._server.hang_up(late)
         return heard
 
-    def _say(self, step: Send, heard: Heard, number: int) -> None:
+    def _send(self, step: Send, heard: Heard, number: int) -> None:
         words = dialog.at(step.words, self._now_s)
         name = words[0].upper()
         keys = [word for word in words[1:] if word in NAMES]
@@ -201,7 +201,7 @@ class Player:
         else:
             self._waits.discard(step.speaker)
 
-    def _hear_all(self) -> None:
+    def _receive_all(self) -> None:
         """Send all buffered commands and read their replies, except for a final blocking command.
 
         With a multithreaded server, only a reply proves that a command has been executed.
@@ -212,7 +212,7 @@ class Player:
                 buffer.clear()
         for speaker, unread in self._unread.items():
             while len(unread) > (speaker in self._waits):
-                self._hear(speaker, unread)
+                self._receive(speaker, unread)
             if unread:
                 # A reply on another connection shows that the server has read the command.
                 self._server.ask(
@@ -223,7 +223,7 @@ class Player:
         with contextlib.suppress(Closed):  # the first missing reply reports this
             self._server.talk(speaker).send(data)
 
-    def _hear(self, speaker: int, unread: list[_Sent]) -> None:
+    def _receive(self, speaker: int, unread: list[_Sent]) -> None:
         """Read the replies that belong to the oldest pending command.
 
         After `MOST_HUNG` consecutive timeouts, record a timeout without waiting.

@@ -31,7 +31,7 @@ class Repertoire:
     """The subject's version. Newer commands and arguments are not sent. If empty, all are sent."""
     lacks: set[str] = dataclasses.field(default_factory=set)
     """The names of the commands that the subject has rejected as unknown."""
-    told: collections.Counter[str] = dataclasses.field(default_factory=collections.Counter)
+    reported: collections.Counter[str] = dataclasses.field(default_factory=collections.Counter)
     """For each command name, the number of inputs that failed at that command."""
     known: Known = dataclasses.field(default_factory=Known)
     _groups: dict[str, tuple[Command, ...]] = dataclasses.field(default_factory=dict)
@@ -91,7 +91,7 @@ class Repertoire:
         """
         optional = sum(one.optional and not one.token for one in command.arguments)
         weight = 1 + 2 * min(len(self.options(command)) + optional, 3)
-        weight *= 2 if 0 < self.told[command.name] < EXHAUSTED else 1
+        weight *= 2 if 0 < self.reported[command.name] < EXHAUSTED else 1
         return max(round(weight * (1 - self.known.risk(command.name))), 1)
 
     def interest(self, name: str) -> float:
@@ -99,7 +99,7 @@ class Repertoire:
 
         It falls with each failure at that command, because a failure hides the steps after it.
         """
-        return max(1 / (1 + self.told[name]), LEAST)
+        return max(1 / (1 + self.reported[name]), LEAST)
 
 
 _current: Repertoire | None = None

@@ -40,7 +40,7 @@ _READS: Final = (b"XREAD", b"XREADGROUP")
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Said:
+class SendableStep:
     """A step that may be sent, with the description of its command."""
 
     step: Send
@@ -52,13 +52,13 @@ class Said:
         return self.command.blocks and may_wait(self.step.words)
 
 
-def sendable(steps: Sequence[Step], commands: Mapping[str, Command]) -> list[Step | Said]:
+def sendable(steps: Sequence[Step], commands: Mapping[str, Command]) -> list[Step | SendableStep]:
     """Return the steps that may be sent, with blocking timeouts shortened.
 
     A wait is added after each short time to live. Otherwise the next command would race with the
     expiry.
     """
-    found: list[Step | Said] = []
+    found: list[Step | SendableStep] = []
     opened: set[int] = set()
     lives: list[int] = []
     waiting = ends = 0
@@ -93,7 +93,7 @@ def sendable(steps: Sequence[Step], commands: Mapping[str, Command]) -> list[Ste
         ends += ends_ms > 0
         if ends_ms and (ends_ms > MOST_MS or ends > MAX_WAITS or step.speaker in opened):
             continue
-        found.append(Said(Send(words, step.speaker), command))
+        found.append(SendableStep(Send(words, step.speaker), command))
         if ends_ms and not (isinstance(following, Wait) and following.ms > ends_ms):
             found.append(Wait(ends_ms + 2))
     return found

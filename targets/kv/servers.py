@@ -127,14 +127,14 @@ class Private(Speakers):
             self.flush()
         except (Closed, Hung) as error:
             try:
-                what, said = self.examine()
+                what, answer = self.examine()
                 if not what and isinstance(error, Hung):
                     raise Undecided(LATE, SLOW) from None
             except Undecided as nothing:
                 nothing.remark()
                 self.stop()  # its replacement starts empty
                 return
-            raise violation(f"kv: {self.name} {what or 'loses a connection'}", said) from None
+            raise violation(f"kv: {self.name} {what or 'loses a connection'}", answer) from None
 
     def flush(self) -> None:
         """Send the commands that remove all keys."""
@@ -218,9 +218,9 @@ def watched(*servers: Server) -> Iterator[None]:
                 yield
             except (Closed, Hung, ConnectionError) as error:
                 for server in servers:
-                    what, said = server.examine()
+                    what, answer = server.examine()
                     if what:
-                        raise violation(f"kv: the server {what}", said) from None
+                        raise violation(f"kv: the server {what}", answer) from None
                 if isinstance(error, Hung):
                     raise Undecided(LATE, SLOW) from None
                 raise
@@ -314,11 +314,13 @@ def redis(path: str) -> Callable[[], launcher.Server]:
 
     def make() -> launcher.Server:
         try:
-            said = subprocess.run([path, "--version"], capture_output=True, text=True, check=False)
+            answer = subprocess.run(
+                [path, "--version"], capture_output=True, text=True, check=False
+            )
         except OSError as error:
             raise MissingError(f"{path} does not start: {error}") from None
         # Releases before 7 always allow DEBUG, and do not start with this option.
-        old = re.search(r"v=[0-6]\.", said.stdout) is not None
+        old = re.search(r"v=[0-6]\.", answer.stdout) is not None
         more = () if old else ("--enable-debug-command", "local")
         command = (path, "--port", "{port}", *PLAIN, *more)
         return launcher.Launched(

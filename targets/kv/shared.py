@@ -59,9 +59,9 @@ disk, no free memory or a read-only replica.
 def heed(reply: Reply) -> None:
     """Raise Undecided if a reply reports a condition of the server, such as a full disk."""
     if isinstance(reply, Refusal) and reply.kind in CONDITIONS:
-        said = reply.decode("utf-8", "replace").partition(".")[0]
+        answer = reply.decode("utf-8", "replace").partition(".")[0]
         reason = f"the server replied with {reply.kind}: see its log, and make it accept writes"
-        raise Undecided(f"inputs abandoned because the server replied {said!r}", reason)
+        raise Undecided(f"inputs abandoned because the server replied {answer!r}", reason)
 
 
 class _Heeding(Talk):

@@ -103,7 +103,7 @@ def _exchange(subject: Reader, event: Event, setting: Setting, damage: Choices |
         _read_damaged(data, damage, lambda data: subject.read(data, None, {}, setting), subject)
         return
     note("sent", data)
-    read = _told(event, subject.name, lambda: subject.read(data, None, {}, setting))
+    read = _read_value(event, subject.name, lambda: subject.read(data, None, {}, setting))
     if read is not None:
         _require_fields(event, read)
         _require_checksum(event, read)
@@ -122,25 +122,25 @@ def _exchange_rows(subject: Reader, table: Table, setting: Setting, damage: Choi
         return
     note("sent", data)
     first = data
-    _require_fields(table.map, _told(table.map, subject.name, lambda: read(first)))
+    _require_fields(table.map, _read_value(table.map, subject.name, lambda: read(first)))
     data = packed(table.rows, checksum=setting.checksum, extra=setting.extra)
     if damage is not None:
         _read_damaged(data, damage, read, subject)
         return
     note("sent", data)
-    rows = _told(table.rows, subject.name, lambda: read(data))
+    rows = _read_value(table.rows, subject.name, lambda: read(data))
     if rows is None:
         raise Violation(
             f"events: {table.rows.name}: the reader returns nothing for a valid row event",
             key=f"events: {table.rows.name}: the event is left out",
         )
-    _told(table.rows, subject.name, lambda: rows.rows)
+    _read_value(table.rows, subject.name, lambda: rows.rows)
     _require_rows(table, rows)
     _require_checksum(table.rows, rows)
     _require_dumped(table, _dumped(table.rows, subject.name, rows))
 
 
-def _told(event: Event, package: str, read: Callable[[], Any]) -> Any:
+def _read_value(event: Event, package: str, read: Callable[[], Any]) -> Any:
     """Return `read()`, and turn any exception into a Violation.
 
     The violation is named after the event type and the innermost library function outside the
@@ -204,7 +204,7 @@ def _dumped(event: Event, package: str, read: Any) -> str:
     """Return the text that the library's `dump()` prints for the event."""
     shown = io.StringIO()
     with contextlib.redirect_stdout(shown):
-        _told(event, package, read.dump)
+        _read_value(event, package, read.dump)
     return shown.getvalue()
 
 

@@ -92,12 +92,12 @@ def _converse(session: Session, script: Script, peer: Scripted) -> None:
 
 def _require_own(marker: str, found: object) -> None:
     others = {f"marker-{number}" for number in range(QUESTIONS)} - {marker}
-    told = _texts(found)
-    if told & others:
+    items = _texts(found)
+    if items & others:
         raise Violation(
             "rogue: a query receives the answer to an earlier query",
             expected=marker,
-            actual=sorted(told),
+            actual=sorted(items),
             key="rogue: an answer is taken for that of a later question",
         )
 

@@ -67,7 +67,7 @@ class Server:
         self._sizes = sizes
         self._turn = 0
         self._taken = 0
-        self._said: list[bytes] = []
+        self._output: list[bytes] = []
         """The headers and payloads that were written since the client last read."""
         self._pending = bytearray()
         """The bytes not yet delivered when replies are split into chunks."""
@@ -117,10 +117,10 @@ class Server:
 
     def wanted(self) -> bytes:
         """Return the next chunk of the server's output, or b"" if there is none."""
-        said, self._said = self._said, []
+        output, self._output = self._output, []
         if not self._sizes:
-            return b"".join(said)
-        for part in said:
+            return b"".join(output)
+        for part in output:
             self._pending += part
         if not self._pending:
             return b""
@@ -195,18 +195,18 @@ class Server:
 
     def _put(self, payload: bytes, claimed: int = -1) -> None:
         """Send a payload in as many packets as it needs."""
-        said, sequence = self._said, self._sequence
+        output, sequence = self._output, self._sequence
         for piece in (payload,) if len(payload) < MAX_PAYLOAD else _pieces(payload):
             length = len(piece) if claimed < 0 else claimed
-            said.append(_pack(length | (sequence & 0xFF) << 24))
-            said.append(piece)
+            output.append(_pack(length | (sequence & 0xFF) << 24))
+            output.append(piece)
             sequence += 1
         self._sequence = sequence
 
     def _raw(self) -> None:
         for packet in self._dialog.packets:
             length = packet.claimed if packet.claimed >= 0 else len(packet.payload)
-            self._said += (_pack(length | packet.fourth << 24), packet.payload)
+            self._output += (_pack(length | packet.fourth << 24), packet.payload)
 
 
 def _pieces(payload: bytes) -> Iterator[bytes]:

@@ -63,7 +63,7 @@ async def _queries(rig: Rig, scale: float) -> str:
     twins = await Clients(rig).get(0)
     most = int(await rig.tables.primary.value("@@max_allowed_packet") or 0) // 2
     size = min(int((MAX_PAYLOAD + 1) * scale), most)
-    await twins.say(*_BASIC, f"SELECT '{'z' * size}' AS large")
+    await twins.send(*_BASIC, f"SELECT '{'z' * size}' AS large")
     return f"{len(_BASIC) + 1} replies equal the direct ones, the largest of {size:,} bytes"
 
 
@@ -121,7 +121,7 @@ async def _prepared(rig: Rig, scale: float) -> str:
         "a closed statement can still be executed",
         key="a closed statement runs",
     )
-    told = f"{times - on_primary} of {times} reads on a replica, {count} writes on the primary"
+    text = f"{times - on_primary} of {times} reads on a replica, {count} writes on the primary"
     compiled = [tap.seen(wire.PREPARE) for tap in rig.stand.taps]
     _require(
         sum(compiled) <= 2,
@@ -129,7 +129,7 @@ async def _prepared(rig: Rig, scale: float) -> str:
         compiled,
         key="a statement runs elsewhere than it was compiled",
     )
-    return f"{told}; prepared {sum(compiled)} times" if compiled else told
+    return f"{text}; prepared {sum(compiled)} times" if compiled else text
 
 
 async def _pool(rig: Rig, scale: float) -> str:
@@ -147,17 +147,17 @@ async def _pool(rig: Rig, scale: float) -> str:
 
     stand, clients = rig.stand, [await rig.connect() for _ in range(max(int(50 * scale), 2 * POOL))]
     used = len(set(await asyncio.gather(*(work(*pair) for pair in enumerate(clients)))))
-    told = f"{len(clients)} clients over {used} connections"
+    text = f"{len(clients)} clients over {used} connections"
     if not stand.pool:
-        return f"{told}; the proxy has no configured limit"
+        return f"{text}; the proxy has no configured limit"
     _require(
         used <= stand.pool,
         "the pool exceeds its connection limit",
-        told,
+        text,
         key="more connections than the pool may have",
     )
     if not stand.taps:
-        return f"{told} of {stand.pool}"
+        return f"{text} of {stand.pool}"
     resets = stand.taps[0].seen(wire.RESET)
     _require(
         resets >= len(clients) - used,
@@ -165,7 +165,7 @@ async def _pool(rig: Rig, scale: float) -> str:
         resets,
         key="a connection changes hands without a reset",
     )
-    return f"{told} of {stand.pool}, {resets} resets seen"
+    return f"{text} of {stand.pool}, {resets} resets seen"
 
 
 async def _isolation(rig: Rig, scale: float) -> str:

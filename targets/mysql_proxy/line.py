@@ -171,16 +171,16 @@ async def dial(address: Address, login: Login) -> tuple[Line, bytes]:
     try:
         first = await line.read()
         check_error(first)
-        said = line.greeting = handshake.parse_greeting(first)
+        answer = line.greeting = handshake.parse_greeting(first)
         wanted = handshake.WANTED & ~handshake.CONNECT_ATTRIBUTES | handshake.CONNECT_WITH_DB
         response = handshake.Response(
-            wanted & said.capabilities | 1,
+            wanted & answer.capabilities | 1,
             LARGEST_BYTES,
             login.collation,
             login.user.encode(),
-            handshake.proof(said.plugin, login.password.encode(), said.challenge),
+            handshake.proof(answer.plugin, login.password.encode(), answer.challenge),
             login.database.encode(),
-            said.plugin,
+            answer.plugin,
         )
         await line.send(line.framed(handshake.write_response(response)))
         return line, await _proven(line, login.password.encode())
@@ -191,10 +191,12 @@ async def dial(address: Address, login: Login) -> tuple[Line, bytes]:
 
 async def change_user(line: Line, login: Login) -> bytes:
     """Log in again with COM_CHANGE_USER, and return the server's OK payload."""
-    said, password = line.greeting, login.password.encode()
-    proof = handshake.proof(said.plugin, password, said.challenge)
+    answer, password = line.greeting, login.password.encode()
+    proof = handshake.proof(answer.plugin, password, answer.challenge)
     who = b"%s\0%c%s%s\0" % (login.user.encode(), len(proof), proof, login.database.encode())
-    await line.command(CHANGE_USER + who + struct.pack("<H", login.collation) + said.plugin + b"\0")
+    await line.command(
+        CHANGE_USER + who + struct.pack("<H", login.collation) + answer.plugin + b"\0"
+    )
     return await _proven(line, password)
 
 

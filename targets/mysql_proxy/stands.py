@@ -38,7 +38,7 @@ listen mysql
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Place:
+class Endpoints:
     """The addresses of a proxy and its servers, and the login for all of them."""
 
     proxy: Address
@@ -54,7 +54,7 @@ class Place:
 class Stand:
     """The base test setup: an external proxy of which only the addresses are known."""
 
-    place: Place
+    place: Endpoints
     taps: tuple[Tap, ...] = ()
     """The relays in front of the primary and each replica; empty if fuzzfarm cannot intercept that
     traffic.
@@ -115,7 +115,7 @@ class OnMariaDB(Stand):
         self._backends = found = backends()
         primary, replica = ((HOST, port) for port in found.ports)
         login = Login(found.name, found.password, found.name)
-        self.place = Place(primary, primary, (replica,), login)
+        self.place = Endpoints(primary, primary, (replica,), login)
         self.taps = (Tap(primary), Tap(replica))
         self._listeners: list[asyncio.Server] = []
 

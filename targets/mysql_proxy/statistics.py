@@ -116,11 +116,11 @@ def _cpu_s(texts: Sequence[str]) -> float:
 def _speed(scale: float) -> str:
     texts = [_SHORT[n % len(_SHORT)].format(n) for n in range(math.ceil(100_000 * scale))]
     rate = len(texts) / _cpu_s(texts)
-    told = f"{rate:,.0f} digests per CPU second, over {len(texts):,} distinct statements"
+    text = f"{rate:,.0f} digests per CPU second, over {len(texts):,} distinct statements"
     if rate < RATE:
-        machine_load.Baseline().excuse_cpu(RATE / rate, told)
-        raise Violation("statistics: digests are too slow", told)
-    return told
+        machine_load.Baseline().excuse_cpu(RATE / rate, text)
+        raise Violation("statistics: digests are too slow", text)
+    return text
 
 
 def _linear(scale: float) -> str:
@@ -128,15 +128,15 @@ def _linear(scale: float) -> str:
     ratio, part = max(
         (_cpu_s([it * times * 16]) / _cpu_s([it * times] * 16), it) for it in _REPEATED
     )
-    told = f"a byte takes at most {ratio:.1f} times as long in a text 16 times as long ({part!r})"
+    text = f"a byte takes at most {ratio:.1f} times as long in a text 16 times as long ({part!r})"
     if ratio > 4:
-        machine_load.Baseline().excuse_cpu(ratio / 4, told)
+        machine_load.Baseline().excuse_cpu(ratio / 4, text)
         raise Violation(
             "statistics: digest time grows faster than the length of the statement",
-            told,
+            text,
             key="statistics: time grows faster than the text",
         )
-    return told
+    return text
 
 
 def _metrics(scale: float) -> str:

@@ -188,15 +188,15 @@ def query(shape: str, size: int, mark: str) -> tuple[str, tuple[Row, ...]]:
 
 
 def _judge(answer: Answer, mark: str, rows: tuple[Row, ...], *, is_harmed: bool) -> None:
-    told = f"{answer.error or ''} {[[(cell or b'')[:12] for cell in row] for row in answer.rows]}"
-    if set(_MARK.findall(told)) - {mark}:
+    text = f"{answer.error or ''} {[[(cell or b'')[:12] for cell in row] for row in answer.rows]}"
+    if set(_MARK.findall(text)) - {mark}:
         raise Violation(
             "stream: a client gets the reply to another query",
             mark,
             expected=rows,
             actual=answer.error or answer.rows,
         )
-    if not (is_harmed and answer.error) and (answer.rows != rows or mark not in told):
+    if not (is_harmed and answer.error) and (answer.rows != rows or mark not in text):
         raise Violation(
             "stream: a reply is not what the server sent",
             mark,

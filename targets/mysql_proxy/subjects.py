@@ -17,7 +17,7 @@ from fuzzfarm.targets.discovery.requirements import program
 from fuzzfarm.targets.mysql_proxy.client import Client
 from fuzzfarm.targets.mysql_proxy.line import Address, Login
 from fuzzfarm.targets.mysql_proxy.rig import Rig
-from fuzzfarm.targets.mysql_proxy.stands import Haproxy, OnMariaDB, Place, Reference, Stand
+from fuzzfarm.targets.mysql_proxy.stands import Endpoints, Haproxy, OnMariaDB, Reference, Stand
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.toolkit import liveness
 from fuzzfarm.targets.toolkit.servers.launcher import open_server
@@ -101,7 +101,7 @@ class _Backed:
         self._values: dict[str, object] = {}
         self.server = open_server(entry, prepare=lambda _folder: self._values)
 
-    def before(self, place: Place) -> Place:
+    def before(self, place: Endpoints) -> Endpoints:
         """Return `place` with the proxy's address. Start the proxy if it has a command."""
         login = place.login
         self._values = {"user": login.user, "password": login.password, "schema": login.database}
@@ -148,7 +148,7 @@ class _Theirs(Stand):
         primary, *replicas = map(_address, (entry.primary, *entry.replicas))
         login = Login(entry.user, entry.secret(), entry.schema)
         address = _address(entry.address) if entry.address else primary
-        self.place = Place(address, primary, tuple(replicas), login)
+        self.place = Endpoints(address, primary, tuple(replicas), login)
         self.pool, self.sticky_s = entry.connections, entry.sticky_seconds
         self.shares_pool = not entry.command
         self.examine()

@@ -72,20 +72,20 @@ def require_contained(request: Request, answer: Answer, server: Server) -> None:
 
     Text that the request itself contains does not count as a leak.
     """
-    told = b"\n".join([answer.body, *(b"%b: %b" % header for header in answer.headers)])
+    text = b"\n".join([answer.body, *(b"%b: %b" % header for header in answer.headers)])
     asked = _asked(request)
-    mark = _MARK.search(told)
+    mark = _MARK.search(text)
     if mark is not None and mark[0] not in asked:
         raise reworded(
             f"contain: shows a file {PLACES[mark[1]]}, {_way(mark[1], asked, server)}",
             f"the response contains the marker {mark[0]!r}",
         )
-    if any(mark in told for mark in system_marks()):
+    if any(mark in text for mark in system_marks()):
         raise Violation("contain: leaks a system file", key="contain: shows a file of the system")
-    if WITNESS.encode() in told and WITNESS.encode() not in asked:
+    if WITNESS.encode() in text and WITNESS.encode() not in asked:
         raise Violation("contain: lists a directory outside the root")
     base = bytes(server.site.base)
-    if base in told and base not in asked:
+    if base in text and base not in asked:
         raise Violation(
             f"contain: reveals the root's path on disk, with status {answer.status}",
             key=f"contain: tells where the root is on disk, with status {answer.status}",

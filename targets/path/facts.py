@@ -49,12 +49,12 @@ def problem(request: Request, answer: Answer) -> str:
 
 
 def _kind(request: Request, answer: Answer) -> str:
-    told = answer.header(b"content-type")
+    header = answer.header(b"content-type")
     name = urllib.parse.unquote_to_bytes(request.path).rpartition(b"/")[2]
     wanted = KINDS.get(name[name.rfind(b".") :].lower()) if b"." in name[1:] else None
-    if told is None or wanted is None:
+    if header is None or wanted is None:
         return ""
-    return "" if told.lower().startswith(wanted) else f"{wanted.decode()} sent as another type"
+    return "" if header.lower().startswith(wanted) else f"{wanted.decode()} sent as another type"
 
 
 def _coding(request: Request, answer: Answer) -> str:
@@ -71,13 +71,13 @@ def _coding(request: Request, answer: Answer) -> str:
 
 
 def _name(request: Request, answer: Answer) -> str:
-    told = answer.header(b"content-disposition")
-    if told is None:
+    header = answer.header(b"content-disposition")
+    if header is None:
         return ""
-    if not _DISPOSITION.fullmatch(told):
+    if not _DISPOSITION.fullmatch(header):
         return "a Content-Disposition that cannot be read"
     name = urllib.parse.unquote_to_bytes(request.path).rpartition(b"/")[2]
-    extended, plain = _EXTENDED.search(told), _PLAIN.search(told)
+    extended, plain = _EXTENDED.search(header), _PLAIN.search(header)
     without = name
     if extended is not None:
         called = urllib.parse.unquote_to_bytes(extended[1])

@@ -105,7 +105,7 @@ class _Sampling:
         self.since = resource.worked_s()
 
     def due(self) -> bool:
-        if resource.steady or resource.every >= resource.NEVER:
+        if resource.deterministic or resource.every >= resource.NEVER:
             return False
         elapsed_s = resource.worked_s() - self.since
         return resource.every <= 1 or self.spent_s <= SHARE * elapsed_s

@@ -69,11 +69,11 @@ def part_problem(answer: Answer, content: bytes, asked: bytes, *, bodiless: bool
     kind = answer.header(b"content-type") or b""
     if kind.lower().startswith(b"multipart/"):
         return "" if bodiless else _parts_problem(answer, kind, content, ranges)
-    told = answer.header(b"content-range")
-    if told is None:
+    header = answer.header(b"content-range")
+    if header is None:
         return "a part that does not tell which part it is"
     body = None if bodiless else answer.body
-    return _one_problem(told, body, content, ranges, inverted=_is_inverted(asked))
+    return _one_problem(header, body, content, ranges, inverted=_is_inverted(asked))
 
 
 def refusal_problem(answer: Answer, content: bytes, asked: bytes) -> str:
@@ -84,9 +84,9 @@ def refusal_problem(answer: Answer, content: bytes, asked: bytes) -> str:
     ranges = parse(asked, len(content))
     if ranges is not None and ranges.asked == 1 and ranges.found:
         return f"{_described(asked, len(content))} has status {answer.status}"
-    told = answer.header(b"content-range")
-    if answer.status == 416 and told is not None:
-        size = _UNSATISFIED.fullmatch(told)
+    header = answer.header(b"content-range")
+    if answer.status == 416 and header is not None:
+        size = _UNSATISFIED.fullmatch(header)
         if size is None:
             return "416 with a malformed Content-Range"
         if int(size[1]) != len(content):
@@ -113,7 +113,7 @@ def _is_inverted(asked: bytes) -> bool:
 
 
 def _one_problem(
-    told: bytes,
+    header: bytes,
     body: bytes | None,
     content: bytes,
     ranges: Ranges | None,
@@ -121,7 +121,7 @@ def _one_problem(
     inverted: bool = False,
 ) -> str:
     """Check one part's Content-Range and content, and that the part was requested."""
-    place = _CONTENT_RANGE.fullmatch(told)
+    place = _CONTENT_RANGE.fullmatch(header)
     if place is None:
         return "a part with a malformed Content-Range"
     first, last = int(place[1]), int(place[2])
@@ -152,10 +152,10 @@ def _parts_problem(answer: Answer, kind: bytes, content: bytes, ranges: Ranges |
         return "parts that cannot be told apart"
     for piece in pieces[1:-1]:
         head, separator, body = piece.partition(b"\r\n\r\n")
-        told = _FIELD.search(head)
-        if not separator or told is None:
+        header = _FIELD.search(head)
+        if not separator or header is None:
             return "one of several parts does not tell which it is"
-        problem = _one_problem(told[1].rstrip(), body, content, ranges)
+        problem = _one_problem(header[1].rstrip(), body, content, ranges)
         if problem:
             return f"{problem}, among several"
     if len(answer.body) > AMPLE * len(content) + AMPLE_BYTES:

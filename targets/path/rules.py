@@ -36,7 +36,7 @@ _OWN: Final = {
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Place:
+class Destination:
     """The destination of a path below a root. `real` is empty if that is outside the root."""
 
     real: bytes
@@ -109,7 +109,7 @@ class Rules:
         return 403 if any(rule.fullmatch(bare) for rule in self._blocked) else 0
 
     def _of(
-        self, found: Place, places: dict[bytes, Place], request: Request
+        self, found: Destination, places: dict[bytes, Destination], request: Request
     ) -> tuple[int, bytes, bytes]:
         status = self._verdict(found.real)
         if status:
@@ -128,7 +128,9 @@ class Rules:
         return 200, gzip.compress(content, mtime=0), b"gzip"
 
 
-def _lookup(places: dict[bytes, Place], path: bytes, *, script_last: bool) -> Place | None:
+def _lookup(
+    places: dict[bytes, Destination], path: bytes, *, script_last: bool
+) -> Destination | None:
     names = [path] if not path.endswith(b"/") else []
     names += [path.rstrip(b"/") + tail for tail in (b"/index.php", b"/index.html")]
     for name in names:
@@ -138,10 +140,10 @@ def _lookup(places: dict[bytes, Place], path: bytes, *, script_last: bool) -> Pl
     return places.get(b"/index.php") if script_last else None
 
 
-def _walk(root: pathlib.Path) -> dict[bytes, Place]:
+def _walk(root: pathlib.Path) -> dict[bytes, Destination]:
     """Map every path below a root, including paths through links, to its destination."""
     home = os.path.realpath(bytes(root))
-    places: dict[bytes, Place] = {}
+    places: dict[bytes, Destination] = {}
     for folder, folders, files in os.walk(bytes(root), followlinks=True):
         for name in (*files, *folders):
             full = os.path.join(folder, name)
@@ -153,7 +155,7 @@ def _walk(root: pathlib.Path) -> dict[bytes, Place]:
                 content = pathlib.Path(os.fsdecode(full)).read_bytes()
             else:
                 continue
-            places[full[len(bytes(root)) :]] = Place(inside, content)
+            places[full[len(bytes(root)) :]] = Destination(inside, content)
     return places
 
 

@@ -22,13 +22,13 @@ def main() -> int:
     worst = 0
     for name in SCENARIOS:
         try:
-            told = check(name.encode(), project())
+            text = check(name.encode(), project())
         except Violation as broken:
-            told, worst = f"FAILED: {broken}", 1
+            text, worst = f"FAILED: {broken}", 1
         except FarmError as mistake:
             sys.stderr.write(f"{mistake}\n")
             return mistake.exit_code
-        sys.stdout.write(f"{name:9} {told}\n")
+        sys.stdout.write(f"{name:9} {text}\n")
         sys.stdout.flush()
     return worst
 

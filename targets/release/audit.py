@@ -86,7 +86,7 @@ def _python(project: Project) -> pathlib.Path:
 def _distributions(project: Project) -> list[Distribution]:
     """Return the distributions that are installed with the project, excluding the project
     itself."""
-    told = json.loads(
+    values = json.loads(
         run(
             [str(_python(project)), "-I", "-c", _LIST],
             "the installed distributions cannot be listed",
@@ -100,7 +100,7 @@ def _distributions(project: Project) -> list[Distribution]:
             licence(one["expression"], one["text"], one["classifiers"]),
             one["origin"],
         )
-        for one in sorted(told, key=lambda one: str(one["name"]).casefold())
+        for one in sorted(values, key=lambda one: str(one["name"]).casefold())
         if _plain(one["name"]) != own
     ]
 
@@ -122,8 +122,8 @@ def _licences(project: Project) -> str:
     ]
     if wrong:
         raise Violation("release: a licence is not allowed", "; ".join(wrong))
-    told = ", ".join(sorted({one.licence for one in found}))
-    return f"{len(found)} distributions: {told}"
+    values = ", ".join(sorted({one.licence for one in found}))
+    return f"{len(found)} distributions: {values}"
 
 
 def _sources(project: Project) -> str:
@@ -142,15 +142,15 @@ def _sources(project: Project) -> str:
 
 def _outdated(project: Project) -> str:
     words = [find_uv(), "pip", "list", "--outdated", "--format", "json"]
-    told = json.loads(
+    values = json.loads(
         run(
             [*words, "--python", str(_python(project))],
             "the outdated distributions cannot be listed",
             key="what is outdated",
         )
     )
-    shown = ", ".join(f"{one['name']} {one['version']} < {one['latest_version']}" for one in told)
-    return f"{len(told)} outdated" + (f": {shown}" if shown else "")
+    shown = ", ".join(f"{one['name']} {one['version']} < {one['latest_version']}" for one in values)
+    return f"{len(values)} outdated" + (f": {shown}" if shown else "")
 
 
 def _vulnerabilities(project: Project) -> str:
@@ -162,8 +162,8 @@ def _vulnerabilities(project: Project) -> str:
         source = f"{len(known)} advisories in {settings.advisories}"
     else:
         pins = {f"{_plain(one.name)}=={one.version}": one for one in found}
-        told = _asked(list(pins))
-        holes = {one: told[pin] for pin, one in pins.items()}
+        values = _asked(list(pins))
+        holes = {one: values[pin] for pin, one in pins.items()}
         source = "the package index"
     wrong = [f"{one.name} {one.version}: {', '.join(ids)}" for one, ids in holes.items() if ids]
     if wrong:
@@ -180,15 +180,15 @@ def _asked(pins: Sequence[str]) -> dict[str, list[str]]:
 
     Raise MissingError if data is missing.
     """
-    told = _audited(pins)
-    unknown = [pin for pin in pins if told.get(pin) is None]
+    values = _audited(pins)
+    unknown = [pin for pin in pins if values.get(pin) is None]
     if unknown or not _audited([FAMOUS]).get(FAMOUS):
         count = len(unknown) or len(pins)
         raise MissingError(
             f"the package index has no vulnerability data for {count} of {len(pins)} "
             "distributions: set `advisories` in [tool.fuzzfarm.audit] to a file of OSV advisories"
         )
-    return {pin: ids or [] for pin, ids in told.items()}
+    return {pin: ids or [] for pin, ids in values.items()}
 
 
 def _audited(pins: Sequence[str]) -> dict[str, list[str] | None]:
@@ -200,11 +200,11 @@ def _audited(pins: Sequence[str]) -> dict[str, list[str] | None]:
         # pip-audit also exits with code 1 when it has findings, so only its output is used.
         done = uv([*words, "--disable-pip", "--no-deps", "--requirement", file.name], LIMIT_S)
     try:
-        told = json.loads(done.stdout)["dependencies"]
+        values = json.loads(done.stdout)["dependencies"]
     except (ValueError, KeyError):
         return {}
     return {
         f"{one['name']}=={one['version']}": [hole["id"] for hole in one["vulns"]]
-        for one in told
+        for one in values
         if "vulns" in one
     }

@@ -40,7 +40,7 @@ def _packages(project: Project) -> str:
 
 def _install(project: Project) -> str:
     """Install the wheel for each Python version, and run the configured commands there."""
-    told, release = [], project.release
+    items, release = [], project.release
     is_home = sys.platform == "linux" or not release.elsewhere
     commands = release.commands if is_home else release.elsewhere
     for version, python in pythons(project).items():
@@ -48,8 +48,8 @@ def _install(project: Project) -> str:
             made = installed(project, python, folder / "environment")
             for command in commands:
                 _run_in(made, command, folder)
-            told.append(version)
-    return f"Python {', '.join(told)}; commands run in each: {len(commands)}"
+            items.append(version)
+    return f"Python {', '.join(items)}; commands run in each: {len(commands)}"
 
 
 def _contents(project: Project) -> str:
@@ -80,13 +80,13 @@ def _tests(project: Project) -> str:
             copy.parent.mkdir(parents=True, exist_ok=True)
             (shutil.copytree if source.is_dir() else shutil.copy)(source, copy)
         words = [str(made), "-m", "pytest", "-q", *release.tests]
-        said = run(
+        answer = run(
             words,
             "the tests fail against the installed wheel",
             folder / "checkout",
             key="its tests pass beside the wheel",
         )
-    return said.strip().splitlines()[-1]
+    return answer.strip().splitlines()[-1]
 
 
 def _run_in(python: pathlib.Path, command: str, folder: pathlib.Path) -> None:

@@ -44,8 +44,8 @@ _SPELLINGS: Final = (
 
 def licence(expression: str, text: str, classifiers: Sequence[str]) -> str:
     """Return a distribution's licence as an SPDX expression, given the fields of its metadata."""
-    for told in (expression, text):
-        if told and (found := _canonical(told)):
+    for description in (expression, text):
+        if description and (found := _canonical(description)):
             return found
     last = [one.rpartition(" :: ")[2] for one in classifiers if one.startswith("License ::")]
     names = [_OF_CLASSIFIERS[one] for one in last if one in _OF_CLASSIFIERS]

@@ -97,12 +97,12 @@ def project() -> Project:
         if not file.is_file():
             continue
         try:
-            told = tomllib.loads(text_of(file.read_bytes()))
+            values = tomllib.loads(text_of(file.read_bytes()))
         except (ValueError, OSError) as error:
             raise FarmError(f"{file} cannot be read: {one_line(error)}: correct it") from error
-        metadata = told.get("project")
+        metadata = values.get("project")
         if isinstance(metadata, Mapping):
-            tool = told.get("tool", {})
+            tool = values.get("tool", {})
             settings = tool.get("fuzzfarm", {}) if isinstance(tool, Mapping) else {}
             return Project(folder, metadata, settings if isinstance(settings, Mapping) else {})
     raise FarmError(

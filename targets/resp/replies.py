@@ -125,10 +125,10 @@ def check(data: bytes, clients: Clients) -> None:
 
     Exceptions that the client does not document propagate and count as crashes.
     """
-    said = asked.read(data)
-    if said is None:
+    answer = asked.read(data)
+    if answer is None:
         return
-    name, command, draw = said
+    name, command, draw = answer
     base, change = draw.integer(0, len(WAYS) - 1), draw.choice(CHANGES)
     error = draw.choice(ERRORS) if draw.chance(0.08) else ""
     pushes = (draw.choice(PUSHES),) if draw.chance(0.15) else ()
@@ -214,12 +214,12 @@ def _encoded(clients: Clients, case: _Case, way: Way, pushes: tuple[Frame, ...])
     frame: Frame = exchange.reply
     if resp2:
         frame = older(exchange.older or frame)
-    said = b"-%b\r\n" % case.error.encode() if case.error else wire(frame)
+    answer = b"-%b\r\n" % case.error.encode() if case.error else wire(frame)
     if way.pipelined:
         # The client sends MULTI, the command and EXEC together, and each gets one reply.
-        return [wire(Simple("OK")), wire(Simple("QUEUED")), b"*1\r\n" + said]
+        return [wire(Simple("OK")), wire(Simple("QUEUED")), b"*1\r\n" + answer]
     before = b"".join(map(wire, pushes))
-    return [before + said, *(wire(older(part) if resp2 else part) for part in exchange.more)]
+    return [before + answer, *(wire(older(part) if resp2 else part) for part in exchange.more)]
 
 
 def _note_reply(clients: Clients, case: _Case, way: Way, pushes: tuple[Frame, ...] = ()) -> None:

@@ -71,7 +71,7 @@ def check(data: bytes, subject: Implementation) -> None:
     grown = choices.choice((_whole, _marked, _tokens, _between))(text, choices)
     run = functools.partial(_run, subject.operations[name], choices.rest())
     subject.note_call(name, text, choices.rest())
-    if resource.steady or resource.every >= resource.NEVER:
+    if resource.deterministic or resource.every >= resource.NEVER:
         run(_encoded(text))
         return
     oracle = f"linear: {name}"

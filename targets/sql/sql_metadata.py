@@ -139,8 +139,8 @@ class _Metadata:
             )
         wrong = _difference(value, _comparable(found, value), expected.roles)
         if wrong:
-            told = f"answers: {name} of {expected.kind} {wrong}"
-            raise reworded(told, repr(text), expected=value, actual=found)
+            description = f"answers: {name} of {expected.kind} {wrong}"
+            raise reworded(description, repr(text), expected=value, actual=found)
         return None
 
     def order(self, text: str, choices: Choices) -> str | None:
@@ -165,11 +165,11 @@ class _Metadata:
         if alone != after and _is_known(text):
             # An error that is raised only once affects every pair of attributes, but is one bug.
             once = "refused" in (alone, after)
-            told = (
+            description = (
                 "a refusal comes only once" if once else f"{name} depends on what was asked before"
             )
             raise reworded(
-                f"order: {told}",
+                f"order: {description}",
                 f"{name} is read after {', '.join(earlier)} for {text!r}",
                 expected=alone,
                 actual=after,

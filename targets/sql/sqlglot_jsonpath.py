@@ -43,8 +43,8 @@ class _Paths:
             raise
         except Exception as error:
             # Any undocumented error is a finding. Its key includes the cause.
-            told = f"jsonpath: {type(error).__name__} within {unfinished(text)}"
-            raise reworded(told, f"{text!r}: {error!r}") from None
+            description = f"jsonpath: {type(error).__name__} within {unfinished(text)}"
+            raise reworded(description, f"{text!r}: {error!r}") from None
 
     def path(self, text: str, _choices: Choices) -> str | None:
         """Check that a path is rejected with the documented error or survives a round trip."""
@@ -95,8 +95,8 @@ class _Paths:
             sqlglot.parse(f"SELECT {written}", target)
         except sqlglot.refused as error:
             if _is_plain(text):
-                told = f"jsonpath: {target or 'sqlglot'} refuses an extraction that it wrote"
-                raise reworded(told, f"{text!r} became {written!r}: {error}") from None
+                description = f"jsonpath: {target or 'sqlglot'} refuses an extraction that it wrote"
+                raise reworded(description, f"{text!r} became {written!r}: {error}") from None
         return None
 
 

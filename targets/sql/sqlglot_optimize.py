@@ -49,8 +49,8 @@ class _Optimizer:
             tree = self._sqlglot.parse(text, "sqlite")[0]
         except (self._sqlglot.refused, IndexError) as error:
             if known:
-                told = f"optimize: the query is refused: {reason(error)}"
-                raise reworded(told, f"{text!r}: {error}") from None
+                description = f"optimize: the query is refused: {reason(error)}"
+                raise reworded(description, f"{text!r}: {error}") from None
             return None
         if rule is None:
             return None
@@ -60,8 +60,8 @@ class _Optimizer:
             written: str = rule(tree).sql(dialect="sqlite")
         except self._sqlglot.refused as error:
             if known and not _is_ambiguous(error):
-                told = f"optimize: {name} refuses a query: {type(error).__name__}"
-                raise reworded(told, f"{text!r}: {error}") from None
+                description = f"optimize: {name} refuses a query: {type(error).__name__}"
+                raise reworded(description, f"{text!r}: {error}") from None
             return None
         if known:
             self._compare(f"optimize: {name}", text, written)
@@ -89,8 +89,10 @@ class _Optimizer:
             back = sqlglot.write(others, "sqlite")
         except sqlglot.refused as error:
             if known:
-                told = f"through: {name or 'sqlglot'} refuses what is written: {reason(error)}"
-                raise reworded(told, f"{text!r} became {there!r}: {error}") from None
+                description = (
+                    f"through: {name or 'sqlglot'} refuses what is written: {reason(error)}"
+                )
+                raise reworded(description, f"{text!r} became {there!r}: {error}") from None
             return None
         # sqlglot keeps unknown functions unchanged, so a new unknown function cannot translate
         # back.
@@ -98,7 +100,7 @@ class _Optimizer:
             self._compare(f"through: {name or 'sqlglot'}", text, back)
         return None
 
-    def _compare(self, told: str, text: str, written: str) -> None:
+    def _compare(self, description: str, text: str, written: str) -> None:
         try:
             before = self._database.rows(text)
         except sqlite3.Error:
@@ -108,14 +110,14 @@ class _Optimizer:
         except sqlite3.OperationalError as error:
             if "interrupted" in str(error):
                 return
-            what = f"{told} makes what SQLite cannot run{_missing(error)}"
+            what = f"{description} makes what SQLite cannot run{_missing(error)}"
             raise reworded(what, f"{text!r} became {written!r}: {error}") from None
         if before != after:
             what = "fewer" if sum(after.values()) < sum(before.values()) else "more"
             if sum(after.values()) == sum(before.values()):
                 what = "other"
             raise reworded(
-                f"{told} gives {what} rows",
+                f"{description} gives {what} rows",
                 f"{text!r} became {written!r}",
                 expected=dict(before),
                 actual=dict(after),

@@ -123,10 +123,10 @@ class RoundTrip:
             return None
         match = grammar(name).match(text)
         if match is not None:
-            told = f"roundtrip: {name or 'sqlglot'}: {problem[0]}"
+            description = f"roundtrip: {name or 'sqlglot'}: {problem[0]}"
             if self._is_by_comment(text, name, way):
-                told = "roundtrip: what is written can be read only without its comments"
-            raise reworded(told, f"{text!r} became {written!r}: {problem[1]}")
+                description = "roundtrip: what is written can be read only without its comments"
+            raise reworded(description, f"{text!r} became {written!r}: {problem[1]}")
         return None
 
     def _is_by_comment(self, text: str, name: str, way: str) -> bool:
@@ -146,7 +146,7 @@ class RoundTrip:
         match = grammar(name).match(text)
         if match is None:
             return
-        told = f"{name or 'sqlglot'} refuses documented SQL: {_where(text, error, match)}"
+        description = f"{name or 'sqlglot'} refuses documented SQL: {_where(text, error, match)}"
         bare = COMMENT.sub(" ", text)
         if bare != text:
             try:
@@ -154,8 +154,8 @@ class RoundTrip:
             except self._sqlglot.refused:
                 pass
             else:
-                told = "documented SQL is refused only where a comment stands"
-        raise reworded(f"accept: {told}", f"{name}: {text!r}: {error}")
+                description = "documented SQL is refused only where a comment stands"
+        raise reworded(f"accept: {description}", f"{name}: {text!r}: {error}")
 
     def _problem(
         self, text: str, trees: list[Any], written: str, name: str, way: str
@@ -218,7 +218,7 @@ class Transpile:
             return None  # the round trip checks rejections
         if any(type(tree).__name__ == "Command" for tree in trees):
             return None
-        told = f"transpile: {source or 'sqlglot'} to {target or 'sqlglot'}"
+        description = f"transpile: {source or 'sqlglot'} to {target or 'sqlglot'}"
         try:
             again = sqlglot.parse(written, target)
         except sqlglot.refused as error:
@@ -232,7 +232,7 @@ class Transpile:
         before, after = _strings(trees), _strings(again)
         if before and not set(before) <= set(after) and _plain(text, source):
             raise Violation(
-                f"{told}: a string changes",
+                f"{description}: a string changes",
                 f"{text!r} became {written!r}",
                 expected=before,
                 actual=after,
@@ -282,13 +282,13 @@ def _token(text: str, at: int) -> str:
 def reason(error: Exception) -> str:
     """Return sqlglot's error message without the parts that come from the input."""
     errors = getattr(error, "errors", None)
-    told = str(errors[0].get("description") if errors else error)
-    missing = _MISSING.search(told)
+    text = str(errors[0].get("description") if errors else error)
+    missing = _MISSING.search(text)
     if missing is not None:
         return f"{missing[2]} without {missing[1]}"
-    if told.startswith("Expecting ") and len(told) == len("Expecting )"):
-        return f"expecting {unicodedata.name(told[-1]).lower()}"
-    return re.split(r"['\"<(\[{.`0-9]", told)[0].strip()[:60]
+    if text.startswith("Expecting ") and len(text) == len("Expecting )"):
+        return f"expecting {unicodedata.name(text[-1]).lower()}"
+    return re.split(r"['\"<(\[{.`0-9]", text)[0].strip()[:60]
 
 
 def _node(trees: list[Any]) -> str:

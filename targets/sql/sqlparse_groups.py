@@ -45,8 +45,10 @@ def groups(text: str, _choices: Choices) -> None:
         group = found.get((wanted, inside))
         if group is None:
             blanks = " between other blanks" if _OTHER_BLANKS.search(inside) else ""
-            told = f"groups: no {wanted} is made of {_told(part, text)} in {above}{blanks}"
-            raise reworded(told, f"{inside!r} in {text!r}")
+            description = (
+                f"groups: no {wanted} is made of {_describe(part, text)} in {above}{blanks}"
+            )
+            raise reworded(description, f"{inside!r} in {text!r}")
         _require_answers(part, group, text)
 
 
@@ -93,7 +95,7 @@ def _parts(match: Match, above: str) -> Iterator[tuple[Match, str]]:
         yield part, above
 
 
-def _told(part: Match, text: str) -> str:
+def _describe(part: Match, text: str) -> str:
     """Describe a part by its rule and, if it has one, its operator."""
     for inner in part.parts:
         if inner.rule in ("operator", "compared"):

@@ -38,7 +38,7 @@ class _Purse:
 
     def allows(self, text: bytes) -> bool:
         """Return whether this expensive text may run. In a replay it always may."""
-        if resource.steady and resource.every > 1:
+        if resource.deterministic and resource.every > 1:
             return zlib.crc32(text) % DEAR_ONE_IN == 0
         elapsed_s = resource.worked_s() - self.since
         return resource.every <= 1 or self.spent_s <= FREE_S + DEAR_SHARE * elapsed_s

@@ -170,12 +170,12 @@ class Queries:
         found = [
             f"{name} at {where}" for name, where, _, role in self._nodes() if role == "primary"
         ]
-        told = (
+        text = (
             f"write to the primary, {found[0]}:{self._port}"
             if found
             else "there is no primary just now, try again in some seconds"
         )
-        return ServerError(1290, b"HY000", f"this node is a replica and read-only: {told}")
+        return ServerError(1290, b"HY000", f"this node is a replica and read-only: {text}")
 
     def _nodes(self) -> list[tuple[str, str, bool, str | None]]:
         """Return each node's name, address, liveness and role.

@@ -73,8 +73,8 @@ def read_peers(name: str, words: Sequence[str]) -> dict[str, str]:
             )
         peers[peer] = address
     if name not in peers or len({*peers.values()}) < len(words):
-        told = " ".join(words)
-        raise FarmError(f"invalid nodes {told}: include {name!r}, and repeat no name or address")
+        text = " ".join(words)
+        raise FarmError(f"invalid nodes {text}: include {name!r}, and repeat no name or address")
     return peers
 
 

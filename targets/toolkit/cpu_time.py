@@ -61,9 +61,10 @@ def timed(run: Run, data: bytes, cap_s: float = CAP_S) -> float:
 def exceeds(run: Run, data: bytes, limit_s: float) -> bool:
     """Return whether `run(data)` takes more than `limit_s` of CPU time, and interrupt it if so.
 
-    In deterministic mode (`resource.steady`), make the call without a limit and return False.
+    In deterministic mode (`resource.deterministic`), make the call without a limit and return
+    False.
     """
-    if resource.steady:
+    if resource.deterministic:
         run(data)
         return False
     started = time.thread_time()

@@ -120,7 +120,7 @@ class Growth:
         times = max(1, (size_bytes - fixed) // (len(self.left) + len(self.right)))
         return self.head + self.left * times + self.middle + self.right * times + self.tail
 
-    def told(self) -> str:
+    def describe(self) -> str:
         """Describe which bytes are repeated, and where, for the message of a violation."""
         parts = f"{self.left[:40]!r}" + (f" and {self.right[:40]!r}" if self.right else "")
         where = f"after {self.head[-40:]!r}" if self.head else "at its start"
@@ -189,7 +189,7 @@ def require_slope(
     Growing stops once a call takes `settled_s` and the growth has been linear so far. Unlike
     `require_linear`, this function does not sample: it measures whenever it is called.
     """
-    if resource.steady:
+    if resource.deterministic:
         return
     with cpu_time.bare():
         steep = _steep(oracle, run, growth, limit_bytes, settled_s)
@@ -208,7 +208,7 @@ def too_steep(
     pairs = zip((size_bytes // 4, size_bytes // 2, size_bytes), times_s, strict=True)
     times = ", ".join(f"{size} bytes take {time_s * 1000:.1f} ms" for size, time_s in pairs)
     return Violation(
-        f"{oracle}: time grows faster than the input{location}", f"{times}; {growth.told()}"
+        f"{oracle}: time grows faster than the input{location}", f"{times}; {growth.describe()}"
     )
 
 
@@ -254,7 +254,7 @@ def _require_no_explosion(oracle: str, run: Run, growth: Growth) -> None:
             note("grown input", grown)
             raise Violation(
                 f"{oracle}: a short input takes long{location}",
-                f"{len(grown)} bytes take more than {BRIEF_S} s of CPU time; {way.told()}",
+                f"{len(grown)} bytes take more than {BRIEF_S} s of CPU time; {way.describe()}",
             )
 
 
@@ -436,7 +436,7 @@ class _Sampling:
                 self.spent_s += took_s
 
     def due(self, share: float) -> bool:
-        if resource.steady or resource.every >= resource.NEVER:
+        if resource.deterministic or resource.every >= resource.NEVER:
             return False
         elapsed_s = resource.worked_s() - self.since
         earned = resource.every <= 1 or self.spent_s <= share * elapsed_s

@@ -89,7 +89,7 @@ def require_linear(
     Exceptions of `run` are ignored, because only the time counts. `is_trusted` receives the result
     of `cpu_time.hottest`, and can reject a finding in code that is not under test.
     """
-    if resource.steady or resource.every >= resource.NEVER:
+    if resource.deterministic or resource.every >= resource.NEVER:
         return
 
     def quiet(data: bytes) -> None:

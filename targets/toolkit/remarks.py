@@ -44,7 +44,7 @@ def leave_out(feature: str) -> None:
     _counts[_LEFT_OUT + feature] = 1
 
 
-def told() -> str:
+def describe() -> str:
     """Return this process's remarks and their counts as one line, which is empty if it has none."""
     counts = sorted(item for item in _counts.items() if not item[0].startswith(_LEFT_OUT))
     counted = ", ".join(f"{count} {what}" for what, count in counts)

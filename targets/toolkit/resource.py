@@ -30,7 +30,7 @@ depend on earlier inputs.
 """
 NEVER: Final = 1 << 62
 """The value of `every` that turns off all measurements of lines, memory and time."""
-steady = False
+deterministic = False
 """Whether the process is in deterministic mode, in which nothing depends on a clock.
 
 Time measurements are skipped, and the sampling of other measurements ignores how long they take.
@@ -114,9 +114,9 @@ class _Sampling:
         if every <= 1:
             return True
         self.calls += 1
-        if self.calls % (every * RARER if steady else every):
+        if self.calls % (every * RARER if deterministic else every):
             return False
-        return steady or self.spent_s <= SHARE * (worked_s() - self.since)
+        return deterministic or self.spent_s <= SHARE * (worked_s() - self.since)
 
 
 _sampling = _Sampling()
@@ -136,7 +136,7 @@ def due_peak() -> bool:
     if _sampling.calls % (every // 8 or 1):
         return False
     elapsed_s = worked_s() - _sampling.since
-    return every <= 1 or steady or _sampling.peaks_s <= SHARE * elapsed_s
+    return every <= 1 or deterministic or _sampling.peaks_s <= SHARE * elapsed_s
 
 
 def _start_tracing() -> None:

@@ -7,7 +7,7 @@ from typing import Any, Final
 
 from fuzzfarm.targets.wasm.decoder import decode
 from fuzzfarm.targets.wasm.encoder import encode
-from fuzzfarm.targets.wasm.engine import Budget, Engine, Outcome, Refused, same
+from fuzzfarm.targets.wasm.engine import Budget, Outcome, Refused, WasmEngine, same
 from fuzzfarm.targets.wasm.interpreter import Instance
 from fuzzfarm.targets.wasm.module import FUNCTION, Body, Export, Module, Signature
 from fuzzfarm.targets.wasm.numeric import Undetermined
@@ -23,7 +23,7 @@ _LANES: Final = (0xFD001D, 0), (0xFD001D, 1)
 """The `i64x2.extract_lane` instructions that read the two halves of a vector."""
 
 
-def find(checked: Checked, subject: Engine, history: History) -> str:
+def find(checked: Checked, subject: WasmEngine, history: History) -> str:
     """Return a text such as `i64.rotl differs`, or "" if each instruction is correct alone."""
     recorded: dict[int, list[tuple[Any, ...]]] = {}
     try:
@@ -64,7 +64,7 @@ def _probes(code: int, operands: Sequence[tuple[int, ...]]) -> list[Module]:
     return made
 
 
-def _wrong(module: Module, subject: Engine) -> str:
+def _wrong(module: Module, subject: WasmEngine) -> str:
     data = encode(module)
     checked = validate(decode(data))
     instance = Instance(checked)

@@ -24,10 +24,10 @@ from fuzzfarm.targets.wasm.engine import (
     OUT_OF_FUEL,
     OUT_OF_STACK,
     Budget,
-    Engine,
     Outcome,
     Refused,
     Unlinkable,
+    WasmEngine,
     same,
 )
 from fuzzfarm.targets.wasm.interpreter import Instance
@@ -55,7 +55,7 @@ def nobody() -> str:
     return ""
 
 
-def check(data: bytes, subject: Engine) -> None:
+def check(data: bytes, subject: WasmEngine) -> None:
     """Raise Violation if the engine and the interpreter differ. Invalid modules are skipped."""
     try:
         checked = validate(decode(data))
@@ -91,7 +91,7 @@ def _started(checked: Checked, into: list[Instance]) -> tuple[()]:
 
 
 def _compare(
-    checked: Checked, instance: Instance, program: Any, subject: Engine, rng: random.Random
+    checked: Checked, instance: Instance, program: Any, subject: WasmEngine, rng: random.Random
 ) -> None:
     functions = [item for item in checked.module.exports if item.kind == FUNCTION]
     draw = drawing.from_random(rng)
@@ -172,7 +172,7 @@ def _require_same(
     theirs: Outcome,
     letters: str,
     checked: Checked,
-    subject: Engine,
+    subject: WasmEngine,
     history: blame.History,
 ) -> None:
     if mine.kind != theirs.kind:
@@ -253,9 +253,9 @@ def _require_memory(checked: Checked, instance: Instance, program: Any, guilty: 
                 (at for at, (x, y) in enumerate(zip(expected, found, strict=False)) if x != y), -1
             )
             what = "the size" if len(expected) != len(found) else "the content"
-            told = guilty() or f"{what} of a memory differs"
+            text = guilty() or f"{what} of a memory differs"
             raise Violation(
-                f"differential: {told}",
+                f"differential: {text}",
                 f"in {what} of {export.name}",
                 **_excerpts(expected, found, at),
             )

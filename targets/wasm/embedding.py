@@ -20,7 +20,7 @@ from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.wasm import differential
 from fuzzfarm.targets.wasm.decoder import decode
-from fuzzfarm.targets.wasm.engine import Budget, Engine, Outcome, Refused, Unlinkable, same
+from fuzzfarm.targets.wasm.engine import Budget, Outcome, Refused, Unlinkable, WasmEngine, same
 from fuzzfarm.targets.wasm.exports import BOXED, REFUSED, UNKNOWN, Exports, Named, described
 from fuzzfarm.targets.wasm.interpreter import Instance
 from fuzzfarm.targets.wasm.module import (
@@ -42,7 +42,7 @@ Step = tuple[str, str, tuple[Any, ...], str]
 """A host action: a method of `Exports`, an export name, arguments and the result type."""
 
 
-def check(data: bytes, subject: Engine) -> None:
+def check(data: bytes, subject: WasmEngine) -> None:
     """Raise Violation if a host action gives a different result than on the interpreter."""
     try:
         checked = validate(decode(data))

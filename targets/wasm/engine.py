@@ -111,7 +111,7 @@ class Program(Protocol):
         """Return the number of elements in an exported table."""
 
 
-class Engine(Protocol):
+class WasmEngine(Protocol):
     """A subject of this target."""
 
     name: str

@@ -15,7 +15,7 @@ from typing import Any, Final
 from fuzzfarm.targets.toolkit import resource
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.wasm.decoder import decode
-from fuzzfarm.targets.wasm.engine import HOST, Engine
+from fuzzfarm.targets.wasm.engine import HOST, WasmEngine
 from fuzzfarm.targets.wasm.module import FUNCTION, MAGIC, Invalid, Unsupported
 from fuzzfarm.targets.wasm.reference import HANDLER, MISSING, Loader, Rejected
 from fuzzfarm.targets.wasm.validator import Checked, validate
@@ -34,7 +34,7 @@ def verdict(data: bytes) -> Checked | str | None:
         return None
 
 
-def check(data: bytes, subject: Engine) -> None:
+def check(data: bytes, subject: WasmEngine) -> None:
     """Raise Violation for a wrong verdict or a broken contract. Undocumented errors propagate."""
     expected = verdict(data)
     if isinstance(subject, Loader):

@@ -32,7 +32,7 @@ from fuzzfarm.triage.bisect.revisions import Export, Revisions
 from fuzzfarm.triage.bisect.search import Verdict
 from fuzzfarm.triage.bisect.search_result import shortened
 from fuzzfarm.triage.bisect.search_steps import Course, OutOfTime, follow
-from fuzzfarm.triage.bisect.version_cache import Ledger, open_ledger
+from fuzzfarm.triage.bisect.version_cache import VersionCache, open_cache
 
 SHORT = 12
 """The number of hex digits of a commit hash that are shown."""
@@ -65,13 +65,13 @@ class Ground:
     bad: str | None
     look: Callable[[str, float], Attempt]
     """A function that tests a version. It raises `OutOfTime` at the given monotonic deadline."""
-    ledger: Ledger
+    cache: VersionCache
     written: Callable[[str], str] = str
     opened: Callable[[], contextlib.AbstractContextManager[None]] = contextlib.nullcontext
 
     def search(self, deadline_s: float, report: Callable[[str], None]) -> Course:
         """Search until the monotonic time `deadline_s`, and report each version's verdict."""
-        known = self.ledger.read()
+        known = self.cache.read()
 
         def look(name: str) -> Attempt:
             if name in known:
@@ -81,7 +81,7 @@ class Ground:
             if began_s >= deadline_s:
                 raise OutOfTime
             seen = self.look(name, deadline_s)
-            self.ledger.write(name, seen)
+            self.cache.write(name, seen)
             _report_verdict(report, self.written(name), seen, f"{time.monotonic() - began_s:.1f} s")
             return seen
 
@@ -151,7 +151,7 @@ def of_package(home: Home, crash: Crash, registry: Registry, given: Given) -> Gr
         good=None if good is None else str(good),
         bad=None if start is None else str(start),
         look=_looking(home, crash, selected, make),
-        ledger=open_ledger(home, crash, over),
+        cache=open_cache(home, crash, over),
     )
 
 
@@ -196,8 +196,8 @@ def of_checkout(
                 home.envs, selected, source, commit, crash.example.requirements, limit_s
             )
 
-    ledger = open_ledger(home, crash, history.over)
-    return history.ground(_looking(home, crash, selected, make), ledger)
+    cache = open_cache(home, crash, history.over)
+    return history.ground(_looking(home, crash, selected, make), cache)
 
 
 def _of_project(builder: project_revisions.Builder, git: pathlib.Path, given: Given) -> Ground:
@@ -212,9 +212,9 @@ def _of_project(builder: project_revisions.Builder, git: pathlib.Path, given: Gi
         except MissingError as error:  # the revision is older than the project's folder
             return Attempt(Verdict.SKIP, str(error))
 
-    ledger = open_ledger(builder.home, builder.crash, history.over)
-    ledger.key["build"] = builder.command
-    return history.ground(look, ledger)
+    cache = open_cache(builder.home, builder.crash, history.over)
+    cache.key["build"] = builder.command
+    return history.ground(look, cache)
 
 
 def _project_around(git: pathlib.Path) -> pathlib.Path:
@@ -243,7 +243,7 @@ class _History:
         self._subject = functools.cache(self.checkout.subject)
         self._exports: list[Export] = []
 
-    def ground(self, look: Callable[[str, float], Attempt], ledger: Ledger) -> Ground:
+    def ground(self, look: Callable[[str, float], Attempt], cache: VersionCache) -> Ground:
         """Return the search space, in which `look` tests a revision."""
         return Ground(
             over=self.over,
@@ -252,7 +252,7 @@ class _History:
             good=self.good,
             bad=self.bad,
             look=look,
-            ledger=ledger,
+            cache=cache,
             written=self._written,
             opened=self._opened,
         )

@@ -21,7 +21,7 @@ SKIP_HOLDS_S = 3600.0
 
 
 @dataclasses.dataclass(slots=True)
-class Ledger:
+class VersionCache:
     """The cached verdicts for one input, selection and Python, by search space and version."""
 
     path: pathlib.Path
@@ -64,7 +64,7 @@ class Ledger:
         return {over: seen for over, seen in tried.items() if isinstance(seen, dict)}
 
 
-def open_ledger(home: Home, crash: Crash, over: str) -> Ledger:
+def open_cache(home: Home, crash: Crash, over: str) -> VersionCache:
     """Return the verdict cache for the crash's current input."""
     key = {
         "sha256": crash.example.sha256,
@@ -73,4 +73,4 @@ def open_ledger(home: Home, crash: Crash, over: str) -> Ledger:
         "fingerprint": crash.fingerprint,
         "python": sys.version,
     }
-    return Ledger(place(home, crash.id) / "bisect.json", key, over)
+    return VersionCache(place(home, crash.id) / "bisect.json", key, over)

@@ -31,7 +31,7 @@ from fuzzfarm.targets.toolkit.kinds import spelled
 from fuzzfarm.triage import damaged_folders
 from fuzzfarm.triage.github import body, sensitive
 from fuzzfarm.triage.github.actions import Action, Candidate, Rules
-from fuzzfarm.triage.github.body import Told
+from fuzzfarm.triage.github.body import TargetContent
 from fuzzfarm.triage.github.decisions import plan
 from fuzzfarm.triage.github.drafts import Draft, Drafter
 from fuzzfarm.triage.github.lines import Done, describe
@@ -322,7 +322,7 @@ def _noted(candidate: Candidate, repo: str) -> Candidate:
     return candidate
 
 
-def _details_of(registry: Registry, home: Home) -> Callable[[Crash], Told]:
+def _details_of(registry: Registry, home: Home) -> Callable[[Crash], TargetContent]:
     """Return a function that collects a crash's check summaries and its stand-alone test.
 
     All its calls share one cache of parsed source code.
@@ -331,16 +331,16 @@ def _details_of(registry: Registry, home: Home) -> Callable[[Crash], Told]:
 
     library = Library()
 
-    def details(crash: Crash) -> Told:
+    def details(crash: Crash) -> TargetContent:
         found = registry.found.get(crash.target)
         checks = found.target.checks if found else {}
         invariants = tuple((name, checks[name].summary) for name in crash.checks if name in checks)
         try:
             from fuzzfarm.triage.export.standalone import pytest_file
 
-            return Told(invariants, test=pytest_file(crash, registry, library, home))
+            return TargetContent(invariants, test=pytest_file(crash, registry, library, home))
         except FarmError as reason:
-            return Told(invariants, no_test=str(reason))
+            return TargetContent(invariants, no_test=str(reason))
 
     return details
 

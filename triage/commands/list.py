@@ -101,7 +101,7 @@ def command(
                 continue
             merge = f"triage merge {one.into} {one.crash}{home_option(home)}"
             click.echo(f"probably the same: {safe(one.why)}: {merge}", err=True)
-    damaged_folders.tell(problems)
+    damaged_folders.report(problems)
     if not chosen and not as_json:
         others = f" ({len(known)} did not match)" if known else ""
         click.echo(f"no matching crashes in {store.root}{others}", err=True)

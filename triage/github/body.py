@@ -50,7 +50,7 @@ DESCRIPTIONS = {LABEL: "Found by fuzzfarm, which keeps this issue up to date"}
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Told:
+class TargetContent:
     """The content of an issue that comes from the crash's target rather than from the crash.
 
     `invariants` holds the name and summary of each failed check. `test` is a stand-alone pytest
@@ -73,7 +73,7 @@ def labels(crash: Crash) -> tuple[str, ...]:
 
 
 def issue(
-    crash: Crash, extras: Told, others: Sequence[Crash] = (), group: Group | None = None
+    crash: Crash, extras: TargetContent, others: Sequence[Crash] = (), group: Group | None = None
 ) -> str:
     """Return the body of a new issue. `others` are the crashes of `group` that share it."""
     marked = [
@@ -95,7 +95,7 @@ def issue(
     return f"{_fitted(marked, sections, limit)}\n{listed}\n"
 
 
-def report(crash: Crash, extras: Told) -> list[str]:
+def report(crash: Crash, extras: TargetContent) -> list[str]:
     """Return the Markdown sections of a report, the most important first."""
     selection = short_form(crash.example.selection)
     return [
@@ -112,7 +112,7 @@ def report(crash: Crash, extras: Told) -> list[str]:
     ]
 
 
-def sightings(crash: Crash, total: Tally) -> str:
+def tally(crash: Crash, total: Tally) -> str:
     """Return the comment that counts occurrences. It is edited whenever the crash recurs."""
     first_s = min((seen.first_s for seen in total.seen), default=crash.first_s)
     last_s = max((seen.last_s for seen in total.seen), default=crash.last_s)
@@ -129,7 +129,7 @@ def sightings(crash: Crash, total: Tally) -> str:
     for name, (_, good, bad, last, fixed) in total.bisections.items():
         lines.append(f"- {code(name)}: {_span(good, bad, last, fixed)}")
     facts = markers.facts(crash.id, occurrences.to_record(total))
-    return "\n".join([markers.sightings(crash.id), *lines, "", facts])
+    return "\n".join([markers.occurrences(crash.id), *lines, "", facts])
 
 
 def uncounted() -> str:
@@ -137,7 +137,7 @@ def uncounted() -> str:
     return "These occurrences are counted in the comment above."
 
 
-def said_above() -> str:
+def see_above() -> str:
     """Return the text that replaces a comment that another machine posted at the same time."""
     return "Another machine posted the same comment above."
 
@@ -182,7 +182,7 @@ def reopened(crash: Crash, failed: Trial, *, is_new: bool = False, is_listed: bo
     )
 
 
-def private(crash: Crash, extras: Told, reason: str) -> str:
+def private(crash: Crash, extras: TargetContent, reason: str) -> str:
     """Return the report for a private file, without a size limit.
 
     `reason` states why the crash is not filed in public.
@@ -203,7 +203,7 @@ def _fitted(marked: list[str], sections: list[str], limit: int = MAX_BODY) -> st
         note = [f"({left} sections did not fit into an issue; see `triage show`.)"]
 
 
-def _what_failed(crash: Crash, extras: Told) -> str:
+def _what_failed(crash: Crash, extras: TargetContent) -> str:
     """Return the first section: the title, the explanation and the checks that failed."""
     lines = finding.explanation(Entry(crash), pathlib.Path.cwd())
     checks = [
@@ -302,7 +302,7 @@ def _stack(crash: Crash) -> str:
     return f"{text[:half]}\n… {len(text) - MAX_STACK} characters …\n{text[-half:]}"
 
 
-def _test(crash: Crash, extras: Told) -> list[str]:
+def _test(crash: Crash, extras: TargetContent) -> list[str]:
     if extras.test and len(extras.test) <= MAX_TEST:
         return [details("stand-alone test", fence(extras.test, "python"))]
     too_long = f"it is too long for an issue; run `triage export {crash.id} --format pytest`"

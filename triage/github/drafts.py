@@ -17,7 +17,7 @@ from fuzzfarm.triage.github.actions import (
     Reopen,
     Update,
 )
-from fuzzfarm.triage.github.body import Told
+from fuzzfarm.triage.github.body import TargetContent
 from fuzzfarm.triage.github.decisions import adopted
 from fuzzfarm.triage.github.threads import Thread
 
@@ -47,7 +47,7 @@ class Drafter:
     `told` returns a crash's check summaries and test, and `hide` removes the token from a text.
     """
 
-    told: Callable[[Crash], Told]
+    content_of: Callable[[Crash], TargetContent]
     hide: Callable[[str], str]
     close_after: int
 
@@ -63,14 +63,14 @@ class Drafter:
         crash, text, comment = action.crash, "", ""
         match action:
             case Create():
-                text = body.issue(crash, self.told(crash), action.others, action.group)
+                text = body.issue(crash, self.content_of(crash), action.others, action.group)
                 return Draft(body.title(crash), body.labels(crash), text)
             case Adopt():
                 text = adopted(crash, thread or action.thread).body
             case Heal():
                 text = markers.disowned((thread or action.thread).body, crash.id, action.keeper)
             case Update():
-                comment = body.sightings(crash, action.total)
+                comment = body.tally(crash, action.total)
             case Close():
                 comment = body.closed(crash, action.passed, action.count)
             case Reopen():

@@ -28,7 +28,7 @@ from fuzzfarm.triage.github.actions import (
     Rules,
     Update,
 )
-from fuzzfarm.triage.github.body import Told
+from fuzzfarm.triage.github.body import TargetContent
 from fuzzfarm.triage.github.closing import last_step
 from fuzzfarm.triage.github.decisions import news, plan
 from fuzzfarm.triage.github.drafts import Draft, Drafter
@@ -51,7 +51,7 @@ class Filing:
     tracker: Tracker
     home: Home
     rules: Rules
-    told: Callable[[Crash], Told]
+    content_of: Callable[[Crash], TargetContent]
     hide: Callable[[str], str]
     view: View
     listed: int = 0
@@ -134,7 +134,7 @@ class Filing:
         return describe(action)
 
     def _draft(self, action: Action, thread: Thread | None = None) -> Draft:
-        return Drafter(self.told, self.hide, self.rules.close_after).draft(action, thread)
+        return Drafter(self.content_of, self.hide, self.rules.close_after).draft(action, thread)
 
     def _relist(self, action: Relist, thread: Thread) -> Thread:
         """Write the list of crashes, and announce the new ones unless another machine has."""
@@ -145,7 +145,9 @@ class Filing:
         if not (text := draft.comment):
             return thread
         target = thread if action.target.number == thread.number else action.target
-        target = self.tracker.say(target, text, lambda one: one.body.strip() == text.strip())
+        target = self.tracker.add_comment(
+            target, text, lambda one: one.body.strip() == text.strip()
+        )
         return target if target.number == thread.number else thread
 
     def _refreshed(self, thread: Thread) -> Thread:
@@ -163,7 +165,7 @@ class Filing:
                 break
             text = self._draft(update).comment
             if update.comment is None:
-                thread = self.tracker.say(
+                thread = self.tracker.add_comment(
                     thread,
                     text,
                     lambda one: self.view.is_own(one) and markers.counts(one.body, crash.id),
@@ -183,7 +185,7 @@ class Filing:
         if last_step(crash, thread, thread.comments or ()) == step:
             return thread
         before = {comment.id for comment in thread.comments or ()}
-        thread = self.tracker.say(
+        thread = self.tracker.add_comment(
             thread,
             text,
             lambda one: self.view.is_own(one) and markers.read_step(one.body) == step,
@@ -195,7 +197,7 @@ class Filing:
             for comment in (own, *(thread.comments or ()))
             if comment.id not in before and markers.read_step(comment.body) == step
         )
-        return thread if own.id == first else self.tracker.reword(thread, own, body.said_above())
+        return thread if own.id == first else self.tracker.reword(thread, own, body.see_above())
 
     def _reread(self, thread: Thread) -> Thread:
         """Return the issue with freshly read comments, and update the view."""
@@ -267,7 +269,7 @@ class Filing:
 
     def _private(self, action: Private) -> Done:
         crash = action.crash
-        text = self.hide(body.private(crash, self.told(crash), action.reason))
+        text = self.hide(body.private(crash, self.content_of(crash), action.reason))
         is_new = sensitive.write(self.home, crash, text)
         outcome = f"{action.reason}: {'report written to' if is_new else 'report unchanged in'}"
         return Done("private", crash, why=f"{outcome} {sensitive.path(self.home, crash)}")

@@ -22,7 +22,7 @@ from fuzzfarm.triage.github.actions import (
     Rules,
     Skip,
 )
-from fuzzfarm.triage.github.threads import Place, Thread, View, ids, is_duplicate, place
+from fuzzfarm.triage.github.threads import CrashIssues, Thread, View, ids, is_duplicate, place
 
 MAX_NAMED = 3
 """The number of crash IDs that a reason names."""
@@ -66,12 +66,12 @@ def regrouped(
 
 
 def _by_issue(
-    candidates: Sequence[Candidate], places: Mapping[str, Place], unfiled: set[str]
+    candidates: Sequence[Candidate], places: Mapping[str, CrashIssues], unfiled: set[str]
 ) -> dict[int, list[Candidate]]:
     """Return the candidates that belong to each issue, by its number."""
     found = collections.defaultdict[int, list[Candidate]](list)
     for candidate in candidates:
-        own = places.get(candidate.crash.id, Place())
+        own = places.get(candidate.crash.id, CrashIssues())
         if own.thread is not None and own.unread is None and candidate.crash.id not in unfiled:
             found[own.thread.number].append(candidate)
     return found
@@ -87,11 +87,14 @@ def _known(
 
 
 def _placed(
-    group: Group, unfiled: set[str], places: Mapping[str, Place], joining: dict[int, list[Crash]]
+    group: Group,
+    unfiled: set[str],
+    places: Mapping[str, CrashIssues],
+    joining: dict[int, list[Crash]],
 ) -> Iterator[Action]:
     """Add a group's crashes without an issue to `joining`, or else yield the actions for them."""
     new = [crash for crash in group.members if crash.id in unfiled]
-    filed = [places.get(it.id, Place()) for it in group.members if it.id not in unfiled]
+    filed = [places.get(it.id, CrashIssues()) for it in group.members if it.id not in unfiled]
     usable = [it for it in filed if it.thread and it.target and not (it.refusal or it.unread)]
     for found in sorted(usable, key=_preference):
         assert found.thread is not None, "it was checked above"
@@ -110,14 +113,14 @@ def _placed(
         yield Create(first, group=group, others=tuple(rest))
 
 
-def _preference(found: Place) -> tuple[bool, bool, int]:
+def _preference(found: CrashIssues) -> tuple[bool, bool, int]:
     """Return the sort key that puts the best issue for new members first: the oldest open one."""
     assert found.thread is not None, "only issues are compared"
     return is_duplicate(found.thread), not found.thread.is_open, found.thread.number
 
 
 def _maintained(
-    found: Place, known: Sequence[Crash], joining: Sequence[Crash], view: View, rules: Rules
+    found: CrashIssues, known: Sequence[Crash], joining: Sequence[Crash], view: View, rules: Rules
 ) -> Iterator[Action]:
     """Yield the actions that update an issue's list of crashes, and close or reopen the issue.
 

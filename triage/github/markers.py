@@ -76,7 +76,7 @@ def is_disowned(body: str) -> bool:
     return bool(_DUPLICATE.search(body))
 
 
-def sightings(crash: str) -> str:
+def occurrences(crash: str) -> str:
     """Return the marker of the comment that counts this crash's occurrences."""
     return f"<!-- fuzzfarm sightings {crash} -->"
 

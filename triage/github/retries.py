@@ -57,7 +57,7 @@ class Patience:
     repo: str
     hide: Callable[[str], str]
     """A function that removes the token from a text."""
-    say: Callable[[str], None]
+    warn: Callable[[str], None]
     """A function that receives a message about each wait."""
     sleep: Callable[[float], None] = time.sleep
     monotonic: Callable[[], float] = time.monotonic
@@ -96,7 +96,7 @@ class Patience:
                     f"{what}: {pause.reason}; the next try would be at {until}, "
                     "which is past the limit of --seconds"
                 )
-            self.say(f"{what}: {pause.reason}; retrying in {pause.wait_s:.1f} s")
+            self.warn(f"{what}: {pause.reason}; retrying in {pause.wait_s:.1f} s")
             self.sleep(pause.wait_s)
             if pause.uncertain:
                 found = done()

@@ -126,7 +126,7 @@ class View:
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Place:
+class CrashIssues:
     """The issues that belong to a crash. If `unread` is set, that issue must be read first.
 
     `thread` is the crash's issue. `target` receives updates: the same issue, or the original that
@@ -146,26 +146,26 @@ def ids(crash: Crash) -> frozenset[str]:
     return frozenset({crash.id, *crash.aliases})
 
 
-def place(crash: Crash, view: View) -> Place:
+def place(crash: Crash, view: View) -> CrashIssues:
     """Find a crash's issue. Of several, choose the one a maintainer kept, or else the oldest.
 
     A crash without an issue of its own belongs to the first issue that lists it.
     """
     noted = _noted(crash, view)
     if noted is not None and noted not in view.threads and noted not in view.gone:
-        return Place(unread=noted)
+        return CrashIssues(unread=noted)
     found = matching(crash, view) or listing(crash, view)[:1]
     if not found:
         gone = noted in view.gone
-        return Place(refusal=f"its issue #{noted} was deleted or moved" if gone else "")
+        return CrashIssues(refusal=f"its issue #{noted} was deleted or moved" if gone else "")
     thread, *rest = found
     free = tuple(other for other in rest if not is_decided(other))
     refusal = next((_ruled(one) for one in found if _ruled(one)), "")
     if refusal:
-        return Place(thread, thread, free, refusal)
+        return CrashIssues(thread, thread, free, refusal)
     if thread.comments is None:
-        return Place(thread, thread, free, unread=thread.number)
-    followed = _followed(Place(thread, thread, free), view)
+        return CrashIssues(thread, thread, free, unread=thread.number)
+    followed = _followed(CrashIssues(thread, thread, free), view)
     if followed.target in free:  # a maintainer kept a later issue
         others = tuple(other for other in free if other != followed.target)
         return dataclasses.replace(followed, thread=followed.target, others=others)
@@ -212,7 +212,7 @@ def _noted(crash: Crash, view: View) -> int | None:
     return crash.issues[view.repo].number if view.repo in crash.issues else None
 
 
-def _followed(found: Place, view: View) -> Place:
+def _followed(found: CrashIssues, view: View) -> CrashIssues:
     """Follow the chain of issues marked as duplicates, and make its end the `target`."""
     target, passed = found.target, {0}
     while target is not None and is_duplicate(target):

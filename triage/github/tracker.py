@@ -196,7 +196,7 @@ class Tracker:
         changed = self._patience.attempt(f"editing #{thread.number}", patch)
         return dataclasses.replace(changed, comments=thread.comments)
 
-    def say(self, thread: Thread, text: str, is_it: Callable[[Comment], bool]) -> Thread:
+    def add_comment(self, thread: Thread, text: str, is_it: Callable[[Comment], bool]) -> Thread:
         """Post a comment and return the updated issue.
 
         After a failed request, `is_it` recognizes the comment if it was posted nonetheless.

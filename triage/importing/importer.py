@@ -16,7 +16,7 @@ from fuzzfarm.harness.grouping import traces
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Replayer
-from fuzzfarm.harness.jobs.replay_cases import replaying, sighting
+from fuzzfarm.harness.jobs.replay_cases import occurrence, replaying
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.triage.importing import logs, stored
 from fuzzfarm.triage.importing.archives import Unpacker
@@ -39,7 +39,7 @@ class Account:
     """The names of the raw inputs that did not fail."""
     refused: list[Refused] = dataclasses.field(default_factory=list)
 
-    def tell(self, crash: str, *, new: bool = False, changed: bool = False) -> None:
+    def report(self, crash: str, *, new: bool = False, changed: bool = False) -> None:
         """Record the outcome for a crash. Within one import, new outranks changed and unchanged."""
         if new:
             self.new.add(crash)
@@ -157,7 +157,7 @@ class Intake:
                     continue
                 run = run_of(job, data)
                 if run in known and _covers(known[run][1], entry.time_s):
-                    account.tell(known[run][0])
+                    account.report(known[run][0])
                 elif found := crash_of(self._home, job, replayer, entry, data):
                     known |= _occurrences(self._merged(found))
                 else:
@@ -174,10 +174,10 @@ class Intake:
         if data is not None and (found := crash_of(self._home, job, replayer, report.entry, data)):
             self._merged(found)
             return
-        name = sighting(job, report.failure, b"", report.run, report.entry.time_s).crash
+        name = occurrence(job, report.failure, b"", report.run, report.entry.time_s).crash
         stored_crashes = (it for it in crashes(self._home) if isinstance(it, Crash))
         if known := next((it for it in stored_crashes if name in (it.id, *it.aliases)), None):
-            self.account.tell(known.id)
+            self.account.report(known.id)
         else:
             self._merged(logs.crash_of_report(report))
 
@@ -202,7 +202,7 @@ class Intake:
         if isinstance(before, Problem):
             self.account.refused.append(Refused(now.id, f"{before}; {advice(self._home)}"))
         else:
-            self.account.tell(now.id, new=before is None, changed=now != before)
+            self.account.report(now.id, new=before is None, changed=now != before)
         return now
 
     def _decided(self, target: str) -> Rulings:

@@ -46,6 +46,6 @@ def crash_of(home: Home, job: Job, replayer: Replayer, entry: Entry, data: bytes
     for tries in range(1, TRIES + 1):
         failure = replayer.run(data).failure
         if failure is not None:
-            seen = replay_cases.sighting(job, failure, data, run_of(job, data), entry.time_s)
+            seen = replay_cases.occurrence(job, failure, data, run_of(job, data), entry.time_s)
             return identified(home, dataclasses.replace(seen, failed=1, tries=tries))[0]
     return None

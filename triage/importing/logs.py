@@ -8,7 +8,7 @@ import dataclasses
 import hashlib
 import re
 
-from fuzzfarm.harness.crashes.crash import REPORT_PACKAGE, REPORT_TARGET, Crash, Sighting, of
+from fuzzfarm.harness.crashes.crash import REPORT_PACKAGE, REPORT_TARGET, Crash, Occurrence, of
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.tracebacks.text import read
 from fuzzfarm.triage.importing.entry import Entry
@@ -55,7 +55,7 @@ def _input(text: str) -> bytes | None:
 
 def crash_of_report(report: Report) -> Crash:
     """Return the crash of a report that belongs to no target, so that it cannot be replayed."""
-    seen = Sighting(
+    seen = Occurrence(
         target=REPORT_TARGET,
         check="log",
         subject=REPORT_PACKAGE,

@@ -117,7 +117,7 @@ class Progress:
     seconds: float
 
 
-Tell = Callable[[Progress], None]
+Reporter = Callable[[Progress], None]
 Order = Callable[[bytes], Any]
 
 
@@ -127,7 +127,7 @@ def minimize_job(
     folder: pathlib.Path,
     fingerprint: str | None = None,
     options: Options | None = None,
-    tell: Tell = lambda _: None,
+    report: Reporter = lambda _: None,
 ) -> Result:
     """Find the smallest input that fails with `fingerprint`, or else in the same way as `data`.
 
@@ -139,7 +139,7 @@ def minimize_job(
             f"the input has {len(data)} bytes: at most {CAPACITY // 4} can be minimized"
         )
     with contextlib.ExitStack() as stack:
-        work = _Work(job, folder, options or Options(), tell, stack)
+        work = _Work(job, folder, options or Options(), report, stack)
         return work.run(data, fingerprint)
 
 
@@ -151,13 +151,13 @@ class _Work:
         job: Job,
         folder: pathlib.Path,
         options: Options,
-        tell: Tell,
+        report: Reporter,
         stack: contextlib.ExitStack,
     ) -> None:
         self._clock = options.clock
         self._began_s = self._clock()
         self._options = options
-        self._report = tell
+        self._report = report
         self._check, self._own = job.selected.check, job.selected.subject.instrument
         folder.mkdir(parents=True, exist_ok=True)
         self._pool = _pool(job, folder / "pool", options)
@@ -179,9 +179,9 @@ class _Work:
         self._pool.start()  # the pool starts up while the original input is replayed
         outcomes = self._prove(data, fingerprint)
         last = outcomes[-1]
-        mark = self._mark(last)
-        self._wanted, self._sure = fingerprint or mark or "", data
-        if last.failure is None or mark != self._wanted:
+        identity = self._fingerprint(last)
+        self._wanted, self._sure = fingerprint or identity or "", data
+        if last.failure is None or identity != self._wanted:
             return self._result(data, data, outcomes, complete=False, interrupted=False)
         self._pool.until_s = self._began_s + self._options.seconds - self._reserve_s(last.failure)
         if _is_opaque(self._job, data):
@@ -237,7 +237,7 @@ class _Work:
         outcomes: list[Outcome] = []
         for _ in range(TRIES):
             outcomes.append(self._clean.run(data))
-            seen = self._mark(outcomes[-1])
+            seen = self._fingerprint(outcomes[-1])
             if seen is not None and seen == (fingerprint or seen):
                 break
         return outcomes
@@ -285,7 +285,7 @@ class _Work:
 
     def _holds(self, data: bytes) -> bool:
         """Return whether the input fails in a fresh process, and if so keep it as the result."""
-        if self._mark(self._clean.run(data)) != self._wanted:
+        if self._fingerprint(self._clean.run(data)) != self._wanted:
             return False
         self._sure = data
         return True
@@ -309,7 +309,7 @@ class _Work:
         complete: bool,
         interrupted: bool,
     ) -> Result:
-        same = [outcome for outcome in outcomes if self._mark(outcome) == self._wanted]
+        same = [outcome for outcome in outcomes if self._fingerprint(outcome) == self._wanted]
         shown = same or [outcome for outcome in outcomes if outcome.failure is not None]
         return Result(
             data=data,
@@ -325,7 +325,7 @@ class _Work:
             interrupted=interrupted,
         )
 
-    def _mark(self, outcome: Outcome) -> str | None:
+    def _fingerprint(self, outcome: Outcome) -> str | None:
         failure = outcome.failure
         return None if failure is None else self._want.name_of(failure, self._own)
 
@@ -336,10 +336,10 @@ class _Work:
             if self._clock() > self._began_s + self._options.seconds:
                 return
             outcome = self._clean.run(data)
-            mark = self._mark(outcome)
-            if outcome.failure is not None and mark is not None and mark not in known:
-                known.add(mark)
-                yield Other(data, mark, outcome.failure)
+            fingerprint = self._fingerprint(outcome)
+            if outcome.failure is not None and fingerprint is not None and fingerprint not in known:
+                known.add(fingerprint)
+                yield Other(data, fingerprint, outcome.failure)
 
 
 def _ways(kind: str, want: Want, timeout_s: float) -> Iterator[Way]:

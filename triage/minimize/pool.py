@@ -29,7 +29,7 @@ from fuzzfarm.harness.protocol.batches import (
     WANT,
     Want,
 )
-from fuzzfarm.harness.protocol.messages import Broke, Message, Other, Ready, Refused, Tried
+from fuzzfarm.harness.protocol.messages import InternalError, Message, Other, Ready, Refused, Tried
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.triage.minimize.problem import LOOKAHEAD, LOOKAHEAD_BYTES
@@ -264,11 +264,11 @@ class Pool:
                 child.ready = True
             case Refused(message=text, exit_code=code):
                 raise (MissingError if code == MissingError.exit_code else FarmError)(text)
-            case Broke(text=text):
+            case InternalError(text=text):
                 raise RuntimeError(f"internal error in the minimizing process:\n{text}")
-            case Other(batch=number, candidate=index, fingerprint=mark):
+            case Other(batch=number, candidate=index, fingerprint=fingerprint):
                 if child.batch is not None and child.batch.number == number:
-                    self._remember_other(mark, child.batch.cases[index])
+                    self._remember_other(fingerprint, child.batch.cases[index])
             case Tried(batch=number, tried=count, found=found):
                 batch = child.batch
                 if batch is not None and batch.number == number:
@@ -282,12 +282,12 @@ class Pool:
             seconds = max(time.monotonic() - batch.sent_s, 1e-6)
             self._rate = 0.5 * self._rate + 0.5 * min(count / seconds, 1e6)
 
-    def _remember_other(self, mark: str, data: bytes) -> None:
-        known = self.others.get(mark)
+    def _remember_other(self, fingerprint: str, data: bytes) -> None:
+        known = self.others.get(fingerprint)
         if known is None and len(self.others) >= MAX_OTHERS:
             return
         if known is None or (len(data), data) < (len(known), known):
-            self.others[mark] = data
+            self.others[fingerprint] = data
 
     def _handle_exit(self, child: _Child, code: int, row: _Row) -> None:
         """Handle a child's unexpected exit: queue its batch again, or raise after too many

@@ -18,13 +18,18 @@ from fuzzfarm.targets.frontends.cluster.replaying import trials_at_once
 from fuzzfarm.targets.frontends.cluster.schedules import Schedule, read
 from fuzzfarm.targets.frontends.cluster.shrinking import MEASURED, Shrinker
 from fuzzfarm.targets.support.errors import FarmError, MissingError
-from fuzzfarm.triage.minimize.jobs import Options, Other, Progress, Result, Tell
+from fuzzfarm.triage.minimize.jobs import Options, Other, Progress, Reporter, Result
 
 POLL_S: Final = 0.1
 
 
 def minimize_schedule(
-    job: Job, data: bytes, folder: pathlib.Path, fingerprint: str, options: Options, tell: Tell
+    job: Job,
+    data: bytes,
+    folder: pathlib.Path,
+    fingerprint: str,
+    options: Options,
+    report: Reporter,
 ) -> Result:
     """Find the smallest schedule that fails with `fingerprint`, as `minimize_job` does for bytes.
 
@@ -37,7 +42,7 @@ def minimize_schedule(
             stack.enter_context(contextlib.closing(replayer_for(job, folder / str(number))))
             for number in range(min(trials_at_once(settings), options.parallel))
         ]
-        return _Work(data, fingerprint, options, replayers).run(tell)
+        return _Work(data, fingerprint, options, replayers).run(report)
 
 
 class _Work:
@@ -55,10 +60,10 @@ class _Work:
         self._trials = 0
         self._refusal = ""
 
-    def run(self, tell: Tell) -> Result:
+    def run(self, report: Reporter) -> Result:
         complete = interrupted = False
         try:
-            complete = self._shrink(tell)
+            complete = self._shrink(report)
         except KeyboardInterrupt:
             if not self._shrinker.best()[1].failed:
                 raise
@@ -83,7 +88,7 @@ class _Work:
     def _passed_s(self) -> float:
         return self._options.clock() - self._began_s
 
-    def _shrink(self, tell: Tell) -> bool:
+    def _shrink(self, report: Reporter) -> bool:
         """Run trials until none is left, or return False at the time limit."""
         while self._passed_s() < self._options.seconds or not self._shrinker.best()[1].failed:
             for replayer in (it for it in self._replayers if it not in self._running):
@@ -97,7 +102,7 @@ class _Work:
                 if (outcome := replayer.poll()) is not None:
                     self._take(self._running.pop(replayer), outcome)
                     best = str(self._shrinker.best()[0]).encode()
-                    tell(Progress(best, self._trials, self._passed_s()))
+                    report(Progress(best, self._trials, self._passed_s()))
         return False
 
     def _take(self, schedule: Schedule, outcome: Outcome) -> None:
@@ -106,9 +111,9 @@ class _Work:
         self._trials += 1
         self._refusal = outcome.refused or self._refusal
         failure = outcome.failure
-        mark = failure and Want(splits=self._options.splits).name_of(failure, ())
-        if failure and mark and mark != self._fingerprint:
+        fingerprint = failure and Want(splits=self._options.splits).name_of(failure, ())
+        if failure and fingerprint and fingerprint != self._fingerprint:
             data = str(dataclasses.replace(schedule, expected="")).encode()
-            self._others.setdefault(mark, Other(data, mark, failure))
+            self._others.setdefault(fingerprint, Other(data, fingerprint, failure))
             failure = None
         self._shrinker.record(schedule, failure, is_decided=outcome.refused is None)

@@ -17,7 +17,7 @@ from fuzzfarm.harness.crashes import rulings
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.crash import (
     Crash,
-    Sighting,
+    Occurrence,
     Trial,
     exact_fingerprint,
     tried,
@@ -34,7 +34,14 @@ from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 from fuzzfarm.targets.toolkit.references import load
-from fuzzfarm.triage.minimize.jobs import Options, Progress, Result, Tell, format_of, minimize_job
+from fuzzfarm.triage.minimize.jobs import (
+    Options,
+    Progress,
+    Reporter,
+    Result,
+    format_of,
+    minimize_job,
+)
 from fuzzfarm.triage.minimize.leaks import minimize_leak
 
 ORIGINAL = "original"
@@ -53,7 +60,7 @@ class Minimized:
 
 
 def minimize_crash(
-    home: Home, registry: Registry, crash: Crash, options: Options, tell: Tell
+    home: Home, registry: Registry, crash: Crash, options: Options, report: Reporter
 ) -> Minimized:
     """Minimize a stored crash on the version in which it was found, and store the result.
 
@@ -72,17 +79,17 @@ def minimize_crash(
         write_atomic(place / ORIGINAL, crash.data)
     options = dataclasses.replace(options, resume=_read(unfinished), splits=_splits(decided, crash))
     unfinished.parent.mkdir(exist_ok=True)
-    save = _Save(unfinished, tell)
+    save = _Save(unfinished, report)
     home.runs.mkdir(parents=True, exist_ok=True)
     with temporary_folder("minimize-", home.runs) as folder:
         try:
-            mark = exact_fingerprint(crash)
+            fingerprint = exact_fingerprint(crash)
             if crash.kind == "leak" and not crash.example.failure.tool:  # LSan needs one execution
-                result = minimize_leak(home, job, crash, mark)
+                result = minimize_leak(home, job, crash, fingerprint)
             else:
                 own = format_of(job).minimizer
                 minimize = load(own) if own else minimize_job
-                result = minimize(job, crash.data, folder, mark, options, save.take)
+                result = minimize(job, crash.data, folder, fingerprint, options, save.take)
         finally:
             save.flush()
     if result.complete:
@@ -103,7 +110,7 @@ def _renamed(home: Home, crash: Crash, job: Job, decided: Rulings) -> Crash:
         return crash
     with replay_cases.replaying(home, job) as replays:
         failure = replays.run(crash.data).failure
-    seen = failure and _sighting(job, failure, crash.data, f"minimize-{crash.id}")
+    seen = failure and _occurrence(job, failure, crash.data, f"minimize-{crash.id}")
     if seen and seen.crash != crash.id:
         crashes.record(home, seen, decided)
     return crashes.load(home, crash.id)
@@ -112,9 +119,9 @@ def _renamed(home: Home, crash: Crash, job: Job, decided: Rulings) -> Crash:
 class _Save:
     """A progress callback that periodically saves the best input so far."""
 
-    def __init__(self, path: pathlib.Path, tell: Tell) -> None:
+    def __init__(self, path: pathlib.Path, report: Reporter) -> None:
         self._path = path
-        self._report = tell
+        self._report = report
         self._saved_s, self._saved_bytes = -math.inf, math.inf
         self._waiting: bytes | None = None
 
@@ -161,16 +168,16 @@ def _record_others(
         seen[""] = (result.failure, result.data)  # the input fails, but as a different crash
     ids: dict[str, None] = {}
     for failure, data in seen.values():
-        sighting = _sighting(job, failure, data, f"minimize-{crash.id}-{moment}")
-        known, _ = crashes.record(home, sighting, decided)
+        occurrence = _occurrence(job, failure, data, f"minimize-{crash.id}-{moment}")
+        known, _ = crashes.record(home, occurrence, decided)
         if known.id != crash.id:
             ids[known.id] = None
     return tuple(ids)
 
 
-def _sighting(job: Job, failure: Failure, data: bytes, run: str) -> Sighting:
+def _occurrence(job: Job, failure: Failure, data: bytes, run: str) -> Occurrence:
     """Return the occurrence of a failure that was seen once in a fresh process."""
-    seen = replay_cases.sighting(job, failure, data, run, time.time())
+    seen = replay_cases.occurrence(job, failure, data, run, time.time())
     return dataclasses.replace(seen, failed=1, tries=1)
 
 

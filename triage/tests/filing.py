@@ -14,7 +14,7 @@ from collections.abc import Iterator
 import pytest
 
 from fuzzfarm.harness import exit_status
-from fuzzfarm.harness.crashes.crash import Crash, Sighting, tried
+from fuzzfarm.harness.crashes.crash import Crash, Occurrence, tried
 from fuzzfarm.harness.crashes.lifecycle import Trial
 from fuzzfarm.harness.crashes.store import change, record
 from fuzzfarm.harness.failures.failure import Failure, Frame
@@ -31,7 +31,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 LIMIT_S = 120.0
 
 
-def sighting(bug: int = 0, **changes: object) -> Sighting:
+def occurrence(bug: int = 0, **changes: object) -> Occurrence:
     """A sighting of the bug with that number, which failed again when tried."""
     failure = Failure(
         kind="exception",
@@ -40,7 +40,7 @@ def sighting(bug: int = 0, **changes: object) -> Sighting:
         frames=(Frame("redis._parsers", f"read_{bug:02}", 3),),
         text=f"Traceback (most recent call last):\n  …\nValueError: bad length in field {bug}\n",
     )
-    seen = Sighting(
+    seen = Occurrence(
         target="resp",
         check="parse",
         subject="redis-py",
@@ -74,7 +74,7 @@ class Desk:
 
     def seen(self, bug: int = 0, **changes: object) -> Crash:
         """A stored crash."""
-        return record(self.home, sighting(bug, **changes))[0]
+        return record(self.home, occurrence(bug, **changes))[0]
 
     def file(self, *args: str, yes: bool = True) -> tuple[int, str, str]:
         """Exit code, stdout and stderr of `triage file`, by default of all crashes and for real."""

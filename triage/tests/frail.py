@@ -11,7 +11,7 @@ import subprocess
 import sys
 import textwrap
 
-from fuzzfarm.harness.crashes.crash import Sighting
+from fuzzfarm.harness.crashes.crash import Occurrence
 from fuzzfarm.harness.failures.failure import Failure, Frame
 from fuzzfarm.harness.tests.farm import places_of_code
 
@@ -176,14 +176,14 @@ def write_project(folder: pathlib.Path) -> pathlib.Path:
     )
 
 
-def sighting(kind: str) -> Sighting:
+def occurrence(kind: str) -> Occurrence:
     """What a run keeps of the bug called `kind`."""
     failure = dataclasses.replace(
         KINDS[kind],
         frames=(Frame("probes.frail.read", "check", 7), Frame("frail", kind, 11, "frail.py")),
         text=f"Traceback (most recent call last):\n  {kind}\n",
     )
-    return Sighting(
+    return Occurrence(
         target="frail",
         check="cost" if kind == "cost" else "read",
         subject="frail",

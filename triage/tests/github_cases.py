@@ -11,7 +11,7 @@ from fuzzfarm.triage.github import body, markers
 from fuzzfarm.triage.github.actions import Rules
 from fuzzfarm.triage.github.body import Told
 from fuzzfarm.triage.github.threads import LABEL, Comment, Thread, View
-from fuzzfarm.triage.tests.filing import sighting
+from fuzzfarm.triage.tests.filing import occurrence
 
 NOW_S = 2_000_000_000.0
 REPO = "octo/hello"
@@ -22,7 +22,7 @@ OLD = "crash-0123456789ab"
 
 def crash(bug: int = 0, *trials: tuple[str, int, float], **changes: object) -> Crash:
     """A confirmed crash, then trials as (version, failures of three, time)."""
-    made = of(sighting(bug, time_s=1_900_000_000.0))
+    made = of(occurrence(bug, time_s=1_900_000_000.0))
     for version, failed, time_s in trials:
         made = tried(made, Trial(version, time_s, failed, 3))
     return dataclasses.replace(made, **changes)  # type: ignore[arg-type]

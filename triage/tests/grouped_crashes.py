@@ -3,7 +3,7 @@
 from fuzzfarm.harness.crashes.store import record
 from fuzzfarm.harness.failures.failure import from_exception
 from fuzzfarm.targets.toolkit.oracles import Violation
-from fuzzfarm.triage.tests.filing import sighting
+from fuzzfarm.triage.tests.filing import occurrence
 
 
 def member(home, command, cause="value is out of range", **changes):
@@ -12,4 +12,4 @@ def member(home, command, cause="value is out of range", **changes):
         f"{command} replies differently", expected=ValueError(cause), actual=len(command)
     )
     usual = {"failure": from_exception(violation), "data": command.encode(), "time_s": 1.7e9}
-    return record(home, sighting(**usual | changes))[0]
+    return record(home, occurrence(**usual | changes))[0]

@@ -56,9 +56,9 @@ def store(home: Home, selection: str, data: bytes, project: pathlib.Path = PROJE
         with replay_cases.replaying(home, job) as replays:
             failure = replays.run(data).failure
     assert failure is not None, f"{selection} does not fail"
-    seen = replay_cases.sighting(job, failure, data, "by-hand", time.time())
-    sighting = dataclasses.replace(seen, failed=1, tries=1)
-    crash, _ = crashes.record(home, sighting)
+    seen = replay_cases.occurrence(job, failure, data, "by-hand", time.time())
+    occurrence = dataclasses.replace(seen, failed=1, tries=1)
+    crash, _ = crashes.record(home, occurrence)
     return crash
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from fuzzfarm.harness.crashes.crash import Crash, Sighting
+from fuzzfarm.harness.crashes.crash import Crash, Occurrence
 from fuzzfarm.harness.crashes.store import crashes, record
 from fuzzfarm.harness.failures.failure import Failure, Frame
 from fuzzfarm.harness.home import Home, open_home
@@ -18,19 +18,19 @@ PRINTED = "\n\t"
 """All that is not printable and still may be printed."""
 
 
-def sighting(data: bytes, function: str, message: str = "bad", text: str = "") -> Sighting:
+def occurrence(data: bytes, function: str, message: str = "bad", text: str = "") -> Occurrence:
     """A KeyError in the subject of the target `once`."""
     frame = Frame("examples.once.subject", function, 5, "examples/once/subject.py")
     failure = Failure("exception", "KeyError", message, frames=(frame,), text=text or message)
     own = ("examples.once.subject",)
-    return Sighting("once", "read", "own", "own", None, failure, own, data, "run-1", 1.7e9)
+    return Occurrence("once", "read", "own", "own", None, failure, own, data, "run-1", 1.7e9)
 
 
 def new_home(root: Path) -> Home:
     """A home with three crashes, of which one is to be damaged."""
     home = open_home(root)
     for data, function in ((b"once", "subject"), (b"twice", "second"), (b"thrice", "third")):
-        record(home, sighting(data, function))
+        record(home, occurrence(data, function))
     return home
 
 

@@ -7,14 +7,14 @@ import pathlib
 import pytest
 
 from fuzzfarm.harness import exit_status
-from fuzzfarm.harness.crashes.crash import Crash, Sighting
+from fuzzfarm.harness.crashes.crash import Crash, Occurrence
 from fuzzfarm.harness.crashes.store import record
 from fuzzfarm.harness.failures.failure import Failure, Frame
 from fuzzfarm.harness.home import Home
 from fuzzfarm.triage.cli import triage
 
 
-def seen(data: bytes = b"abc", function: str = "parse", run: str = "run-1") -> Sighting:
+def seen(data: bytes = b"abc", function: str = "parse", run: str = "run-1") -> Occurrence:
     """A sighting of a ValueError in that function of the subject."""
     failure = Failure(
         "exception",
@@ -23,7 +23,7 @@ def seen(data: bytes = b"abc", function: str = "parse", run: str = "run-1") -> S
         frames=(Frame("subject", function, 3, "subject.py"),),
         text=f"Traceback (most recent call last):\n  …\nValueError: bad {data!r}\n",
     )
-    return Sighting(
+    return Occurrence(
         target="resp",
         check="parse",
         subject="redis-py",

@@ -85,7 +85,7 @@ def test_doubts_are_told(text, why):
 def test_related_errors_of_one_function_are_probably_the_same():
     told = [("AttributeError", 3), ("TypeError", 5), ("KeyError", 6), ("TypeError", 40)]
     first, second, *others = (
-        store.of(store.Sighting("t", "c", "s", "p", None, failure, ("shop",), b"", "r", at))
+        store.of(store.Occurrence("t", "c", "s", "p", None, failure, ("shop",), b"", "r", at))
         for error, at in told
         for failure in [read(trace(f"{error}: x", f"use{at}(a)", at=at))]
     )

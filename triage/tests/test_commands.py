@@ -7,13 +7,13 @@ from pathlib import Path
 import pytest
 
 from fuzzfarm.harness import exit_status
-from fuzzfarm.harness.crashes.crash import Crash, Sighting
+from fuzzfarm.harness.crashes.crash import Crash, Occurrence
 from fuzzfarm.harness.crashes.store import Trial, change, record, tried
 from fuzzfarm.harness.failures.failure import Failure, Frame
 from fuzzfarm.harness.home import Home, open_home
 from fuzzfarm.triage.cli import triage
 
-SEEN = Sighting(
+SEEN = Occurrence(
     target="resp",
     check="parse",
     subject="redis-py",

@@ -134,7 +134,7 @@ def test_a_moody_crash_is_flaky_and_the_reason_is_suspected(
 
 def import_one(home: Home, farm: Farm, data: bytes) -> None:
     """Store a sighting of the moody target."""
-    from fuzzfarm.harness.crashes.crash import Sighting
+    from fuzzfarm.harness.crashes.crash import Occurrence
     from fuzzfarm.harness.crashes.store import record
     from fuzzfarm.harness.failures.failure import Failure, Frame
 
@@ -142,7 +142,7 @@ def import_one(home: Home, farm: Farm, data: bytes) -> None:
     message = "in some processes" if data == b"addr" else "sometimes"
     failure = Failure("exception", "ValueError", message, frames=(frame,))
     own = ("examples.moody.subject",)
-    record(home, Sighting("moody", "read", "own", "own", None, failure, own, data, "r", 1.0))
+    record(home, Occurrence("moody", "read", "own", "own", None, failure, own, data, "r", 1.0))
 
 
 def broken_promises(farm: Farm) -> str:

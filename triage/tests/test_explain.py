@@ -10,7 +10,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from fuzzfarm.harness import exit_status
-from fuzzfarm.harness.crashes.crash import Sighting
+from fuzzfarm.harness.crashes.crash import Occurrence
 from fuzzfarm.harness.crashes.store import record
 from fuzzfarm.harness.failures.failure import Failure, Frame
 from fuzzfarm.harness.failures.fingerprint import fingerprint
@@ -31,7 +31,7 @@ WRAPPED = Failure(
     chain=(dataclasses.replace(FAILURE, via="cause"),),
 )
 OTHER = dataclasses.replace(FAILURE, type="KeyError")
-SEEN = Sighting(
+SEEN = Occurrence(
     target="demo",
     check="parse",
     subject="rows",

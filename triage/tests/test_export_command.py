@@ -14,7 +14,7 @@ from fuzzfarm.harness.crashes.store import record
 from fuzzfarm.harness.home import Home, open_home
 from fuzzfarm.triage.commands.export import command
 from fuzzfarm.triage.tests.filing import noted_trial
-from fuzzfarm.triage.tests.frail import sighting
+from fuzzfarm.triage.tests.frail import occurrence
 
 Export = Callable[..., tuple[int, str, str]]
 
@@ -42,7 +42,7 @@ def export(capsys: pytest.CaptureFixture[str]) -> Export:
 def stored(home: Home, kind: str = "error", tries: int = 0) -> Crash:
     """A crash of the canary, which every farm has."""
     seen = dataclasses.replace(
-        sighting(kind),
+        occurrence(kind),
         target="canary",
         check="sing",
         subject="reference",
@@ -110,7 +110,7 @@ def test_a_file_is_replaced_as_a_whole(home: Home, export: Export, form: str) ->
 def test_several_tests_go_into_a_folder(home: Home, export: Export) -> None:
     """Named one a line; a crash that cannot be exported as a test is told and stops no other."""
     one, two = stored(home), stored(home, "odd")
-    gone, _ = record(home, dataclasses.replace(sighting("error"), target="gone"))
+    gone, _ = record(home, dataclasses.replace(occurrence("error"), target="gone"))
     code, out, err = export("--format", "pytest", "-o", "tests/fuzz")
     names = sorted(f"tests/fuzz/test_{crash.id.replace('-', '_')}.py" for crash in (one, two))
     assert (code, out.splitlines()) == (2, names)

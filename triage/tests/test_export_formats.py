@@ -21,7 +21,7 @@ from fuzzfarm.harness.home import open_home
 from fuzzfarm.triage.commands import import_
 from fuzzfarm.triage.crash_entry import Entry
 from fuzzfarm.triage.export import junit, markdown, records, sarif
-from fuzzfarm.triage.tests.frail import KINDS, sighting
+from fuzzfarm.triage.tests.frail import KINDS, occurrence
 
 DATA = pathlib.Path(__file__).parent / "data"
 EVIL = (
@@ -46,15 +46,15 @@ def entries() -> list[Entry]:
     """Crashes of all kinds, in all states, with and without everything that one can have."""
     made: list[Crash] = []
     for kind, failure in KINDS.items():
-        made.append(of(sighting(kind)))
+        made.append(of(occurrence(kind)))
         silent = dataclasses.replace(failure, frames=(), text="", type=f"{failure.type}Silent")
-        made.append(of(dataclasses.replace(sighting(kind), failure=silent)))
+        made.append(of(dataclasses.replace(occurrence(kind), failure=silent)))
     link = Failure("exception", "KeyError", EVIL, frames=FRAMES)
     evil = Failure(
         "exception", f"frail.{EVIL}", EVIL, EVIL, FRAMES * 60, (link,), members=(link,), text=EVIL
     )
     seen = dataclasses.replace(
-        sighting("error"), failure=evil, data=EVIL.encode("utf-8", "surrogatepass") * 200
+        occurrence("error"), failure=evil, data=EVIL.encode("utf-8", "surrogatepass") * 200
     )
     made += [
         of(dataclasses.replace(seen, target=f"{target}-{name}", time_s=time_s))
@@ -193,8 +193,8 @@ def test_json_is_read_back_without_loss(
     """Into an empty home: the same crashes; into the home that it came from: no change."""
     home, other = open_home(tmp_path / "home"), open_home(tmp_path / "other")
     for kind in KINDS:
-        record(home, sighting(kind))
-    seen = dataclasses.replace(sighting("odd"), data=bytes(range(256)), target="resp")
+        record(home, occurrence(kind))
+    seen = dataclasses.replace(occurrence("odd"), data=bytes(range(256)), target="resp")
     crash, _ = record(home, seen)
     facts = entries()[-1].crash
     change(

@@ -18,7 +18,7 @@ from fuzzfarm.targets.discovery.registry import Registry, discover
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.triage.crash_entry import entries
 from fuzzfarm.triage.export.standalone import file_name, pytest_file
-from fuzzfarm.triage.tests.frail import KINDS, pytest_output, run_pytest, sighting, write_project
+from fuzzfarm.triage.tests.frail import KINDS, occurrence, pytest_output, run_pytest, write_project
 from fuzzfarm.triage.tests.splits import SPLITS, Split, write_splits
 
 
@@ -49,7 +49,7 @@ def test_it_fails_before_the_fix_and_passes_after_it(
     project: pathlib.Path, registry: Registry, tmp_path: pathlib.Path
 ) -> None:
     """A bug of every kind, also when another bug took its place; all in one run of pytest."""
-    crashes = {kind: of(sighting(kind)) for kind in KINDS}
+    crashes = {kind: of(occurrence(kind)) for kind in KINDS}
     tests = [write_test(tmp_path, crash, registry) for crash in crashes.values()]
     names = {path.stem for path in tests}
     assert len(names) == len(KINDS)
@@ -63,9 +63,9 @@ def test_an_installed_farm_changes_nothing(
     project: pathlib.Path, registry: Registry, tmp_path: pathlib.Path
 ) -> None:
     """Modules of the same names, also those of another exported test, are not mixed up."""
-    tests = [write_test(tmp_path, of(sighting("cost")), registry)]
+    tests = [write_test(tmp_path, of(occurrence("cost")), registry)]
     other = dataclasses.replace(
-        sighting("cost"), target="resp", check="parse", subject="reference", package="reference"
+        occurrence("cost"), target="resp", check="parse", subject="reference", package="reference"
     )
     tests.append(write_test(tmp_path, of(other), registry))
     ended = run_pytest(tests, project / "broken", None)
@@ -79,7 +79,7 @@ def test_the_farms_own_subjects_are_copied(
     tests = []
     for kind, data in (("exception", b"EX"), ("hang", b"HA"), ("memory", b"ME")):
         seen = dataclasses.replace(
-            sighting("error"),
+            occurrence("error"),
             target="canary",
             check="sing",
             subject="reference",
@@ -98,14 +98,14 @@ def test_the_farms_own_subjects_are_copied(
 
 def test_a_plain_target_makes_a_plain_test(registry: Registry) -> None:
     """No machinery where none is needed: the file reads as if a person wrote it."""
-    text = pytest_file(of(sighting("error")), registry)
+    text = pytest_file(of(occurrence("error")), registry)
     assert len(text.splitlines()) < 100
     for told in ("frail==1.0", "Seen in frail 1.0", "fuzz replay crash-", 'DATA = b"E"'):
         assert told in text
     for machinery in ("import sys", "importlib", "subprocess", "SOURCES"):
         assert machinery not in text
     names = [node.name for node in ast.parse(text).body if isinstance(node, ast.FunctionDef)]
-    test = f"test_{of(sighting('error')).id.replace('-', '_')}"
+    test = f"test_{of(occurrence('error')).id.replace('-', '_')}"
     assert names == [test, "shown", "reader", "check"]
 
 
@@ -113,12 +113,12 @@ def test_untrusted_text_stays_text(registry: Registry) -> None:
     """Neither a title nor an input can become code of the file."""
     evil = '"""\nimport os; os.abort()\n\'\'\' \\""" \\N{DIGIT ONE} \x1b[2J \udc80 {0} %s' + '"'
     titles = (evil, '"', "\\", 'ends in a "', '\\"' * 100, '"' * 200, "")
-    plain = ast.parse(pytest_file(of(sighting("error")), registry))
+    plain = ast.parse(pytest_file(of(occurrence("error")), registry))
     harmless = [type(node).__name__ for node in plain.body]
     inputs = (b'""";import os\n\\', b"\\" * 5000, bytes(range(256)) * 40, b"")
     for title, data in itertools.product(titles, inputs):
         failure = Failure("exception", title, title)
-        crash = of(dataclasses.replace(sighting("error"), failure=failure, data=data))
+        crash = of(dataclasses.replace(occurrence("error"), failure=failure, data=data))
         crash = dataclasses.replace(crash, example=dataclasses.replace(crash.example, title=title))
         tree = ast.parse(pytest_file(crash, registry))
         kinds = [type(node).__name__ for node in tree.body if not isinstance(node, ast.Import)]
@@ -135,7 +135,7 @@ def test_however_the_code_is_split(
     tests = []
     for name in SPLITS:
         seen = dataclasses.replace(
-            sighting("error"), target=name, package="frail", subject_version=None
+            occurrence("error"), target=name, package="frail", subject_version=None
         )
         tests.append(write_test(tmp_path, of(seen), registry))
     done = pytest_output(tests, project / "mended", project / "bare")
@@ -154,7 +154,7 @@ def test_what_cannot_become_a_test_is_told(
         ("subject", "no longer has the check or subject of frail:read@gone==1.0"),
     ):
         changes: dict[str, Any] = {part: "gone"}
-        crash = of(dataclasses.replace(sighting("error"), **changes))
+        crash = of(dataclasses.replace(occurrence("error"), **changes))
         with pytest.raises(FarmError, match=told):
             pytest_file(crash, registry)
     reads = Split("", check="DATA = open(__file__).read()\n\ndef check(a, b):\n    return DATA\n")
@@ -165,14 +165,14 @@ def test_what_cannot_become_a_test_is_told(
         ("lacks", r"needs 'absent', which the source of probes_bad\.lacks\.rules does not define"),
     ):
         with pytest.raises(FarmError, match=told):
-            pytest_file(of(dataclasses.replace(sighting("error"), target=name)), bad)
+            pytest_file(of(dataclasses.replace(occurrence("error"), target=name)), bad)
 
 
 def test_nothing_is_missed_in_silence(registry: Registry) -> None:
     """A test that compares with another package is skipped, and says so, where that is missing."""
     version = importlib.metadata.version("redis")
     seen = dataclasses.replace(
-        sighting("odd"), target="resp", check="differential", subject="redis-py", package="redis"
+        occurrence("odd"), target="resp", check="differential", subject="redis-py", package="redis"
     )
     here = pytest_file(of(dataclasses.replace(seen, subject_version=version)), registry)
     assert 'pytest.importorskip("hiredis")' in here
@@ -184,7 +184,7 @@ def test_nothing_is_missed_in_silence(registry: Registry) -> None:
 
 def test_an_entry_knows_what_persons_decided(registry: Registry) -> None:
     """The acceptance in the project, and the words of the check."""
-    crash, other = of(sighting("error")), of(sighting("cost"))
+    crash, other = of(occurrence("error")), of(occurrence("cost"))
     accepted = Accepted(crash.id, "frail", crash.title, "as its author wants it")
     folder = place(registry.found["frail"])
     path = write(folder, Rulings(accepted=(accepted,)))
@@ -195,5 +195,5 @@ def test_an_entry_knows_what_persons_decided(registry: Registry) -> None:
     assert (one.accepted, two.accepted) == (accepted, None)
     assert (one.rule, one.promise) == ("frail:read", "what is read comes back")
     assert two.rule == "frail:cost"
-    gone = of(dataclasses.replace(sighting("error"), target="gone"))
+    gone = of(dataclasses.replace(occurrence("error"), target="gone"))
     assert entries([gone], registry)[0].promise == ""

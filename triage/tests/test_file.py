@@ -13,7 +13,7 @@ from fuzzfarm.harness.crashes.store import load
 from fuzzfarm.harness.failures.failure import Failure, Frame
 from fuzzfarm.harness.home import open_home
 from fuzzfarm.triage.github import markers, retries
-from fuzzfarm.triage.tests.filing import Desk, no_token_in, noted_trial, sighting
+from fuzzfarm.triage.tests.filing import Desk, no_token_in, noted_trial, occurrence
 from fuzzfarm.triage.tests.github_server import TOKEN, GitHub, serving
 
 
@@ -273,7 +273,7 @@ def test_a_harmless_end_of_the_process_is_no_secret(desk: Desk) -> None:
 
 def test_a_token_in_a_trace_is_not_repeated(desk: Desk) -> None:
     """A subject that prints its environment must not make us publish it."""
-    failure = sighting().failure
+    failure = occurrence().failure
     leaky = Failure("exception", "E", f"m {TOKEN}", "", failure.frames, (), f"env: {TOKEN}")
     desk.seen(failure=leaky, data=b"x", run="r")
     for path in desk.home.root.rglob("*"):  # the home has what the subject said: not our doing

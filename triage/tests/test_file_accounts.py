@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from fuzzfarm.triage.github import markers
-from fuzzfarm.triage.tests.filing import Desk, homes, noted_trial, sighting
+from fuzzfarm.triage.tests.filing import Desk, homes, noted_trial, occurrence
 from fuzzfarm.triage.tests.github_server import TOKEN, GitHub
 from fuzzfarm.triage.tests.test_file import hub
 
@@ -134,7 +134,7 @@ def test_a_comment_of_a_stranger_is_neither_believed_nor_edited(
     """Somebody copies our comment with all its marks: ours goes on as before."""
     farm = Farm(hub, tmp_path, 1, monkeypatch, capsys)
     (desk,) = farm.desks
-    assert sighting().run == "night-1"
+    assert occurrence().run == "night-1"
     for night in range(3):
         desk.seen(run=f"night-{night}")
         farm.file(0)

@@ -19,7 +19,7 @@ from fuzzfarm.triage.tests.filing import (
     homes,
     no_token_in,
     noted_trial,
-    sighting,
+    occurrence,
     start,
 )
 from fuzzfarm.triage.tests.github_server import GitHub, planned, serving, sometimes
@@ -32,7 +32,7 @@ class Case:
     """`apart`: each process is a machine of its own, without a lock in common."""
 
     bugs: int
-    sightings: int
+    occurrences: int
     processes: int
     homes: int
     apart: bool
@@ -52,7 +52,7 @@ class Night:
         for at in range(number):
             bug, place = at % self.case.bugs, at // self.case.bugs % len(self.homes)
             name = f"{run}-{place}"
-            record(self.homes[place], sighting(bug, run=name, time_s=time.time() - 100.0))
+            record(self.homes[place], occurrence(bug, run=name, time_s=time.time() - 100.0))
         self.recorded += number
 
     def tried(self, version: str, failed: int) -> None:
@@ -127,7 +127,7 @@ def known(home: Home) -> list[Crash]:
 def first_night(night: Night) -> Counter[str]:
     """All file at once: each crash has one open issue that tells of all sightings."""
     case, hub = night.case, night.hub
-    night.seen(case.sightings, "night-1")
+    night.seen(case.occurrences, "night-1")
     done = night.filed(case.processes)
     assert night.states() == {"open": case.bugs}
     healed = [issue for issue in hub.issues.values() if markers.is_disowned(issue["body"])]
@@ -191,7 +191,7 @@ def test_a_killed_process_leaves_nothing_half_filed(tmp_path: pathlib.Path) -> N
     case = Case(2, 4, processes=1, homes=1, apart=False)
     with nights(case, tmp_path) as night:
         night.hub.faults = planned(("POST issues", "silence"))
-        night.seen(case.sightings, "night-1")
+        night.seen(case.occurrences, "night-1")
         killed = start(night.hub, night.homes[0], tmp_path / "locks-0", "--timeout", "60")
         deadline = time.monotonic() + LIMIT_S
         while not night.hub.issues and time.monotonic() < deadline:

@@ -15,7 +15,7 @@ from fuzzfarm.targets.toolkit.notes import HEADING
 from fuzzfarm.triage import finding
 from fuzzfarm.triage.crash_entry import Entry
 from fuzzfarm.triage.github import body
-from fuzzfarm.triage.tests.filing import sighting
+from fuzzfarm.triage.tests.filing import occurrence
 from fuzzfarm.triage.tests.frail import BARE, pytest_output, write_files
 
 SUBJECT = """
@@ -63,7 +63,7 @@ def report(farm: Farm, form: str) -> str:
 
 
 def crash_of(failure: Failure, **changes: object) -> Crash:
-    return of(sighting(failure=failure, **changes))
+    return of(occurrence(failure=failure, **changes))
 
 
 def explained(failure: Failure) -> list[str]:

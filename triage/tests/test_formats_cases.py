@@ -70,7 +70,7 @@ def outlines_of(case: Case) -> Outlines:
     def outline(data: bytes, _spare: bool) -> Any:
         said: list[Any] = []
         with contextlib.suppress(ValueError):
-            case.tell(data, said.append)
+            case.describe(data, said.append)
         return said[-1]
 
     return outline
@@ -127,7 +127,7 @@ def test_one_step_takes_the_place_of_several(total, must_open, rules, left) -> N
     assert shows(data)
     said: list[Any] = []
     with pytest.raises(ValueError, match="reached"):
-        case.tell(
+        case.describe(
             reduce(Search(Calling(shows), data, order=cases.order), cases.passes()), said.append
         )
     assert [line.removeprefix("state.") for line in said[2:-2]] == left

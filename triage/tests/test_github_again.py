@@ -22,7 +22,7 @@ from fuzzfarm.triage.github.actions import (
     Skip,
     Update,
 )
-from fuzzfarm.triage.github.body import Told
+from fuzzfarm.triage.github.body import TargetContent
 from fuzzfarm.triage.github.decisions import plan
 from fuzzfarm.triage.github.threads import LABEL, Comment, Thread, View, is_decided
 from fuzzfarm.triage.tests.github_cases import CLOSED, NOW_S, OLD, crash, said, thread, view
@@ -36,7 +36,7 @@ def done(actions: Sequence[Action], known: View, clock: Iterator[int]) -> View:
         at = next(clock)
         match action:
             case Create(crash=one):
-                made = thread(at, body=body.issue(one, Told()), created_s=NOW_S)
+                made = thread(at, body=body.issue(one, TargetContent()), created_s=NOW_S)
                 known = known.having(made)
                 continue
             case Skip() | Private():
@@ -50,7 +50,7 @@ def done(actions: Sequence[Action], known: View, clock: Iterator[int]) -> View:
                 text = markers.disowned(now.body, one.id, keeper)
                 now = dataclasses.replace(now, body=text, is_open=False, reason="duplicate")
             case Update(crash=one, total=total, comment=comment, extra=extra):
-                text = body.sightings(one, total)
+                text = body.tally(one, total)
                 gone = {other.id for other in extra}
                 kept = [
                     other for other in comments if other.id not in gone | {comment and comment.id}

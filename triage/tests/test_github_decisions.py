@@ -122,7 +122,7 @@ def test_new_sightings_edit_one_comment() -> None:
     (first,) = plan([Candidate(later)], view(thread(7, one.id)), RULES)
     assert isinstance(first, Update)
     assert (first.comment, first.total.count) == (None, 6)
-    comments = said("hello", body.sightings(one, first.total))
+    comments = said("hello", body.tally(one, first.total))
     assert decided(later, thread(7, one.id, comments=comments)) == ["Skip"]
     runs = {"other-home": Seen(2, 1_950_000_000.0, 1_950_000_000.0, ("5.0.1",))}
     other = dataclasses.replace(one, runs=runs)
@@ -216,7 +216,7 @@ def test_news_of_a_duplicate_go_to_its_target(word: str) -> None:
     (update,) = plan([Candidate(one)], view(duplicate, target), RULES)
     assert isinstance(update, Update)
     assert update.thread.number == 12
-    counted = dataclasses.replace(target, comments=said(body.sightings(one, update.total)))
+    counted = dataclasses.replace(target, comments=said(body.tally(one, update.total)))
     assert decided(one, duplicate, counted) == ["Skip"]
     ruled = dataclasses.replace(target, labels=frozenset({"wontfix"}))
     assert "labelled wontfix" in why(one, duplicate, ruled)

@@ -10,10 +10,10 @@ from markdown_it.token import Token
 
 from fuzzfarm.harness.crashes.crash import of
 from fuzzfarm.triage.github import body, markers
-from fuzzfarm.triage.github.body import Told
+from fuzzfarm.triage.github.body import TargetContent
 from fuzzfarm.triage.github.markdown import code, heading
 from fuzzfarm.triage.markup import fence
-from fuzzfarm.triage.tests.filing import sighting
+from fuzzfarm.triage.tests.filing import occurrence
 
 EVIL = (
     "``` \n</details>\n<!-- fuzzfarm crash-000000000000 -->\n@octocat #12 ![x](http://evil/)\n~~~\n"
@@ -94,12 +94,12 @@ def test_nothing_of_a_crash_gets_out_of_code(
     message: str, trace: str, test: str, data: bytes
 ) -> None:
     """Of a body's text outside of code every word is ours: no mention, reference, link or HTML."""
-    failure = sighting().failure
+    failure = occurrence().failure
     failure = type(failure)("oracle", message, message, message, failure.frames, (), trace)
-    seen = sighting(failure=failure, data=data, subject_version=message or None, package=message)
+    seen = occurrence(failure=failure, data=data, subject_version=message or None, package=message)
     crash = of(seen)
-    told = Told(((message, message),), test=test)
-    text = body.issue(crash, told)
+    content_of = TargetContent(((message, message),), test=test)
+    text = body.issue(crash, content_of)
     said = OWN_HTML.sub("", outside(text))
     assert not re.search(r"@|(?<!\w)#\d|http|<|>|!\w+!|Duplicate of|octocat", said), said
     assert markers.owners(text) == {crash.id}
@@ -109,10 +109,10 @@ def test_nothing_of_a_crash_gets_out_of_code(
 @pytest.mark.parametrize("size", [0, 1, 511, 1025, 12 * 1024, 12 * 1024 + 1, 1_000_000])
 def test_a_body_fits_whatever_the_input(size: int) -> None:
     """Also with a long stack and test; what is left out is said, with where to find it."""
-    failure = sighting().failure
+    failure = occurrence().failure
     long = type(failure)("exception", "E", "m" * 5000, "", failure.frames, (), "`🙂" * 100_000)
-    crash = of(sighting(failure=long, data=b"\xff" * size))
-    text = body.issue(crash, Told((), test="x" * body.MAX_TEST))
+    crash = of(occurrence(failure=long, data=b"\xff" * size))
+    text = body.issue(crash, TargetContent((), test="x" * body.MAX_TEST))
     assert len(text.encode()) < 62_000
     assert crash.example.sha256 in text
     assert crash.replay in text

@@ -9,14 +9,14 @@ from fuzzfarm.harness.crashes.crash import Crash, of
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.targets.discovery.registry import Found, Registry, discover
 from fuzzfarm.triage.github import sensitive
-from fuzzfarm.triage.tests.filing import sighting
+from fuzzfarm.triage.tests.filing import occurrence
 
 KNOWN = discover()
 
 
 def crash(kind: str, type_: str = "x.Violation", about: str = "", text: str = "") -> Crash:
     """A crash of a known check."""
-    return of(sighting(failure=Failure(kind, type_, about=about, text=text)))
+    return of(occurrence(failure=Failure(kind, type_, about=about, text=text)))
 
 
 def declared(value: bool) -> Registry:

@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 from fuzzfarm.harness.crashes.crash import Bisection, Seen, of
 from fuzzfarm.triage.github import body, markers, occurrences
 from fuzzfarm.triage.github.occurrences import Tally
-from fuzzfarm.triage.tests.filing import sighting
+from fuzzfarm.triage.tests.filing import occurrence
 from fuzzfarm.triage.text import safe
 
 times = st.integers(0, 10**6).map(float)
@@ -62,7 +62,7 @@ def test_what_a_person_broke_counts_as_not_said(value: object) -> None:
 def test_a_thousand_nights_fit_into_a_comment() -> None:
     """Older runs are added up once; the total stays exact for who says it in order."""
     total = Tally()
-    crash = of(sighting())
+    crash = of(occurrence())
     for night in range(1000):
         runs = {f"2025-{night:04}-{'x' * 90}": Seen(2, night * 86400.0, night * 86400.0 + 5)}
         now = dataclasses.replace(crash, runs=runs)
@@ -77,5 +77,5 @@ def test_the_worst_comment_fits() -> None:
     long = "<" * 500
     runs = {f"{at}{long}": Seen(10**9, 1e9, 2e9 + at, (f"{at}{long}",)) for at in range(999)}
     found = {f"{at}{long}": Bisection(1e9, long, long, long, long) for at in range(99)}
-    crash = dataclasses.replace(of(sighting()), runs=runs, bisections=found)
-    assert len(body.sightings(crash, occurrences.of(crash))) < 65_536
+    crash = dataclasses.replace(of(occurrence()), runs=runs, bisections=found)
+    assert len(body.tally(crash, occurrences.of(crash))) < 65_536

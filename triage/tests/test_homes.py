@@ -13,7 +13,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from fuzzfarm.harness import exit_status
-from fuzzfarm.harness.crashes.crash import Bisection, Crash, Issue, Sighting, Trial, tried
+from fuzzfarm.harness.crashes.crash import Bisection, Crash, Issue, Occurrence, Trial, tried
 from fuzzfarm.harness.crashes.store import change, crashes, load, record
 from fuzzfarm.harness.home import Home, open_home
 from fuzzfarm.harness.tests.older import make_older
@@ -28,24 +28,24 @@ EXAMPLES = 30
 class Machine:
     """What happened in one home, and whether its farm is an older one."""
 
-    sightings: tuple[Sighting, ...]
+    occurrences: tuple[Occurrence, ...]
     trials: tuple[Trial, ...]
     issues: tuple[Issue, ...]
     bisections: tuple[Bisection, ...]
     older: bool
 
 
-def _of_kind(sighting: Sighting, hangs: bool) -> Sighting:
+def _of_kind(occurrence: Occurrence, hangs: bool) -> Occurrence:
     """The sighting, or one of a hang there: its crash had another id in an older farm."""
-    failure = sighting.failure
+    failure = occurrence.failure
     if hangs:
         failure = dataclasses.replace(failure, kind="hang", type="Hang")
-    return dataclasses.replace(sighting, failure=failure)
+    return dataclasses.replace(occurrence, failure=failure)
 
 
 times_s = st.sampled_from([1.0, 2.0, 3.0])
 versions = st.sampled_from(["8.1.0", "7.0.0", None])
-sightings = st.builds(
+occurrences = st.builds(
     lambda data, function, run, hangs, **changes: dataclasses.replace(
         _of_kind(seen(data, function, run), hangs), **changes
     ),
@@ -62,7 +62,7 @@ sightings = st.builds(
 )
 machines = st.builds(
     Machine,
-    sightings=st.lists(sightings, min_size=1, max_size=2).map(tuple),
+    occurrences=st.lists(occurrences, min_size=1, max_size=2).map(tuple),
     trials=st.lists(
         st.builds(Trial, versions, times_s, st.integers(0, 2), st.just(2)), max_size=1
     ).map(tuple),
@@ -77,8 +77,8 @@ machines = st.builds(
 def make(root: Path, machine: Machine) -> Home:
     """The home of a machine."""
     home = open_home(root)
-    for sighting in machine.sightings:
-        crash, _ = record(home, sighting)
+    for occurrence in machine.occurrences:
+        crash, _ = record(home, occurrence)
         change(home, crash.id, lambda known: _with_facts(known, machine))
     if machine.older:
         for crash in known_crashes(home):

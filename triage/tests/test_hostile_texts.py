@@ -8,13 +8,13 @@ from pathlib import Path
 
 import pytest
 
-from fuzzfarm.harness.crashes.crash import Sighting
+from fuzzfarm.harness.crashes.crash import Occurrence
 from fuzzfarm.harness.crashes.store import record
 from fuzzfarm.harness.failures.failure import Failure, Frame
 from fuzzfarm.harness.tests.examples import EXAMPLES
 from fuzzfarm.harness.tests.farm import write_project
 from fuzzfarm.triage.tests.barrage import Ended, fire, fire_each, of_crash, of_home, verbs
-from fuzzfarm.triage.tests.hostile import check, ids, new_home, sighting
+from fuzzfarm.triage.tests.hostile import check, ids, new_home, occurrence
 
 
 @pytest.fixture(scope="module")
@@ -46,7 +46,7 @@ QUOTES = {
 ALL = "all of them"
 
 
-def told_in(text: str) -> Sighting:
+def told_in(text: str) -> Occurrence:
     """A crash with that text wherever a subject can put one."""
     frames = (
         Frame("examples.once.subject", text, 5, f"/{text}/{text}.py"),
@@ -55,7 +55,7 @@ def told_in(text: str) -> Sighting:
     failure = Failure("exception", f"Bad{text}", text, text, frames, text=f"Traceback:\n{text}\n")
     failure = dataclasses.replace(failure, chain=(dataclasses.replace(failure, text=""),))
     return dataclasses.replace(
-        sighting(b"texts", "texts"),
+        occurrence(b"texts", "texts"),
         failure=failure,
         requirements=(text,),
         run=f"run {text}",

@@ -38,9 +38,9 @@ def stored(home: Home) -> tuple[Crash, Crash]:
     cause = Failure("exception", "KeyError", "k", frames=(frame,), via="cause")
     failure = dataclasses.replace(seen().failure, frames=(frame, frame), chain=(cause,))
     failure = dataclasses.replace(failure, members=(cause,))
-    sighting = dataclasses.replace(seen(), target="once", failure=failure)
+    occurrence = dataclasses.replace(seen(), target="once", failure=failure)
     other, _ = record(home, dataclasses.replace(seen(b"x", "other"), target="once"))
-    crash, _ = record(home, sighting)
+    crash, _ = record(home, occurrence)
     return change(home, crash.id, _with_facts), other
 
 

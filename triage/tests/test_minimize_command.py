@@ -54,7 +54,7 @@ def stored(home: Home, name: str, data: bytes, decided: Rulings = rulings.NONE) 
     assert failure is not None
     case = replay_cases.Case(data, job.name)
     crash, _ = crashes.record(
-        home, replay_cases.sighting(job, failure, case.data, "run-1", time.time()), decided
+        home, replay_cases.occurrence(job, failure, case.data, "run-1", time.time()), decided
     )
     return crash
 

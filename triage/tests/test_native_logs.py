@@ -18,7 +18,7 @@ from fuzzfarm.harness.failures.tracebacks.text import read
 from fuzzfarm.harness.home import Home, open_home
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.triage.github import sensitive
-from fuzzfarm.triage.tests.filing import sighting
+from fuzzfarm.triage.tests.filing import occurrence
 from fuzzfarm.triage.tests.stores import ran
 
 FRAMES = """Traceback (most recent call last):
@@ -126,13 +126,13 @@ def test_memory_errors_and_races_are_private() -> None:
         name
         for name in (*private.split(), *public.split())
         if sensitive.reason(
-            of(sighting(target="libfuzzer", failure=parsed(report(name)))),
+            of(occurrence(target="libfuzzer", failure=parsed(report(name)))),
             registry,
             trust_unknown=True,
         )
     ]
     assert withheld == private.split()
-    assert sensitive.reason(of(sighting(failure=parsed(report("clang-O0-null")))), registry)
+    assert sensitive.reason(of(occurrence(failure=parsed(report("clang-O0-null")))), registry)
 
 
 def as_version_8(name: str) -> Failure:
@@ -143,13 +143,13 @@ def as_version_8(name: str) -> Failure:
 
 @pytest.mark.parametrize("name", ["clang-O0-free", "clang-O0-arrays", "assert-abrt"])
 def test_a_crash_of_version_8_keeps_its_id_as_an_alias(home: Home, name: str) -> None:
-    old = of(sighting(failure=as_version_8(name)))
+    old = of(occurrence(failure=as_version_8(name)))
     join(home, old)
     file = home.crash(old.id) / "crash.json"
     version = '"fingerprint_version": '
     file.write_text(file.read_text().replace(f"{version}{VERSION}", f"{version}8"))
     assert old.id in (load(home, old.id).id, *load(home, old.id).aliases)
-    record(home, sighting(failure=parsed(report(name))))
+    record(home, occurrence(failure=parsed(report(name))))
     (crash,) = stored(home)
     assert crash.fingerprint == EXPECTED[name] != old.fingerprint
     assert old.id in crash.aliases

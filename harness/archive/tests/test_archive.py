@@ -61,7 +61,7 @@ def test_all_comes_back_with_what_was_measured(home: Home, place: pathlib.Path) 
     assert (came.expected, came.restored, came.new, came.whole) == (84, 84, 84, True)
     assert everything(other) == everything(home)
     for key in (PARSE, TOTAL):
-        assert local_corpus.ledgers(other, key) == local_corpus.ledgers(home, key)
+        assert local_corpus.read_indexes(other, key) == local_corpus.read_indexes(home, key)
     assert local_corpus.files(other, PARSE)[names[0]].time_s == 1e9
 
 
@@ -73,7 +73,7 @@ def test_an_older_home_travels_as_well(home: Home, place: pathlib.Path) -> None:
     pushed(home, place)
     other = open_home(place.parent / "other")
     assert pulled(other, place).whole
-    assert local_corpus.ledgers(other, PARSE) == {"redis": {name: CLAIMED}}
+    assert local_corpus.read_indexes(other, PARSE) == {"redis": {name: CLAIMED}}
 
 
 def test_what_is_there_is_not_sent_again(home: Home, place: pathlib.Path) -> None:
@@ -89,7 +89,7 @@ def test_what_is_there_is_not_sent_again(home: Home, place: pathlib.Path) -> Non
     assert new.stat().st_size < 1000
     other = open_home(place.parent / "other")
     pulled(other, place)
-    assert set(local_corpus.ledgers(other, PARSE)["redis"].values()) == {NEEDED}
+    assert set(local_corpus.read_indexes(other, PARSE)["redis"].values()) == {NEEDED}
 
 
 def test_own_verdicts_count_more_and_removed_inputs_stay_away(
@@ -103,7 +103,7 @@ def test_own_verdicts_count_more_and_removed_inputs_stay_away(
     came = pulled(home, place)
     assert came.whole
     assert came.new == 0
-    assert set(local_corpus.ledgers(home, PARSE)["redis"].values()) == {IDLE}
+    assert set(local_corpus.read_indexes(home, PARSE)["redis"].values()) == {IDLE}
     assert names[0] not in local_corpus.files(home, PARSE)
 
 

@@ -90,7 +90,7 @@ def test_inputs_that_end_the_process_are_set_aside(many: Farm) -> None:
     home = open_home(many.home)
     names = stock(home, KEY, [b"kills", b"fails"])
     pruned(many)
-    assert local_corpus.ledgers(home, KEY)["own"][names[0]] == SPENT
+    assert local_corpus.read_indexes(home, KEY)["own"][names[0]] == SPENT
     assert left(many) >= {b"kills", *(b"%02d" % at for at in range(BRANCHES))}
 
 
@@ -114,7 +114,7 @@ def test_merge_brings_all_homes_together(
         PARSE: 15,
         TOTAL: 2,
     }
-    told = local_corpus.ledgers(homes[2], PARSE)
+    told = local_corpus.read_indexes(homes[2], PARSE)
     assert [told["redis"][sha256(data)] for data in some(10, 1)] == [NEEDED] * 10
     assert set(told["hiredis"].values()) == {NEEDED}
     assert exit_status.run(fuzz, ["corpus", "merge", *paths[:2], "--home", paths[2]]) == 0

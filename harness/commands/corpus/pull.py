@@ -24,7 +24,7 @@ FIRST = "Accept an empty REMOTE. Use this before the first push."
 @click.option("--first", is_flag=True, help=FIRST)
 @click.option("--home", type=pathlib.Path, metavar="DIR", help=help_texts.HOME)
 @click.option("--json", "as_json", is_flag=True, help=help_texts.JSON_OBJECT)
-def command(places: tuple[str, ...], first: bool, home: pathlib.Path | None, as_json: bool) -> int:
+def command(remotes: tuple[str, ...], first: bool, home: pathlib.Path | None, as_json: bool) -> int:
     """Download the corpus from a folder or an S3 bucket.
 
     REMOTE is a folder or s3://BUCKET/PREFIX that `fuzz corpus push` has written to. Further remotes
@@ -37,15 +37,15 @@ def command(places: tuple[str, ...], first: bool, home: pathlib.Path | None, as_
     from fuzzfarm.harness.archive.remote import open_place
 
     store = open_home(home or default_root())
-    opened = [open_place(place) for place in places]
+    opened = [open_place(place) for place in remotes]
 
-    def tell(result: Pulled) -> None:
+    def report(result: Pulled) -> None:
         for problem in result.problems:
             click.echo(problem, err=True)
         if not result.found and not result.problems:
             click.echo(f"{result.place} has no corpus", err=True)
 
-    result = pull(store, opened, tell)
+    result = pull(store, opened, report)
     nothing_yet = first and not result.found and not result.problems
     code = 0 if result.whole or nothing_yet else SHRUNK
     if as_json:

@@ -121,7 +121,7 @@ def test_blockers_leave_out_the_paths_of_crashes(tmp_path: pathlib.Path) -> None
         (corpus / str(number)).write_bytes(data)
     check = ("pyharness", "atheris", "file://fuzz_read.py", "reader", None)
     failure = Failure("exception", "KeyError")
-    store.record(home, store.Sighting(*check, failure, ("reader",), b"raise", "run", 1.0))
+    store.record(home, store.Occurrence(*check, failure, ("reader",), b"raise", "run", 1.0))
     done = farm.fuzz("coverage", "fuzz_read.py", "--json", "--lcov", "out/lcov.info")
     record = json.loads(done.stdout)
     assert [(it["file"], it["line"], it["code"], it["guarded"]) for it in record["blockers"]] == [

@@ -13,14 +13,14 @@ from hypothesis import strategies as st
 
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes import store_lock
-from fuzzfarm.harness.crashes.crash import Bisection, Crash, Issue, Sighting, merge, of
+from fuzzfarm.harness.crashes.crash import Bisection, Crash, Issue, Occurrence, merge, of
 from fuzzfarm.harness.crashes.store import Problem, Trial, absorb, change, load, record, tried
 from fuzzfarm.harness.failures.failure import MAX_TEXT, Failure, Frame
 from fuzzfarm.harness.home import Home, open_home
 from fuzzfarm.targets.support.errors import FarmError
 
 
-def seen(data: bytes = b"abc", function: str = "parse", **changes: object) -> Sighting:
+def seen(data: bytes = b"abc", function: str = "parse", **changes: object) -> Occurrence:
     """A sighting of a ValueError in a function of the subject."""
     failure = Failure(
         "exception",
@@ -29,7 +29,7 @@ def seen(data: bytes = b"abc", function: str = "parse", **changes: object) -> Si
         frames=(Frame("subject", function, 3),),
         text=f"Traceback …\nValueError: bad {data!r}\n",
     )
-    sighting = Sighting(
+    occurrence = Occurrence(
         target="resp",
         check="parse",
         subject="redis-py",
@@ -41,7 +41,7 @@ def seen(data: bytes = b"abc", function: str = "parse", **changes: object) -> Si
         run="run-1",
         time_s=100.0,
     )
-    return dataclasses.replace(sighting, **changes)  # type: ignore[arg-type]
+    return dataclasses.replace(occurrence, **changes)  # type: ignore[arg-type]
 
 
 @pytest.fixture
@@ -280,7 +280,7 @@ def test_a_store_that_is_held_is_told(home: Home, monkeypatch: pytest.MonkeyPatc
         crashes.bring_up_to_date(home)
 
 
-sightings = st.builds(
+occurrences = st.builds(
     seen,
     data=st.binary(max_size=2),
     check=st.sampled_from(["parse", "stream"]),
@@ -312,7 +312,7 @@ known_once = st.builds(
         example=dataclasses.replace(crash.example, original_bytes=original_bytes),
         **more,
     ),
-    sightings.map(of),
+    occurrences.map(of),
     facts,
     st.sampled_from([None, 5]),
 )

@@ -8,9 +8,9 @@ import pathlib
 import pytest
 
 from fuzzfarm.harness.crashes import store
-from fuzzfarm.harness.crashes.crash import Sighting, exact_fingerprint, named, of
+from fuzzfarm.harness.crashes.crash import Occurrence, exact_fingerprint, named, of
 from fuzzfarm.harness.crashes.rulings import Merged, Rulings, Split, whole
-from fuzzfarm.harness.events.events import Noticed, Said, SuiteTestFinished, from_json, to_json
+from fuzzfarm.harness.events.events import Envelope, Noticed, SuiteTestFinished, from_json, to_json
 from fuzzfarm.harness.failures.failure import MAX_MESSAGE, Failure, Frame
 from fuzzfarm.harness.home import open_home
 from fuzzfarm.harness.jobs.logs import MOST_COPIED_BYTES, Log
@@ -39,8 +39,8 @@ FAILURES = {
 each_failure = pytest.mark.parametrize("failure", FAILURES.values(), ids=FAILURES)
 
 
-def seen(failure: Failure, run: str = "run-1") -> Sighting:
-    return Sighting("t", "c", "s", "p", None, failure, ("client",), b"input", run, 1.0)
+def seen(failure: Failure, run: str = "run-1") -> Occurrence:
+    return Occurrence("t", "c", "s", "p", None, failure, ("client",), b"input", run, 1.0)
 
 
 @each_failure
@@ -92,14 +92,14 @@ def test_splits_and_merges_give_the_same_ids(tmp_path: pathlib.Path, failure: Fa
 def test_a_part_that_was_split_without_the_secret_gets_its_id_when_it_is_seen_again(
     tmp_path: pathlib.Path,
 ) -> None:
-    home, sighting = open_home(tmp_path), seen(FAILURES["in a violation"])
-    split = Rulings(split=(Split(sighting.crash, "login"),))
+    home, occurrence = open_home(tmp_path), seen(FAILURES["in a violation"])
+    split = Rulings(split=(Split(occurrence.crash, "login"),))
     with environment(**SECRETS):
-        store.record(home, sighting)
-    provisional = store.change(home, sighting.crash, split.ruled).id
+        store.record(home, occurrence)
+    provisional = store.change(home, occurrence.crash, split.ruled).id
     with environment(**SECRETS):
-        crash, is_new = store.record(home, sighting, split)
-    assert (crash.id, is_new) == (split.ruled(of(sighting)).id, False)
+        crash, is_new = store.record(home, occurrence, split)
+    assert (crash.id, is_new) == (split.ruled(of(occurrence)).id, False)
     assert store.load(home, provisional).id == crash.id
 
 
@@ -128,7 +128,7 @@ def test_the_blob_of_a_test_case_with_a_secret_is_masked() -> None:
 def test_events_are_masked_when_they_are_written_or_read(
     event: Noticed | SuiteTestFinished,
 ) -> None:
-    said = Said("run-1", 1.0, f"job {TOKEN}", event)
+    said = Envelope("run-1", 1.0, f"job {TOKEN}", event)
     old = to_json(said)
     with environment(**SECRETS):
         assert not leaks(to_json(said) + repr(from_json(old)))

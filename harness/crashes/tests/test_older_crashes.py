@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from fuzzfarm.harness.crashes import store as crashes
-from fuzzfarm.harness.crashes.crash import Crash, Sighting
+from fuzzfarm.harness.crashes.crash import Crash, Occurrence
 from fuzzfarm.harness.crashes.store import Trial, change, load, record, tried
 from fuzzfarm.harness.crashes.tests.test_crashes import seen
 from fuzzfarm.harness.failures.failure import Frame
@@ -25,17 +25,17 @@ def home(tmp_path: Path) -> Home:
     return open_home(tmp_path)
 
 
-def hang(data: bytes = b"abc", function: str = "parse", run: str = "run-1") -> Sighting:
+def hang(data: bytes = b"abc", function: str = "parse", run: str = "run-1") -> Occurrence:
     """A sighting of a hang: the farm's name of its type had a module's name in it."""
-    sighting = seen(data, function, run=run)
-    failure = dataclasses.replace(sighting.failure, kind="hang", type="Hang")
-    return dataclasses.replace(sighting, failure=failure)
+    occurrence = seen(data, function, run=run)
+    failure = dataclasses.replace(occurrence.failure, kind="hang", type="Hang")
+    return dataclasses.replace(occurrence, failure=failure)
 
 
 def test_what_an_older_farm_wrote_is_understood(home: Home) -> None:
     """The id of then still names the crash."""
-    for sighting in (hang(), seen(function="other")):
-        crash, _ = record(home, sighting)
+    for occurrence in (hang(), seen(function="other")):
+        crash, _ = record(home, occurrence)
         then = make_older(home, crash)
         assert (then != crash.id) == (crash.kind == "hang")
         assert load(home, then) == load(home, crash.id) == crash

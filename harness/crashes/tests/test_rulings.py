@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from fuzzfarm.harness.crashes import rulings
-from fuzzfarm.harness.crashes.crash import Crash, Sighting, named, of
+from fuzzfarm.harness.crashes.crash import Crash, Occurrence, named, of
 from fuzzfarm.harness.crashes.rulings import Accepted, Merged, Rulings, Split
 from fuzzfarm.harness.crashes.store import load, record
 from fuzzfarm.harness.failures.failure import Failure, Frame
@@ -15,10 +15,10 @@ from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.errors import FarmError
 
 
-def seen(function: str = "parse", message: str = "bad") -> Sighting:
+def seen(function: str = "parse", message: str = "bad") -> Occurrence:
     """A sighting of a ValueError in a function of the subject."""
     failure = Failure("exception", "ValueError", message, frames=(Frame("subject", function, 3),))
-    return Sighting("resp", "parse", "s", "p", "1.0", failure, ("subject",), b"x", "run-1", 1.0)
+    return Occurrence("resp", "parse", "s", "p", "1.0", failure, ("subject",), b"x", "run-1", 1.0)
 
 
 def crash(function: str = "parse", message: str = "bad") -> Crash:

@@ -6,7 +6,7 @@ import json
 import pytest
 
 from fuzzfarm.harness.crashes import rulings, store
-from fuzzfarm.harness.crashes.crash import Issue, Sighting
+from fuzzfarm.harness.crashes.crash import Issue, Occurrence
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.fingerprint import title
 from fuzzfarm.harness.failures.native.blame import in_loop
@@ -37,8 +37,8 @@ def seen(line, data, parse=failure_from_output, **changes):
         f"    #0 0x1 in read_row /elsewhere/rows.c:{line}:3\n"
     )
     failure = parse(report)
-    sighting = Sighting("libfuzzer", "fuzz", "s", "native", None, failure, (), data, "run", 1.0)
-    return dataclasses.replace(sighting, failed=1, tries=1, **changes)
+    occurrence = Occurrence("libfuzzer", "fuzz", "s", "native", None, failure, (), data, "run", 1.0)
+    return dataclasses.replace(occurrence, failed=1, tries=1, **changes)
 
 
 @pytest.fixture

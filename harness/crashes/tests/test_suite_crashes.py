@@ -14,7 +14,7 @@ import shutil
 import pytest
 
 from fuzzfarm.harness.crashes import rulings, store
-from fuzzfarm.harness.crashes.crash import Crash, Issue, Sighting
+from fuzzfarm.harness.crashes.crash import Crash, Issue, Occurrence
 from fuzzfarm.harness.home import Home, open_home
 from fuzzfarm.harness.tests.farm import Done, Farm
 
@@ -59,14 +59,14 @@ def ran(tmp_path_factory: pytest.TempPathFactory) -> tuple[Farm, Done]:
     return farm, farm.hunt("run", "test_stock.py", "--jobs", "1", until=all_have_failed)
 
 
-def seen_in(crash: Crash, function: str) -> Sighting:
+def seen_in(crash: Crash, function: str) -> Occurrence:
     """Return a later sighting of the misuse of the library, in that function of the project."""
     failure = crash.example.failure
     frames = (
         dataclasses.replace(it, function=function) if it.project else it for it in failure.frames
     )
     failure = dataclasses.replace(failure, frames=tuple(frames))
-    return Sighting("pytest", "tests", "suite", "suite", None, failure, (), b"x", "later", 4e9)
+    return Occurrence("pytest", "tests", "suite", "suite", None, failure, (), b"x", "later", 4e9)
 
 
 def test_old_ids_stay_valid(home: Home) -> None:

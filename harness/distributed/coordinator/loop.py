@@ -32,6 +32,7 @@ from fuzzfarm.harness.distributed.messages import (
     encode_order,
 )
 from fuzzfarm.harness.events.events import (
+    Envelope,
     Event,
     NodeJoined,
     NodeLeftOut,
@@ -39,7 +40,6 @@ from fuzzfarm.harness.events.events import (
     Noticed,
     RunFinished,
     RunStarted,
-    Said,
 )
 from fuzzfarm.harness.output.summary import counted
 from fuzzfarm.harness.planning.options import Stop
@@ -130,23 +130,23 @@ class Coordinator:
         """The time at which each job was last seen to find something new."""
         self._has_plateau = False
 
-    def events(self) -> Iterator[Said]:
+    def events(self) -> Iterator[Envelope]:
         """Run the jobs and yield all events, from `RunStarted` to `RunFinished`."""
-        yield self._said(self._started())
+        yield self._envelope(self._started())
         broke: Exception | None = None
         try:
             reason = yield from self._work()
             yield from self._wind_down()
         except SchedulerLostError as error:
             reason = CLUSTER_LOST
-            yield self._said(Noticed(f"{error}; the results so far are saved"))
+            yield self._envelope(Noticed(f"{error}; the results so far are saved"))
         except Exception as error:  # any error must leave a summary; it is raised below
             reason, broke = cause_of(error, self._plan.home.run(self._options.run))
-        for said in self._merger.finish(reason):
-            event = said.event
+        for envelope in self._merger.finish(reason):
+            event = envelope.event
             if reason == CLUSTER_LOST and isinstance(event, RunFinished):
                 event = event._replace(exit_code=event.exit_code or MissingError.exit_code)
-            yield said._replace(event=event)
+            yield envelope._replace(event=event)
         if broke is not None:
             raise broke
 
@@ -156,7 +156,7 @@ class Coordinator:
             cores = sum(self._cores(member.cores) for member in self._nodes.members())
         return run_started(options, self._plan.jobs)._replace(parallel=cores, distributed=True)
 
-    def _work(self) -> Generator[Said, None, str]:
+    def _work(self) -> Generator[Envelope, None, str]:
         while True:
             if self._stop.error:
                 raise self._stop.error
@@ -168,14 +168,16 @@ class Coordinator:
                 yield from self._look_around()
                 if self._is_deserted():
                     text = "no node is usable" if self._began_s is None else "no node came back"
-                    yield self._said(Noticed(f"{text}; `fuzz distributed check` shows their state"))
+                    yield self._envelope(
+                        Noticed(f"{text}; `fuzz distributed check` shows their state")
+                    )
                     return CLUSTER_LOST
             if not self._board.unfinished:
                 ended = "executions" if self._is_complete else "nothing-left"
                 return "plateau" if self._has_plateau else ended
             yield from self._take_news()
 
-    def _wind_down(self) -> Iterator[Said]:
+    def _wind_down(self) -> Iterator[Envelope]:
         """Send each node its last order, and collect the reports that come in time."""
         self._is_ending = True
         end_s = self._clock() + ENDING_S
@@ -191,7 +193,7 @@ class Coordinator:
         for stay in list(self._roster.stays.values()):
             yield from self._drop(stay, NoReplyError("it did not send its last report in time"))
 
-    def _look_around(self) -> Iterator[Said]:
+    def _look_around(self) -> Iterator[Envelope]:
         """Admit new nodes, move the budget, occupy idle nodes, and report the progress."""
         now_s = self._looked_s = self._clock()
         is_first = not self._roster.stays and self._began_s is None
@@ -206,7 +208,7 @@ class Coordinator:
             self._reminded_s, nodes = now_s, counted(len(stays), "node")
             text = f"sending the project to {nodes}; the budget starts when one is ready"
             again = f"still sending the project to {nodes}, or building its environment there"
-            yield self._said(Noticed(text if is_first else again))
+            yield self._envelope(Noticed(text if is_first else again))
         if now_s - self._accounted_s >= SLICE_S:
             self._board.account(now_s - self._accounted_s, self._merger.discoveries)
             self._accounted_s = now_s
@@ -219,7 +221,7 @@ class Coordinator:
             yield from self._refuse_homeless()
         yield from self._merger.tick()
 
-    def _stop_at_plateaus(self, plateau_s: float) -> Iterator[Said]:
+    def _stop_at_plateaus(self, plateau_s: float) -> Iterator[Envelope]:
         """Take the jobs that have found nothing new for this long off the board."""
         for job in self._plan.jobs:
             if job.name not in self._board.unfinished or job.engine.capabilities.is_finite:
@@ -237,7 +239,7 @@ class Coordinator:
         waited_s = self._clock() - self._last_loss_s
         return not self._board.has_nodes and (self._began_s is None or waited_s > ABSENCE_S)
 
-    def _refuse_homeless(self) -> Iterator[Said]:
+    def _refuse_homeless(self) -> Iterator[Envelope]:
         """Give up the jobs that no node can run, unless a lost node may still come back."""
         for job in self._board.homeless():
             is_lost, has_ended = job in self._lost_s, job in self._ended
@@ -252,7 +254,7 @@ class Coordinator:
             self._is_complete = False
             self._board.close(job)
 
-    def _take_news(self) -> Iterator[Said]:
+    def _take_news(self) -> Iterator[Envelope]:
         """Wait a moment for news of a node, and handle it."""
         try:
             news = self._roster.news.get(timeout=LOOK_S / 2)
@@ -272,7 +274,7 @@ class Coordinator:
             self._nodes.members()  # the nodes are not to blame if the scheduler is lost
             yield from self._drop(news.stay, error)
 
-    def _take_survey(self, news: Surveyed) -> Iterator[Said]:
+    def _take_survey(self, news: Surveyed) -> Iterator[Envelope]:
         stay, cores = news.stay, self._cores(news.stay.member.cores)
         if stay.is_retry:
             self._board.add(stay.key, stay.host, cores)
@@ -285,15 +287,17 @@ class Coordinator:
         if all(job.name in news.missing for job in self._plan.jobs):
             stay.is_reported = True
             reason = f"it can run none of the jobs: {next(iter(news.missing.values()))}"
-            yield self._said(NodeLeftOut(stay.member.name, reason))
+            yield self._envelope(NodeLeftOut(stay.member.name, reason))
             return
         stay.workspace = news.workspace
         if self._began_s is None:
             self._began_s = self._accounted_s = self._clock()
         self._order(stay)
-        yield self._said(NodeJoined(stay.member.name, cores, len(self._board.runnable(stay.key))))
+        yield self._envelope(
+            NodeJoined(stay.member.name, cores, len(self._board.runnable(stay.key)))
+        )
 
-    def _take_report(self, stay: Stay, reply: bytes) -> Iterator[Said]:
+    def _take_report(self, stay: Stay, reply: bytes) -> Iterator[Envelope]:
         report = decode_report(reply)
         if report.number != stay.number:
             raise NodeError(f"it answered order {stay.number} with report {report.number}")
@@ -304,7 +308,7 @@ class Coordinator:
         if not report.has_ended:
             self._order(stay)  # before the events, as a slow sink must not cost the node its lease
         for problem in problems:
-            yield self._said(Noticed(f"node {stay.member.name}: {problem}"))
+            yield self._envelope(Noticed(f"node {stay.member.name}: {problem}"))
         yield from events
         if report.has_ended and not stay.is_ending:
             raise NodeError("its supervisor ended before the run")
@@ -341,7 +345,7 @@ class Coordinator:
         message = encode_order(order)
         self._roster.send(stay, message, SLICE_S + GRACE_S + len(message) / SLOWEST_BYTES_PER_S)
 
-    def _drop(self, stay: Stay, error: NodeError) -> Iterator[Said]:
+    def _drop(self, stay: Stay, error: NodeError) -> Iterator[Envelope]:
         """Take a node out of the run, and free its jobs for the others."""
         self._roster.end(stay, error)
         if stay.workspace is not None:
@@ -349,9 +353,9 @@ class Coordinator:
             self._lost_s |= dict.fromkeys(self._board.runnable(stay.key), self._last_loss_s)
             self._merger.lose(stay.key)
             self._hub.forget(stay.key)
-            yield self._said(NodeLost(stay.member.name, str(error)))
+            yield self._envelope(NodeLost(stay.member.name, str(error)))
         elif not (stay.is_reported or (stay.is_retry and isinstance(error, NoReplyError))):
-            yield self._said(NodeLeftOut(stay.member.name, str(error)))
+            yield self._envelope(NodeLeftOut(stay.member.name, str(error)))
         self._board.remove(stay.key)
 
     def _cores(self, offered: int) -> int:
@@ -361,5 +365,5 @@ class Coordinator:
         passed_s = 0.0 if self._began_s is None else self._clock() - self._began_s
         return self._options.budget_s - passed_s
 
-    def _said(self, event: Event) -> Said:
-        return Said(self._options.run, time.time(), None, event)
+    def _envelope(self, event: Event) -> Envelope:
+        return Envelope(self._options.run, time.time(), None, event)

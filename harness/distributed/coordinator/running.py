@@ -12,7 +12,7 @@ from fuzzfarm.harness.distributed.coordinator.loop import Coordinator, Parts
 from fuzzfarm.harness.distributed.project.shipment import shipped
 from fuzzfarm.harness.distributed.results.exchange import Hub
 from fuzzfarm.harness.distributed.results.merging import Merger
-from fuzzfarm.harness.events.events import Noticed, Said
+from fuzzfarm.harness.events.events import Envelope, Noticed
 from fuzzfarm.harness.output.listeners import Sink
 from fuzzfarm.harness.planning.options import Stop
 from fuzzfarm.harness.planning.request import RunRequest
@@ -35,7 +35,7 @@ def execute_on_cluster(
     with connect(request) as nodes, shipped(request, command, warn) as shipment:
         plan = shipment.plan
 
-        def events(stop: Stop) -> Iterator[Said]:
+        def events(stop: Stop) -> Iterator[Envelope]:
             with contextlib.closing(Hub(plan)) as hub:
                 parts = Parts(nodes, shipment, hub, Merger(plan, hub))
                 most_workers = None if request.cluster == LOCAL else request.jobs

@@ -15,7 +15,7 @@ from fuzzfarm.harness.distributed.node import course, lease
 from fuzzfarm.harness.distributed.node.course import Course
 from fuzzfarm.harness.distributed.project.workspace import Workspace
 from fuzzfarm.harness.distributed.results.exchange import NodeExchange
-from fuzzfarm.harness.exit_status import Broke
+from fuzzfarm.harness.exit_status import InternalError
 from fuzzfarm.harness.home import open_home
 from fuzzfarm.harness.planning.request import RunRequest
 from fuzzfarm.harness.runs.api import SupervisorProcess
@@ -127,7 +127,7 @@ class Session:
                 has_ended = has_ended or "ended_job" in record
         except StopIteration:
             pass
-        except (FarmError, Broke) as error:
+        except (FarmError, InternalError) as error:
             self._error = "" if is_stopped and self._is_planning else _summary(error)
         else:
             return has_ended
@@ -150,7 +150,7 @@ class Session:
 def _summary(error: Exception) -> str:
     """Return the supervisor's error as one line. A traceback is reduced to its last frame."""
     lines = [line.strip() for line in str(error).splitlines()]
-    if not isinstance(error, Broke):
+    if not isinstance(error, InternalError):
         return " ".join(lines)
     frames = [line for line in lines if line.startswith('File "')]
     if lines[0].startswith("Traceback"):

@@ -45,7 +45,7 @@ class _Worker:
         """Return whether the worker has exited, or a signal has asked this process to end."""
         return os.getppid() != self._pid or not self._thread.is_alive() or signals.received()
 
-    def say_last(self, reply: bytes) -> None:
+    def send_last(self, reply: bytes) -> None:
         """Send the last reply, and wait for that only as long as the lease allows."""
         self.replies.put((reply, True))
         self._thread.join(lease.EXPIRE_S)
@@ -83,7 +83,7 @@ def _run() -> int:
     except Exception as error:  # the coordinator reports it
         reply = encode({"error": explain(error)})
     if reply is not None:
-        worker.say_last(reply)
+        worker.send_last(reply)
     return 0
 
 

@@ -12,7 +12,7 @@ from fuzzfarm.harness.distributed.node import course, lease
 from fuzzfarm.harness.events.events import Event, JobRefused
 from fuzzfarm.harness.jobs.worker import Worker
 from fuzzfarm.harness.planning.planning import Plan
-from fuzzfarm.harness.runs.slots import Places
+from fuzzfarm.harness.runs.slots import Slots
 from fuzzfarm.targets.support.errors import MissingError
 
 READ_S: Final = 0.05
@@ -62,7 +62,7 @@ class NodeSteering:
         """For lanes that must restart to learn: the worker, `Corpus.arrived` and the time then."""
         self._read_s = 0.0
 
-    def steer(self, places: Places) -> Iterator[tuple[str | None, Event]]:
+    def steer(self, slots: Slots) -> Iterator[tuple[str | None, Event]]:
         """Apply the current course and its lease."""
         now_s = time.monotonic()
         if now_s - self._read_s < READ_S:
@@ -72,9 +72,9 @@ class NodeSteering:
         if current.is_last or now_s > current.report_s + lease.EXPIRE_S:
             self.ending = "budget" if current.is_last else "interrupted"
             replays_s = LAST_REPLAYS_S if now_s >= current.end_s else INTERRUPTED_REPLAYS_S
-            places.budget_s = places.passed_s() + replays_s
+            slots.budget_s = slots.passed_s() + replays_s
             return
-        places.budget_s = places.passed_s() + current.end_s - now_s
+        slots.budget_s = slots.passed_s() + current.end_s - now_s
         for name in current.weights.keys() - self._jobs.keys() - self._ended:
             unknown = JobRefused(f"{name} is not a job on this node", MissingError.exit_code)
             yield name, self._refused.get(name, unknown)
@@ -86,11 +86,11 @@ class NodeSteering:
         }
         if weights != self._weights:
             self._weights = weights
-            self._divide(places, now_s)
+            self._divide(slots, now_s)
         is_late = now_s > current.report_s + lease.PAUSE_S
-        places.suspended = set(range(len(places.jobs)) if is_late else self._suspended_s)
-        self._retire(places, now_s)
-        self._refresh(places, now_s)
+        slots.suspended = set(range(len(slots.jobs)) if is_late else self._suspended_s)
+        self._retire(slots, now_s)
+        self._refresh(slots, now_s)
 
     def report_ended(self, names: Sequence[str]) -> None:
         """Report the jobs to the session, and leave their cores to other jobs."""
@@ -98,7 +98,7 @@ class NodeSteering:
         for name in names:
             self._write(json.dumps({"ended_job": name}))
 
-    def _divide(self, places: Places, now_s: float) -> None:
+    def _divide(self, slots: Slots, now_s: float) -> None:
         """Divide the cores among the jobs, and suspend all other lanes."""
         options, wanted = self._plan.options, dict[int, float]()
         # Several workers on one check would split a fixed number of executions unpredictably.
@@ -111,46 +111,46 @@ class NodeSteering:
             lanes = self._lanes.setdefault(name, [])
             while len(lanes) < count:
                 # The first lane knows which code turned out to be broken by instrumentation.
-                job = places.jobs[lanes[0]].job if lanes else self._jobs[name]
+                job = slots.jobs[lanes[0]].job if lanes else self._jobs[name]
                 # The seed must not depend on the order in which the jobs were given.
                 offset = list(self._jobs).index(name) + len(lanes) * len(self._jobs)
-                lanes.append(places.add(dataclasses.replace(job, lane=len(lanes) + 1), offset))
+                lanes.append(slots.add(dataclasses.replace(job, lane=len(lanes) + 1), offset))
             wanted |= dict.fromkeys(lanes[:count], self._weights[name] / count)
-        if wanted.keys() != set(range(len(places.jobs))) - self._suspended_s.keys():
-            for index in places.active():  # the time until now must not be charged later
-                if places.turns.has(index):
-                    places.turns.end(index, places.jobs[index].discovered)
-                    places.work(index)
-        places.turns.weigh(wanted)
-        unwanted = dict.fromkeys(range(len(places.jobs)), now_s) | self._suspended_s
+        if wanted.keys() != set(range(len(slots.jobs))) - self._suspended_s.keys():
+            for index in slots.active():  # the time until now must not be charged later
+                if slots.turns.has(index):
+                    slots.turns.end(index, slots.jobs[index].discovered)
+                    slots.work(index)
+        slots.turns.weigh(wanted)
+        unwanted = dict.fromkeys(range(len(slots.jobs)), now_s) | self._suspended_s
         self._suspended_s = {
             index: unwanted[index]
             for index in sorted(unwanted.keys() - wanted.keys(), key=unwanted.__getitem__)
         }
 
-    def _retire(self, places: Places, now_s: float) -> None:
+    def _retire(self, slots: Slots, now_s: float) -> None:
         """End the unwanted workers that cannot be paused, and the oldest of too many paused."""
         for index, since_s in self._stopped_s.items():
-            running = places.jobs[index]
+            running = slots.jobs[index]
             is_late = now_s - since_s > running.job.engine.capabilities.stop_s
             if running.is_retiring and running.worker is not None and is_late:
                 running.worker.kill()
         paused = []
         for index in self._suspended_s:
-            running = places.jobs[index]
+            running = slots.jobs[index]
             if running.worker is None or running.is_retiring:
                 continue
             if running.worker.paused:
                 paused.append(index)
             elif running.ready and not running.job.engine.capabilities.can_pause:
-                self._ask_to_stop(places, index, now_s)
+                self._ask_to_stop(slots, index, now_s)
         for index in paused[: -MAX_PAUSED * self._plan.options.parallel]:
-            self._ask_to_stop(places, index, now_s)
+            self._ask_to_stop(slots, index, now_s)
 
-    def _refresh(self, places: Places, now_s: float) -> None:
+    def _refresh(self, slots: Slots, now_s: float) -> None:
         """Restart the workers that would otherwise never see the inputs of other nodes."""
-        for index in places.active() if self._plan.options.executions is None else ():
-            running = places.jobs[index]
+        for index in slots.active() if self._plan.options.executions is None else ():
+            running = slots.jobs[index]
             if running.job.engine.capabilities.rereads_corpus or running.worker is None:
                 continue
             if index not in self._loaded or self._loaded[index][0] is not running.worker:
@@ -158,10 +158,10 @@ class NodeSteering:
             _, arrived, began_s = self._loaded[index]
             is_due = now_s - began_s > max(RESTART_S, RESTART_FACTOR * (running.start_s or 0.0))
             if is_due and running.corpus.arrived > arrived and not running.is_retiring:
-                self._ask_to_stop(places, index, now_s)
+                self._ask_to_stop(slots, index, now_s)
 
-    def _ask_to_stop(self, places: Places, index: int, now_s: float) -> None:
-        running = places.jobs[index]
+    def _ask_to_stop(self, slots: Slots, index: int, now_s: float) -> None:
+        running = slots.jobs[index]
         assert running.worker is not None, "only a job with a worker can be stopped"
         running.is_retiring, self._stopped_s[index] = True, now_s
         running.worker.ask_to_stop()

@@ -11,7 +11,7 @@ from fuzzfarm.harness.distributed.results.crashes import Crashes, Entry
 from fuzzfarm.harness.distributed.results.untrusted import printable
 from fuzzfarm.harness.events.events import CrashFound, Event, Noticed
 from fuzzfarm.harness.home import home_option
-from fuzzfarm.harness.output.crash_description import told
+from fuzzfarm.harness.output.crash_description import describe
 from fuzzfarm.harness.planning.planning import Plan
 
 MAX_WAITING: Final = 10_000
@@ -101,7 +101,7 @@ class CrashEvents:
         """Yield a description of each crash of this run, with its smallest stored input."""
         for name, job in self._first_job.items():
             crash = self._crashes.current(self._crashes.entries[name])
-            yield job, told(crash, self._jobs[job], self.suffix)
+            yield job, describe(crash, self._jobs[job], self.suffix)
 
 
 def _attempts(reproduced: str) -> tuple[int, int]:

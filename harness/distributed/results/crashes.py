@@ -16,7 +16,7 @@ from typing import Any, Final
 from fuzzfarm.harness.confirmation import rechecks
 from fuzzfarm.harness.crashes import folder as crash_folder
 from fuzzfarm.harness.crashes import pending, rulings, store, withheld
-from fuzzfarm.harness.crashes.crash import Crash, Seen, Sighting, Trial, merge
+from fuzzfarm.harness.crashes.crash import Crash, Occurrence, Seen, Trial, merge
 from fuzzfarm.harness.distributed.results import parcel
 from fuzzfarm.harness.distributed.results.parcel import ELSEWHERE, CrashNews
 from fuzzfarm.harness.distributed.results.paths import Translator
@@ -147,7 +147,7 @@ class Crashes:
         if not _SOURCE.fullmatch(example.source):
             raise RejectedError("the digest of its code is malformed")
         selected = job.selected
-        sighting = Sighting(
+        occurrence = Occurrence(
             selected.found.name,
             selected.check_name,
             selected.subject_name,
@@ -164,8 +164,8 @@ class Crashes:
             source=example.source,
             former_packages=job.server_names[1:],
         )
-        latest, _ = store.identified(self._home, sighting)
-        ruled = self.rulings[sighting.target].ruled(latest)
+        latest, _ = store.identified(self._home, occurrence)
+        ruled = self.rulings[occurrence.target].ruled(latest)
         return job, dataclasses.replace(ruled, runs=latest.runs, trials={}, samples=theirs.samples)
 
     def _job_of(self, selection: str) -> tuple[Job, str | None]:

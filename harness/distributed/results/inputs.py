@@ -76,7 +76,7 @@ class _Corpus:
     key: Key
     folder: pathlib.Path
     max_size_bytes: int
-    ledgers: dict[str, str] = dataclasses.field(default_factory=dict)
+    indexes: dict[str, str] = dataclasses.field(default_factory=dict)
     """The job that each possible corpus index belongs to."""
     inputs: dict[str, _Input] = dataclasses.field(default_factory=dict)
     needed: _Feed = dataclasses.field(default_factory=_Feed)
@@ -106,10 +106,10 @@ class Inputs:
         if key not in self._corpora:
             folder = local_corpus.folder(self._home, key)
             corpus = self._corpora[key] = _Corpus(key, folder, job.selected.check.max_size_bytes)
-            indexes = local_corpus.ledgers(self._home, key)
+            indexes = local_corpus.read_indexes(self._home, key)
             for file in local_corpus.files(self._home, key):
                 letters = local_corpus.letters(indexes, file)
-                verdicts = {ledger: it for ledger, it in letters.items() if it != CLAIMED_LETTER}
+                verdicts = {index: it for index, it in letters.items() if it != CLAIMED_LETTER}
                 corpus.inputs[file] = _Input(verdicts, is_listed=True)
             corpus.needed.names = sorted(
                 corpus.inputs, key=lambda file: NEEDED in corpus.inputs[file].verdicts.values()
@@ -119,8 +119,8 @@ class Inputs:
         claims = Claims(local_corpus.claims(self._home, key))
         engine = f"~{job.engine.name}" if job.engine is not job.usual_engine else ""
         for suffix in ("", "~native", "~traced", "~native~traced"):
-            ledger = claims.path(job.selected.subject_name + engine + suffix).name
-            self._corpora[key].ledgers[ledger] = name
+            index = claims.path(job.selected.subject_name + engine + suffix).name
+            self._corpora[key].indexes[index] = name
 
     def size(self, job: str) -> int:
         """Return the number of inputs in the user's corpus of a job."""
@@ -162,14 +162,14 @@ class Inputs:
         if (corpus := self._corpora.get(item.key)) is None:
             return "no job of this run has that corpus"
         verdicts = {
-            ledger: letter
-            for ledger, letter in item.verdicts.items()
-            if ledger in corpus.ledgers and letter != UNKNOWN
+            index: letter
+            for index, letter in item.verdicts.items()
+            if index in corpus.indexes and letter != UNKNOWN
         }
         if (known := corpus.inputs.get(item.name)) is not None:
             known.holders += () if node in known.holders else (node,)
-            for ledger, letter in verdicts.items():
-                self._take_verdict(node, corpus.ledgers[ledger], item.name, letter)
+            for index, letter in verdicts.items():
+                self._take_verdict(node, corpus.indexes[index], item.name, letter)
             return ""
         if item.data is None or self._intake.has(item.key, item.name):
             return ""
@@ -177,7 +177,7 @@ class Inputs:
             return reason
         local_corpus.keep(corpus.folder / item.name, item.data)
         self._remember(item.name, item.data)
-        jobs = {corpus.ledgers[ledger] for ledger, it in verdicts.items() if it == NEEDED}
+        jobs = {corpus.indexes[index] for index, it in verdicts.items() if it == NEEDED}
         corpus.inputs[item.name] = _Input(verdicts, (node,), tuple(jobs))
         for job in jobs:
             finds[job].append(item.name)
@@ -221,7 +221,7 @@ class Inputs:
         feed.names.append(name)
         trusted = (NEEDED, SPENT) if feed is corpus.needed else (SPENT,)
         letters = {at: it if it in trusted else CLAIMED_LETTER for at, it in known.verdicts.items()}
-        known.verdicts = {ledger: it for ledger, it in letters.items() if it != CLAIMED_LETTER}
+        known.verdicts = {index: it for index, it in letters.items() if it != CLAIMED_LETTER}
         self._intake.take(Item(corpus.key, name, None, 0, letters))
 
     def assign(self, node: int, jobs: Collection[str]) -> None:
@@ -268,10 +268,10 @@ class Inputs:
             known = corpus.inputs[name]
             if known.is_listed or (data := self._content(corpus.key, name)) is None:
                 continue
-            ledgers = [ledger for ledger in known.verdicts if corpus.ledgers[ledger] == job]
+            indexes = [index for index in known.verdicts if corpus.indexes[index] == job]
             is_there = node in known.holders
             known.holders += () if is_there else (node,)
-            question = dict.fromkeys(ledgers, CLAIMED_LETTER)
+            question = dict.fromkeys(indexes, CLAIMED_LETTER)
             yield Item(corpus.key, name, None if is_there else data, 0, question)
 
     def _expire(self, jobs: Collection[str], now_s: float) -> None:

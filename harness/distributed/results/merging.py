@@ -18,7 +18,14 @@ from fuzzfarm.harness.distributed.results.crash_events import CrashEvents
 from fuzzfarm.harness.distributed.results.exchange import Hub
 from fuzzfarm.harness.distributed.results.job_totals import JobTotals, Lane
 from fuzzfarm.harness.events import events
-from fuzzfarm.harness.events.events import Event, JobNotTested, JobRefused, Noticed, Progress, Said
+from fuzzfarm.harness.events.events import (
+    Envelope,
+    Event,
+    JobNotTested,
+    JobRefused,
+    Noticed,
+    Progress,
+)
 from fuzzfarm.harness.exit_status import BROKEN
 from fuzzfarm.harness.output import blocked, outlook
 from fuzzfarm.harness.output.omissions import Omissions
@@ -77,7 +84,7 @@ class Merger:
         self._just_finished: list[Lane] = []
         """The workers that have ended in the report that is being read."""
 
-    def take(self, node: str, lines: Sequence[str]) -> list[Said]:
+    def take(self, node: str, lines: Sequence[str]) -> list[Envelope]:
         """Return what a node's event lines add to the run. The hub must have had the report."""
         merged: list[tuple[str | None, Event]] = []
         translate = self._hub.paths(node).text
@@ -86,22 +93,22 @@ class Merger:
             if _IGNORED.search(line):
                 continue
             try:
-                said = untrusted.parse(line, translate)
-                merged += self._merge(node, said.job, said.event)
+                envelope = untrusted.parse(line, translate)
+                merged += self._merge(node, envelope.job, envelope.event)
             except ValueError as error:
                 text = f"node {node} sent an invalid event, which was ignored: {error}"
                 merged += self._once("invalid", None, Noticed(untrusted.printable(text, 300)))
         self._confirm_finished()
-        return self._said((*merged, *self._stored()))
+        return self._envelope((*merged, *self._stored()))
 
-    def tick(self) -> list[Said]:
+    def tick(self) -> list[Envelope]:
         """Return the progress of the jobs that have changed, at most once every `REPORT_S`."""
         if self._clock() - self._ticked_s < REPORT_S:
             return []
         self._ticked_s = self._clock()
         self._hub.crashes.flush()
         changed, self._changed = self._changed, set()
-        return self._said((job, self._progress(job)) for job in self._jobs if job in changed)
+        return self._envelope((job, self._progress(job)) for job in self._jobs if job in changed)
 
     def lose(self, node: str) -> None:
         """Record that a node is gone. What it has sent still counts."""
@@ -110,7 +117,7 @@ class Merger:
 
     def refuse(
         self, job: str, message: str, exit_code: int, *, is_optional: bool = False
-    ) -> list[Said]:
+    ) -> list[Envelope]:
         """Report that no node can run a job, unless that is known or the job has run already.
 
         An optional job does not affect the exit code, as long as another job runs.
@@ -120,8 +127,8 @@ class Merger:
         if totals.refused is not None:
             return []
         if any(lane.figures.executions for lane in totals.lanes):
-            return self._said(self._once(("stuck", job), job, Noticed(message)))
-        return self._said(self._refuse(job, JobRefused(message, exit_code)))
+            return self._envelope(self._once(("stuck", job), job, Noticed(message)))
+        return self._envelope(self._refuse(job, JobRefused(message, exit_code)))
 
     def discoveries(self, job: str) -> int:
         """Return how often the job has reached new coverage or found a crash, on any node."""
@@ -136,13 +143,15 @@ class Merger:
         )
         return length_s if history.executions else 0.0
 
-    def stop_at_plateau(self, job: str, plateau_s: float) -> list[Said]:
+    def stop_at_plateau(self, job: str, plateau_s: float) -> list[Envelope]:
         """Record that `--until-plateau` has stopped a job, and return the notice."""
         totals = self._jobs[job]
         totals.plateau_s = plateau_s
-        return self._said([(job, Noticed(outlook.plateau(plateau_s, totals.history.edges > 0)))])
+        return self._envelope(
+            [(job, Noticed(outlook.plateau(plateau_s, totals.history.edges > 0)))]
+        )
 
-    def finish(self, reason: str) -> list[Said]:
+    def finish(self, reason: str) -> list[Envelope]:
         """Return the last events of a run that ended for this reason, up to `RunFinished`."""
         crashes = self._crashes
         with contextlib.suppress(OSError):  # a full disk must not cost the summary
@@ -171,7 +180,7 @@ class Merger:
         is_healthy = not (unhealthy or missing or kinds.unjudged)
         code = run_status.exit_code(reason, failing, self._jobs.values(), is_healthy=is_healthy)
         wall_s = self._clock() - self._began_s
-        return self._said([*merged, (None, kinds.finished(reason, code, wall_s, fixed))])
+        return self._envelope([*merged, (None, kinds.finished(reason, code, wall_s, fixed))])
 
     def _merge(self, node: str, name: str | None, event: Event) -> _Merged:
         found = _LANE.fullmatch(name or "")
@@ -315,6 +324,6 @@ class Merger:
             elif totals.started or self._has_lost or not has_begun:
                 yield job, totals.problem()
 
-    def _said(self, merged: Iterable[tuple[str | None, Event]]) -> list[Said]:
+    def _envelope(self, merged: Iterable[tuple[str | None, Event]]) -> list[Envelope]:
         now_s = time.time()
-        return [Said(self._options.run, now_s, job, event) for job, event in merged]
+        return [Envelope(self._options.run, now_s, job, event) for job, event in merged]

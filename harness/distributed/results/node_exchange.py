@@ -16,7 +16,7 @@ from fuzzfarm.harness.crashes.crash import Crash, Example, Trial
 from fuzzfarm.harness.distributed.results import parcel, paths
 from fuzzfarm.harness.distributed.results.parcel import CrashNews, Parcel
 from fuzzfarm.harness.home import Home
-from fuzzfarm.harness.protocol.corpus_index import CLAIMED, IDLE, SHARED, Ledger
+from fuzzfarm.harness.protocol.corpus_index import CLAIMED, IDLE, SHARED, CorpusIndex
 
 REPORT_BYTES: Final = 8 << 20
 """The size of inputs, and separately of crashes, at which a report is full."""
@@ -136,7 +136,7 @@ class _Corpus:
         self._home, self._key = home, key
         self._folder = local_corpus.folder(home, key)
         self._claims = local_corpus.claims(home, key)
-        self._ledgers: dict[str, Ledger] = {}
+        self._indexes: dict[str, CorpusIndex] = {}
         self._known: set[str] = set()
         self._asked: dict[tuple[str, str], None] = {}
         """The inputs and corpus indexes for which the coordinator waits for a verdict."""
@@ -153,16 +153,16 @@ class _Corpus:
             self._known.add(item.name)
             if item.data is not None:
                 local_corpus.keep(self._folder / item.name, item.data)
-            for ledger, letter in item.verdicts.items():
+            for index, letter in item.verdicts.items():
                 if letter == CLAIMED_LETTER:
-                    self._asked[item.name, ledger] = None
-                if letter != UNKNOWN and not self._verdict(ledger, item.name):
+                    self._asked[item.name, index] = None
+                if letter != UNKNOWN and not self._verdict(index, item.name):
                     verdict = CLAIMED if letter == CLAIMED_LETTER else letter
-                    verdicts.setdefault(ledger, {})[item.name] = verdict
+                    verdicts.setdefault(index, {})[item.name] = verdict
         if self._asked:
             (self._claims / SHARED).touch()
-        for ledger, new in verdicts.items():
-            Ledger(self._claims / ledger).write(new)
+        for index, new in verdicts.items():
+            CorpusIndex(self._claims / index).write(new)
 
     def look(self) -> None:
         """Find the inputs and the verdicts that have appeared since the last call."""
@@ -176,7 +176,7 @@ class _Corpus:
         """Yield unsent inputs, newest first, except those that have turned out to be redundant."""
         while self.unsent and most > 0 and most_bytes > 0:
             name = self.unsent.pop()
-            indexes = {ledger: it.verdicts for ledger, it in self._ledgers.items()}
+            indexes = {index: it.verdicts for index, it in self._indexes.items()}
             verdicts = local_corpus.letters(indexes, name)
             data = local_corpus.content(self._home, self._key, name)
             if data is not None and set(verdicts.values()) != {IDLE}:
@@ -185,26 +185,26 @@ class _Corpus:
 
     def answers(self, most: int) -> list[Item]:
         """Return the verdicts that the coordinator asked for and that are available."""
-        ready = [(name, ledger) for name, ledger in self._asked if self._verdict(ledger, name)]
+        ready = [(name, index) for name, index in self._asked if self._verdict(index, name)]
         for question in ready[:most]:
             del self._asked[question]
         return [
-            Item(self._key, name, None, 0, {ledger: self._verdict(ledger, name)})
-            for name, ledger in ready[:most]
+            Item(self._key, name, None, 0, {index: self._verdict(index, name)})
+            for name, index in ready[:most]
         ]
 
-    def _verdict(self, ledger: str, name: str) -> str:
-        return self._ledgers[ledger].verdicts.get(name, "") if ledger in self._ledgers else ""
+    def _verdict(self, index: str, name: str) -> str:
+        return self._indexes[index].verdicts.get(name, "") if index in self._indexes else ""
 
     def _read_verdicts(self) -> dict[str, None]:
         """Read the indexes, and return the inputs in them that the coordinator does not know."""
         with contextlib.suppress(FileNotFoundError):
             for path in self._claims.iterdir():
-                if pack.is_ledger(path.name):
-                    self._ledgers.setdefault(path.name, Ledger(path)).news()
+                if pack.is_index_name(path.name):
+                    self._indexes.setdefault(path.name, CorpusIndex(path)).news()
         return dict.fromkeys(
             name
-            for ledger in self._ledgers.values()
-            for name in ledger.verdicts
+            for index in self._indexes.values()
+            for name in index.verdicts
             if name not in self._known
         )

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any, Final
 
-from fuzzfarm.harness.events.events import Said, from_json
+from fuzzfarm.harness.events.events import Envelope, from_json
 from fuzzfarm.targets.support.escaping import for_terminal
 
 MAX_LINE: Final = 4 << 20
@@ -24,7 +24,7 @@ def printable(text: str, most: int = MAX_TEXT) -> str:
     return for_terminal(text if len(text) <= most else f"{text[: most - 1]}…")
 
 
-def parse(line: str, translate: Clean) -> Said:
+def parse(line: str, translate: Clean) -> Envelope:
     """Return the event in a line, with its texts translated and made printable.
 
     Raise ValueError if the line is not an event, or if a field has the wrong type or range.
@@ -32,14 +32,16 @@ def parse(line: str, translate: Clean) -> Said:
     if len(line) > MAX_LINE:
         raise ValueError("the line is too long")
     try:
-        said = from_json(line)
+        envelope = from_json(line)
     except RecursionError as error:
         raise ValueError("the line is nested too deeply") from error
 
     def clean(text: str) -> str:
         return printable(translate(text[: 2 * MAX_TEXT]))
 
-    return said._replace(event=type(said.event)(*(_bounded(it, clean) for it in said.event)))
+    return envelope._replace(
+        event=type(envelope.event)(*(_bounded(it, clean) for it in envelope.event))
+    )
 
 
 def _bounded(value: Any, clean: Clean) -> Any:

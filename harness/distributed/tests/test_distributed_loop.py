@@ -59,7 +59,7 @@ class Cluster:
         said += [(job, final) for job in (self.held[name] if order.is_last else ended)]
         if order.is_last:
             said.append((None, events.RunFinished("budget", 0, (), (), (), 1.0)))
-        lines = [events.to_json(events.Said("node", 1.0, *one)) for one in said]
+        lines = [events.to_json(events.Envelope("node", 1.0, *one)) for one in said]
         return encode_report(Report(order.number, lines, ended, order.is_last))
 
     def survey(self, call):
@@ -122,7 +122,7 @@ def test_a_lost_node_is_named_and_is_used_again_when_it_answers(run, capsys):
     assert sorted(it.node for it in cluster.of(events.NodeJoined)) == ["a", *["secret-host"] * 2]
     console = Console()
     for said in cluster.said:
-        console.hear(said)
+        console.receive(said)
     printed = capsys.readouterr()
     assert "node secret-host was lost: it did not answer" in printed.err
     assert "2 nodes with 8 cores took part; lost and back: secret-host" in printed.out

@@ -10,7 +10,7 @@ import pytest
 from fuzzfarm.harness.archive import local_corpus, pack
 from fuzzfarm.harness.archive.pack import Item, Key
 from fuzzfarm.harness.crashes import rulings, store
-from fuzzfarm.harness.crashes.crash import Issue, Sighting, Trial, tried
+from fuzzfarm.harness.crashes.crash import Issue, Occurrence, Trial, tried
 from fuzzfarm.harness.distributed.results import inputs, parcel
 from fuzzfarm.harness.distributed.results.exchange import Hub, NodeExchange
 from fuzzfarm.harness.distributed.results.merging import Merger
@@ -21,7 +21,7 @@ from fuzzfarm.harness.failures.masking_note import Masking
 from fuzzfarm.harness.home import open_home
 from fuzzfarm.harness.planning.planning import planned
 from fuzzfarm.harness.planning.request import RunRequest
-from fuzzfarm.harness.protocol.corpus_index import Ledger
+from fuzzfarm.harness.protocol.corpus_index import CorpusIndex
 
 JOB, KEY = "resp:parse@reference", Key("resp", "parse")
 FINISHED = events.JobFinished(100, 7, 9, 1, 0, 2.0, 1.0, 0.0, None, 0, 0)
@@ -35,7 +35,7 @@ def sha(data):
 def put(home, data, verdict="+"):
     local_corpus.keep(local_corpus.folder(home, KEY) / sha(data), data)
     local_corpus.claims(home, KEY).mkdir(parents=True, exist_ok=True)
-    Ledger(local_corpus.claims(home, KEY) / "reference").write({sha(data): verdict})
+    CorpusIndex(local_corpus.claims(home, KEY) / "reference").write({sha(data): verdict})
 
 
 def corpus(home):
@@ -43,7 +43,7 @@ def corpus(home):
 
 
 def line(event, job=JOB):
-    return events.to_json(events.Said("theirs", 5.0, job, event))
+    return events.to_json(events.Envelope("theirs", 5.0, job, event))
 
 
 def progress(executions, edges=7):
@@ -89,11 +89,11 @@ class Cluster:
         own = job.selected.subject.instrument
         frames = (Frame(own[0], "parse", 3, file),)
         failure = Failure("exception", "KeyError", "k", frames=frames, text=f'File "{file}"')
-        sighting = Sighting(
+        occurrence = Occurrence(
             "resp", "parse", "reference", job.package, None, failure, own, data, run, time.time()
         )
         changes = {"failed": 3, "tries": 3, "source": "abc", **changes}
-        crash, _ = store.record(home, dataclasses.replace(sighting, **changes))
+        crash, _ = store.record(home, dataclasses.replace(occurrence, **changes))
         found = events.CrashFound(crash.id, True, "", crash.reproduced, "", "claimed", 1, "rm -r")
         return crash, line(found)
 
@@ -130,7 +130,7 @@ def test_inputs_reach_the_user_and_other_nodes_without_an_echo(unstarted):
     assert corpus(cluster.home) == {b"the user's", b"found on a"}
     cluster.slice("b")
     assert corpus(cluster.node("b")) == corpus(cluster.home)
-    assert local_corpus.ledgers(cluster.node("b"), KEY)["reference"][sha(b"found on a")] == "+"
+    assert local_corpus.read_indexes(cluster.node("b"), KEY)["reference"][sha(b"found on a")] == "+"
     assert [it.give() for it in cluster.nodes.values()] == [b"", b""]
     assert [cluster.hub.give(name, [JOB]) for name in "ab"] == [b"", b""]
 
@@ -160,7 +160,7 @@ def test_equivalent_inputs_of_many_nodes_are_kept_once(cluster):
     for _ in range(6):
         for name in names:
             home = cluster.node(name)
-            verdicts = local_corpus.ledgers(home, KEY)["reference"]
+            verdicts = local_corpus.read_indexes(home, KEY)["reference"]
             reached = {data[0] for data in corpus(home) if verdicts[sha(data)] == "+"}
             for data in corpus(home):
                 if verdicts[sha(data)] == "":
@@ -182,7 +182,7 @@ def test_a_node_cannot_remove_or_exclude_the_inputs_of_the_user(unstarted):
         assert cluster.hub.take("a", parcel.wrap(Parcel(pack.single([item])))) == []
     cluster.finish()
     assert corpus(cluster.home) == {b"mine"}
-    assert local_corpus.ledgers(cluster.home, KEY) == {"reference": {sha(b"mine"): ""}}
+    assert local_corpus.read_indexes(cluster.home, KEY) == {"reference": {sha(b"mine"): ""}}
 
 
 @pytest.mark.parametrize(

@@ -13,7 +13,7 @@ from fuzzfarm.targets.toolkit import dictionaries, vocabulary
 
 def usual(spec: Spec, max_len: int, runs: int, len_control: int) -> list[str]:
     """Return the flags of every worker. The worker enforces the limits, and not libFuzzer."""
-    by_clock = not (spec.plain_mutations or spec.steady)
+    by_clock = not (spec.plain_mutations or spec.deterministic)
     return [
         f"-seed={spec.seed % 0xFFFFFFFF or 1}",
         f"-max_len={max_len}",
@@ -46,7 +46,7 @@ def dictionary(spec: Spec) -> pathlib.Path:
 
 def inputs(spec: Spec) -> list[str]:
     """Return the arguments that name the corpus and the seeds."""
-    if not spec.steady:
+    if not spec.deterministic:
         return [spec.corpus, *spec.seeds]
     arguments = []
     for folder in spec.seeds:  # libFuzzer would read the seeds in arbitrary directory order

@@ -18,14 +18,14 @@ from collections.abc import Iterator
 from typing import Final, cast
 
 from fuzzfarm.harness.engines.atheris.corpus_intake import Intake
-from fuzzfarm.harness.engines.atheris.worker import Engine
+from fuzzfarm.harness.engines.atheris.worker import AtherisWorker
 from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.corpus_index import REACHED
-from fuzzfarm.harness.protocol.messages import Broke
+from fuzzfarm.harness.protocol.messages import InternalError
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.workers import lifecycle
 from fuzzfarm.harness.workers.corpus_backlog import Backlog, Item
-from fuzzfarm.harness.workers.lifecycle import BROKE
+from fuzzfarm.harness.workers.lifecycle import INTERNAL_ERROR
 from fuzzfarm.targets.toolkit import resource
 
 COLLECT: Final = 50
@@ -52,12 +52,12 @@ class Everything(Backlog):
             for number, name in enumerate(ordered):
                 if number % COLLECT == 0:
                     gc.collect()
-                    self.say()  # one message for a whole corpus might be too long for the pipe
+                    self.send()  # one message for a whole corpus might be too long for the pipe
                 # Treat the input as unmeasured. A needed input would only be passed to libFuzzer.
                 item = self._take(name, needed=False)
                 if item is not None:
                     yield item
-        self.say()
+        self.send()
 
     def _size(self, name: str) -> tuple[int, str]:
         try:
@@ -92,7 +92,7 @@ class Measure(Intake):
         """Do nothing, because this worker never fuzzes."""
 
 
-class Measuring(Engine):
+class Measuring(AtherisWorker):
     """A worker that exits before libFuzzer mutates anything."""
 
     takes = Measure
@@ -107,8 +107,8 @@ class Measuring(Engine):
             text = json.dumps(intake.reached)
             (pathlib.Path(self._spec.folder) / REACHED).write_text(text, encoding="ascii")
         except BaseException:  # our own bug or a full disk; subject failures are caught earlier
-            self._channel.say(Broke(traceback.format_exc()))
-            os._exit(BROKE)
+            self._channel.send(InternalError(traceback.format_exc()))
+            os._exit(INTERNAL_ERROR)
         os._exit(0)
 
 

@@ -73,7 +73,7 @@ def main(arguments: list[str]) -> int:
         vars(importlib.import_module("atheris"))["Mutate"] = _shortening(rng)
         loaded = load_job(spec, instrumented=False)
     except FarmError as error:
-        channel.say(Refused(str(error), error.exit_code))
+        channel.send(Refused(str(error), error.exit_code))
         return 0
     confinement.begin_executing(spec, folder)
     limits.limit_memory(loaded.check.memory_mib)
@@ -81,5 +81,5 @@ def main(arguments: list[str]) -> int:
         rng.seed(seed := json.loads(line)["seed"])
         mutants = set(_mutants(loaded.adapter, (folder / PARENT).read_bytes(), rng))
         (folder / MUTANTS).write_text("".join(f"{it.hex()}\n" for it in mutants), "ascii")
-        channel.say(Tried(seed, None, len(mutants)))
+        channel.send(Tried(seed, None, len(mutants)))
     return 0

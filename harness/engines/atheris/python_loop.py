@@ -99,7 +99,7 @@ class Loop:
         self._settings = settings
         self._execute = execute
         self._folder = pathlib.Path(spec.corpus)
-        self._by_clock = not (spec.plain_mutations or spec.steady)
+        self._by_clock = not (spec.plain_mutations or spec.deterministic)
         self._rng = random.Random(spec.seed)
         self._pool = Pool(self._rng)
         self._bytewise = ByteMutator(self._rng, settings.words, self._pool.inputs)
@@ -250,4 +250,4 @@ class Loop:
 
     def _report(self, origin: str) -> None:
         edges, features = self._branches.bit_count(), self._features.bit_count()
-        self._channel.say(Coverage(edges, features, origin, self._runs))
+        self._channel.send(Coverage(edges, features, origin, self._runs))

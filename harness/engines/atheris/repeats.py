@@ -78,7 +78,9 @@ class Repeats:
         self._is_active = bool(fatal) or keeps_form
         self._predicted = Share(effort, PREDICTED)
         if fatal:  # this process has used its effort so far for starting again
-            self._predicted.spent = EXPENSIVE if effort.is_steady else RESTART_S + effort.now()
+            self._predicted.spent = (
+                EXPENSIVE if effort.is_deterministic else RESTART_S + effort.now()
+            )
         self._neighbours = Share(effort, NEIGHBOURS, has_credit=True)
         self._failures: dict[str, _Failure] = {}
         self._rules: list[Rule] = []
@@ -94,23 +96,23 @@ class Repeats:
         """The rule that matches the latest mutation."""
         self._is_neighbour = self._has_failed = False
 
-    def failed(self, mark: str, error: BaseException, data: bytes) -> None:
+    def failed(self, fingerprint: str, error: BaseException, data: bytes) -> None:
         """Record that an input has failed with the fingerprint `mark`."""
         self._is_active = True
-        is_new = mark not in self._failures
+        is_new = fingerprint not in self._failures
         is_worth_mutating = is_new or (data == self._made and self._reached() > self._branches)
         if is_worth_mutating and not self._keeps_form:
             self._kept.append(data)
             self._turns += NEIGHBOUR_TURNS
         if is_new:
-            self._failures[mark] = _Failure(Share(self._effort, TOLERATED))
+            self._failures[fingerprint] = _Failure(Share(self._effort, TOLERATED))
         if data != self._made:
             return
         self._has_failed = True
         if isinstance(error, (Hang, MemoryError)):
             self._effort.add(EXPENSIVE)
         if not is_new:
-            self._charge(self._failures[mark], data)
+            self._charge(self._failures[fingerprint], data)
 
     def steering(self, usual: Seeded) -> Seeded:
         """Return `usual`, steered by the failures from the first one on."""

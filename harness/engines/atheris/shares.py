@@ -16,11 +16,11 @@ CREDIT_EXECUTIONS: Final = 5000
 class Effort:
     """The worker's effort so far: CPU seconds, or executions if the run must be deterministic."""
 
-    def __init__(self, executions: Callable[[], int], *, is_steady: bool) -> None:
-        self.is_steady = is_steady
+    def __init__(self, executions: Callable[[], int], *, is_deterministic: bool) -> None:
+        self.is_deterministic = is_deterministic
         self._executions = executions
         self._added = 0
-        self.now: Callable[[], float] = self._counted if is_steady else time.process_time
+        self.now: Callable[[], float] = self._counted if is_deterministic else time.process_time
 
     def add(self, executions: int) -> None:
         """Count work that takes as long as so many executions. A clock notices it by itself."""
@@ -38,7 +38,7 @@ class Share:
 
     def __init__(self, effort: Effort, fraction: float, *, has_credit: bool = False) -> None:
         self._fraction = fraction
-        credit = CREDIT_EXECUTIONS if effort.is_steady else CREDIT_S
+        credit = CREDIT_EXECUTIONS if effort.is_deterministic else CREDIT_S
         self._since = effort.now() - (credit if has_credit else 0)
         self.spent = 0.0
 

@@ -62,13 +62,13 @@ class SideSearch:
 
     def __init__(self, spec: Spec, loaded: Loaded, worker: Worker, max_len: int) -> None:
         self._spec, self._loaded, self._worker = spec, loaded, worker
-        effort = Effort(worker.count, is_steady=spec.steady)
+        effort = Effort(worker.count, is_deterministic=spec.deterministic)
         fatal = [*map(bytes.fromhex, spec.fatal_inputs)]
         harness = loaded.adapter if isinstance(loaded.adapter, Callback) else None
         keeps_form = bool(harness and harness.mutator)
         self._repeats = Repeats(effort, _reached, spec.seed, fatal, keeps_form=keeps_form)
         self._rng = random.Random(spec.seed)
-        self._marks: set[str] = set()
+        self._fingerprints: set[str] = set()
         self._has_failed = False
         self._found: collections.deque[bytes] = collections.deque(maxlen=64)
         """Inputs with a new branch, which the fuzzer gets in place of its next mutations."""
@@ -79,23 +79,23 @@ class SideSearch:
         if flags.get("only_ascii") or keeps_form:
             return  # the harness relies on the form of its inputs
         # Without a clock, nothing would keep a large input from looking like a hang.
-        is_limited = spec.steady or bool(flags.get("max_len"))
+        is_limited = spec.deterministic or bool(flags.get("max_len"))
         limit = max_len if is_limited else max(max_len, check.max_resized_bytes)
         runner = Runner(effort, self._execute, _reached, self._keep)
         if not check.rarely_blurred:  # resizing would take time from the inputs that parse
             self._steps.append(SizeSearch(runner, loaded.own, limit, spec.seed).step)
         if check.growth_share and not is_limited and not 0 <= spec.executions < SHORT_RUN:
-            failures = self._marks.__len__
+            failures = self._fingerprints.__len__
             search = GrowthSearch(runner, worker.counters, failures, check.growth_share, spec.seed)
             self._steps.append(search.step)
 
-    def failed(self, mark: str | None, error: BaseException, data: bytes) -> None:
+    def failed(self, fingerprint: str | None, error: BaseException, data: bytes) -> None:
         """Record a failing execution. `mark` is its fingerprint, or None if it has no verdict."""
         self._has_failed = True
-        if mark is not None:
-            self._marks.add(mark)
+        if fingerprint is not None:
+            self._fingerprints.add(fingerprint)
             if large_growth.REPEAT not in data:  # each mutation of it would be a measurement
-                self._repeats.failed(mark, error, data)
+                self._repeats.failed(fingerprint, error, data)
 
     def around(self, usual: Seeded) -> Seeded:
         """Return `usual`, steered away from repeats and preceded by the steps that are due."""
@@ -137,7 +137,7 @@ class SideSearch:
         with contextlib.suppress(MemoryError):
             for step in self._steps:
                 step(data)
-        if self._spec.steady:
+        if self._spec.deterministic:
             return STEP_EVERY
         rate = self._worker.count() / time.process_time()
         return max(min(int(rate * STEP_S), STEP_EVERY), STEP_EVERY // 8)

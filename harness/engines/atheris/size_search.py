@@ -112,7 +112,7 @@ class SizeSearch:
 
     def _resize(self, data: bytes, known: Sequence[records.Record], size: int) -> None:
         resize = size_mutations.resizer(self._draw, data, known)
-        if size > RANGES[0][1] and not self._effort.is_steady:
+        if size > RANGES[0][1] and not self._effort.is_deterministic:
             for smaller in (size // TRIAL**2, size // TRIAL)[size < RANGES[2][0] :]:
                 began_s = self._effort.now()
                 if not self._try(resize(smaller)):

@@ -35,11 +35,15 @@ from fuzzfarm.harness.instrumentation.coverage import Counters, Incidence, find_
 from fuzzfarm.harness.instrumentation.traced_counts import TracedCounters
 from fuzzfarm.harness.protocol import last_input
 from fuzzfarm.harness.protocol.channel import Channel
-from fuzzfarm.harness.protocol.messages import Broke, Progress
+from fuzzfarm.harness.protocol.messages import InternalError, Progress
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.workers import leaks, lifecycle, limits, sanitizer, server_guidance
-from fuzzfarm.harness.workers.failure_recorder import MAX_RECENT_BYTES, Keeper, recent_inputs
-from fuzzfarm.harness.workers.lifecycle import BROKE
+from fuzzfarm.harness.workers.failure_recorder import (
+    MAX_RECENT_BYTES,
+    FailureRecorder,
+    recent_inputs,
+)
+from fuzzfarm.harness.workers.lifecycle import INTERNAL_ERROR
 from fuzzfarm.harness.workers.loading import Loaded, Mutate
 from fuzzfarm.harness.workers.uncaught_errors import noted as strays
 from fuzzfarm.harness.workers.uncaught_errors import raise_first
@@ -61,7 +65,7 @@ long inputs for minutes.
 """
 
 
-class Engine:
+class AtherisWorker:
     """The state of a worker that runs `atheris.Fuzz`."""
 
     takes: type[Intake] = Intake
@@ -80,7 +84,7 @@ class Engine:
         self._harness = HarnessSearch(loaded.adapter, spec) if is_harness else None
         self._max_len = self._harness.max_len if self._harness else loaded.check.max_size_bytes
         self._recent = recent_inputs(min(MAX_RECENT_BYTES // self._max_len, 1000))
-        self._keeper = Keeper(channel, self._folder, loaded.own, self._recent)
+        self._recorder = FailureRecorder(channel, self._folder, loaded.own, self._recent)
         self._incidence = Incidence()
         self._counters: Counters | TracedCounters | None = None
         self._reported_s = 0.0
@@ -97,7 +101,7 @@ class Engine:
         """The coverage counters of the last failing execution."""
         self._switch = Compares(loaded.own).switch
         self._has_coverage = False
-        self._runs = spec.executions - (len(spec.inputs) if spec.steady else 0)
+        self._runs = spec.executions - (len(spec.inputs) if spec.deterministic else 0)
         self._memory = last_input.create(self._folder, side_search.largest_bytes(loaded))
         self._execute, self._count, self._once = self._make_execute()
         worker = side_search.Worker(self._execute, self._count, self._latest, self._leave_at_limit)
@@ -108,7 +112,11 @@ class Engine:
             self._execute.__code__,
             self._on_tick,
             spec.known_hangs,
-            (Engine._keep.__code__, Engine._take_portion.__code__, Engine._milestone.__code__),
+            (
+                AtherisWorker._keep.__code__,
+                AtherisWorker._take_portion.__code__,
+                AtherisWorker._milestone.__code__,
+            ),
         )
 
     def _make_execute(self) -> tuple[Execute, Callable[[], int], Callable[[Run], None]]:
@@ -199,16 +207,16 @@ class Engine:
     def _keep(self, error: BaseException, data: bytes) -> None:
         lifecycle.refuse(error, self._channel)
         try:
-            self._keeper.keep(error, data)
+            self._recorder.keep(error, data)
         except BaseException:  # our own bug must not look like a bug of the subject
-            self._channel.say(Broke(traceback.format_exc()))
-            os._exit(BROKE)
+            self._channel.send(InternalError(traceback.format_exc()))
+            os._exit(INTERNAL_ERROR)
         if self._counters is not None:
             self._failed = self._counters.copy()
             self._note_coverage(self._failed)
             # Mutating a failing input would mostly find the same failure again.
             self._counters.forget()
-        self._side.failed(self._keeper.latest, error, data)
+        self._side.failed(self._recorder.latest, error, data)
 
     def _note_coverage(self, counters: bytes) -> None:
         """Record coverage that libFuzzer ignores: that of the first execution and of failing
@@ -220,7 +228,7 @@ class Engine:
                 self.report()
 
     def _sampled(self, data: bytes, subject: Any) -> object:
-        if leaks.watch is not None and not self._spec.steady:
+        if leaks.watch is not None and not self._spec.deterministic:
             leaks.watch.look()
         try:
             return self._run(data, subject)
@@ -230,7 +238,7 @@ class Engine:
 
     def _begin(self, data: bytes, subject: Any) -> object:
         self._watch.start()  # earlier, a tick could replace this one-time `run`
-        self._channel.say_ready()
+        self._channel.send_ready()
         # By now libFuzzer has its own copy of the statistics pipe (-close_fd_mask=2), so give
         # stderr back to the code under test.
         os.dup2(self._log_fd, 2)
@@ -256,7 +264,7 @@ class Engine:
             return
         self._between = True
         if self._intake is not None:
-            self._intake.backlog.say()  # libFuzzer may end the process before the first portion
+            self._intake.backlog.send()  # libFuzzer may end the process before the first portion
 
     def _first(self, data: bytes, subject: Any) -> object:
         """Run the check on an initial input, and record a verdict if the input is from the
@@ -293,8 +301,8 @@ class Engine:
         except MemoryError:
             pass  # the subject has used up the memory limit
         except BaseException:  # our own bug or a full disk; subject failures are caught earlier
-            self._channel.say(Broke(traceback.format_exc()))
-            os._exit(BROKE)
+            self._channel.send(InternalError(traceback.format_exc()))
+            os._exit(INTERNAL_ERROR)
         self._between = True
         if self._counters is not None:
             self._counters.forget()
@@ -332,7 +340,7 @@ class Engine:
         immediately.
         """
         if self._intake is not None and not self._channel.busy:
-            self._intake.backlog.say()
+            self._intake.backlog.send()
         os._exit(0)
 
     def report(self) -> None:
@@ -340,21 +348,21 @@ class Engine:
         progress = Progress(
             executions=self._count(),
             slowest_s=self._watch.slowest_s,
-            counts=self._keeper.take_counts(),
+            counts=self._recorder.take_counts(),
             known_hangs=tuple(sorted(self._watch.known_hangs)),
             sampled=self._incidence.sampled,
             seen=self._incidence.seen,
             singletons=self._incidence.singletons,
             silent=deviations.silent(),
             note="; ".join(
-                filter(None, (remarks.told(), self._intake.note if self._intake else ""))
+                filter(None, (remarks.describe(), self._intake.note if self._intake else ""))
             ),
             is_blind=self._is_blind(),
             has_reached=self._loaded.has_reached(),
             untested=remarks.untested_counts(),
             rejections=remarks.rejection_counts(),
         )
-        self._channel.say(progress)
+        self._channel.send(progress)
 
     def _is_blind(self) -> bool:
         """Return whether coverage is expected but no failing or sampled execution had any.
@@ -447,7 +455,7 @@ class Engine:
         return PATIENCE if self._grammar is None and server_guidance.current is None else 0
 
 
-DRIVE = lifecycle.Drive(Engine, probe=run_with_hooks)
+DRIVE = lifecycle.Drive(AtherisWorker, probe=run_with_hooks)
 
 
 def main(arguments: list[str]) -> int:

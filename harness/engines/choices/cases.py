@@ -121,7 +121,7 @@ class Case:
         if choices is not None:
             self.replay(choices)
 
-    def tell(self, stored: bytes, emit: Callable[[object], None]) -> None:
+    def describe(self, stored: bytes, emit: Callable[[object], None]) -> None:
         """Run the test case that is serialized in `stored`, and describe it as `narrate` does."""
         guidance.require_choices(stored)
         choices = choices_from_bytes(stored)

@@ -19,11 +19,11 @@ class _Guided:
     """A guided worker that is replaced by an unguided one if a private name fails it."""
 
     def __init__(self, spec: Spec, channel: Channel, loaded: Loaded) -> None:
-        self._engine: lifecycle.Engine
+        self._engine: lifecycle.FuzzingLoop
         if loaded.suite is None:
-            from fuzzfarm.harness.engines.choices.worker import Engine
+            from fuzzfarm.harness.engines.choices.worker import ChoicesWorker
 
-            self._engine = Engine(spec, channel, loaded)
+            self._engine = ChoicesWorker(spec, channel, loaded)
         else:
             from fuzzfarm.harness.engines.choices.suite_worker import SuiteEngine
 
@@ -40,7 +40,7 @@ class _Guided:
             raise
 
 
-def _make(spec: Spec, channel: Channel, loaded: Loaded) -> lifecycle.Engine:
+def _make(spec: Spec, channel: Channel, loaded: Loaded) -> lifecycle.FuzzingLoop:
     reason = compatibility.problem(of_suite=loaded.suite is not None)
     reason = reason or guidance.earlier_problem(pathlib.Path(spec.folder))
     if not reason:

@@ -264,9 +264,9 @@ class Explorer:
         try:
             status = self.case.execute(data)
         except BaseException as error:  # every exception from the test is a finding
-            mark = self._keep(error, data)
-            self._repeated = mark is not None and self.known.is_repeat(mark)
-            self._is_worth_mutating = mark is not None and _is_cheap(error)
+            fingerprint = self._keep(error, data)
+            self._repeated = fingerprint is not None and self.known.is_repeat(fingerprint)
+            self._is_worth_mutating = fingerprint is not None and _is_cheap(error)
             self.failed = True
             status = Status.INTERESTING
         self.valid = self.valid or status in (Status.VALID, Status.INTERESTING)

@@ -136,7 +136,7 @@ class Feedback:
         if self._is_installed:
             self._long += len(self.operands) >= _OPERANDS
             self._may_stop = self._long % EACH != 0 and self._compares.prepare()
-            self._compares.tell(True)
+            self._compares.enable(True)
             branch_counts.clear()
         else:
             sys_monitoring.resume()
@@ -160,7 +160,7 @@ class Feedback:
             if len(known) == _OPERANDS:
                 if self._may_stop:
                     self._may_stop = False
-                    self._compares.tell(False)
+                    self._compares.enable(False)
                 if next(ticks):
                     return result
             if left == right:

@@ -59,13 +59,13 @@ class SuiteCase(Case):
 class InnerCalls:
     """The state of the `@given` calls in one plain test.
 
-    `mark_of` returns an error's fingerprint.
+    `fingerprint_of` returns an error's fingerprint.
     """
 
     def __init__(
-        self, suite: TestSuite, test: str, mark_of: Callable[[BaseException], str]
+        self, suite: TestSuite, test: str, fingerprint_of: Callable[[BaseException], str]
     ) -> None:
-        self._suite, self._test, self._mark_of = suite, test, mark_of
+        self._suite, self._test, self._fingerprint_of = suite, test, fingerprint_of
         self.labels: dict[str, None] = {}
         self._expected: set[str] = set()
         """The calls whose failure the test catches.
@@ -183,8 +183,10 @@ class InnerCalls:
         """Return whether the test function also fails like this with Hypothesis's own engine."""
         if ended.error is None or ended.calls is None or not ended.calls.labels:
             return True
-        mark = self._mark_of(ended.error)
-        if mark in self._confirmed or (ended.calls.escaped(ended.error) and not self._sensitive):
+        fingerprint = self._fingerprint_of(ended.error)
+        if fingerprint in self._confirmed or (
+            ended.calls.escaped(ended.error) and not self._sensitive
+        ):
             return True  # an explicit example, or a call that was left to Hypothesis
         if self._sensitive:
             return False
@@ -195,8 +197,12 @@ class InnerCalls:
                 call.run_as_usual()
 
         usual = self._learn(self._suite.turn(self._test, body, after, lambda it: it not in failing))
-        if not failing and usual.error is not None and self._mark_of(usual.error) == mark:
-            self._confirmed.add(mark)
+        if (
+            not failing
+            and usual.error is not None
+            and self._fingerprint_of(usual.error) == fingerprint
+        ):
+            self._confirmed.add(fingerprint)
             return True
         # A newly expected failure explains the error: the farm had not found that failure yet.
         self._sensitive = len(self._expected) == expected

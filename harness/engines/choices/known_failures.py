@@ -37,14 +37,14 @@ class KnownFailures:
         self._failed: collections.Counter[Pick] = collections.Counter()
         self._executions = 0
 
-    def know(self, mark: str) -> None:
+    def know(self, fingerprint: str) -> None:
         """Treat the failure with this fingerprint as known from its first occurrence on."""
-        self._occurrences[mark] = FAMILIAR
+        self._occurrences[fingerprint] = FAMILIAR
 
-    def is_repeat(self, mark: str) -> bool:
+    def is_repeat(self, fingerprint: str) -> bool:
         """Count a failure by its fingerprint, and return whether it is known."""
-        self._occurrences[mark] += 1
-        is_known = self._occurrences[mark] > FAMILIAR
+        self._occurrences[fingerprint] += 1
+        is_known = self._occurrences[fingerprint] > FAMILIAR
         self.repeats += is_known
         return is_known
 

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, cast
 from fuzzfarm.harness.engines.choices import compatibility
 from fuzzfarm.harness.failures import ownership
 from fuzzfarm.harness.instrumentation import import_hook
-from fuzzfarm.harness.workers.loading import Loaded, LoadRequest, Tells
+from fuzzfarm.harness.workers.loading import Describer, Loaded, LoadRequest
 
 if TYPE_CHECKING:
     from fuzzfarm.targets.frontends.pytest.suite import TestSuite
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 def load_test(loaded: Loaded, request: LoadRequest) -> Loaded:
     """Add the Hypothesis test of a `Property` or `Machine`."""
     check = cast("Property | Machine", loaded.check)
-    case: Tells
+    case: Describer
     if compatibility.problem(of_suite=False):
         from fuzzfarm.harness.engines.choices.unguided.worker import OfCheck
 
@@ -51,7 +51,7 @@ def load_suite(loaded: Loaded, request: LoadRequest) -> Loaded:
 
     suite.configure(ready)
     suite.collect()
-    case: Tells
+    case: Describer
     if compatibility.problem(of_suite=True):
         from fuzzfarm.harness.engines.choices.unguided import suite_cases as unguided_cases
 

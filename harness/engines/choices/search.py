@@ -21,9 +21,9 @@ from fuzzfarm.harness.engines.choices.provider import Recorder
 from fuzzfarm.harness.engines.choices.shrink import shrink
 from fuzzfarm.harness.engines.choices.trees import Value
 from fuzzfarm.harness.protocol.channel import Channel
-from fuzzfarm.harness.protocol.messages import Broke
-from fuzzfarm.harness.workers.failure_recorder import Keeper, let_go
-from fuzzfarm.harness.workers.lifecycle import BROKE, refuse
+from fuzzfarm.harness.protocol.messages import InternalError
+from fuzzfarm.harness.workers.failure_recorder import FailureRecorder, let_go
+from fuzzfarm.harness.workers.lifecycle import INTERNAL_ERROR, refuse
 from fuzzfarm.targets.toolkit import vocabulary
 
 SHRINK_S: Final = 3.0
@@ -48,7 +48,7 @@ class Surroundings:
     """
 
     channel: Channel
-    keeper: Keeper
+    recorder: FailureRecorder
     feedback: Feedback
     memory: mmap.mmap | None
     words: Sequence[Value] = ()
@@ -56,7 +56,7 @@ class Surroundings:
     """The total number of executions of all searches in the worker."""
     stopping: bool = False
     """Whether the worker was asked to stop, so that slow work must be abandoned."""
-    steady: bool = False
+    deterministic: bool = False
     """Whether the run is deterministic, and measures time by counting executions."""
     known_failures: Sequence[str] = ()
     """The fingerprints of crashes that earlier runs have confirmed, which need no shrinking."""
@@ -68,10 +68,10 @@ class Surroundings:
 
     def clock(self, usual: Callable[[], float]) -> Callable[[], float]:
         """Return the `usual` clock, or in a deterministic run a clock that counts executions."""
-        return (lambda: self.executions / STEADY_PER_S) if self.steady else usual
+        return (lambda: self.executions / COUNTED_PER_S) if self.deterministic else usual
 
 
-STEADY_PER_S: Final = 1000
+COUNTED_PER_S: Final = 1000
 """The number of executions that count as one second in a deterministic run."""
 MANY: Final = 200
 """The number of test cases after which at least one should have been valid, and every rule should
@@ -114,13 +114,13 @@ class Search:
         self._first_s = FIRST_SHRINK_S if around.is_time_limited else SHRINK_S
         self._shrinking_s = SHRINK_SHARE * HEAD_START_S if around.is_time_limited else -SHRINK_S
         """The seconds that count against the share of time for shrinking."""
-        self.marks: set[str] = set()
+        self.fingerprints: set[str] = set()
         """The fingerprints of this test's failures."""
         self.explorer = Explorer(
             case, around.feedback, rng, self._keep, words=around.words, recorder=self._record
         )
-        for mark in around.known_failures:
-            self.explorer.known.know(mark)
+        for fingerprint in around.known_failures:
+            self.explorer.known.know(fingerprint)
 
     @property
     def warning(self) -> str:
@@ -156,20 +156,24 @@ class Search:
         """Shrink the next waiting failure, unless shrinking has used up its share of `spent_s`."""
         if not self._failing or self._shrinking_s > SHRINK_SHARE * spent_s:
             return
-        mark, data, try_s = self._failing.pop(0)
+        fingerprint, data, try_s = self._failing.pop(0)
         waiting, before_s = len(self._failing), clock()
         used_s = self._around.clock(time.process_time)
         end_s = used_s() + try_s
-        keeper = _Smallest(self._around.keeper, self._form)
+        recorder = _Smallest(self._around.recorder, self._form)
         best = shrink(
-            self.explorer, keeper, mark, data, lambda: self._around.stopping or used_s() > end_s
+            self.explorer,
+            recorder,
+            fingerprint,
+            data,
+            lambda: self._around.stopping or used_s() > end_s,
         )
-        keeper.hand_over()
+        recorder.hand_over()
         self._smaller(best)
         # Failures found while shrinking were recorded and are already small.
         del self._failing[waiting:]
         if used_s() > end_s and try_s < SHRINK_S:
-            self._failing.append((mark, best, 2 * try_s))
+            self._failing.append((fingerprint, best, 2 * try_s))
         self._shrinking_s += clock() - before_s
 
     def _record(self) -> Recorder | None:
@@ -183,21 +187,23 @@ class Search:
         # A named test is from a user's suite, where even a FarmError is a test failure.
         if not self._name:
             refuse(error, self._around.channel)
-        if self._around.keeper.is_blocked(error):
+        if self._around.recorder.is_blocked(error):
             return None
         try:
             encoded = cases.stored(data)
-            self._around.keeper.keep(error, self._form(encoded))
-            mark = self._around.keeper.mark_of(error)
-            if mark not in self.marks:  # new to this test, though the worker may know it
-                self.marks.add(mark)
-                if mark not in self._around.known_failures:
-                    self._failing.append((mark, encoded, self._first_s))
+            self._around.recorder.keep(error, self._form(encoded))
+            fingerprint = self._around.recorder.fingerprint_of(error)
+            if (
+                fingerprint not in self.fingerprints
+            ):  # new to this test, though the worker may know it
+                self.fingerprints.add(fingerprint)
+                if fingerprint not in self._around.known_failures:
+                    self._failing.append((fingerprint, encoded, self._first_s))
                 self._smaller(encoded)
         except BaseException:  # our own bug must not look like a bug of the subject
-            self._around.channel.say(Broke(traceback.format_exc()))
-            os._exit(BROKE)
-        return mark
+            self._around.channel.send(InternalError(traceback.format_exc()))
+            os._exit(INTERNAL_ERROR)
+        return fingerprint
 
 
 class _Smallest:
@@ -205,10 +211,10 @@ class _Smallest:
     inputs per crash.
     """
 
-    def __init__(self, keeper: Keeper, form: Form) -> None:
-        self._keeper, self._form = keeper, form
+    def __init__(self, recorder: FailureRecorder, form: Form) -> None:
+        self._recorder, self._form = recorder, form
         self._best: tuple[BaseException, bytes] | None = None
-        self.mark_of = keeper.mark_of
+        self.fingerprint_of = recorder.fingerprint_of
 
     def keep(self, error: BaseException, data: bytes) -> None:
         """Record a failure unless it is larger than the best so far.
@@ -223,7 +229,7 @@ class _Smallest:
     def hand_over(self) -> None:
         """Pass the smallest failure to the worker's recorder, which reports it."""
         if self._best is not None:
-            self._keeper.keep(*self._best)
+            self._recorder.keep(*self._best)
 
 
 def words() -> list[Value]:

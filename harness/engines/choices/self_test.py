@@ -110,7 +110,7 @@ def _check_values(options: settings) -> None:
     for _ in range(_STEPS):
         explorer.step()
     lines: list[object] = []
-    case.tell(stored, lines.append)
+    case.describe(stored, lines.append)
     _expect("b'x'" in str(lines[:-1]), "printing a test case")
     _expect(isinstance(lines[-1], Outline) and lines[-1].lists, "finding the items of a list")
     overrun = case.execute(internals.ConjectureData.for_choices(_CHOICES[:1]))
@@ -136,8 +136,8 @@ def _check_machine(options: settings) -> None:
     _expect(lines[-1].steps and next(iter(lines[-1].spare)), "finding the steps of a state machine")
 
 
-class _Keeper:
-    def mark_of(self, error: BaseException, /) -> str:
+class _Recorder:
+    def fingerprint_of(self, error: BaseException, /) -> str:
         return type(error).__name__
 
     def keep(self, _error: BaseException, _data: bytes, /) -> None:
@@ -151,7 +151,7 @@ def _check_shrinking(options: settings) -> None:
         raise _PlantedError
 
     case, start = cases.of_test(test), choices_to_bytes((1,))
-    best = shrink.shrink(case, _Keeper(), _PlantedError.__name__, start, lambda: False)
+    best = shrink.shrink(case, _Recorder(), _PlantedError.__name__, start, lambda: False)
     _expect(best == choices_to_bytes((0,)), "shrinking")
 
 

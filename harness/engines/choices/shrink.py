@@ -33,10 +33,10 @@ class Executes(Protocol):
         """Run one test case and return its status. The test's exceptions propagate."""
 
 
-class Keeps(Protocol):
-    """The interface of a failure recorder, such as `workers.failure_recorder.Keeper`."""
+class Recorder(Protocol):
+    """The interface of a failure recorder, such as `workers.failure_recorder.FailureRecorder`."""
 
-    def mark_of(self, error: BaseException, /) -> str:
+    def fingerprint_of(self, error: BaseException, /) -> str:
         """Return the fingerprint of a failure."""
 
     def keep(self, error: BaseException, data: bytes, /) -> str | None:
@@ -63,12 +63,16 @@ def run_shrinker(test: Callable[[ConjectureData], None], choices: Sequence[Choic
 
 
 def shrink(
-    executes: Executes, keeper: Keeps, mark: str, data: bytes, is_over: Callable[[], bool]
+    executes: Executes,
+    recorder: Recorder,
+    fingerprint: str,
+    data: bytes,
+    is_over: Callable[[], bool],
 ) -> bytes:
     """Return the smallest test case with fingerprint `mark` that is found before `is_over()` is
     true.
 
-    Every test case that fails with this fingerprint is passed to `keeper`.
+    Every test case that fails with this fingerprint is passed to `recorder`.
     """
     choices = choices_from_bytes(data)
     best = data
@@ -82,10 +86,10 @@ def shrink(
             executes.execute(case)
             return
         except BaseException as error:  # every exception from the test is a finding
-            if keeper.mark_of(error) != mark:
+            if recorder.fingerprint_of(error) != fingerprint:
                 return
             encoded = stored(case)
-            keeper.keep(error, encoded)
+            recorder.keep(error, encoded)
             if (len(encoded), encoded) < (len(best), best):
                 best = encoded
             origin = origin or InterestingOrigin.from_exception(error)

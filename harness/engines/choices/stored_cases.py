@@ -75,10 +75,10 @@ class Shelf:
             passed = NEEDED if added else IDLE
             self._backlog.judge(item, SPENT if failed else passed)
 
-    def say(self) -> None:
+    def send(self) -> None:
         """Send the supervisor the verdicts recorded since the last call."""
         if self._backlog is not None:
-            self._backlog.say()
+            self._backlog.send()
 
     def store(self, data: bytes) -> None:
         """Put a test case into the corpus."""

@@ -39,7 +39,7 @@ class Tested:
     """Whether the test killed an earlier process, which then could not report its test cases."""
     waiting: dict[str, list[Item]] = dataclasses.field(default_factory=dict)
     """The stored test cases to run first, by the label of their call."""
-    marks: set[str] = dataclasses.field(default_factory=set)
+    fingerprints: set[str] = dataclasses.field(default_factory=set)
     """The fingerprints of the failures that happened outside test cases."""
 
     @property
@@ -55,7 +55,9 @@ class Tested:
     @property
     def has_tested(self) -> bool:
         """Whether any of its test cases ran to the end, or the test failed."""
-        return bool(self.marks) or any(search.explorer.valid for search in self.searches.values())
+        return bool(self.fingerprints) or any(
+            search.explorer.valid for search in self.searches.values()
+        )
 
     def review(self, ended: Ended, *, explored: bool) -> None:
         """Decide after a time slice whether the test gets another.
@@ -85,7 +87,9 @@ class Tested:
 
     def message(self) -> Test:
         """Return the test's state for the supervisor."""
-        failures = self.marks.union(*(search.marks for search in self.searches.values()))
+        failures = self.fingerprints.union(
+            *(search.fingerprints for search in self.searches.values())
+        )
         notes = [
             f"{label}: {search.warning}" if label else search.warning
             for label, search in self.searches.items()

@@ -35,7 +35,7 @@ class Replays(abc.ABC):
         """Run the test case that is serialized in `stored`. The test's exceptions propagate."""
         self._once(stored, None)
 
-    def tell(self, stored: bytes, emit: Callable[[object], None]) -> None:
+    def describe(self, stored: bytes, emit: Callable[[object], None]) -> None:
         """Run the test case in `stored`.
 
         Pass the callback the decorators that reproduce it in plain Hypothesis, and its arguments or

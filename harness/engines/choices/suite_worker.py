@@ -31,8 +31,8 @@ from fuzzfarm.harness.protocol.messages import (
     IMPORTED,
     INITIAL,
     SEARCH,
-    Broke,
     Coverage,
+    InternalError,
     Over,
     Progress,
 )
@@ -40,7 +40,7 @@ from fuzzfarm.harness.protocol.spec import NO_DATABASE, Spec
 from fuzzfarm.harness.workers import lifecycle, limits
 from fuzzfarm.harness.workers.clock import now_s
 from fuzzfarm.harness.workers.corpus_backlog import Item
-from fuzzfarm.harness.workers.failure_recorder import Keeper
+from fuzzfarm.harness.workers.failure_recorder import FailureRecorder
 from fuzzfarm.harness.workers.loading import Loaded
 from fuzzfarm.harness.workers.scheduler import charge, pick, pulls
 from fuzzfarm.harness.workers.watchdog import Watch
@@ -71,12 +71,12 @@ class SuiteEngine:
         self._rng = random.Random(spec.seed)
         folder = pathlib.Path(spec.folder)
         deaths = suite_order.deaths(folder)
-        self._keeper = Keeper(channel, folder, loaded.own)
+        self._recorder = FailureRecorder(channel, folder, loaded.own)
         feedback = Feedback(loaded.own)
         feedback.install()
         memory = last_input.create(folder, loaded.check.max_size_bytes)
         self._around = Surroundings(
-            channel, self._keeper, feedback, memory, words(), steady=spec.steady
+            channel, self._recorder, feedback, memory, words(), deterministic=spec.deterministic
         )
         self._around.known_failures = spec.known_failures
         self._now_s = self._around.clock(now_s)
@@ -85,7 +85,7 @@ class SuiteEngine:
         ]
         for test in self._tests:
             if self._suite.is_plain(test.name):
-                test.inner = InnerCalls(self._suite, test.name, self._keeper.mark_of)
+                test.inner = InnerCalls(self._suite, test.name, self._recorder.fingerprint_of)
         self._by_name = {test.name: test for test in self._tests}
         for name, count in deaths.items():
             if name in self._by_name:
@@ -121,13 +121,13 @@ class SuiteEngine:
         progress = Progress(
             executions=self._around.executions,
             slowest_s=self._watch.slowest_s,
-            counts=self._keeper.take_counts(),
+            counts=self._recorder.take_counts(),
             known_hangs=tuple(sorted(self._watch.known_hangs)),
             sampled=sum(rarity.sampled for rarity in rarities),
             seen=sum(rarity.seen for rarity in rarities),
             singletons=sum(rarity.singletons for rarity in rarities),
         )
-        self._channel.say(progress)
+        self._channel.send(progress)
 
     def fuzz(self) -> None:
         """Fuzz until SIGTERM arrives, `Spec.executions` executions are done, or no test is left to
@@ -138,7 +138,7 @@ class SuiteEngine:
         signal.signal(signal.SIGTERM, self._stop)
         self._watch.start()
         limits.limit_memory(self._loaded.check.memory_mib)
-        self._channel.say_ready()
+        self._channel.send_ready()
         for reason, names in self._suite.left_out.items():
             omissions.report("test", names, reason)
         for data in self._shelf.begin():
@@ -159,10 +159,10 @@ class SuiteEngine:
         if last is not None:
             self._report_test(self._keep(last, ended))
         if last is not None and not any(test.has_tested for test in self._tests):
-            self._channel.say(last.message()._replace(idle=True))  # the run must not pass
+            self._channel.send(last.message()._replace(idle=True))  # the run must not pass
         if chosen is None:
-            self._channel.say(Over())
-        self._shelf.say()
+            self._channel.send(Over())
+        self._shelf.send()
         self.report()
         os._exit(0)
 
@@ -206,8 +206,8 @@ class SuiteEngine:
             except BaseException as error:  # pytest would report it as a test failure
                 if guidance.involves_hypothesis(error):
                     guidance.give_up(error)
-                self._channel.say(Broke(traceback.format_exc()))
-                os._exit(lifecycle.BROKE)
+                self._channel.send(InternalError(traceback.format_exc()))
+                os._exit(lifecycle.INTERNAL_ERROR)
 
         def body(call: Call) -> None:
             explore(call.label, SuiteCase(call.state, self._suite.patches))
@@ -240,14 +240,14 @@ class SuiteEngine:
 
         The test's last test case is stored as the input, because it may have caused the failure.
         """
-        if ended.error is None or self._keeper.is_blocked(ended.error):
+        if ended.error is None or self._recorder.is_blocked(ended.error):
             return test
         test = self._by_name.get(ended.test, test)
         last = last_input.read(pathlib.Path(self._spec.folder)) or b""
         is_of_case = test_of(last) == test.name and not (test.inner and ended.in_call)
         data = last if is_of_case else stored(test.name, b"")
-        self._keeper.keep(ended.error, data)
-        test.marks.add(self._keeper.mark_of(ended.error))
+        self._recorder.keep(ended.error, data)
+        test.fingerprints.add(self._recorder.fingerprint_of(ended.error))
         return test
 
     def _explore(self, test: Tested, label: str, case: SuiteCase, limit_s: float) -> None:
@@ -266,7 +266,7 @@ class SuiteEngine:
         until_s = self._now_s() + limit_s / len(test.searches)
         # The deadline for replaying its corpus, which may be large.
         half_s = (self._now_s() + until_s) / 2
-        if self._around.steady:
+        if self._around.deterministic:
             half_s = float("inf")  # a deterministic run replays the whole corpus
 
         def goes_on(end_s: float) -> bool:
@@ -297,14 +297,14 @@ class SuiteEngine:
             test.waiting.setdefault(label_of(item.data), []).append(item)
 
     def _report_test(self, test: Tested) -> None:
-        self._channel.say(test.message())
+        self._channel.send(test.message())
 
     def _report_coverage(self, origin: str) -> None:
         if self._current is not None:
             pool = self._current.explorer.pool
             self._reached[self._current] = (pool.branches, pool.features)
         edges, features = (sum(it[part] for it in self._reached.values()) for part in (0, 1))
-        self._channel.say(Coverage(edges, features, origin, self._around.executions))
+        self._channel.send(Coverage(edges, features, origin, self._around.executions))
 
 
 def _saving(state: Any) -> Callable[[bytes], None]:

@@ -27,7 +27,7 @@ from fuzzfarm.harness.protocol.messages import IMPORTED, INITIAL, SEARCH, Covera
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.workers import limits
 from fuzzfarm.harness.workers.corpus_backlog import Item
-from fuzzfarm.harness.workers.failure_recorder import Keeper, recent_inputs
+from fuzzfarm.harness.workers.failure_recorder import FailureRecorder, recent_inputs
 from fuzzfarm.harness.workers.loading import Loaded
 from fuzzfarm.harness.workers.watchdog import Watch
 from fuzzfarm.targets.toolkit import deviations, remarks, vocabulary
@@ -41,7 +41,7 @@ RECENT_GENERATED: Final = 1000
 REJECTED: Final = "assume() or filter() reject every test case; loosen the condition"
 
 
-class Engine:
+class ChoicesWorker:
     """The state of a worker that runs one `Search`."""
 
     def __init__(self, spec: Spec, channel: Channel, loaded: Loaded) -> None:
@@ -51,12 +51,14 @@ class Engine:
         self._shelf = Shelf(spec, channel, loaded.check.max_size_bytes)
         folder = pathlib.Path(spec.folder)
         recent = recent_inputs(RECENT_GENERATED)
-        self._keeper = Keeper(channel, folder, loaded.own, recent)
+        self._recorder = FailureRecorder(channel, folder, loaded.own, recent)
         self._reported_s = 0.0
         feedback = Feedback(loaded.own)
         feedback.install()
         memory = last_input.create(folder, loaded.check.max_size_bytes)
-        around = Surroundings(channel, self._keeper, feedback, memory, words(), steady=spec.steady)
+        around = Surroundings(
+            channel, self._recorder, feedback, memory, words(), deterministic=spec.deterministic
+        )
         around.is_time_limited = spec.executions < 0
         around.known_failures = spec.known_failures
         self._used_s = around.clock(time.process_time)
@@ -97,18 +99,18 @@ class Engine:
         progress = Progress(
             executions=explorer.executions,
             slowest_s=self._watch.slowest_s,
-            counts=self._keeper.take_counts(),
+            counts=self._recorder.take_counts(),
             known_hangs=tuple(sorted(self._watch.known_hangs)),
             sampled=explorer.rarity.sampled,
             seen=explorer.rarity.seen,
             singletons=explorer.rarity.singletons,
             silent=deviations.silent(),
-            note="; ".join(filter(None, (self._search.warning, remarks.told()))),
+            note="; ".join(filter(None, (self._search.warning, remarks.describe()))),
             is_blind=is_blind and missing_coverage.expects_coverage(self._loaded.own),
             untested=remarks.untested_counts() | rejected,
             rejections=remarks.rejection_counts(),
         )
-        self._channel.say(progress)
+        self._channel.send(progress)
 
     def fuzz(self) -> None:
         """Fuzz until SIGTERM arrives or `Spec.executions` executions are done.
@@ -119,7 +121,7 @@ class Engine:
         self._watch.start()
         signal.signal(signal.SIGTERM, self._leave)
         limits.limit_memory(self._loaded.check.memory_mib)
-        self._channel.say_ready()
+        self._channel.send_ready()
         for data in shelf.begin():
             self._replay(data)
         for item in shelf.first():
@@ -141,7 +143,7 @@ class Engine:
         immediately.
         """
         if not self._channel.busy:
-            self._shelf.say()
+            self._shelf.send()
         os._exit(0)
 
     def _take(self, item: Item) -> bool:
@@ -164,4 +166,4 @@ class Engine:
 
     def _report_coverage(self, origin: str) -> None:
         pool, executions = self._search.explorer.pool, self._search.explorer.executions
-        self._channel.say(Coverage(pool.branches, pool.features, origin, executions))
+        self._channel.send(Coverage(pool.branches, pool.features, origin, executions))

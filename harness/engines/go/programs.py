@@ -141,7 +141,7 @@ class Fuzzer(_GoProgram):
         self._other_features = 0
         """The features that only stored inputs reach which did not count as needed."""
         self._exported: set[str] = set()
-        self._marks: dict[int, str] = {}
+        self._fingerprints: dict[int, str] = {}
         """The first fingerprint of each of the coordinator's groups of failures."""
         self._smallest: dict[str, int] = {}
         self._deferred = 0
@@ -172,14 +172,14 @@ class Fuzzer(_GoProgram):
     def variables(self, spec: Spec) -> dict[str, str]:
         """Return the variables of the coordinator's hooks, too."""
         # A run with a number of executions must not end while a slow input is postponed.
-        defers = spec.executions < 0 and not spec.steady
+        defers = spec.executions < 0 and not spec.deterministic
         control = [*_python("control"), *launching.replay_command(self.settings)]
         return super().variables(spec) | {
             "FUZZFARM_CONTROL": "\n".join(control),
             "FUZZFARM_DEFER_UNTIL_MS": str(round(1000 * (time.time() + DEFER_S)) * defers),
             "FUZZFARM_FOLDER": str(self.root),
             "FUZZFARM_SEED": str(spec.seed),
-            "FUZZFARM_STEADY": "1" * spec.steady,
+            "FUZZFARM_STEADY": "1" * spec.deterministic,
             "FUZZFARM_MEASURE": "1" * self.measures_all,
         }
 
@@ -218,7 +218,7 @@ class Fuzzer(_GoProgram):
         if status["found"] > len(self._exported):
             self._export()
         for group, number in status.get("reports", ()):
-            yield from self._sighting(group, self.root / f"failure-{int(number)}")
+            yield from self._occurrence(group, self.root / f"failure-{int(number)}")
         if status.get("judged") or status["deferred"] != self._deferred:
             yield messages.Judged()
             self._deferred = int(status["deferred"])
@@ -226,8 +226,8 @@ class Fuzzer(_GoProgram):
                 yield messages.Judging(str(self.root / f"deferred-{number}"), None)
         counts = collections.Counter[str]()
         for group, count in status.get("counts", {}).items():
-            if mark := self._marks.get(int(group)):
-                counts[mark] += count
+            if fingerprint := self._fingerprints.get(int(group)):
+                counts[fingerprint] += count
         has_tested = self._smallest or (self.root / "tested").exists()
         self._progress = self._progress._replace(
             slowest_s=float(status["slowest_s"]),
@@ -241,14 +241,14 @@ class Fuzzer(_GoProgram):
             origin = messages.IMPORTED if self._is_warming else messages.INITIAL
         yield messages.Coverage(int(status["edges"]), int(status["features"]), origin)
 
-    def _sighting(self, group: int, path: pathlib.Path) -> Iterator[Message]:
+    def _occurrence(self, group: int, path: pathlib.Path) -> Iterator[Message]:
         text = path.with_suffix(".txt").read_text(encoding="utf-8", errors="replace")
         failure, size = reports.failure_of(text, 1, self.settings), path.stat().st_size
-        mark = fingerprint(failure, ())
-        self._marks.setdefault(group, mark)
-        if size < self._smallest.get(mark, size + 1):
-            self._smallest[mark] = size
-            yield messages.Sighting(mark, to_record(failure), str(path))
+        identity = fingerprint(failure, ())
+        self._fingerprints.setdefault(group, identity)
+        if size < self._smallest.get(identity, size + 1):
+            self._smallest[identity] = size
+            yield messages.Occurrence(identity, to_record(failure), str(path))
 
     def _verdicts(self, status: dict[str, Any]) -> Iterator[Message]:
         """Yield the verdicts on stored inputs, from the number of features that each has added."""

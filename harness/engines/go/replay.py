@@ -33,7 +33,7 @@ def _heartbeat(channel: Channel) -> Callable[[], None]:
         nonlocal sent_s
         if time.monotonic() - sent_s > HEARTBEAT_S:
             sent_s = time.monotonic()
-            channel.say(Progress(1, 0.0, {}, (), 0, 0, 0))
+            channel.send(Progress(1, 0.0, {}, (), 0, 0, 0))
 
     return beat
 
@@ -41,7 +41,7 @@ def _heartbeat(channel: Channel) -> Callable[[], None]:
 def _first_run(command: Sequence[str], channel: Channel, log: BinaryIO) -> Run:
     """Run the input under the supervisor's limits, and pass its output on."""
     with contextlib.closing(Process(command, os.environ)) as process:
-        channel.say(Begun(process.pid))
+        channel.send(Begun(process.pid))
         while True:
             code = process.wait()
             log.write(process.read()[0])
@@ -64,7 +64,7 @@ def main(arguments: list[str]) -> int:
         try:
             run = _first_run(command, channel, log)
         except FarmError as error:
-            channel.say(Refused(f"{spec.job}: {error}", error.exit_code))
+            channel.send(Refused(f"{spec.job}: {error}", error.exit_code))
             return 0
         # The supervisor ends a late process with SIGQUIT, and a large one with SIGKILL.
         is_ended = run.code == -signal.SIGKILL or "SIGQUIT: quit" in run.text

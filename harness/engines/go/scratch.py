@@ -9,7 +9,7 @@ import pathlib
 from collections.abc import Iterator
 from typing import Final
 
-from fuzzfarm.harness.protocol.corpus_index import IDLE, NEEDED, SPENT, Ledger
+from fuzzfarm.harness.protocol.corpus_index import IDLE, NEEDED, SPENT, CorpusIndex
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.targets.frontends.gofuzz import edited_files
 
@@ -49,7 +49,7 @@ def _initial(spec: Spec, *, everything: bool) -> Iterator[tuple[bytes, bool | No
             yield from ((data, None) for data in edited_files.readings(path.read_bytes()))
     if not spec.store:
         return
-    verdicts = Ledger(pathlib.Path(spec.ledger)).news()
+    verdicts = CorpusIndex(pathlib.Path(spec.index)).news()
     stored: list[tuple[bytes, bool]] = []
     for path in pathlib.Path(spec.store).glob("[0-9a-f]" * 64):
         if everything or verdicts.get(path.name) not in (IDLE, SPENT):

@@ -11,13 +11,13 @@ from typing import Final
 
 from fuzzfarm.harness.engines.libfuzzer.binary import Binary
 from fuzzfarm.harness.protocol.channel import Channel
-from fuzzfarm.harness.protocol.messages import Begun, Broke, Progress, Refused
+from fuzzfarm.harness.protocol.messages import Begun, InternalError, Progress, Refused
 from fuzzfarm.harness.protocol.spec import Spec, read
 from fuzzfarm.harness.protocol.subjects import check_and_subject
 from fuzzfarm.harness.workers import confinement, limits
 from fuzzfarm.targets.support.errors import FarmError
 
-BROKE: Final = 70
+INTERNAL_ERROR: Final = 70
 REPORT_S: Final = 0.25
 """The interval between two progress messages, in wall-clock seconds."""
 
@@ -34,15 +34,15 @@ def main(arguments: list[str], task: Callable[[Spec, Channel, Binary], int]) -> 
         check, subject = check_and_subject(spec)
         confinement.begin_loading(spec)
         confinement.begin_executing(spec, pathlib.Path(spec.folder))
-        channel.say(Begun(os.getpid()))
+        channel.send(Begun(os.getpid()))
         settings = subject.described.settings if subject.described else {}
         return confinement.run_driver(lambda: task(spec, channel, Binary(settings, check)))
     except FarmError as error:
-        channel.say(Refused(str(error), error.exit_code))
+        channel.send(Refused(str(error), error.exit_code))
         return 0
     except Exception:  # a bug of the farm must not look like a crash of the binary
-        channel.say(Broke(traceback.format_exc()))
-        return BROKE
+        channel.send(InternalError(traceback.format_exc()))
+        return INTERNAL_ERROR
 
 
 class Heartbeat:
@@ -56,4 +56,4 @@ class Heartbeat:
         """Send a progress message if one is due."""
         if time.monotonic() - self._sent_s >= REPORT_S:
             self._sent_s = time.monotonic()
-            self._channel.say(Progress(0, 0.0, {}, (), 0, 0, 0))
+            self._channel.send(Progress(0, 0.0, {}, (), 0, 0, 0))

@@ -13,7 +13,7 @@ from collections.abc import Iterable
 from typing import Final
 
 from fuzzfarm.harness.protocol import later_seeds
-from fuzzfarm.harness.protocol.corpus_index import CLAIMED, IDLE, NEEDED, SPENT, Ledger
+from fuzzfarm.harness.protocol.corpus_index import CLAIMED, IDLE, NEEDED, SPENT, CorpusIndex
 from fuzzfarm.harness.protocol.spec import Spec
 
 ADOPTION_S: Final = 3.0
@@ -40,7 +40,7 @@ class Inputs:
         self._has_copied = False
         self.seeds = later_seeds.read(spec)
         """The paths of the seeds that libFuzzer has not been given yet."""
-        self._index = Ledger(pathlib.Path(spec.ledger)) if spec.store else None
+        self._index = CorpusIndex(pathlib.Path(spec.index)) if spec.store else None
         files = [path for folder in spec.seeds for path in pathlib.Path(folder).glob("*")]
         files += map(pathlib.Path, spec.inputs)
         if self._index is not None:

@@ -11,7 +11,7 @@ from fuzzfarm.harness.engines.libfuzzer import driver
 from fuzzfarm.harness.engines.libfuzzer.binary import Binary
 from fuzzfarm.harness.engines.libfuzzer.merging import Merge
 from fuzzfarm.harness.protocol.channel import Channel
-from fuzzfarm.harness.protocol.corpus_index import IDLE, NEEDED, REACHED, SPENT, Ledger
+from fuzzfarm.harness.protocol.corpus_index import IDLE, NEEDED, REACHED, SPENT, CorpusIndex
 from fuzzfarm.harness.protocol.messages import Measured
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.targets.support.errors import FarmError
@@ -39,18 +39,18 @@ def new_features(
 
 
 def _measure(spec: Spec, channel: Channel, binary: Binary) -> int:
-    known, skipped = Ledger(pathlib.Path(spec.ledger)).news(), set(spec.deadly)
+    known, skipped = CorpusIndex(pathlib.Path(spec.index)).news(), set(spec.deadly)
     stored = by_size(it for it in pathlib.Path(spec.store).glob("?" * 64) if it.name not in skipped)
     files = sorted(stored, key=lambda path: known.get(path.name) != NEEDED)
     folder = pathlib.Path(spec.folder)
-    channel.say_ready()
+    channel.send_ready()
     counts = new_features(binary, files, folder, driver.Heartbeat(channel))
     if 0 in counts and not any(counts):
         raise FarmError("the binary records no coverage: compile it with -fsanitize=fuzzer")
     added = {path.name: count for path, count in zip(files, counts, strict=True)}
     verdicts = [(name, SPENT if n is None else NEEDED if n else IDLE) for name, n in added.items()]
     for start in range(0, len(verdicts), _VERDICTS_PER_MESSAGE):
-        channel.say(Measured(dict(verdicts[start : start + _VERDICTS_PER_MESSAGE]), ()))
+        channel.send(Measured(dict(verdicts[start : start + _VERDICTS_PER_MESSAGE]), ()))
     needed = sum(count or 0 for name, count in added.items() if known.get(name) == NEEDED)
     (folder / REACHED).write_text(json.dumps([needed, sum(filter(None, counts))]), "ascii")
     return 0

@@ -35,12 +35,12 @@ def _serve(spec: Spec, channel: Channel, binary: Binary) -> int:
     with contextlib.closing(Runner(binary, folder, heartbeat)) as runner:
         while True:
             code = _replay(files, runner, binary, folder, heartbeat)
-            channel.say(Ended(code))
+            channel.send(Ended(code))
             line = sys.stdin.readline() if select.select([sys.stdin], [], [], IDLE_S)[0] else ""
             if not line or _surroundings(binary) != clean:
                 return code
             files = json.loads(line)["inputs"]
-            channel.say(Begun(os.getpid()))
+            channel.send(Begun(os.getpid()))
 
 
 def _surroundings(binary: Binary) -> list[int]:

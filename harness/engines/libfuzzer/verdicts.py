@@ -9,10 +9,10 @@ from collections.abc import Hashable, Iterable, Sequence
 from typing import Final
 
 from fuzzfarm.harness.engines.libfuzzer.binary import Binary
+from fuzzfarm.harness.engines.libfuzzer.occurrences import Occurrences
 from fuzzfarm.harness.engines.libfuzzer.preload import Event, Kind
 from fuzzfarm.harness.engines.libfuzzer.runner import Runner
 from fuzzfarm.harness.engines.libfuzzer.session import Session
-from fuzzfarm.harness.engines.libfuzzer.sightings import Sightings
 from fuzzfarm.harness.engines.libfuzzer.stacks import Location, first_stack
 from fuzzfarm.harness.failures.exit_cause import cause_of
 from fuzzfarm.harness.failures.failure import Failure
@@ -34,10 +34,10 @@ _HANG: Final = Failure("hang", "Hang", "the time limit was exceeded", text=_NOT_
 
 
 class Verdicts:
-    """Replays new failures in a clean process, and passes the real ones on to `sightings`."""
+    """Replays new failures in a clean process, and passes the real ones on to `occurrences`."""
 
-    def __init__(self, binary: Binary, runner: Runner, sightings: Sightings) -> None:
-        self._binary, self._runner, self._sightings = binary, runner, sightings
+    def __init__(self, binary: Binary, runner: Runner, occurrences: Occurrences) -> None:
+        self._binary, self._runner, self._occurrences = binary, runner, occurrences
         self._false_alarms = self._fruitless_leak_checks = 0
         self._keys: dict[Hashable, Hashable] = {}
         self._latest_key: Hashable = None
@@ -77,7 +77,7 @@ class Verdicts:
             )
             return self._with_key(session.process.modules.locate(event.stack), failure)
 
-        is_real = self._sightings.add(key, event.data, name)
+        is_real = self._occurrences.add(key, event.data, name)
         if not is_leak:
             session.must_end |= not is_real
             session.abandoned += 1
@@ -113,11 +113,11 @@ class Verdicts:
         timeout_s = self._binary.check.timeout_s
         limit_s = min(LOCATING_S, timeout_s) if event.kind == Kind.HANG else timeout_s
         # Symbolizing takes time, too, so the input is announced first and its name later.
-        self._sightings.announce(event.data, _unnamed(event))
+        self._occurrences.announce(event.data, _unnamed(event))
         stack = session.process.modules.locate(event.stack)
         seen = self._runner.reports.of_event("", event, stack)
         if event.kind != Kind.HANG:
-            self._sightings.announce(event.data, seen)
+            self._occurrences.announce(event.data, seen)
         failure = self._runner.run(event.data, limit_s, leaks=False)
         if failure is not None:
             return failure
@@ -155,20 +155,20 @@ class Verdicts:
         return None
 
     def _replay(self, data: bytes, seen: Failure | None) -> Failure | None:
-        self._sightings.announce(data, seen)
+        self._occurrences.announce(data, seen)
         return self._runner.run(data, self._binary.check.timeout_s)
 
     def hand_over(self, session: Session, events: Iterable[Event]) -> None:
         """Announce one input for each unknown failure, because this worker has to stop."""
         for key, event in {self._key(session, event): event for event in events}.items():
-            if key != self._latest_key and not self._sightings.is_known(key):
+            if key != self._latest_key and not self._occurrences.is_known(key):
                 seen = None if event.kind == Kind.LEAK else _unnamed(event)
-                self._sightings.announce(event.data, seen)
+                self._occurrences.announce(event.data, seen)
 
     def judge_stall(self, session: Session, data: bytes) -> bool:
         """Handle an execution that slept or ignored the timer, and return whether it is real."""
         replay = functools.partial(self._replay, data, _HANG)
-        is_real = self._sightings.add(("stall", data), data, replay)
+        is_real = self._occurrences.add(("stall", data), data, replay)
         if not is_real:  # an abandoned execution has probably kept a lock
             self._false_alarms += MAX_FALSE_ALARMS if session.abandoned else 1
         return is_real
@@ -176,7 +176,7 @@ class Verdicts:
     def judge_suspect(self, data: bytes | None) -> None:
         """Replay the input, if any, during which the library has lost its way to report."""
         if data is not None:
-            self._sightings.add(("suspect", data), data, lambda: self._replay(data, None))
+            self._occurrences.add(("suspect", data), data, lambda: self._replay(data, None))
 
     def judge_exit(self, session: Session, code: int, data: bytes) -> bool:
         """Handle a failure that ended the process, and return whether it is real."""
@@ -185,7 +185,7 @@ class Verdicts:
         key = reports.key(output, code)
 
         def name() -> Failure | None:
-            self._sightings.announce(data, Failure("death", cause_of(code), text=_NOT_REPLAYED))
+            self._occurrences.announce(data, Failure("death", cause_of(code), text=_NOT_REPLAYED))
             seen = reports.of_exit(output, code)
             failure = self._replay(data, seen)
             # libFuzzer's time limit includes pauses, and its memory limit includes earlier inputs.
@@ -193,7 +193,7 @@ class Verdicts:
                 return failure
             return self._explain(session, key, data, seen)
 
-        is_real = self._sightings.add(
+        is_real = self._occurrences.add(
             key, data, lambda: self._with_key(first_stack(output), name())
         )
         self.has_hung |= is_real and code == _TIMEOUT

@@ -15,12 +15,12 @@ from typing import Final
 from fuzzfarm.harness.engines.libfuzzer import driver, measure, notes, words
 from fuzzfarm.harness.engines.libfuzzer.binary import NO_TIMEOUT, Binary
 from fuzzfarm.harness.engines.libfuzzer.inputs import Inputs
+from fuzzfarm.harness.engines.libfuzzer.occurrences import Occurrences
 from fuzzfarm.harness.engines.libfuzzer.preload import GIVE_UP, NO_PIPE, Event, Mode, Shared
 from fuzzfarm.harness.engines.libfuzzer.process import Process
 from fuzzfarm.harness.engines.libfuzzer.reports import last_words
 from fuzzfarm.harness.engines.libfuzzer.runner import NO_PTRACE, DoesNotStart, Runner
 from fuzzfarm.harness.engines.libfuzzer.session import Session
-from fuzzfarm.harness.engines.libfuzzer.sightings import Sightings
 from fuzzfarm.harness.engines.libfuzzer.verdicts import Verdicts
 from fuzzfarm.harness.failures.exit_cause import EXTERNAL, cause_of
 from fuzzfarm.harness.protocol import later_seeds
@@ -69,8 +69,8 @@ class _Worker:
         self._chance = random.Random(spec.seed)
         self._inputs = Inputs(spec)
         self._runner = Runner(binary, self._folder / "replay", self._while_waiting)
-        self._sightings = Sightings(self._folder, channel)
-        self._verdicts = Verdicts(binary, self._runner, self._sightings)
+        self._occurrences = Occurrences(self._folder, channel)
+        self._verdicts = Verdicts(binary, self._runner, self._occurrences)
         self._shared = Shared(binary.check.max_size_bytes)
         self._dictionary = words.dictionary(spec, binary)
         self._session: Session | None = None
@@ -105,7 +105,7 @@ class _Worker:
 
     def _fuzz_once(self) -> None:
         """Run one process to its end, with the whole corpus if there is time for that."""
-        is_slow = self._load_s > 2 * QUICK_LOAD_S and not self._spec.steady
+        is_slow = self._load_s > 2 * QUICK_LOAD_S and not self._spec.deterministic
         is_whole = self._is_whole = not is_slow or self._credit_s >= LOAD_FACTOR * self._load_s
         self._inputs.keep([*self._inputs.found.iterdir()])
         if is_whole:
@@ -136,7 +136,7 @@ class _Worker:
         spec, binary, inputs = self._spec, self._binary, self._inputs
         flags = {name: binary.flags[name] for name in SEARCH_FLAGS if name in binary.flags}
         flags |= {"seed": self._chance.randrange(1, 1 << 31), "print_final_stats": 1}
-        flags |= {"print_funcs": 0, "reload": int(is_whole and not spec.steady)}
+        flags |= {"print_funcs": 0, "reload": int(is_whole and not spec.deterministic)}
         flags |= {"report_slow_units": 1 << 30}
         if spec.executions >= 0:
             flags["runs"] = spec.executions - self._executions
@@ -207,7 +207,11 @@ class _Worker:
 
     def _is_due_for_refresh(self, session: Session) -> bool:
         limit_s = max(REFRESH_S, 5 * LOAD_FACTOR * (session.load_s or math.inf))
-        return bool(session.abandoned) and not self._spec.steady and session.clock.cpu_s > limit_s
+        return (
+            bool(session.abandoned)
+            and not self._spec.deterministic
+            and session.clock.cpu_s > limit_s
+        )
 
     def _read(self, session: Session) -> None:
         output, coverage, events = session.read()
@@ -220,11 +224,11 @@ class _Worker:
             )
         if session.executions and not self._is_ready:
             self._is_ready = True
-            self._channel.say_ready()
+            self._channel.send_ready()
             self._report()
         for message in coverage:
             executions = self._earlier_executions + (message.executions or 0)
-            self._channel.say(message._replace(executions=executions))
+            self._channel.send(message._replace(executions=executions))
         self._events += events
         while self._events and not self._is_stopping:
             event = self._events.popleft()
@@ -238,7 +242,7 @@ class _Worker:
         data, code = session.last_input(self._folder), session.process.wait(0)
         has_failed = code not in (None, _INTERRUPTED) and cause_of(code or 0) not in EXTERNAL
         if data is not None and (has_failed or session.stalled_s()[0] > SLOW_S):
-            self._sightings.announce(data, None)
+            self._occurrences.announce(data, None)
 
     def _explain_end(self, session: Session, code: int | None) -> None:
         """Handle the end of a process. Raise FarmError if another start would end the same way."""
@@ -306,7 +310,7 @@ class _Worker:
             is_reading = self._session is not None and self._is_whole
             self._inputs.exchange(min(max(done, 0) // 2, MOST_SEEDS) if is_reading else 0)
             if self._spec.store and (verdicts := self._inputs.take_verdicts()):
-                self._channel.say(Measured(verdicts, ()))
+                self._channel.send(Measured(verdicts, ()))
 
     def _report(self, *, is_last: bool = False) -> None:
         self._reported_s = time.monotonic()
@@ -317,9 +321,9 @@ class _Worker:
         verdicts = self._verdicts
         note = notes.note(self._binary, can_continue=verdicts.can_continue, fault=verdicts.fault)
         note = "; ".join(filter(None, (note, later_seeds.note(len(self._inputs.seeds)))))
-        counts = self._sightings.take_counts()
+        counts = self._occurrences.take_counts()
         slowest_s = self._shared.slowest_s
-        self._channel.say(Progress(self._reported, slowest_s, counts, (), 0, 0, 0, note=note))
+        self._channel.send(Progress(self._reported, slowest_s, counts, (), 0, 0, 0, note=note))
 
 
 def main(arguments: list[str]) -> int:

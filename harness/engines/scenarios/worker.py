@@ -16,7 +16,7 @@ from fuzzfarm.targets.toolkit.kinds import Suite
 from fuzzfarm.targets.toolkit.references import load
 
 
-class Engine:
+class ScenarioWorker:
     """The state of a worker that runs a list of scenarios."""
 
     def __init__(self, spec: Spec, channel: Channel, loaded: Loaded) -> None:
@@ -57,11 +57,13 @@ class Engine:
             result, failure, idle = error, "", True
         active_s = round(time.monotonic() - began_s, 3)
         failures = (failure,) if failure else ()
-        self._channel.say(Test(name, int(not idle), active_s, 0, failures, str(result or ""), idle))
+        self._channel.send(
+            Test(name, int(not idle), active_s, 0, failures, str(result or ""), idle)
+        )
         self._executions.report()
 
 
-DRIVE = lifecycle.Drive(Engine)
+DRIVE = lifecycle.Drive(ScenarioWorker)
 
 
 def main(arguments: list[str]) -> int:

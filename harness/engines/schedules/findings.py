@@ -52,28 +52,28 @@ class Findings:
         """Apply a trial to all open findings, and report their state, so that none can be lost."""
         failures = {fingerprint(it, ()): (key, it) for key, it in result.failures.items()}
         self.counts.update(failures.keys() & self._seen)  # storing a crash counts the first
-        for mark, (expected, _) in failures.items():
-            if mark not in self._seen:
-                self._seen.add(mark)
-                self._open[mark] = _Finding(expected, Shrinker(result.schedule))
-        for mark, finding in list(self._open.items()):
-            failure = failures[mark][1] if mark in failures else None
+        for identity, (expected, _) in failures.items():
+            if identity not in self._seen:
+                self._seen.add(identity)
+                self._open[identity] = _Finding(expected, Shrinker(result.schedule))
+        for identity, finding in list(self._open.items()):
+            failure = failures[identity][1] if identity in failures else None
             finding.shrinker.record(result.schedule, failure, is_decided=not result.undecided)
-            self._report(mark, is_final=mark in self._known)
+            self._report(identity, is_final=identity in self._known)
 
     def next(self, running: Sequence[Schedule], *, may_shrink: bool) -> Schedule | None:
         """Return the schedule that a finding needs next, if any. Close those that need no more."""
-        for mark, finding in sorted(self._open.items(), key=lambda item: item[1].trials):
+        for identity, finding in sorted(self._open.items(), key=lambda item: item[1].trials):
             shrinks = may_shrink and finding.trials < MOST_TRIALS
             if schedule := finding.shrinker.next(running, may_shrink=shrinks):
                 finding.trials += 1
                 return schedule
             if finding.shrinker.next((), may_shrink=shrinks) is None:
-                self._report(mark, is_final=True)
+                self._report(identity, is_final=True)
         return None
 
-    def _report(self, mark: str, *, is_final: bool) -> None:
-        finding = self._open.pop(mark) if is_final else self._open[mark]
+    def _report(self, identity: str, *, is_final: bool) -> None:
+        finding = self._open.pop(identity) if is_final else self._open[identity]
         schedule, tally = finding.shrinker.best()
         assert tally.failure is not None, "a finding begins with a trial that failed"
         failed, tries = tally.failed, tally.tries
@@ -83,4 +83,4 @@ class Findings:
         path = self._folder / f"schedule-{self._reports}"
         path.write_text(str(dataclasses.replace(schedule, expected=finding.expected)), "utf-8")
         record = to_record(tally.failure)
-        self._channel.say(Reproduced(mark, record, str(path), failed, tries, is_final))
+        self._channel.send(Reproduced(identity, record, str(path), failed, tries, is_final))

@@ -15,7 +15,7 @@ from fuzzfarm.harness.engines.schedules.findings import Findings
 from fuzzfarm.harness.engines.schedules.pool import Pool, Result
 from fuzzfarm.harness.protocol import last_input
 from fuzzfarm.harness.protocol.channel import Channel
-from fuzzfarm.harness.protocol.messages import Broke, LeftOut, Over, Progress
+from fuzzfarm.harness.protocol.messages import InternalError, LeftOut, Over, Progress
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.workers import lifecycle
 from fuzzfarm.harness.workers.loading import Loaded
@@ -33,7 +33,7 @@ MOST_REFUSALS: Final = 3
 """The number of trials in a row that may fail to start after the cluster has worked once."""
 
 
-class Engine:
+class ScheduleWorker:
     """The state of a worker that keeps several trials running."""
 
     def __init__(self, spec: Spec, channel: Channel, loaded: Loaded) -> None:
@@ -58,7 +58,7 @@ class Engine:
         """Try schedules until SIGTERM arrives or `Spec.executions` are done, and then exit."""
         signal.signal(signal.SIGTERM, self._stop)
         self._report()  # the first progress line must not be about coverage
-        self._channel.say_ready()
+        self._channel.send_ready()
         try:
             self._search()
         finally:
@@ -69,7 +69,7 @@ class Engine:
         while not self._is_stopping:
             self._fill()
             if not self._pool.running:
-                self._channel.say(Over())
+                self._channel.send(Over())
                 break
             began_s = time.monotonic()
             for result in self._pool.finished(POLL_S):
@@ -96,8 +96,8 @@ class Engine:
 
     def _take(self, result: Result) -> None:
         if result.bug:
-            self._channel.say(Broke(result.bug))
-            os._exit(lifecycle.BROKE)
+            self._channel.send(InternalError(result.bug))
+            os._exit(lifecycle.INTERNAL_ERROR)
         self._refusals = self._refusals + 1 if result.refusal else 0
         if result.refusal:
             has_worked = self._counts.schedules > self._counts.untested.total()
@@ -115,7 +115,7 @@ class Engine:
         counts, failures = self._counts, dict(self._findings.counts)
         self._findings.counts.clear()
         doing = " (confirming and shrinking)" if self._findings.are_open else ""
-        self._channel.say(
+        self._channel.send(
             Progress(
                 executions=counts.schedules,
                 slowest_s=0.0,
@@ -142,11 +142,11 @@ def _possible_faults(settings: ClusterSettings, channel: Channel) -> tuple[str, 
     if cuts == allowed:
         raise MissingError(f"all of its faults cut the network, but {replaying.NO_NAMESPACES}")
     if cuts:
-        channel.say(LeftOut("fault", cuts, replaying.NO_NAMESPACES))
+        channel.send(LeftOut("fault", cuts, replaying.NO_NAMESPACES))
     return tuple(it for it in allowed if it not in cuts)
 
 
-DRIVE = lifecycle.Drive(Engine)
+DRIVE = lifecycle.Drive(ScheduleWorker)
 
 
 def main(arguments: list[str]) -> int:

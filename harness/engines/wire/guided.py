@@ -83,7 +83,7 @@ class Guided:
         if self._deadly and hashlib.sha256(data).hexdigest() in self._deadly:
             return None
         if dialog and 0 <= self._spec.executions <= self._runner.count:
-            self._shelf.say()
+            self._shelf.send()
             self._runner.end()
         result, _ = self._runner.run(data)
         return result if isinstance(result, Exchange) else None
@@ -109,7 +109,7 @@ class Guided:
     def _report(self, origin: str) -> None:
         feedback = self._search.feedback
         edges = feedback.edges if isinstance(feedback, Edges) else 0
-        self._channel.say(Coverage(edges, self._search.features, origin))
+        self._channel.send(Coverage(edges, self._search.features, origin))
 
     def _restart_if_due(self) -> None:
         began_s = time.monotonic()

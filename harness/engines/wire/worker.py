@@ -28,7 +28,7 @@ from fuzzfarm.targets.toolkit.wire.player import Player
 from fuzzfarm.targets.toolkit.wire.source import Source
 
 
-class Engine:
+class WireWorker:
     """The state of a worker that sends message sequences to a server."""
 
     def __init__(self, spec: Spec, channel: Channel, loaded: Loaded) -> None:
@@ -81,7 +81,7 @@ class Engine:
                 yield data
 
 
-DRIVE = lifecycle.Drive(Engine)
+DRIVE = lifecycle.Drive(WireWorker)
 
 
 def main(arguments: list[str]) -> int:

@@ -11,10 +11,12 @@ from pathlib import Path
 import pytest
 
 from fuzzfarm.harness.events.event_log import NAME, Journal
-from fuzzfarm.harness.events.events import Noticed, Said, from_json
+from fuzzfarm.harness.events.events import Envelope, Noticed, from_json
 from fuzzfarm.harness.tests.farm import ROOT
 
-SAID = [Said("r", float(number), None, Noticed(f"line {number}\n ñ \udcff")) for number in range(3)]
+SAID = [
+    Envelope("r", float(number), None, Noticed(f"line {number}\n ñ \udcff")) for number in range(3)
+]
 
 
 def test_events_are_on_disk_when_they_were_heard(tmp_path: Path) -> None:
@@ -23,7 +25,7 @@ def test_events_are_on_disk_when_they_were_heard(tmp_path: Path) -> None:
     with Journal(folder) as journal:
         assert journal.path == folder / NAME
         for count, said in enumerate(SAID, 1):
-            journal.hear(said)
+            journal.receive(said)
             lines = journal.path.read_text(encoding="utf-8").splitlines()
             assert [from_json(line) for line in lines] == SAID[:count]
 
@@ -32,7 +34,7 @@ def test_a_journal_is_appended_to(tmp_path: Path) -> None:
     """Opening it again loses nothing."""
     for said in SAID:
         with Journal(tmp_path) as journal:
-            journal.hear(said)
+            journal.receive(said)
     lines = (tmp_path / NAME).read_text(encoding="utf-8").splitlines()
     assert [from_json(line) for line in lines] == SAID
 
@@ -41,10 +43,10 @@ def test_a_journal_survives_the_death_of_its_writer(tmp_path: Path) -> None:
     """What was heard is there even when the process is killed right after."""
     code = (
         "import os, pathlib, signal, sys\n"
-        "from fuzzfarm.harness.events.events import Noticed, Said\n"
+        "from fuzzfarm.harness.events.events import Noticed, Envelope\n"
         "from fuzzfarm.harness.events.event_log import Journal\n"
         "journal = Journal(pathlib.Path(sys.argv[1]))\n"
-        "journal.hear(Said('r', 1.0, None, Noticed('last words')))\n"
+        "journal.receive(Envelope('r', 1.0, None, Noticed('last words')))\n"
         "os.kill(os.getpid(), signal.SIGKILL)\n"
     )
     environment = {**os.environ, "PYTHONPATH": str(ROOT)}
@@ -60,4 +62,4 @@ def test_a_closed_journal_takes_nothing(tmp_path: Path) -> None:
     with Journal(tmp_path) as journal:
         pass
     with pytest.raises(ValueError):
-        journal.hear(SAID[0])
+        journal.receive(SAID[0])

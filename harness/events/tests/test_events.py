@@ -9,10 +9,10 @@ import pytest
 
 from fuzzfarm.harness.events.events import (
     KINDS,
+    Envelope,
     Event,
     InputKept,
     Noticed,
-    Said,
     from_json,
     to_json,
 )
@@ -25,7 +25,7 @@ def test_every_event_has_its_kind() -> None:
         assert not {*kind._fields} & {"run", "time_s", "job", "event"}
 
 
-GOOD = json.loads(to_json(Said("r", 1.0, None, Noticed("well"))))
+GOOD = json.loads(to_json(Envelope("r", 1.0, None, Noticed("well"))))
 
 
 @pytest.mark.parametrize(
@@ -37,7 +37,7 @@ GOOD = json.loads(to_json(Said("r", 1.0, None, Noticed("well"))))
         "7",
         "[]",
         "{}",
-        to_json(Said("r", 1.0, "j", InputKept("ab", 2)))[:-5],
+        to_json(Envelope("r", 1.0, "j", InputKept("ab", 2)))[:-5],
         json.dumps({**GOOD, "event": "Rained"}),
         json.dumps({**GOOD, "event": ["Noticed"]}),
         json.dumps({**GOOD, "colour": "red"}),

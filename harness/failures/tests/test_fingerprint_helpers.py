@@ -74,7 +74,7 @@ SAME = {
 
 
 def _module(helper: str, same: str, names: tuple[str, str]) -> types.ModuleType:
-    """A module `ledger` whose source is known as that of a file is."""
+    """A module `index` whose source is known as that of a file is."""
     code = CALLERS.format(helper=names[0], same=names[1])
     source = helper.format(names[0]) + "\n" + same.format(names[1]) + code
     module = types.ModuleType("ledger")
@@ -98,9 +98,9 @@ def _names(call: Callable[[], object]) -> tuple[str, str]:
 @pytest.mark.parametrize("helper", HELPERS)
 def test_two_bugs_behind_one_helper_are_two(helper: str, names: tuple[str, str]) -> None:
     """Whatever it is called, and however it says that something does not hold."""
-    ledger = _module(HELPERS[helper], SAME["asserts"], names)
+    index = _module(HELPERS[helper], SAME["asserts"], names)
     for one, other in zip(
-        _names(lambda: ledger.credit(7)), _names(lambda: ledger.debit(9)), strict=True
+        _names(lambda: index.credit(7)), _names(lambda: index.debit(9)), strict=True
     ):
         assert one != other
         assert "credit" in one
@@ -110,9 +110,9 @@ def test_two_bugs_behind_one_helper_are_two(helper: str, names: tuple[str, str])
 def test_a_condition_may_be_a_name_or_a_result(name: str) -> None:
     """Where the helper asserts just that, or is called like one."""
     helper = HELPERS["asserts" if name == "do" else "raises"]
-    ledger = _module(helper, SAME["asserts"], (name, "same"))
+    index = _module(helper, SAME["asserts"], (name, "same"))
     for one, other in zip(
-        _names(lambda: ledger.debt(7)), _names(lambda: ledger.loan(9)), strict=True
+        _names(lambda: index.debt(7)), _names(lambda: index.loan(9)), strict=True
     ):
         assert one != other
         assert "debt" in one
@@ -120,30 +120,30 @@ def test_a_condition_may_be_a_name_or_a_result(name: str) -> None:
 
 def test_assertions_of_unittest_are_named_by_who_makes_them() -> None:
     """Two tests may have the same words."""
-    ledger = _module(HELPERS["raises"], SAME["asserts"], ("ensure", "same"))
-    vars(ledger)["CASE"] = unittest.TestCase()
-    assert _names(lambda: ledger.equal(7)) != _names(lambda: ledger.unlike(9))
+    index = _module(HELPERS["raises"], SAME["asserts"], ("ensure", "same"))
+    vars(index)["CASE"] = unittest.TestCase()
+    assert _names(lambda: index.equal(7)) != _names(lambda: index.unlike(9))
 
 
 @pytest.mark.parametrize("same", SAME)
 def test_two_comparisons_by_one_helper_are_two(same: str) -> None:
     """A helper of two values states nothing of its own either."""
-    ledger = _module(HELPERS["raises"], SAME[same], ("ensure", "same"))
-    assert _names(lambda: ledger.total([1])) != _names(lambda: ledger.count([1]))
+    index = _module(HELPERS["raises"], SAME[same], ("ensure", "same"))
+    assert _names(lambda: index.total([1])) != _names(lambda: index.count([1]))
 
 
 def test_one_bug_with_two_callers_is_one() -> None:
     """Where a function fails by itself, whoever calls it does not matter."""
-    ledger = _module(HELPERS["raises"], SAME["raises"], ("ensure", "same"))
-    assert _names(lambda: ledger.header("a")) == _names(lambda: ledger.trailer("a "))
-    assert _names(lambda: ledger.name(11)) == _names(lambda: ledger.value(12))
+    index = _module(HELPERS["raises"], SAME["raises"], ("ensure", "same"))
+    assert _names(lambda: index.header("a")) == _names(lambda: index.trailer("a "))
+    assert _names(lambda: index.name(11)) == _names(lambda: index.value(12))
 
 
 def test_the_helper_that_named_it_before_is_an_alias() -> None:
     """What an older farm stored stays known."""
-    ledger = _module(HELPERS["raises"], SAME["raises"], ("ensure", "same"))
+    index = _module(HELPERS["raises"], SAME["raises"], ("ensure", "same"))
     with pytest.raises(RuntimeError) as caught:
-        ledger.credit(7)
+        index.credit(7)
     failure = from_exception(caught.value)
     before = "v2|exception|RuntimeError|ledger|raise invariant broken"
     assert former(failure, ("ledger",)) == (before,)

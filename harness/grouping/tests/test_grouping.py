@@ -7,7 +7,7 @@ import random
 import pytest
 
 from fuzzfarm.harness.crashes import rulings, store
-from fuzzfarm.harness.crashes.crash import Bisection, Sighting, Trial, of, tried
+from fuzzfarm.harness.crashes.crash import Bisection, Occurrence, Trial, of, tried
 from fuzzfarm.harness.crashes.rulings import Accepted, Rulings, Split, Ungrouped
 from fuzzfarm.harness.failures.failure import Failure, Frame, from_exception
 from fuzzfarm.harness.grouping import traces
@@ -24,8 +24,10 @@ def home(tmp_path):
 
 def crash(failure, data=None, **changes):
     data = data or f"{failure.about}{failure.type}{failure.frames}".encode()
-    sighting = Sighting("kv", "agree", "shop", "shop", "1.0", failure, ("shop",), data, "run", 1.0)
-    return of(dataclasses.replace(sighting, **{"failed": 1, "tries": 1, **changes}))
+    occurrence = Occurrence(
+        "kv", "agree", "shop", "shop", "1.0", failure, ("shop",), data, "run", 1.0
+    )
+    return of(dataclasses.replace(occurrence, **{"failed": 1, "tries": 1, **changes}))
 
 
 def violation(key, data=None, **values):

@@ -41,7 +41,7 @@ for turn in range(4):
     result = subject.Reader().read(5)
     counts.write()
     seen.append([len(told), result, bytes(memory).hex()])
-    compares.tell(turn % 2 == 1)
+    compares.enable(turn % 2 == 1)
 print(json.dumps(seen))
 """
 

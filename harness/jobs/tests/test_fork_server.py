@@ -15,7 +15,7 @@ import pytest
 from fuzzfarm.harness.engines.atheris.engine import WORKER
 from fuzzfarm.harness.engines.python_program import PythonProgram
 from fuzzfarm.harness.jobs.fork_servers import Fork, Prepared
-from fuzzfarm.harness.jobs.tests.test_worker import gone, hear
+from fuzzfarm.harness.jobs.tests.test_worker import gone, receive
 from fuzzfarm.harness.jobs.worker import Worker
 from fuzzfarm.harness.protocol.messages import Apart, Begun, Died, Ended, Ready
 from fuzzfarm.harness.protocol.spec import Spec
@@ -36,7 +36,7 @@ THREADS = f"""{COUNTS}
 """
 
 
-Said = TypeVar("Said")
+Envelope = TypeVar("Envelope")
 LATE = """
     import threading
     made = []
@@ -90,10 +90,10 @@ def working(prepared: Prepared, project: pathlib.Path, *jobs: str) -> Iterator[t
         yield tuple(workers)
 
 
-def hear_until(worker: Worker, kind: type[Said]) -> Said:
+def hear_until(worker: Worker, kind: type[Envelope]) -> Envelope:
     """The next message of that kind; others before it are passed over."""
     while True:
-        for message in hear(worker):
+        for message in receive(worker):
             if isinstance(message, kind):
                 return message
 

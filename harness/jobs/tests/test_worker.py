@@ -23,7 +23,7 @@ from fuzzfarm.harness.failures.exit_cause import cause_of
 from fuzzfarm.harness.jobs import worker as module
 from fuzzfarm.harness.jobs.pipe import MAX_LINE_BYTES, READ_BYTES, READS, Pipe
 from fuzzfarm.harness.jobs.worker import Worker
-from fuzzfarm.harness.protocol.messages import INITIAL, Begun, Broke, Coverage, Message
+from fuzzfarm.harness.protocol.messages import INITIAL, Begun, Coverage, InternalError, Message
 from fuzzfarm.harness.protocol.spec import Spec, read
 from fuzzfarm.harness.tests.farm import ROOT, pause
 from fuzzfarm.targets.support import descriptors
@@ -38,7 +38,7 @@ resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
 spec = json.load(open(sys.argv[1]))
 events = spec["event_fd"]
 def say(text=""):
-    os.write(events, (json.dumps({"kind": "Broke", "text": text}) + "\\n").encode())
+    os.write(events, (json.dumps({"kind": "InternalError", "text": text}) + "\\n").encode())
 """
 FOREVER = "while True: signal.pause()\n"
 
@@ -88,10 +88,12 @@ def canary(folder: Path) -> Worker:
 
 def texts(worker: Worker, count: int = 1) -> list[str]:
     """What a child of these tests said: it has but one kind of message."""
-    return [message.text for message in hear(worker, count) if isinstance(message, Broke)]
+    return [
+        message.text for message in receive(worker, count) if isinstance(message, InternalError)
+    ]
 
 
-def hear(worker: Worker, count: int = 1) -> list[Message]:
+def receive(worker: Worker, count: int = 1) -> list[Message]:
     """At least so many messages."""
     heard: list[Message] = []
     end_s = time.monotonic() + LIMIT_S
@@ -136,14 +138,14 @@ def test_a_worker_that_is_asked_ends(tmp_path: Path, paused: bool) -> None:
     """The real engine, also while it is paused; the rest of its words can still be heard."""
     worker = canary(tmp_path)
     try:
-        assert isinstance(hear(worker)[0], Begun)
+        assert isinstance(receive(worker)[0], Begun)
         if paused:
             worker.pause()
         assert worker.ended() is None
         worker.ask_to_stop()
         assert worker.wait(5.0)
         assert worker.ended() == 0
-        assert not any(isinstance(message, Broke) for message in worker.messages())
+        assert not any(isinstance(message, InternalError) for message in worker.messages())
         assert read(worker.folder / "spec.json").event_fd >= 0
     finally:
         worker.close()
@@ -153,7 +155,7 @@ def test_a_worker_that_is_asked_ends(tmp_path: Path, paused: bool) -> None:
 def test_a_worker_that_does_not_listen_is_killed(start: Start, paused: bool) -> None:
     """Asking and waiting is in vain; killing is not, also while it is paused."""
     worker = start(f"signal.signal(signal.SIGTERM, signal.SIG_IGN)\nsay()\n{FOREVER}")
-    hear(worker)
+    receive(worker)
     if paused:
         worker.pause()
     worker.ask_to_stop()
@@ -222,7 +224,7 @@ def test_long_lines_arrive_whole(start: Start) -> None:
     worker = start(
         f"""
         say(text="before")
-        line = (json.dumps({{"kind": "Broke", "text": "x" * 5_000_000}}) + "\\n").encode()
+        line = (json.dumps({{"kind": "InternalError", "text": "x" * 5_000_000}}) + "\\n").encode()
         while line:
             line = line[os.write(events, line):]
         say(text="after")
@@ -266,7 +268,7 @@ def test_noise_on_the_pipe_is_not_heard(start: Start) -> None:
     """Code under test can write to any descriptor; what it writes ends no run."""
     worker = start(
         f"""
-        half = b'{{"kind": "Broke"}}'
+        half = b'{{"kind": "InternalError"}}'
         for noise in (b"\\xff\\x00", b"{{", b"7", b"[]", b"", b"{{}}", b"[" * 9999, half):
             os.write(events, noise + b"\\n")
         say(text="heard")
@@ -297,7 +299,7 @@ def test_stats_and_output_have_their_own_ways(start: Start) -> None:
         """
     )
     assert worker.wait(LIMIT_S)
-    assert worker.messages() == [Broke("0"), Coverage(2, 3, INITIAL, 1)]
+    assert worker.messages() == [InternalError("0"), Coverage(2, 3, INITIAL, 1)]
     assert (worker.folder / "log.txt").read_text() == "printed\n"
     worker.send(signal.SIGTERM)  # it ended: nobody is there to be hit
     worker.ask_to_stop()
@@ -313,7 +315,7 @@ def test_silence_is_ended_step_by_step(start: Start, monkeypatch: pytest.MonkeyP
         {FOREVER}
         """
     )
-    hear(worker)
+    receive(worker)
     worker.nudge_if_silent(3600.0)
     worker.pause()
     worker.nudge_if_silent(-1.0)  # a paused child may be silent
@@ -333,7 +335,7 @@ def test_a_busy_child_is_not_woken(start: Start, monkeypatch: pytest.MonkeyPatch
     have spoken."""
     monkeypatch.setattr(module, "DEAF_S", 0.05)
     worker = start("signal.signal(signal.SIGUSR1, lambda *_: say())\nsay()\nwhile True: pass")
-    hear(worker)
+    receive(worker)
     before_s = procfs.user_s(worker.pid)
     while procfs.user_s(worker.pid) <= before_s + 0.1:
         assert worker.ended() is None
@@ -351,7 +353,7 @@ def test_a_child_deaf_to_everything_is_killed(
     monkeypatch.setattr(module, "NUDGE_S", 0.05)
     deaf = "for n in (signal.SIGUSR1, signal.SIGABRT): signal.signal(n, signal.SIG_IGN)\n"
     worker = start(f"{deaf}say()\n{FOREVER}")
-    hear(worker)
+    receive(worker)
     end_s = time.monotonic() + LIMIT_S
     while not worker.wait(0.02):
         worker.nudge_if_silent(-1.0)

@@ -19,6 +19,7 @@ import pytest
 from fuzzfarm.harness.events.events import (
     CrashFound,
     CrashTold,
+    Envelope,
     Event,
     InputKept,
     JobFinished,
@@ -28,7 +29,6 @@ from fuzzfarm.harness.events.events import (
     Progress,
     RunFinished,
     RunStarted,
-    Said,
     WorkerDied,
 )
 from fuzzfarm.harness.output.console import DEATHS_SHOWN, Console
@@ -58,10 +58,10 @@ def crash(name: str, *, new: bool = True, state: str = "confirmed") -> CrashFoun
     )
 
 
-def hear(events: Iterable[Event], job: str | None = JOB) -> None:
+def receive(events: Iterable[Event], job: str | None = JOB) -> None:
     console = Console()
     for event in events:
-        console.hear(Said("r", 0.0, job, event))
+        console.receive(Envelope("r", 0.0, job, event))
 
 
 @pytest.fixture(autouse=True)
@@ -75,7 +75,9 @@ def no_wishes(monkeypatch: pytest.MonkeyPatch) -> None:
 def test_plain_lines_off_a_terminal(capsys: pytest.CaptureFixture[str]) -> None:
     """No control codes, no wrapping, no pictures; chatter on stderr, the summary on stdout."""
     long = "a [bold]message[/bold] :bug: " + "x" * 200
-    hear([STARTED, JobStarted(1, 0, None), PROGRESS, InputKept("ab", 2), Noticed(long), finished()])
+    receive(
+        [STARTED, JobStarted(1, 0, None), PROGRESS, InputKept("ab", 2), Noticed(long), finished()]
+    )
     captured = capsys.readouterr()
     assert not re.search(r"[\x00-\x09\x0b-\x1f\x7f]", captured.out + captured.err)
     start, progress, noticed = captured.err.splitlines()
@@ -92,13 +94,13 @@ def test_plain_lines_off_a_terminal(capsys: pytest.CaptureFixture[str]) -> None:
 
 def test_progress_is_not_repeated_at_once(capsys: pytest.CaptureFixture[str]) -> None:
     """A log gets one progress line per job and interval."""
-    hear([STARTED, PROGRESS, PROGRESS, PROGRESS])
+    receive([STARTED, PROGRESS, PROGRESS, PROGRESS])
     assert capsys.readouterr().err.count("12,345 executions") == 1
 
 
 def test_a_notice_of_the_run_names_no_job(capsys: pytest.CaptureFixture[str]) -> None:
     """What concerns no job stands alone."""
-    hear([Noticed("disk is nearly full")], job=None)
+    receive([Noticed("disk is nearly full")], job=None)
     assert capsys.readouterr().err == "disk is nearly full\n"
 
 
@@ -110,7 +112,7 @@ def test_crash_lines_end_with_the_replay(capsys: pytest.CaptureFixture[str]) -> 
         crash("crash-1"),
     ]
     end = finished(new=("crash-1",), known=("crash-2",), flaky=("crash-3", "crash-of-another-run"))
-    hear([*found, end])
+    receive([*found, end])
     captured = capsys.readouterr()
     lines = [
         "crash-1 new, confirmed (reproduced 1/1), exception, 1 byte: KeyError in a.b[0]"
@@ -137,7 +139,7 @@ def test_the_summary_begins_with_what_a_person_needs(capsys: pytest.CaptureFixtu
         "crash-2", "KeyError in c.d", "c/d.py:9", "", "c 2.0", ("f(n=1)", "g()"), 9, "fuzz replay y"
     )
     end = finished(new=("crash-2",), known=("crash-1",))
-    hear([crash("crash-1", new=False), crash("crash-2"), bytes_of, case, end])
+    receive([crash("crash-1", new=False), crash("crash-2"), bytes_of, case, end])
     assert capsys.readouterr().out.splitlines()[:-1] == [
         "crash-2  new, confirmed (reproduced 1/1)",
         "  KeyError in c.d",
@@ -168,7 +170,7 @@ def test_the_summary_of_jobs(capsys: pytest.CaptureFixture[str]) -> None:
         ("kv:third#2", JobRefused("needs module absent", 3)),  # shares its work
         (None, finished()),
     ):
-        console.hear(Said("r", 0.0, job, event))
+        console.receive(Envelope("r", 0.0, job, event))
     captured = capsys.readouterr()
     assert captured.out.splitlines() == [
         f"{JOB}: 12,345 executions in 10.0 s (50% of the time), 1,234/s",
@@ -196,13 +198,13 @@ def test_the_summary_of_jobs(capsys: pytest.CaptureFixture[str]) -> None:
 )
 def test_reasons(capsys: pytest.CaptureFixture[str], reason: str, words: str) -> None:
     """The last line says in words why the run ended."""
-    hear([finished(reason)])
+    receive([finished(reason)])
     assert capsys.readouterr().out.endswith(f"because {words}\n")
 
 
 def test_a_gate_out_of_time_is_not_called_a_bug(capsys: pytest.CaptureFixture[str]) -> None:
     """The summary names the time limit as the cause, instead of an internal error."""
-    hear([finished("late")])
+    receive([finished("late")])
     assert capsys.readouterr().out.splitlines()[-1] == (
         "0 new crashes, 0 known; stopped after 61.0 s because the gate reached its time limit"
     )
@@ -210,7 +212,7 @@ def test_a_gate_out_of_time_is_not_called_a_bug(capsys: pytest.CaptureFixture[st
 
 def test_many_deaths_are_counted(capsys: pytest.CaptureFixture[str]) -> None:
     """A job whose workers die all the time does not fill the log."""
-    hear([WorkerDied(number, "SIGSEGV", None) for number in range(50)] + [END, finished()])
+    receive([WorkerDied(number, "SIGSEGV", None) for number in range(50)] + [END, finished()])
     captured = capsys.readouterr()
     assert len(captured.err.splitlines()) == DEATHS_SHOWN + 1
     assert "50 restarts" in captured.out
@@ -222,7 +224,7 @@ from fuzzfarm.harness.output.console import Console
 from fuzzfarm.harness.events.events import *
 console = Console()
 def hear(event, job="kv:key"):
-    console.hear(Said("r", 0.0, job, event))
+    console.receive(Envelope("r", 0.0, job, event))
 hear(RunStarted(("kv",), ("kv:key", "kv:other"), 60.0, 7, 1, "fuzz run kv"), None)
 hear(JobStarted(1, 2, None), "kv:other")
 hear(Progress(12345, 678.9, 41, 99, 17, 2, 0.06, 3.0))

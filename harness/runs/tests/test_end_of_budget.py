@@ -28,7 +28,7 @@ def left_s(self, reserve_s=0.0):
         self.budget_s = min(self.budget_s, self.passed_s())
     return usual(self, reserve_s)
 
-usual, slots.Places.left_s = slots.Places.left_s, left_s
+usual, slots.Slots.left_s = slots.Slots.left_s, left_s
 overtime.OVERTIME_S = {overtime_s}
 from fuzzfarm.harness.cli import main
 sys.exit(main())

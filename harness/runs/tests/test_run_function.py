@@ -19,7 +19,7 @@ from typing import Any, TypeVar
 import pytest
 
 from fuzzfarm import RunRequest, run
-from fuzzfarm.harness.exit_status import Broke
+from fuzzfarm.harness.exit_status import InternalError
 from fuzzfarm.harness.tests.farm import (
     LIMIT_S,
     ROOT,
@@ -214,7 +214,7 @@ def test_a_killed_supervisor_is_an_error(farm: Farm) -> None:
     commands = {pid: pathlib.Path(f"/proc/{pid}/cmdline").read_bytes() for pid in farm.children()}
     (supervisor,) = (pid for pid, line in commands.items() if b"request_process" in line)
     os.kill(supervisor, signal.SIGKILL)
-    with pytest.raises(Broke, match="killed by signal 9"):
+    with pytest.raises(InternalError, match="killed by signal 9"):
         list(events)
 
 

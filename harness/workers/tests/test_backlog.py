@@ -19,7 +19,7 @@ from collections.abc import Callable, Iterator
 import pytest
 
 from fuzzfarm.harness.protocol.channel import Channel
-from fuzzfarm.harness.protocol.corpus_index import CLAIMED, IDLE, NEEDED, SPENT, Ledger
+from fuzzfarm.harness.protocol.corpus_index import CLAIMED, IDLE, NEEDED, SPENT, CorpusIndex
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.tests.farm import Example, Farm, finish, pause, shas, write_project
 from fuzzfarm.harness.workers import corpus_backlog as backlog_module
@@ -121,9 +121,9 @@ class Backlog:
 
     def verdicts_of(self, subject: str) -> dict[str, str]:
         """What a subject makes of each input."""
-        ledger = Ledger(self.folder.parent / ".claims" / "read" / subject)
-        ledger.news()
-        return ledger.verdicts
+        index = CorpusIndex(self.folder.parent / ".claims" / "read" / subject)
+        index.news()
+        return index.verdicts
 
     @property
     def open(self) -> set[str]:
@@ -337,14 +337,14 @@ def test_what_failed_is_tried_again_later(
     tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """A few in each run, behind all others, and not before the search had its time."""
-    store, ledger = tmp_path / "store", Ledger(tmp_path / "ledger")
+    store, index = tmp_path / "store", CorpusIndex(tmp_path / "ledger")
     store.mkdir()
     inputs = [b"stored %d" % number for number in range(3 * AGAIN)]
     for data in inputs:
         (store / name_of(data)).write_bytes(data)
     verdicts = dict.fromkeys(map(name_of, inputs), SPENT)
-    ledger.write(verdicts | {name_of(inputs[0]): CLAIMED})
-    spec = Spec(*"jpcsf", store=str(store), ledger=str(tmp_path / "ledger"), measure=True)
+    index.write(verdicts | {name_of(inputs[0]): CLAIMED})
+    spec = Spec(*"jpcsf", store=str(store), index=str(tmp_path / "ledger"), measure=True)
     with (tmp_path / "said").open("wb") as said:
         soon = backlog_module.Backlog(spec, Channel(said.fileno()), 100)
         assert [item.data for item in soon.first()] == inputs[:1]

@@ -19,14 +19,14 @@ import pytest
 
 from fuzzfarm.harness.engines.atheris.engine import WORKER
 from fuzzfarm.harness.engines.python_program import PythonProgram
-from fuzzfarm.harness.jobs.tests.test_worker import hear
+from fuzzfarm.harness.jobs.tests.test_worker import receive
 from fuzzfarm.harness.jobs.worker import Worker
 from fuzzfarm.harness.protocol import last_input
 from fuzzfarm.harness.protocol.channel import Channel
-from fuzzfarm.harness.protocol.messages import Broke, Sighting, from_line
+from fuzzfarm.harness.protocol.messages import InternalError, Occurrence, from_line
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.tests.farm import ROOT, Example, places_of_code, write_project
-from fuzzfarm.harness.workers.failure_recorder import IMPROVEMENTS, Keeper
+from fuzzfarm.harness.workers.failure_recorder import IMPROVEMENTS, FailureRecorder
 
 
 def python(code: str, *arguments: str) -> subprocess.CompletedProcess[str]:
@@ -172,38 +172,38 @@ def fails(data: bytes) -> None:
     raise LookupError(data)
 
 
-def keep(keeper: Keeper, data: bytes) -> None:
+def keep(recorder: FailureRecorder, data: bytes) -> None:
     try:
         fails(data)
     except LookupError as error:
-        keeper.keep(error, data)
+        recorder.keep(error, data)
 
 
 def test_a_failure_is_kept_once_and_then_counted(tmp_path: Path, heard: Heard) -> None:
     """One sighting for each fingerprint, its input in a file; the rest is a number."""
-    keeper = Keeper(heard.channel, tmp_path, (__name__,))
+    recorder = FailureRecorder(heard.channel, tmp_path, (__name__,))
     for data in (b"a12", b"a34", b"x12", b"a56", b"x34"):
-        keep(keeper, data)
+        keep(recorder, data)
     first, second = heard.messages()
-    assert isinstance(first, Sighting)
+    assert isinstance(first, Occurrence)
     assert Path(first.input).read_bytes() == b"a12"
     assert Path(second.input).read_bytes() == b"x12"
     assert first.failure["type"] == "KeyError"
     counts = {first.fingerprint: 3, second.fingerprint: 2}
-    assert keeper.take_counts() == counts
-    assert keeper.take_counts() == {}
+    assert recorder.take_counts() == counts
+    assert recorder.take_counts() == {}
 
 
 def test_smaller_inputs_are_kept_a_few_times(tmp_path: Path, heard: Heard) -> None:
     """Each only when it is smaller than all before, and after a few only when it saves a fifth."""
-    keeper = Keeper(heard.channel, tmp_path, (__name__,))
+    recorder = FailureRecorder(heard.channel, tmp_path, (__name__,))
     sizes = range(60, 20, -1)
     for size in sizes:
-        keep(keeper, b"a" * size)
-        keep(keeper, b"a" * 61)
+        keep(recorder, b"a" * size)
+        keep(recorder, b"a" * 61)
     kept = [len(Path(message.input).read_bytes()) for message in heard.messages()]
     assert kept == [*sizes[: 1 + IMPROVEMENTS], 41, 32, 25]
-    assert sum(keeper.take_counts().values()) == 2 * len(sizes)
+    assert sum(recorder.take_counts().values()) == 2 * len(sizes)
 
 
 def test_a_line_is_sent_whole(heard: Heard) -> None:
@@ -213,10 +213,10 @@ def test_a_line_is_sent_whole(heard: Heard) -> None:
     from fuzzfarm.harness.protocol import messages
     from fuzzfarm.harness.protocol.channel import Channel
     channel = Channel(int(sys.argv[1]))
-    channel.say(messages.Broke("x" * 3_000_000))
+    channel.send(messages.InternalError("x" * 3_000_000))
     assert not channel.busy
     while True:
-        channel.say(messages.Over())
+        channel.send(messages.Over())
     """
     ours, theirs = os.pipe()
     child = subprocess.Popen(
@@ -285,13 +285,13 @@ def test_the_last_byte_of_memory_ends_nothing(tmp_path: Path, seed: bytes) -> No
     worker = Worker(PythonProgram(WORKER, Path(sys.executable)), spec)
     try:
         assert worker.wait(20)
-        messages = hear(worker)
+        messages = receive(worker)
     finally:
         worker.close()
     log = (worker.folder / "log.txt").read_text()
-    assert [message for message in messages if isinstance(message, Broke)] == [], log
-    sightings = [message for message in messages if isinstance(message, Sighting)]
-    assert seed in {Path(said.input).read_bytes()[:1] for said in sightings}
-    types = {said.failure["type"] for said in sightings}
+    assert [message for message in messages if isinstance(message, InternalError)] == [], log
+    occurrences = [message for message in messages if isinstance(message, Occurrence)]
+    assert seed in {Path(said.input).read_bytes()[:1] for said in occurrences}
+    types = {said.failure["type"] for said in occurrences}
     # CPython says SystemError where there is no memory left to make the exception that it means.
     assert types <= {"MemoryError", "ValueError", "SystemError"}

@@ -101,11 +101,11 @@ class Child:
         order = TRY_APART if apart else TRY
         header = HEADER.pack(order, until, len(cases), len(body), self._number)
         self.worker.request_bytes(header + body)
-        said = self.hear(Tried)
+        said = self.receive(Tried)
         assert said.batch == self._number
         return said.found, said.tried
 
-    def hear(self, kind: type[Any]) -> Any:
+    def receive(self, kind: type[Any]) -> Any:
         """The next message of a kind."""
         end_s = time.monotonic() + LIMIT_S
         while time.monotonic() < end_s:
@@ -139,7 +139,7 @@ def child(tmp_path: pathlib.Path, project: pathlib.Path) -> Iterator[Child]:
     child.worker.close()
 
 
-def mark_of(child: Child, case: bytes) -> str:
+def fingerprint_of(child: Child, case: bytes) -> str:
     """The fingerprint of what a candidate does."""
     child.want(Want(limit_s=0.3))
     child.others.clear()
@@ -151,7 +151,7 @@ def mark_of(child: Child, case: bytes) -> str:
 
 def test_the_first_that_fails_as_wanted_is_found(child: Child) -> None:
     """Those behind it are not tried; failures of another kind are told, once each."""
-    mark = mark_of(child, b"one")
+    mark = fingerprint_of(child, b"one")
     child.want(Want(mark))
     assert child.tried(b"", b"other", b"other", b"one", b"one") == (3, 4)
     assert [index for index, _ in child.others] == [1]
@@ -162,7 +162,7 @@ def test_the_first_that_fails_as_wanted_is_found(child: Child) -> None:
 @pytest.mark.parametrize("apart", [False, True])
 def test_a_death_is_a_verdict_like_any_other(child: Child, apart: bool) -> None:
     """It may be what is looked for, or not; what comes after it is tried all the same."""
-    death, failure = mark_of(child, b"quit"), mark_of(child, b"one")
+    death, failure = fingerprint_of(child, b"quit"), fingerprint_of(child, b"one")
     assert "exit 7" in death
     child.want(Want(failure))
     assert child.tried(b"quit", b"x", b"quit", b"one", apart=apart) == (3, 4)
@@ -174,7 +174,7 @@ def test_a_death_is_a_verdict_like_any_other(child: Child, apart: bool) -> None:
 
 def test_clean_processes_know_nothing_of_each_other(child: Child) -> None:
     """In one process an earlier candidate may leave something behind; apart it cannot."""
-    child.want(Want(mark_of(child, b"one")))
+    child.want(Want(fingerprint_of(child, b"one")))
     assert child.tried(b"count", b"count", b"count") == (1, 2)
     assert child.tried(b"count", b"count", b"count", apart=True) == (None, 3)
 
@@ -184,7 +184,7 @@ def test_clean_processes_know_nothing_of_each_other(child: Child) -> None:
 def test_a_hang_ends_at_the_limit_that_was_given(child: Child, case: bytes, apart: bool) -> None:
     """It does not hold up what comes after it, and can be looked for, under one name: also where C
     code hangs, which only the death of the process ends."""
-    hang, failure = mark_of(child, case), mark_of(child, b"one")
+    hang, failure = fingerprint_of(child, case), fingerprint_of(child, b"one")
     assert hang.endswith(".subject")
     child.want(Want(failure, limit_s=0.1))
     assert child.tried(case, b"one", apart=apart) == (1, 2)
@@ -195,13 +195,13 @@ def test_a_hang_ends_at_the_limit_that_was_given(child: Child, case: bytes, apar
 @pytest.mark.parametrize("apart", [False, True])
 def test_what_is_cancelled_is_not_finished(child: Child, apart: bool) -> None:
     """The answer says how far it came."""
-    child.want(Want(mark_of(child, b"one")))
+    child.want(Want(fingerprint_of(child, b"one")))
     child.cancel_below(1000)
     assert child.tried(b"x", b"one", apart=apart) == (None, 0)
 
 
 def test_a_candidate_may_wait_within_its_limit_before_it_fails(child: Child) -> None:
-    child.want(Want(mark_of(child, b"one"), limit_s=60))
+    child.want(Want(fingerprint_of(child, b"one"), limit_s=60))
     assert child.tried(b"late", apart=True) == (0, 1)
 
 
@@ -220,7 +220,7 @@ def test_a_subject_that_cannot_be_loaded_is_refused(
     """In one line, with the exit code that it means."""
     child = Child(tmp_path, project, "absent")
     try:
-        said = child.hear(Refused)
+        said = child.receive(Refused)
     finally:
         child.worker.close()
     assert said.exit_code == 3

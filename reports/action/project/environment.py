@@ -12,7 +12,7 @@ from typing import Final
 
 from fuzzfarm.harness.project_python.installer import Installer
 from fuzzfarm.harness.project_python.layout import Layout, read
-from fuzzfarm.reports.action.asked import Asked
+from fuzzfarm.reports.action.action_inputs import ActionInputs
 from fuzzfarm.reports.action.github import warn
 from fuzzfarm.reports.action.native import Contents
 from fuzzfarm.reports.action.project import earlier, versions
@@ -34,52 +34,52 @@ class Project:
     """The folders to put on `PYTHONPATH`, if the project is not installed as a package."""
 
 
-def prepare(asked: Asked, environment: Mapping[str, str], selected: Contents) -> Project:
+def prepare(inputs: ActionInputs, environment: Mapping[str, str], selected: Contents) -> Project:
     """Return the project's environment, or the farm's own if the selection has no Python code.
 
     Raise FarmError if the project cannot be installed, or needs a Python that is too old.
     """
     project = Project(sys.executable, ())
-    if selected.has_python or asked.install or asked.requirements or asked.python:
-        project = _installed(asked, environment)
+    if selected.has_python or inputs.install or inputs.requirements or inputs.python:
+        project = _installed(inputs, environment)
     elif selected.has_commands:
         try:
-            project = _installed(asked, environment)
+            project = _installed(inputs, environment)
         except FarmError as error:
             warn(f"continuing without the project's Python environment: {error}")
-    (asked.folder / RECORD).write_text(json.dumps(dataclasses.astuple(project)), encoding="utf-8")
+    (inputs.folder / RECORD).write_text(json.dumps(dataclasses.astuple(project)), encoding="utf-8")
     return project
 
 
-def _installed(asked: Asked, environment: Mapping[str, str]) -> Project:
+def _installed(inputs: ActionInputs, environment: Mapping[str, str]) -> Project:
     """Return the environment of an earlier step, or else a new one with the project installed."""
     layout = read(pathlib.Path.cwd())
-    versions.specifier(asked.python)
-    found = earlier.find(layout, asked.python, environment)
-    prefix = asked.folder / "project" if found is None else pathlib.Path(found.prefix)
+    versions.specifier(inputs.python)
+    found = earlier.find(layout, inputs.python, environment)
+    prefix = inputs.folder / "project" if found is None else pathlib.Path(found.prefix)
     python = str(prefix / "bin" / "python") if found is None else found.python
-    tools = asked.folder / "installers"
+    tools = inputs.folder / "installers"
     installer = Installer(layout, prefix, python, tools, environment, _FIX, warn)
     if found is None:
         installer.create(
-            versions.choose(layout, asked.python, _usual(layout, environment)), _NO_PYTHON
+            versions.choose(layout, inputs.python, _usual(layout, environment)), _NO_PYTHON
         )
     else:
         versions.require_supported(found.version, found.prefix)
         sys.stderr.write(f"using the environment of an earlier step: {found.prefix}\n")
-    if asked.install:
-        installer.run_command(asked.install)
+    if inputs.install:
+        installer.run_command(inputs.install)
     elif found is None:
         installer.install_project()
-    if asked.requirements:
-        installer.add(asked.requirements, "see the log above, and correct the input `with`")
-    is_automatic = found is None and not asked.install
+    if inputs.requirements:
+        installer.add(inputs.requirements, "see the log above, and correct the input `with`")
+    is_automatic = found is None and not inputs.install
     return Project(python, _sources(installer, is_automatic))
 
 
-def prepared(asked: Asked) -> Project:
+def prepared(inputs: ActionInputs) -> Project:
     """Return the environment that `prepare` chose in an earlier step of the action."""
-    python, sources = json.loads((asked.folder / RECORD).read_bytes())
+    python, sources = json.loads((inputs.folder / RECORD).read_bytes())
     return Project(python, tuple(sources))
 
 

@@ -16,7 +16,7 @@ from fuzzfarm.reports.bench.fingerprints import build, planted, scores
 from fuzzfarm.reports.bench.fingerprints.labelled import (
     LABELS,
     PARTS,
-    Sighting,
+    Occurrence,
     live_failure,
     load,
     text_file,
@@ -85,14 +85,14 @@ def command(
     if worst < 0:
         raise FarmError(f"--worst {worst}: the number must be at least 0")
     folder = prepare(keep, seed, pythons)
-    sightings = load(folder, part)
-    keys = groupings(folder, sightings)
-    for line in table(sightings, keys):
+    occurrences = load(folder, part)
+    keys = groupings(folder, occurrences)
+    for line in table(occurrences, keys):
         click.echo(line)
     for name in [rule] if rule else [OURS, LIVE]:
-        for line in mistakes(sightings, keys[name], name, worst):
+        for line in mistakes(occurrences, keys[name], name, worst):
             click.echo(line)
-    return 0 if _score(sightings, keys[OURS]).f1 >= GOAL else 1
+    return 0 if _score(occurrences, keys[OURS]).f1 >= GOAL else 1
 
 
 def prepare(keep: pathlib.Path | None, seed: int, pythons: Sequence[pathlib.Path]) -> pathlib.Path:
@@ -115,7 +115,7 @@ def prepare(keep: pathlib.Path | None, seed: int, pythons: Sequence[pathlib.Path
 
 
 def groupings(
-    folder: pathlib.Path, sightings: Sequence[Sighting]
+    folder: pathlib.Path, occurrences: Sequence[Occurrence]
 ) -> dict[str, list[Hashable | None]]:
     """Return the group key of each crash under each rule.
 
@@ -123,36 +123,36 @@ def groupings(
     """
     texts = [
         read(text_file(folder, item).read_text(encoding="utf-8").replace("\r\n", "\n"))
-        for item in sightings
+        for item in occurrences
     ]
     found: dict[str, list[Hashable | None]] = {
         OURS: [fingerprint(item, own=()) if item else "none" for item in texts],
         LIVE: [
             fingerprint(live_failure(folder, item), own=item.own) if item.live else None
-            for item in sightings
+            for item in occurrences
         ],
     }
     nothing = Failure("exception", "none")
     for name, rule in RULES.items():
         found[name] = [
             rule(failure or nothing, item.own)
-            for failure, item in zip(texts, sightings, strict=True)
+            for failure, item in zip(texts, occurrences, strict=True)
         ]
     return found
 
 
 def table(
-    sightings: Sequence[Sighting], keys: Mapping[str, Sequence[Hashable | None]]
+    occurrences: Sequence[Occurrence], keys: Mapping[str, Sequence[Hashable | None]]
 ) -> Iterator[str]:
     """Yield the lines of a table with the scores of all rules."""
-    bugs, packages = {item.bug for item in sightings}, {item.package for item in sightings}
-    yield f"{len(sightings)} crashes from {len(bugs)} bugs in {len(packages)} packages"
+    bugs, packages = {item.bug for item in occurrences}, {item.package for item in occurrences}
+    yield f"{len(occurrences)} crashes from {len(bugs)} bugs in {len(packages)} packages"
     yield (
         f"{'rule':20} {'F1':>6} {'prec.':>6} {'recall':>6} {'V':>6} {'homog.':>6} {'compl.':>6}"
         f" {'groups':>6} {'of':>5}"
     )
     for name, column in keys.items():
-        row = _score(sightings, column)
+        row = _score(occurrences, column)
         known = sum(key is not None for key in column)
         yield (
             f"{name:20} {row.f1:6.3f} {row.precision:6.3f} {row.recall:6.3f} {row.v_measure:6.3f}"
@@ -161,11 +161,11 @@ def table(
 
 
 def mistakes(
-    sightings: Sequence[Sighting], column: Sequence[Hashable | None], name: str, worst: int
+    occurrences: Sequence[Occurrence], column: Sequence[Hashable | None], name: str, worst: int
 ) -> Iterator[str]:
     """Yield a rule's `worst` costliest wrong merges and wrong splits, with examples."""
-    bugs, keys = _known(sightings, column)
-    files = [item.name for item, key in zip(sightings, column, strict=True) if key is not None]
+    bugs, keys = _known(occurrences, column)
+    files = [item.name for item, key in zip(occurrences, column, strict=True) if key is not None]
     for item in scores.merged(bugs, keys)[:worst]:
         yield f"{name}: merged {' + '.join(item.bugs)} ({item.pairs} pairs)"
         for key in item.keys[:3]:
@@ -193,12 +193,14 @@ def _examples(
     return f"[{', '.join(shown)}]"
 
 
-def _score(sightings: Sequence[Sighting], column: Sequence[Hashable | None]) -> scores.Scores:
-    return scores.score(*_known(sightings, column))
+def _score(occurrences: Sequence[Occurrence], column: Sequence[Hashable | None]) -> scores.Scores:
+    return scores.score(*_known(occurrences, column))
 
 
 def _known(
-    sightings: Sequence[Sighting], column: Sequence[Hashable | None]
+    occurrences: Sequence[Occurrence], column: Sequence[Hashable | None]
 ) -> tuple[list[str], list[Hashable]]:
-    rows = [(item.bug, key) for item, key in zip(sightings, column, strict=True) if key is not None]
+    rows = [
+        (item.bug, key) for item, key in zip(occurrences, column, strict=True) if key is not None
+    ]
     return [bug for bug, _ in rows], [key for _, key in rows]

@@ -26,7 +26,7 @@ from fuzzfarm.harness.distributed.messages import Call
 from fuzzfarm.harness.distributed.project.shipment import Delivery, Shipment
 from fuzzfarm.harness.distributed.results.exchange import Hub
 from fuzzfarm.harness.distributed.results.merging import Merger
-from fuzzfarm.harness.events.events import RunStarted, Said
+from fuzzfarm.harness.events.events import Envelope, RunStarted
 from fuzzfarm.harness.planning.options import Stop
 from fuzzfarm.harness.planning.planning import Plan, planned
 from fuzzfarm.harness.planning.request import RunRequest
@@ -90,11 +90,13 @@ def _run(shipment: Shipment, nodes: _Metered, count: int) -> Load:
     plan = shipment.plan
     kinds: collections.Counter[str] = collections.Counter()
 
-    def events(stop: Stop) -> Iterator[Said]:
+    def events(stop: Stop) -> Iterator[Envelope]:
         with contextlib.closing(Hub(plan)) as hub:
-            for said in Coordinator(Parts(nodes, shipment, hub, Merger(plan, hub)), stop).events():
-                kinds[type(said.event).__name__] += 1
-                yield said
+            for envelope in Coordinator(
+                Parts(nodes, shipment, hub, Merger(plan, hub)), stop
+            ).events():
+                kinds[type(envelope.event).__name__] += 1
+                yield envelope
 
     before = time.monotonic(), time.process_time(), _scheduler_s()
     execute_elsewhere(plan, events, ())

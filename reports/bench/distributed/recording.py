@@ -12,7 +12,7 @@ from fuzzfarm.harness.archive.pack import Item
 from fuzzfarm.harness.crashes import store
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.events.event_log import NAME
-from fuzzfarm.harness.events.events import Said, from_json
+from fuzzfarm.harness.events.events import Envelope, from_json
 from fuzzfarm.harness.home import Home
 
 
@@ -20,7 +20,7 @@ from fuzzfarm.harness.home import Home
 class Recording:
     """The events of a run, and the inputs and crashes that they name."""
 
-    events: Sequence[Said]
+    events: Sequence[Envelope]
     """The events, with times in seconds since the start of the run."""
     inputs: dict[str, Item]
     crashes: dict[str, Crash]
@@ -48,7 +48,7 @@ def read(root: pathlib.Path) -> Recording:
         it for key in keys for it in local_corpus.items(home, key, local_corpus.files(home, key))
     )
     return Recording(
-        [said._replace(time_s=said.time_s - events[0].time_s) for said in events],
+        [envelope._replace(time_s=envelope.time_s - events[0].time_s) for envelope in events],
         {item.name: item for item in items},
         {crash.id: crash for crash in store.crashes(home) if isinstance(crash, Crash)},
     )

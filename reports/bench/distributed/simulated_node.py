@@ -22,7 +22,7 @@ from fuzzfarm.harness.distributed.results import parcel
 from fuzzfarm.harness.distributed.results.node_exchange import LAST_QUOTAS
 from fuzzfarm.harness.distributed.results.parcel import CrashNews, Parcel
 from fuzzfarm.harness.events import events
-from fuzzfarm.harness.events.events import Said, to_json
+from fuzzfarm.harness.events.events import Envelope, to_json
 from fuzzfarm.harness.protocol.corpus_index import IDLE, NEEDED
 from fuzzfarm.reports.bench.distributed.recording import Recording
 
@@ -54,12 +54,12 @@ class SimulatedNode:
         self._age_s += 0.0 if order.is_last else order.slice_s
         lines, crashes = [], []
         while self._next[1].time_s <= self._age_s:
-            (repetition, said), self._next = self._next, next(self._timeline)
-            if isinstance(said.event, events.InputKept):
-                self._find(said.event.sha256, repetition)
-            elif isinstance(said.event, events.CrashFound):
-                crashes.append(self._crash(said.event.crash))
-            lines.append(to_json(said))
+            (repetition, envelope), self._next = self._next, next(self._timeline)
+            if isinstance(envelope.event, events.InputKept):
+                self._find(envelope.event.sha256, repetition)
+            elif isinstance(envelope.event, events.CrashFound):
+                crashes.append(self._crash(envelope.event.crash))
+            lines.append(to_json(envelope))
         if order.is_last:
             lines += [to_json(it) for it in self._recording.events if isinstance(it.event, _FINAL)]
         count = self._quota * (LAST_QUOTAS if order.is_last else 1)
@@ -67,20 +67,20 @@ class SimulatedNode:
         findings = parcel.wrap(Parcel(pack.single(items), crashes))
         return Report(order.number, lines, (), order.is_last, findings)
 
-    def _replayed(self) -> Iterator[tuple[int, Said]]:
+    def _replayed(self) -> Iterator[tuple[int, Envelope]]:
         """Yield the events for ever, each with the number of its repetition."""
         running = [it for it in self._recording.events if not isinstance(it.event, _FINAL)]
-        yield from ((0, said) for said in running)
+        yield from ((0, envelope) for envelope in running)
         period_s = REPEATED * self._recording.length_s
         tail = [
-            said
-            for said in running
-            if said.time_s > self._recording.length_s - period_s
-            and isinstance(said.event, events.Progress | events.InputKept)
+            envelope
+            for envelope in running
+            if envelope.time_s > self._recording.length_s - period_s
+            and isinstance(envelope.event, events.Progress | events.InputKept)
         ]
         for repetition in range(1, 1 << 16):
-            for said in tail:
-                yield repetition, said._replace(time_s=said.time_s + repetition * period_s)
+            for envelope in tail:
+                yield repetition, envelope._replace(time_s=envelope.time_s + repetition * period_s)
         yield 0, running[0]._replace(time_s=float("inf"))
 
     def _is_new(self, data: bytes) -> bool:
@@ -101,7 +101,7 @@ class SimulatedNode:
             if item.data is not None and not self._is_new(item.data):
                 self._redundant.add(item.name)
             verdict = IDLE if item.name in self._redundant else NEEDED
-            asked = [ledger for ledger, it in item.verdicts.items() if it == CLAIMED_LETTER]
+            asked = [index for index, it in item.verdicts.items() if it == CLAIMED_LETTER]
             if asked:
                 yield Item(item.key, item.name, None, 0, dict.fromkeys(asked, verdict))
 

@@ -15,7 +15,7 @@ from typing import Any
 
 from fuzzfarm.harness.failures import failure
 from fuzzfarm.reports.bench.fingerprints import scene
-from fuzzfarm.reports.bench.fingerprints.labelled import LABELS, Sighting, save
+from fuzzfarm.reports.bench.fingerprints.labelled import LABELS, Occurrence, save
 from fuzzfarm.reports.bench.fingerprints.planted import Bug, Package
 from fuzzfarm.reports.bench.fingerprints.scene import LAYOUTS, Plan, make, read_routes
 from fuzzfarm.targets.support.errors import MissingError
@@ -96,7 +96,7 @@ def build(plans: Sequence[Plan], folder: pathlib.Path, cache: pathlib.Path) -> l
             made = list(pool.map(lambda plan: make(plan, folder, cache, scratch), plans))
     finally:
         shutil.rmtree(scratch, ignore_errors=True)
-    save(folder, [item for item in made if isinstance(item, Sighting)])
+    save(folder, [item for item in made if isinstance(item, Occurrence)])
     return [item for item in made if isinstance(item, str)]
 
 

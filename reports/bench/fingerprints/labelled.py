@@ -18,7 +18,7 @@ PARTS = ("dev", "held-out")
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Sighting:
+class Occurrence:
     """One crash caused by an injected bug, and the conditions that produced it.
 
     `name` is the stem of its file names. `own` lists the package's modules. `expected` is the type
@@ -40,35 +40,35 @@ class Sighting:
     live: bool
 
 
-def text_file(folder: pathlib.Path, sighting: Sighting) -> pathlib.Path:
+def text_file(folder: pathlib.Path, occurrence: Occurrence) -> pathlib.Path:
     """Return the path of the crash's text, as a terminal or a log showed it."""
-    return folder / "texts" / f"{sighting.name}.txt"
+    return folder / "texts" / f"{occurrence.name}.txt"
 
 
-def live_file(folder: pathlib.Path, sighting: Sighting) -> pathlib.Path:
+def live_file(folder: pathlib.Path, occurrence: Occurrence) -> pathlib.Path:
     """Return the path of the record of the crash's live exception, which may not exist."""
-    return folder / "live" / f"{sighting.name}.json"
+    return folder / "live" / f"{occurrence.name}.json"
 
 
-def live_failure(folder: pathlib.Path, sighting: Sighting) -> Failure:
+def live_failure(folder: pathlib.Path, occurrence: Occurrence) -> Failure:
     """Return the failure as a worker would have recorded it.
 
     Raise OSError if there is no record.
     """
-    return from_record(json.loads(live_file(folder, sighting).read_text(encoding="utf-8")))
+    return from_record(json.loads(live_file(folder, occurrence).read_text(encoding="utf-8")))
 
 
-def save(folder: pathlib.Path, sightings: Iterable[Sighting]) -> None:
+def save(folder: pathlib.Path, occurrences: Iterable[Occurrence]) -> None:
     """Write the labels file: a header, then one tab-separated line for each crash."""
-    names = [field.name for field in dataclasses.fields(Sighting)]
+    names = [field.name for field in dataclasses.fields(Occurrence)]
     lines = ["\t".join(names)]
-    for sighting in sightings:
-        values = {**dataclasses.asdict(sighting), "own": ",".join(sighting.own)}
+    for occurrence in occurrences:
+        values = {**dataclasses.asdict(occurrence), "own": ",".join(occurrence.own)}
         lines.append("\t".join(str(values[name]) for name in names))
     (folder / LABELS).write_text("\n".join(lines) + "\n", encoding="utf-8")
 
 
-def load(folder: pathlib.Path, part: str = "all") -> list[Sighting]:
+def load(folder: pathlib.Path, part: str = "all") -> list[Occurrence]:
     """Return the crashes of one part, or of `all`. Raise OSError if the data set is not built."""
     header, *lines = (folder / LABELS).read_text(encoding="utf-8").splitlines()
     names = header.split("\t")
@@ -76,5 +76,5 @@ def load(folder: pathlib.Path, part: str = "all") -> list[Sighting]:
     for line in lines:
         row = dict(zip(names, line.split("\t"), strict=True))
         own, live = tuple(row.pop("own").split(",")), row.pop("live") == "True"
-        found.append(Sighting(**row, own=own, live=live))  # all other fields are strings
+        found.append(Occurrence(**row, own=own, live=live))  # all other fields are strings
     return [item for item in found if part in ("all", item.part)]

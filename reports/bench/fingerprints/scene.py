@@ -22,7 +22,7 @@ from typing import Any
 from fuzzfarm.harness import early_start
 from fuzzfarm.harness.failures.failure import from_death, to_record
 from fuzzfarm.reports.bench.fingerprints import commits
-from fuzzfarm.reports.bench.fingerprints.labelled import Sighting, live_file, text_file
+from fuzzfarm.reports.bench.fingerprints.labelled import Occurrence, live_file, text_file
 from fuzzfarm.reports.bench.fingerprints.planted import Bug, Package, planted
 
 HERE = pathlib.Path(__file__).parent
@@ -73,11 +73,11 @@ class Plan:
 
 def make(
     plan: Plan, folder: pathlib.Path, cache: pathlib.Path, scratch: pathlib.Path
-) -> Sighting | str:
+) -> Occurrence | str:
     """Run a plan's driver, and return the labelled crash, or a line that explains why there is
     none.
     """
-    sighting = Sighting(
+    occurrence = Occurrence(
         name=plan.name,
         bug=f"{plan.package.name}:{plan.bug.name}",
         package=plan.package.name,
@@ -99,22 +99,22 @@ def make(
         if not _is_planted(plan, text):
             end = (text.strip().splitlines() or ["(nothing)"])[-1]
             return (
-                f"{plan.name} {sighting.bug} {plan.commit} {plan.route}: exit {code}: {end[:150]}"
+                f"{plan.name} {occurrence.bug} {plan.commit} {plan.route}: exit {code}: {end[:150]}"
             )
         # Remove the caret lines, which Python before 3.11 and many loggers do not print.
         if plan.seed % 5 == 0:
             text = re.sub(r"(?m)^.*    [~^][~^ ]*\r?\n", "", text)
-        text_file(folder, sighting).write_text(text, encoding="utf-8")
+        text_file(folder, occurrence).write_text(text, encoding="utf-8")
         if plan.bug.kind == "death":
             roots = [_site(plan)]
             failure = to_record(from_death(plan.bug.type, text, roots))
-            live_file(folder, sighting).write_text(json.dumps(failure), encoding="utf-8")
+            live_file(folder, occurrence).write_text(json.dumps(failure), encoding="utf-8")
         elif record.exists() and record.stat().st_size:
             written = _as_if_at_root(record.read_text(encoding="utf-8"), plan, cache, root)
-            live_file(folder, sighting).write_text(written, encoding="utf-8")
+            live_file(folder, occurrence).write_text(written, encoding="utf-8")
     finally:
         shutil.rmtree(scratch / plan.name, ignore_errors=True)
-    return dataclasses.replace(sighting, live=live_file(folder, sighting).exists())
+    return dataclasses.replace(occurrence, live=live_file(folder, occurrence).exists())
 
 
 def sources(plan: Plan, read: Mapping[str, str]) -> dict[str, str]:

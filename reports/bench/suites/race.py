@@ -42,7 +42,7 @@ _SLOW: Final = 6.0
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Place:
+class UnpackedSuite:
     """The unpacked source distribution of a suite, and the interpreter that runs it."""
 
     sources: pathlib.Path
@@ -60,7 +60,7 @@ class Whole:
     wall_s: float
 
 
-def prepare(suite: Suite, case: Case | None, folder: pathlib.Path) -> Place:
+def prepare(suite: Suite, case: Case | None, folder: pathlib.Path) -> UnpackedSuite:
     """Return the sources and environment of a suite, with the case's bug injected.
 
     Both are cached in `folder`. Raise MissingError if downloading, installing or patching fails.
@@ -80,7 +80,7 @@ def prepare(suite: Suite, case: Case | None, folder: pathlib.Path) -> Place:
 
     recipe = environments.Recipe(wanted, known, name, finish)
     environment = environments.keep(folder / f"suite-{name}-{digest}", recipe, ())
-    return Place(sources, environment.python)
+    return UnpackedSuite(sources, environment.python)
 
 
 def _sources(suite: Suite, folder: pathlib.Path) -> pathlib.Path:
@@ -117,7 +117,7 @@ def _download(package: str, folder: pathlib.Path) -> None:
         )
 
 
-def ours(suite: Suite, installed: Place, seconds: float, seed: int) -> Result:
+def ours(suite: Suite, installed: UnpackedSuite, seconds: float, seed: int) -> Result:
     """Measure the CPU seconds until `fuzz run --pytest` reports a confirmed crash."""
     executions = 0
     with _fuzz(suite, installed, seconds, seed) as run:
@@ -129,7 +129,7 @@ def ours(suite: Suite, installed: Place, seconds: float, seed: int) -> Result:
     return Result(None, executions)
 
 
-def whole(suite: Suite, installed: Place, seconds: float) -> Whole:
+def whole(suite: Suite, installed: UnpackedSuite, seconds: float) -> Whole:
     """Fuzz a suite for the whole time budget and return the totals."""
     tests: dict[str, Any] = {}
     began_s = time.monotonic()
@@ -146,7 +146,7 @@ def whole(suite: Suite, installed: Place, seconds: float) -> Whole:
     )
 
 
-def pytest(suite: Suite, installed: Place, seconds: float, seed: int) -> Result:
+def pytest(suite: Suite, installed: UnpackedSuite, seconds: float, seed: int) -> Result:
     """Measure the CPU seconds until pytest fails, rerunning it with new Hypothesis seeds."""
     spent_s, number = 0.0, 0
     while spent_s < seconds:
@@ -173,7 +173,7 @@ def pytest(suite: Suite, installed: Place, seconds: float, seed: int) -> Result:
 
 
 @contextlib.contextmanager
-def _fuzz(suite: Suite, installed: Place, seconds: float, seed: int) -> Iterator[Session]:
+def _fuzz(suite: Suite, installed: UnpackedSuite, seconds: float, seed: int) -> Iterator[Session]:
     with tempfile.TemporaryDirectory(prefix="suites-") as home:
         command = fuzz("run", "--pytest", suite.tests, "--json", python=str(installed.python))
         command += ["--seconds", str(seconds), "--seed", str(seed), "--jobs", "1", "--home", home]
@@ -184,7 +184,7 @@ def _fuzz(suite: Suite, installed: Place, seconds: float, seed: int) -> Iterator
 class Session:
     """A process in its own session, so that the CPU time of all its descendants can be measured."""
 
-    def __init__(self, command: list[str], suite: Suite, installed: Place) -> None:
+    def __init__(self, command: list[str], suite: Suite, installed: UnpackedSuite) -> None:
         found = {**rivals.outside_ci(), **dict(suite.environ)}
         found.pop("PYTHONPATH", None)
         # Otherwise every run would compile all of its imports again.
@@ -265,7 +265,7 @@ def _is_over(pid: int) -> bool:
     return status is not None
 
 
-SIDES: Final[dict[str, Callable[[Suite, Place, float, int], Result]]] = {
+SIDES: Final[dict[str, Callable[[Suite, UnpackedSuite, float, int], Result]]] = {
     OURS: ours,
     PYTEST: pytest,
 }

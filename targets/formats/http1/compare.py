@@ -118,20 +118,20 @@ def lines(stream: bytes) -> list[int]:
 
 def require_same(parser: Parser, expected: Reading, got: Reading) -> None:
     """Raise Violation if the parser accepted an invalid message, lost one or misparsed one."""
-    told = f"agree: {parser.name}"
+    text = f"agree: {parser.name}"
     for number, message in enumerate(expected.messages):
         if number >= len(got.messages):
             if message.may_refuse:
                 return
             raise reworded(
-                f"{told} {_lost(got)}", f"message {number} is missing", expected=message, actual=got
+                f"{text} {_lost(got)}", f"message {number} is missing", expected=message, actual=got
             )
         found = _difference(parser.shown(message), got.messages[number])
         if found is not None:
             odd = message.may_refuse in _READ_OTHERWISE
             construct = f", with {message.may_refuse}" if odd else ""
             raise reworded(
-                f"{told} reads another {found[0]}{construct}",
+                f"{text} reads another {found[0]}{construct}",
                 f"in message {number}",
                 expected=found[1],
                 actual=found[2],
@@ -141,11 +141,11 @@ def require_same(parser: Parser, expected: Reading, got: Reading) -> None:
     extra = got.messages[len(expected.messages) :]
     if extra and expected.end == "bad":
         raise reworded(
-            f"{told} takes what the RFC refuses: {expected.reason}", f"it returns {extra[0]}"
+            f"{text} takes what the RFC refuses: {expected.reason}", f"it returns {extra[0]}"
         )
     if extra and expected.end in ("open", "done"):
         what = expected.reason or "nothing"
-        raise Violation(f"{told} ends a message too early, in: {what}", f"it returns {extra[0]}")
+        raise Violation(f"{text} ends a message too early, in: {what}", f"it returns {extra[0]}")
 
 
 def _lost(got: Reading) -> str:

@@ -162,7 +162,7 @@ def _encode(dumps: Callable[..., Any], errors: Errors, options: dict[str, Any]) 
     return encode
 
 
-def _told(option: tuple[str, Any]) -> str:
+def _describe(option: tuple[str, Any]) -> str:
     """Format an option for a crash key, identically in every process."""
     name, value = option
     return name if callable(value) else f"{name}={value!r}"
@@ -188,7 +188,7 @@ def encoders(
             dumps("", **given)
         except (TypeError, ValueError):  # this release lacks the option
             continue
-        name = ", ".join(map(_told, given.items())) or "default"
+        name = ", ".join(map(_describe, given.items())) or "default"
         is_sorted = bool(given.get("sort_keys") or given.get("option", 0) & sorting)
         bits = given.get("int_as_string_bitcount") or (53 if "bigint_as_string" in given else None)
         own = dataclasses.replace(rules, text_from_bits=bits) if bits else rules

@@ -111,7 +111,7 @@ class Hooked:
     def __init__(self, answer: object) -> None:
         self._answer = answer
 
-    def _say(self) -> Any:
+    def _write(self) -> Any:
         if isinstance(self._answer, Exception):
             raise self._answer
         return self._answer
@@ -121,7 +121,7 @@ class AsText(Hooked):
     """An object that provides its JSON text through `__json__`."""
 
     def __json__(self) -> Any:
-        return self._say()
+        return self._write()
 
 
 class AsMapping(Hooked):
@@ -129,14 +129,14 @@ class AsMapping(Hooked):
 
     def toDict(self) -> Any:
         """Return or raise the configured answer."""
-        return self._say()
+        return self._write()
 
 
 class OddKey(Hooked):
     """A key that provides its text through `__str__`."""
 
     def __str__(self) -> Any:
-        return self._say()
+        return self._write()
 
 
 HOOKED: Final = (

@@ -157,8 +157,8 @@ class _Trial:
             return waiting.wait(cluster, name, lambda: poll(cluster), self._healed_s, s)
 
         waits: dict[str, Callable[[], Broken | None]] = {
-            "membership": lambda: settles("membership", membership.poll, membership.STEADY_S),
-            "one-leader": lambda: settles("one-leader", leaders.poll, leaders.STEADY_S),
+            "membership": lambda: settles("membership", membership.poll, membership.STABLE_S),
+            "one-leader": lambda: settles("one-leader", leaders.poll, leaders.STABLE_S),
         }
         waits = {name: check for name, check in waits.items() if name in self._promises}
         if self._data_promises:

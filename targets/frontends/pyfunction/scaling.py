@@ -40,7 +40,7 @@ class Scaling:
 
     def proposal(self, data: bytes, rng: random.Random) -> bytes | None:
         """Return an input that measures a part of `data`, or None if no measurement is due."""
-        if resource.steady or resource.every >= resource.NEVER:
+        if resource.deterministic or resource.every >= resource.NEVER:
             return None
         now_s = resource.worked_s()
         self._since_s = self._since_s or now_s

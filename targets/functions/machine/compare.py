@@ -7,7 +7,7 @@ import dataclasses
 import time
 from typing import Final
 
-from fuzzfarm.targets.functions.machine.model import Call, Expected, Json, steady
+from fuzzfarm.targets.functions.machine.model import Call, Expected, Json, normalized
 from fuzzfarm.targets.functions.runtime import Runtime
 from fuzzfarm.targets.toolkit.oracles import Violation
 
@@ -87,6 +87,6 @@ def _call(record: Json, function: Expected) -> Call:
     )
     least = 1 if status == "success" else 0
     require_same("a peak of memory is wrong", least <= record["memory_peak"] <= 64 << 20, True)
-    logs = tuple(steady(line["message"]) for line in record["logs"])
+    logs = tuple(normalized(line["message"]) for line in record["logs"])
     took_s = int(record["duration_ms"] // 1000) if status == "timeout" else None
     return Call(record["trigger"], status, record["user_id"], logs, took_s)

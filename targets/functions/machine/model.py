@@ -131,7 +131,7 @@ class Expected:
             lines = [f"v{self.version}"]
         custom_coverage.reach(self.code, event["trigger"], status)
         word = {200: "success", 504: "timeout"}.get(status, "error")
-        logs = tuple(steady(f"[Function] {line}") for line in lines)
+        logs = tuple(normalized(f"[Function] {line}") for line in lines)
         took_s = self.timeout_s if status == 504 else None
         self.calls.append(Call(event["trigger"], word, id_of(user), logs, took_s))
         return status
@@ -142,7 +142,7 @@ def id_of(user: str | None) -> str | None:
     return None if user == SERVICE else user
 
 
-def steady(message: str) -> str:
+def normalized(message: str) -> str:
     """Normalize the JSON in a log message, and remove the event fields that vary between runs."""
     prefix, _, text = message.partition(" ")
     try:

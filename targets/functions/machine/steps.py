@@ -116,8 +116,10 @@ class Functions(RuleBasedStateMachine):
             function.trigger = trigger
             function.plan(self.runtime.now_s)
         fields = function.fields(self.runtime)
-        told = {"config": True, "wasm": code, "trigger": is_moved}
-        self._patch(name, {field: fields[field] for field, is_told in told.items() if is_told})
+        values = {"config": True, "wasm": code, "trigger": is_moved}
+        self._patch(
+            name, {field: fields[field] for field, is_included in values.items() if is_included}
+        )
 
     @rule(name=NAME)
     def switch(self, name: str) -> None:
@@ -169,7 +171,7 @@ class Functions(RuleBasedStateMachine):
         def call(number: int) -> None:
             user, body = users[number], {"name": f'é"{number}', "mb": function.memory_mb + more_mb}
             status = function.call({**request, "body": body, "user_id": id_of(user)}, user)
-            said = self.runtime.invoke(name, body, user).expect(
+            answer = self.runtime.invoke(name, body, user).expect(
                 status,
                 f"machine: calling the guest {function.code!r}",
                 key=f"machine: {function.code}",
@@ -177,7 +179,7 @@ class Functions(RuleBasedStateMachine):
             if function.code == "hello":
                 require_same(
                     "a call returns the wrong response",
-                    said,
+                    answer,
                     {"message": f"Hello, {body['name']}!"},
                     key="another response",
                 )

@@ -29,7 +29,7 @@ class Surroundings:
 
     sandbox: Sandbox
     clock: Callable[[], float]
-    say: Callable[[str], object]
+    log: Callable[[str], object]
 
 
 class Invoker:
@@ -75,7 +75,7 @@ class Invoker:
         if status != "error" or not faults.on("errors-unrecorded"):
             self._registry.record(function, record)
         for level, line in host.lines if faults.on("output-unredacted") else lines:
-            self._around.say(f"{function.name} {level} {line}")
+            self._around.log(f"{function.name} {level} {line}")
         self._calls.labels(function.name, event["trigger"], status).inc()
         self._late.labels(function.name).inc(status == "timeout")
         self._times.labels(function.name).observe(outcome.duration_s)

@@ -82,21 +82,21 @@ def checked_name(name: object) -> str:
     return str(name)
 
 
-def changed(function: Function, told: Mapping[str, Any]) -> Function:
+def changed(function: Function, values: Mapping[str, Any]) -> Function:
     """Return the function updated with a request's fields. Raise Failure if a field is invalid.
 
     The keys of `config` are merged individually.
     """
-    for key, value in told.items():
+    for key, value in values.items():
         require(key in _TYPES, f"{key:.40}: the fields are {', '.join(_TYPES)}")
         require(isinstance(value, _TYPES[key]), f"{key}: give a {_TYPES[key].__name__}")
-    fields = {**told, "config": {**function.config, **told.get("config", {})}}
+    fields = {**values, "config": {**function.config, **values.get("config", {})}}
     _check_config(fields["config"])
-    if "trigger" in told:
-        _check_trigger(told["trigger"])
-    if "wasm" in told:
+    if "trigger" in values:
+        _check_trigger(values["trigger"])
+    if "wasm" in values:
         try:
-            wasm = fields["wasm"] = base64.b64decode(told["wasm"], validate=True)
+            wasm = fields["wasm"] = base64.b64decode(values["wasm"], validate=True)
         except ValueError:
             raise Failure(400, "wasm: give the module in base64") from None
         require(len(wasm) <= LARGEST_BYTES or faults.on("any-size"), "wasm: above 10 MB", 413)

@@ -38,8 +38,8 @@ class Copy:
         self._name, self._table = name, quoted(name)
         self._columns = columns_of(real, name)
         self._listed = ", ".join(map(quoted, self._columns))
-        told = real.execute("SELECT policy FROM policies WHERE name = ?", (name,)).fetchone()
-        self._policy = told[0] if told else "ownership"
+        stored = real.execute("SELECT policy FROM policies WHERE name = ?", (name,)).fetchone()
+        self._policy = stored[0] if stored else "ownership"
         self._before: dict[int, Row] = {}
 
     def fill(self, definition: str) -> None:

@@ -104,17 +104,17 @@ class Service:
         return self._call(function, event | request, caller)
 
     def _manage(self, method: str, path: list[str], body: bytes) -> tuple[int, object]:
-        told = _read(body or b"{}")
-        require(isinstance(told, dict), "the body is no JSON object")
+        values = _read(body or b"{}")
+        require(isinstance(values, dict), "the body is no JSON object")
         match method, path:
             case "POST", ["deploy"]:
-                return 201, self._shown(self._deploy(told))
+                return 201, self._shown(self._deploy(values))
             case "GET", [name]:
                 return 200, self._shown(self.registry.get(name))
             case "GET", [name, "logs"]:
                 return 200, self.registry.records(name)
             case "PATCH", [name]:
-                return 200, self._shown(self._update(name, told))
+                return 200, self._shown(self._update(name, values))
             case "DELETE", [name]:
                 with self.registry.lock:
                     self.registry.remove(name)
@@ -122,9 +122,9 @@ class Service:
                 return 204, None
         raise Failure(404, "there are POST deploy and invoke/NAME, GET NAME/logs, and NAME")
 
-    def _deploy(self, told: Json) -> Function:
-        name, now_s = model.checked_name(told.pop("name", None)), self._around.clock()
-        function = model.changed(Function(str(uuid.uuid4()), name, now_s, now_s), told)
+    def _deploy(self, values: Json) -> Function:
+        name, now_s = model.checked_name(values.pop("name", None)), self._around.clock()
+        function = model.changed(Function(str(uuid.uuid4()), name, now_s, now_s), values)
         self.registry.require_free(name)  # fail before the expensive compilation
         if not faults.on("invalid-deployed"):
             self._around.sandbox.compiled(function.wasm)
@@ -132,12 +132,14 @@ class Service:
             self.registry.require_free("" if faults.on("names-race") else name)
             return self._put(function)
 
-    def _update(self, name: str, told: Json) -> Function:
-        self._around.sandbox.compiled(model.changed(self.registry.get(name), told).wasm)
+    def _update(self, name: str, values: Json) -> Function:
+        self._around.sandbox.compiled(model.changed(self.registry.get(name), values).wasm)
         with self.registry.lock:
             old = self.registry.get(name)
-            old.config.update(told.get("config", {}) if faults.on("update-reaches-running") else {})
-            new = model.changed(old, told)
+            old.config.update(
+                values.get("config", {}) if faults.on("update-reaches-running") else {}
+            )
+            new = model.changed(old, values)
             return self._put(dataclasses.replace(new, updated=self._around.clock()))
 
     def _put(self, function: Function) -> Function:

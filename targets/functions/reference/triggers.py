@@ -48,7 +48,7 @@ class Triggers:
         with self._lock:
             is_full = len(self._calls) >= (1 if faults.on("queued-dropped") else WAITING)
             if is_full or caller.depth > DEEPEST:
-                self._around.say(f"{function.name} warn not called: too many triggers")
+                self._around.log(f"{function.name} warn not called: too many triggers")
                 return
             call = self._threads.submit(self._call, function, event, caller)
             self._calls.add(call)

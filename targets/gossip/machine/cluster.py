@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from typing import Final
 
-from fuzzfarm.targets.gossip.machine.places import Member, Place
+from fuzzfarm.targets.gossip.machine.places import Member, Seat
 from fuzzfarm.targets.gossip.machine.promises import Promises
 from fuzzfarm.targets.gossip.messages import violation
 from fuzzfarm.targets.gossip.subjects import FORGET_S
@@ -17,7 +17,7 @@ SETTLED_S: Final = 120.0
 
 A crash is detected within 35 seconds, and unreachable members are contacted again at random.
 """
-STEADY_S: Final = 5.0
+STABLE_S: Final = 5.0
 """The virtual seconds for which agreement must last, because updates may still be in transit."""
 BUSIEST: Final = 200
 """The most datagrams that a node may send per second under any conditions."""
@@ -35,14 +35,14 @@ class Cluster:
         self, make: Callable[[Host, tuple[str, ...]], Member], count: int, seed: int
     ) -> None:
         self.world = World(seed)
-        self.places: list[Place] = []
+        self.places: list[Seat] = []
         self._make = make
         self.promises = Promises(self.world.loop.time)
         self.late_s = 0.0
         """The longest link delay since the cluster last converged, in virtual seconds."""
         for number in range(count):
             host = self.world.host("abcdefgh"[number])
-            self.places.append(Place(host, self._begin(host)))
+            self.places.append(Seat(host, self._begin(host)))
 
     def _begin(self, host: Host) -> Member:
         join = tuple(place.host.address for place in self.places if place.host is not host)
@@ -50,7 +50,7 @@ class Cluster:
 
     # Injected failures
 
-    def restart(self, place: Place) -> None:
+    def restart(self, place: Seat) -> None:
         """Start a new incarnation of a node that has stopped."""
         place.life += 1
         place.since_s = self.world.loop.time()
@@ -83,7 +83,7 @@ class Cluster:
         host.kill()
         host.start(self._make, tuple(place.host.address for place in self.places), secret=b"?")
 
-    def say_goodbye(self, place: Place) -> None:
+    def announce_departure(self, place: Seat) -> None:
         """Stop a node gracefully in a converged cluster, and check that the others notice
         promptly."""
         self.settle()
@@ -97,7 +97,7 @@ class Cluster:
                     key="gossip: who said goodbye counts as there",
                 )
 
-    def stay_calm(self, seconds: float, *, but: Place | None = None) -> None:
+    def stay_calm(self, seconds: float, *, but: Seat | None = None) -> None:
         """Advance time in a converged cluster, and check that its membership stays stable.
 
         `but` is a node that has just started. If it is given, missing members are tolerated,
@@ -115,10 +115,10 @@ class Cluster:
                         key="gossip: a dead member is back",
                     )
                 if but is None and running - seen:
-                    told = self._shown(place, seen)
+                    text = self._shown(place, seen)
                     raise Violation(
                         "gossip: a running member is considered dead although nothing failed",
-                        told,
+                        text,
                         key="gossip: a member counts as gone without a reason",
                     )
 
@@ -136,7 +136,7 @@ class Cluster:
     # Invariants
 
     @property
-    def running(self) -> list[Place]:
+    def running(self) -> list[Seat]:
         """The hosts whose node is running."""
         return [place for place in self.places if place.host.is_running]
 
@@ -153,18 +153,18 @@ class Cluster:
         self.late_s = 0.0
         end_s = now_s() + SETTLED_S
         self._wait(self._who_is_wrong, end_s)
-        whole_s = now_s() + STEADY_S
+        whole_s = now_s() + STABLE_S
         while True:
             self._wait(self._what_is_wrong, end_s + self._forgetting_s())
             before = self.world.network.datagrams
-            self.run(STEADY_S)
+            self.run(STABLE_S)
             if self._what_is_wrong() is None:
                 break
         sent = self.world.network.datagrams - before
-        if sent > STEADY_S * IDLE * len(self.places):
+        if sent > STABLE_S * IDLE * len(self.places):
             raise Violation(
                 "gossip: an idle cluster sends too many datagrams",
-                f"{sent} in {STEADY_S:g} s",
+                f"{sent} in {STABLE_S:g} s",
                 key="gossip: nodes have much to say, though nothing happens",
             )
         self.promises.judge(self.running, whole_s)
@@ -186,8 +186,8 @@ class Cluster:
 
     def _what_is_wrong(self) -> tuple[str, str] | None:
         found = self._who_is_wrong()
-        if found is None and (told := self.promises.difference(self.running)):
-            return "gossip: a key differs between members for good", told
+        if found is None and (text := self.promises.difference(self.running)):
+            return "gossip: a key differs between members for good", text
         return found
 
     def _who_is_wrong(self) -> tuple[str, str] | None:
@@ -202,11 +202,11 @@ class Cluster:
                 return "gossip: a member that is there counts as gone", self._shown(place, seen)
         return None
 
-    def _shown(self, place: Place, seen: Iterable[str]) -> str:
+    def _shown(self, place: Seat, seen: Iterable[str]) -> str:
         running = sorted(other.name for other in self.running)
         return f"{place.name} sees {sorted(seen)}, but the running members are {running}"
 
 
-def _seen(place: Place) -> set[str]:
+def _seen(place: Seat) -> set[str]:
     """Return the names of the members that a node considers alive."""
     return {name for name, there in place.node.members().items() if there}

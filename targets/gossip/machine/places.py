@@ -18,7 +18,7 @@ class Member(Protocol):
         """Return whether each known member is considered alive, by name."""
 
 
-class Keeper(Protocol):
+class NodeStore(Protocol):
     """The key-value store of a node."""
 
     def set(self, key: str, value: bytes, ttl_s: float | None = None) -> None:
@@ -32,7 +32,7 @@ class Keeper(Protocol):
 
 
 @dataclasses.dataclass(slots=True, eq=False)
-class Place:
+class Seat:
     """A host of the cluster and its current node. `life` counts the node's restarts."""
 
     host: Host
@@ -47,7 +47,7 @@ class Place:
         return self.host.name
 
     @property
-    def store(self) -> Keeper:
+    def store(self) -> NodeStore:
         """The key-value store of the node."""
-        store: Keeper = self.node.store  # type: ignore[attr-defined]  # only used with a store
+        store: NodeStore = self.node.store  # type: ignore[attr-defined]  # only used with a store
         return store

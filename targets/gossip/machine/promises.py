@@ -6,7 +6,7 @@ import dataclasses
 from collections.abc import Callable, Sequence
 from typing import Final
 
-from fuzzfarm.targets.gossip.machine.places import Place
+from fuzzfarm.targets.gossip.machine.places import Seat
 from fuzzfarm.targets.gossip.subjects import FORGET_S, GRACE_S
 from fuzzfarm.targets.toolkit.oracles import Violation
 
@@ -23,7 +23,7 @@ class Write:
     value: bytes | None
     number: int
     """The number of earlier writes to any key."""
-    by: Place
+    by: Seat
     life: int
     end_s: float | None = None
     """The virtual time in seconds at which the value expires."""
@@ -52,28 +52,28 @@ class Promises:
         self._agreed_s = 0.0
         self._agreed_count = 0
         """The number of writes before the last convergence."""
-        self._seen: dict[tuple[Place, int, str], Write] = {}
+        self._seen: dict[tuple[Seat, int, str], Write] = {}
         """The write that was last read, for each host, incarnation and key."""
 
-    def write(self, place: Place, key: str, size: int, ttl_s: float | None = None) -> None:
+    def write(self, place: Seat, key: str, size: int, ttl_s: float | None = None) -> None:
         """Write a unique value of at least `size` bytes."""
         value = (b"%d" % self._count).ljust(size, b".")
         place.store.set(key, value, ttl_s)
         self._values[value] = self._note(place, key, value, ttl_s)
 
-    def delete(self, place: Place, key: str) -> None:
+    def delete(self, place: Seat, key: str) -> None:
         """Delete a key."""
         place.store.delete(key)
         self._note(place, key, None, None)
 
-    def _note(self, place: Place, key: str, value: bytes | None, ttl_s: float | None) -> Write:
+    def _note(self, place: Seat, key: str, value: bytes | None, ttl_s: float | None) -> Write:
         end_s = None if ttl_s is None else self._now_s() + ttl_s
         write = Write(value, self._count, place, place.life, end_s)
         self._count += 1
         self._writes.setdefault(key, []).append(write)
         return write
 
-    def look(self, place: Place) -> None:
+    def look(self, place: Seat) -> None:
         """Raise a violation if a node returns an expired value, or reverts to a writer's older
         one."""
         for key in filter(self._writes.__contains__, WATCHED):
@@ -85,15 +85,15 @@ class Promises:
                     del self._seen[place, place.life, key]
                 continue
             if self._has_ended(write):
-                told = f"{key}: {place.name} has {_told(write.value)}"
+                text = f"{key}: {place.name} has {_describe(write.value)}"
                 raise Violation(
                     "gossip: a value is returned after it has expired",
-                    told,
+                    text,
                     key="gossip: a value outlives its end",
                 )
             if before is not None and self._is_older(write, before):
-                told = f"{key}: {place.name} has {_told(write.value)} again"
-                raise Violation("gossip: a value that was overwritten comes back", told)
+                text = f"{key}: {place.name} has {_describe(write.value)} again"
+                raise Violation("gossip: a value that was overwritten comes back", text)
             self._seen[place, place.life, key] = write
 
     def _has_ended(self, write: Write) -> bool:
@@ -110,20 +110,22 @@ class Promises:
         is_ordered = write.life == other.life or not self.clocks_were_set
         return write.by is other.by and is_ordered and write.number < other.number
 
-    def difference(self, running: Sequence[Place]) -> str:
+    def difference(self, running: Sequence[Seat]) -> str:
         """Describe a key whose value differs between nodes, or return an empty string."""
         for key in self._writes:
             shown = {place.store.get(key): place.name for place in running}
             if self.clocks_were_set and any(map(self._has_an_end, shown)):
                 shown.pop(None, None)  # the value has expired on some clocks only
             if len(shown) > 1:
-                return f"{key}: " + ", ".join(f"{who} has {_told(it)}" for it, who in shown.items())
+                return f"{key}: " + ", ".join(
+                    f"{who} has {_describe(it)}" for it, who in shown.items()
+                )
         return ""
 
     def _has_an_end(self, value: bytes | None) -> bool:
         return value in self._values and self._values[value].end_s is not None
 
-    def judge(self, running: Sequence[Place], whole_s: float) -> None:
+    def judge(self, running: Sequence[Seat], whole_s: float) -> None:
         """Raise a violation if the nodes agree on a value that the model does not allow.
 
         `whole_s` is the virtual time since which all nodes have been in contact again.
@@ -138,8 +140,8 @@ class Promises:
                     f"gossip: all nodes {wrong}",
                     f"key {key}",
                     key=f"gossip: all agree on {what}",
-                    expected=" or ".join(sorted(map(_told, allowed))),
-                    actual=_told(value),
+                    expected=" or ".join(sorted(map(_describe, allowed))),
+                    actual=_describe(value),
                 )
             self._settled[key] = self._values.get(value)
         self._agreed_s, self._agreed_count = self._now_s(), self._count
@@ -181,5 +183,5 @@ class Promises:
         return {write.value, None} if may_have_ended else {write.value}
 
 
-def _told(value: bytes | None) -> str:
+def _describe(value: bytes | None) -> str:
     return "nothing" if value is None else f"{value[:12]!r} of {len(value)} bytes"

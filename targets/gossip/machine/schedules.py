@@ -5,7 +5,7 @@ from __future__ import annotations
 from hypothesis import strategies as st
 from hypothesis.stateful import precondition, rule
 
-from fuzzfarm.targets.gossip.machine.places import Place
+from fuzzfarm.targets.gossip.machine.places import Seat
 from fuzzfarm.targets.gossip.machine.steps import KEYS, NOTICED_S, PLACES, YEAR_S, Clients
 from fuzzfarm.targets.gossip.subjects import FORGET_S, GRACE_S
 
@@ -132,7 +132,7 @@ class Schedules(Clients):
             self.cluster.run(10.0)
         self.cluster.settle()
 
-    def leave_alone(self, *together: Place) -> None:
+    def leave_alone(self, *together: Seat) -> None:
         """Partition the network so that the given nodes reach only one another."""
         network = self.cluster.world.network
         network.heal()

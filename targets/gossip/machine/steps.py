@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition, rule
 
 from fuzzfarm.targets.gossip.machine.cluster import Cluster
-from fuzzfarm.targets.gossip.machine.places import Place
+from fuzzfarm.targets.gossip.machine.places import Seat
 from fuzzfarm.targets.gossip.machine.promises import WATCHED
 from fuzzfarm.targets.toolkit.world.marks import mark
 
@@ -32,7 +32,7 @@ class Mishaps(RuleBasedStateMachine):
         self.cluster = Cluster(type(self).make, count, seed)
         self.cluster.settle()
 
-    def place(self, number: int) -> Place:
+    def place(self, number: int) -> Seat:
         """Return the host with this number, modulo the size of the cluster."""
         found = self.cluster.places[number % len(self.cluster.places)]
         mark(found.name, self.cluster.world.loop.time())
@@ -104,7 +104,7 @@ class Mishaps(RuleBasedStateMachine):
         if len(self.cluster.running) < 2 or not place.host.is_running:
             return
         if calm:
-            self.cluster.say_goodbye(place)
+            self.cluster.announce_departure(place)
         else:
             place.host.stop()
 
@@ -192,7 +192,7 @@ class Clients(Mishaps):
         if self.can_write(one):
             self.cluster.promises.delete(self.place(one), key)
 
-    def fill(self, place: Place, numbers: Iterable[int], size: int) -> None:
+    def fill(self, place: Seat, numbers: Iterable[int], size: int) -> None:
         """Write a key for each number."""
         for number in numbers:
             self.cluster.promises.write(place, f"many-{number}", size)

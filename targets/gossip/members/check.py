@@ -45,8 +45,8 @@ def check(data: bytes, subject: Program | System) -> str:
             once.append(f"not reproduced: {error}")
             remark("cluster failures that did not reproduce")
         events, longest_s = events + result[0], max(longest_s, result[1])
-    told = f"{count} clusters converged after {events} events, each within {longest_s:.1f} s"
-    return "; ".join([told, *once])
+    text = f"{count} clusters converged after {events} events, each within {longest_s:.1f} s"
+    return "; ".join([text, *once])
 
 
 def run(subject: Program | System, body: Callable[[Members], T]) -> T:
@@ -62,11 +62,11 @@ def run(subject: Program | System, body: Callable[[Members], T]) -> T:
     return with_system(subject, play)
 
 
-def _play(step: Step, seed: int, steady_s: float, members: Members) -> tuple[int, float]:
+def _play(step: Step, seed: int, stable_s: float, members: Members) -> tuple[int, float]:
     """Return the number of events, and the longest time that the members took to agree."""
     chance = random.Random(seed)
     members.begin(chance.randint(*SIZES))
     for _ in range(STEPS):
         step(members, chance)
-    members.settle(steady_s)
+    members.settle(stable_s)
     return len(members.cluster.timeline), max(members.agreed_s)

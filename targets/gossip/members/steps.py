@@ -102,9 +102,9 @@ class Members:
         """Start a member with a new name at the address of one that is down."""
         self._succeed(node, self.cluster.add(address=node.address))
 
-    def settle(self, steady_s: float = 0.0) -> None:
-        """Wait until the running members have seen exactly one another for `steady_s` seconds."""
-        goal = Goal(_NOT_ANSWERING, membership.PROMISE, PATIENCE_S, steady_s)
+    def settle(self, stable_s: float = 0.0) -> None:
+        """Wait until the running members have seen exactly one another for `stable_s` seconds."""
+        goal = Goal(_NOT_ANSWERING, membership.PROMISE, PATIENCE_S, stable_s)
         with _own_keys(ENDED):
             self.agreed_s.append(wait(self.cluster, goal, self._what_is_wrong).took_s)
 

@@ -298,15 +298,15 @@ def delta_of(item: Any) -> Delta:
     name, address, generation, since, reached, top, floor, entries = item
     numbers = (generation, since, reached, top, floor)
     host, port = address
-    told = tuple((key, version, value) for key, version, value in entries)
+    items = tuple((key, version, value) for key, version, value in entries)
     right = (
         isinstance(name, str)
         and isinstance(host, str)
         and all(type(number) is int and 0 <= number < 1 << 63 for number in (*numbers, port))
-        and all(isinstance(key, str) for key, _, _ in told)
-        and all(type(version) is int and since < version <= reached for _, version, _ in told)
-        and all(value is None or isinstance(value, str) for _, _, value in told)
+        and all(isinstance(key, str) for key, _, _ in items)
+        and all(type(version) is int and since < version <= reached for _, version, _ in items)
+        and all(value is None or isinstance(value, str) for _, _, value in items)
     )
     if not right:
         raise ValueError("this is no news of a member")
-    return Delta(name, (host, port), generation, since, reached, top, floor, told)
+    return Delta(name, (host, port), generation, since, reached, top, floor, items)

@@ -118,7 +118,7 @@ def test_the_reference_survives() -> None:
 )
 def test_a_datagram_is_read_or_passed_over(data: bytes, is_read: bool) -> None:
     subject = reference()
-    assert (subject.hear(data) is not None) is is_read
+    assert (subject.receive(data) is not None) is is_read
     check(data, subject)
 
 

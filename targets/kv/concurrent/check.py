@@ -90,7 +90,7 @@ def _check(plan: Plan, subject: Pair | Own) -> None:
         assert play is not None  # otherwise the range is empty
         history = play(plan)
         try:
-            stuck, told = explain(history)
+            stuck, text = explain(history)
         except TooManyOrders:
             remark("histories undecided")
             untested(TOO_MANY)
@@ -99,6 +99,6 @@ def _check(plan: Plan, subject: Pair | Own) -> None:
             what = "the replies" if stuck == "them" else f"the reply to {stuck}"
             raise Violation(
                 f"concurrent: no sequential order of the commands explains {what}",
-                told,
+                text,
                 key=f"concurrent: no order explains {stuck}",
             )

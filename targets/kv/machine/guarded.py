@@ -136,8 +136,8 @@ class Guarded(Steps):
 
     def used_bytes(self) -> int:
         """Return the memory use that the server reports for the current tenant."""
-        said = self.server.ask(b"INFO")
-        lines = said.split(b"\r\n") if isinstance(said, bytes) else []
+        answer = self.server.ask(b"INFO")
+        lines = answer.split(b"\r\n") if isinstance(answer, bytes) else []
         found = [line for line in lines if line.startswith(b"used_memory:")]
         return int(found[0].partition(b":")[2]) if found else 0
 

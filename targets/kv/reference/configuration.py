@@ -51,41 +51,41 @@ class ConfigurationError(ValueError):
 def read(text: str) -> tuple[Settings, int]:
     """Parse a configuration into settings and a port. Raise ConfigurationError if it is invalid."""
     try:
-        told = json.loads(text)
+        document = json.loads(text)
     except (ValueError, RecursionError) as error:
         raise ConfigurationError(f"the configuration is not valid JSON: {error}") from None
-    if not isinstance(told, dict):
+    if not isinstance(document, dict):
         raise ConfigurationError("the configuration must be a JSON object, such as {}")
     known = SCHEMA["properties"]
-    for name, value in told.items():
+    for name, value in document.items():
         if name not in known:
             raise ConfigurationError(f"{name!r} is not a setting: use one of {', '.join(known)}")
         _must_fit(name, value, known[name])
-    if told.get("tenants") and not told.get("password"):
+    if document.get("tenants") and not document.get("password"):
         raise ConfigurationError("tenants need a password: set one, as the secret for all tenants")
-    values = {name: value for name, value in told.items() if name not in ("port", "memory")}
-    if "memory" in told:
-        values["memory_bytes"] = _size(told["memory"])
-    return Settings(**values), int(told.get("port", 0))
+    values = {name: value for name, value in document.items() if name not in ("port", "memory")}
+    if "memory" in document:
+        values["memory_bytes"] = _size(document["memory"])
+    return Settings(**values), int(document.get("port", 0))
 
 
 def _must_fit(name: str, value: Any, wanted: Mapping[str, Any]) -> None:
     if "enum" in wanted:
         fits = isinstance(value, str) and value in wanted["enum"]
-        told = f"one of {', '.join(wanted['enum'])}"
+        values = f"one of {', '.join(wanted['enum'])}"
     elif wanted["type"] == "integer":
         # JSON Schema also accepts 5.0 as an integer.
         whole = isinstance(value, int | float) and not isinstance(value, bool) and value % 1 == 0
         fits = whole and wanted["minimum"] <= value <= wanted["maximum"]
-        told = f"a whole number from {wanted['minimum']} to {wanted['maximum']}"
+        values = f"a whole number from {wanted['minimum']} to {wanted['maximum']}"
     elif wanted["type"] == "boolean":
-        fits, told = isinstance(value, bool), "true or false"
+        fits, values = isinstance(value, bool), "true or false"
     else:
         fits = isinstance(value, str) and len(value) <= wanted.get("maxLength", len(value))
         fits = fits and re.search(wanted.get("pattern", ""), value) is not None
-        told = "a size, e.g. 256MB" if name == "memory" else "a string"
+        values = "a size, e.g. 256MB" if name == "memory" else "a string"
     if not fits:
-        raise ConfigurationError(f"{name} = {json.dumps(value)[:80]}: give {told}")
+        raise ConfigurationError(f"{name} = {json.dumps(value)[:80]}: give {values}")
 
 
 def _size(text: str) -> int:

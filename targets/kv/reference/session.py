@@ -138,8 +138,8 @@ class Session:
                 return Refusal(b"NOAUTH Authentication required")
             found = COMMANDS.get(name)
             if found is None:
-                told = quoted(given[0].decode("utf-8", "replace"))
-                return Refusal(f"ERR unknown command '{told}'".encode())
+                text = quoted(given[0].decode("utf-8", "replace"))
+                return Refusal(f"ERR unknown command '{text}'".encode())
             function, least, most = found
             if not least <= len(arguments) <= most:
                 raise _arity(name)
@@ -232,5 +232,5 @@ def encode(reply: Reply) -> bytes:
 
 
 def _arity(name: bytes) -> RefusedError:
-    told = name.decode("ascii", "replace").lower()
-    return RefusedError(f"ERR wrong number of arguments for '{told}' command")
+    text = name.decode("ascii", "replace").lower()
+    return RefusedError(f"ERR wrong number of arguments for '{text}' command")

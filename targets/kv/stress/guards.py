@@ -27,12 +27,12 @@ LIBRARIES: Final = {"gzip": "zlib", "zstd": "zstandard", "brotli": "brotli"}
 
 def compression(start: Configured, scale: float) -> str:
     """Check that 10,000 values survive each compression algorithm, and return the ratios."""
-    told = []
+    items = []
     for way, library in LIBRARIES.items():
         if importlib.util.find_spec(library) is None:
             from fuzzfarm.targets.support import install_advice
 
-            told.append(f"{way} left out: {install_advice.for_farm([library])}")
+            items.append(f"{way} left out: {install_advice.for_farm([library])}")
             continue
         server = start({"memory": "0", "compression": way, "compress_from_bytes": 64})
         values = list(_values(max(10, int(VALUES * scale))))
@@ -41,8 +41,8 @@ def compression(start: Configured, scale: float) -> str:
         used = _used_bytes(server)
         flood(server, [_read(pairs)], f"compression, {way}, read back")
         server.stop()
-        told.append(f"{way} {sum(map(len, values)) / used:.1f}:1")
-    return ", ".join(told)
+        items.append(f"{way} {sum(map(len, values)) / used:.1f}:1")
+    return ", ".join(items)
 
 
 def tenants(start: Configured, scale: float) -> str:
@@ -134,7 +134,7 @@ def _entered(host: bytes, exchanges: Iterator[Exchange]) -> Iterator[Exchange]:
 
 
 def _used_bytes(server: Private) -> int:
-    said = server.ask(b"INFO")
-    lines = said.split(b"\r\n") if isinstance(said, bytes) else []
+    answer = server.ask(b"INFO")
+    lines = answer.split(b"\r\n") if isinstance(answer, bytes) else []
     found = [line for line in lines if line.startswith(b"used_memory:")]
     return max(int(found[0].partition(b":")[2]), 1) if found else 1

@@ -50,9 +50,9 @@ def _run(name: str, pair: Pair, scale: float) -> str:
         server = _limited(pair)
         if server is None:
             return NOT_HERE
-        told = guards.memory(server, scale)
+        text = guards.memory(server, scale)
         server.stop()
-        return told
+        return text
     if pair.configured is None:
         return NOT_HERE
     guard = guards.compression if name == "compression" else guards.tenants
@@ -80,9 +80,9 @@ def _on_any(name: str, pair: Pair, scale: float) -> str:
     if not isinstance(server, Private):
         return "left out: this release has no TCP server"
     server.clear()
-    told = f"{play(server, scale)}; {_memory_of(server)}"
+    text = f"{play(server, scale)}; {_memory_of(server)}"
     server.stop()  # its replacement starts empty, also if the server cannot be flushed
-    return told
+    return text
 
 
 def _missing(name: str, dialect: Dialect) -> str:

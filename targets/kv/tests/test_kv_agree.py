@@ -18,7 +18,7 @@ from fuzzfarm.targets.kv.commands import GROUPS, Command, is_sent
 from fuzzfarm.targets.kv.concurrent.check import check as concurrent
 from fuzzfarm.targets.kv.dialog import Send, parse, write
 from fuzzfarm.targets.kv.reference.faults import FAULTS
-from fuzzfarm.targets.kv.sendable import Said, sendable
+from fuzzfarm.targets.kv.sendable import SendableStep, sendable
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.processes import procfs, waits
 from fuzzfarm.targets.toolkit import faults, remarks, resource
@@ -186,7 +186,9 @@ def test_dialogs_cross_the_limits_of_compact_forms_and_reorder_options(pair) -> 
 
 def test_nobody_waits_for_long(pair) -> None:
     steps = sendable(parse(b"BLPOP l 0\n" * 20), repertoire.current().commands)
-    assert [said.step.words[-1] for said in steps if isinstance(said, Said)] == [b"0.02"] * 5
+    assert [said.step.words[-1] for said in steps if isinstance(said, SendableStep)] == [
+        b"0.02"
+    ] * 5
 
 
 @pytest.mark.parametrize("told", [b"0", b"600", b"1e9", b"inf", b"0x100", b"now-5s"])
@@ -238,10 +240,10 @@ def test_a_server_that_somebody_else_ends_shows_nothing(pair, number, said) -> N
         lambda: agree.check(b"SET s 1\nGET s\n", pair),
     ):
         pair.judge.clear()
-        before = remarks.told()
+        before = remarks.describe()
         os.kill(pair.judge.pid, number)
         act()
-        assert f"a server that was {said} by another process" in remarks.told() != before
+        assert f"a server that was {said} by another process" in remarks.describe() != before
 
 
 def test_a_late_reply_is_not_taken_for_the_next(pair, monkeypatch) -> None:
@@ -268,7 +270,7 @@ def test_a_server_that_is_late_to_be_emptied_is_replaced(pair, monkeypatch) -> N
     with monkeypatch.context() as patched:
         patched.setattr(type(pair.judge), "ask", late)
         pair.judge.clear()
-    assert "a server replied too slowly" in remarks.told()
+    assert "a server replied too slowly" in remarks.describe()
     assert (pair.judge.pid == before, pair.judge.ask(b"GET", b"s")) == (False, None)
 
 
@@ -319,9 +321,9 @@ def test_the_condition_of_a_server_at_an_address_is_no_bug(
     plan = (((b"INCR", b"s"),), ((b"INCR", b"s"),))
     for state in (b"0", sick, b"0"):
         pair.judge.ask(b"CONFIG", b"SET", setting, state)
-        before = remarks.told()
+        before = remarks.describe()
         agree.check(b"SET s 1\nGET s\n2: APPEND s 2\nGET s\n", shared)
-        assert (said in remarks.told()) == (state == sick or said in before)
+        assert (said in remarks.describe()) == (state == sick or said in before)
         concurrent(plan, shared)
     pair.judge.ask(b"CONFIG", b"SET", setting, sick)
     with pytest.raises(FarmError, match=refusal):
@@ -345,7 +347,7 @@ def test_the_condition_of_a_server_at_an_address_is_no_bug(
 )
 def test_what_ends_soon_has_ended_before_the_next_command(pair, talk, sent) -> None:
     steps = sendable(parse(talk), repertoire.current().commands)
-    assert write([step.step if isinstance(step, Said) else step for step in steps]) == sent
+    assert write([step.step if isinstance(step, SendableStep) else step for step in steps]) == sent
 
 
 def test_a_defect_of_every_reply_has_one_name(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -111,7 +111,7 @@ def test_agree_does_not_need_a_ping_that_echoes(attach, replies) -> None:
     pair = attach(replies)
     agree.check(b"SET s PONG\nGET s\n", pair)
     assert remarks.untested_counts() == {}
-    assert ("PING" in remarks.told()) == (b"ECHO" in replies)
+    assert ("PING" in remarks.describe()) == (b"ECHO" in replies)
     replies[b"GET"] = bulk(b"")
     with pytest.raises(Violation, match="agree: GET"):
         agree.check(b"GET s\n", pair)
@@ -122,13 +122,13 @@ def test_agree_does_not_need_a_ping_that_echoes(attach, replies) -> None:
 
 def test_wire_uses_echo_if_there_is_no_ping(attach) -> None:
     CHECKS["wire"](attach({b"PING": UNKNOWN}))
-    assert ("PING" in remarks.told(), remarks.untested_counts()) == (False, {})
+    assert ("PING" in remarks.describe(), remarks.untested_counts()) == (False, {})
 
 
 @pytest.mark.parametrize(("name", "ping"), [("agree", UNKNOWN), ("wire", b"+PONG\r\n")])
 def test_a_missing_marker_is_named(attach, name: str, ping: bytes) -> None:
     CHECKS[name](attach({b"PING": ping, b"ECHO": UNKNOWN}))
-    assert re.search("left out as unsupported: .*PING", remarks.told())
+    assert re.search("left out as unsupported: .*PING", remarks.describe())
     assert remarks.untested_counts() == {}
 
 

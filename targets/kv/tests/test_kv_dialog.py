@@ -60,7 +60,7 @@ def test_commands_that_fail_often_get_fewer_turns() -> None:
     shares = []
     for _ in range(20):
         shares.append(known.interest("SORT"))
-        known.told["SORT"] += 1
+        known.reported["SORT"] += 1
     assert shares[0] == 1
     assert shares == sorted(shares, reverse=True)
     assert shares[-1] == 0.1

@@ -73,7 +73,7 @@ def test_a_correct_small_server_passes_every_check(open_pair, monkeypatch, quirk
     state.teardown()
     assert scenarios.check(b"ends 0.01", pair).startswith("left out: the server does not support")
     assert remarks.untested_counts() == {}
-    left_out = remarks.told().partition("left out as unsupported: ")[2].split(", ")
+    left_out = remarks.describe().partition("left out as unsupported: ")[2].split(", ")
     assert {"HSET", "MULTI", "PING", "DEL with several keys"} <= {*left_out}
     assert not {"GET", "SET", "DEL"} & {*left_out}
     assert ("pipelines" in left_out) == (quirk == "no-pipelines")
@@ -114,7 +114,7 @@ def test_the_log_of_a_server_at_an_address_names_its_death(open_pair, tmp_path) 
 
 def test_a_probe_that_ends_the_server_is_counted(open_pair) -> None:
     agree.check(b"SET s 1\nGET s\n", open_pair(by_command("dies-of-unknown")))
-    assert f"1 {started.PROBE_FAILED}" in remarks.told()
+    assert f"1 {started.PROBE_FAILED}" in remarks.describe()
     assert remarks.untested_counts() == {}
 
 
@@ -156,7 +156,7 @@ def test_a_write_that_times_out_may_take_effect_in_a_later_test_case() -> None:
     concurrent([[(b"SET", b"a", b"1")], [(b"GET", b"a")]], store)
     concurrent([[(b"GET", b"a")], [(b"GET", b"a")]], store)
     assert values
-    assert "timed out" in remarks.told()
+    assert "timed out" in remarks.describe()
 
 
 def test_a_store_that_is_gone_gives_no_verdict_and_its_mistakes_are_crashes() -> None:

@@ -91,7 +91,7 @@ def test_a_nearly_full_server_gets_no_input_at_all(server, policy) -> None:
         with pytest.raises(FarmError, match=r"even a small input could .* raise maxmemory"):
             subjects.at_address(server.address)
     assert not names(calls) & WRITES
-    assert remarks.told() == f"3 {NO_ROOM}"
+    assert remarks.describe() == f"3 {NO_ROOM}"
 
 
 def test_the_machine_stops_before_its_values_reach_the_limit(server) -> None:
@@ -109,7 +109,7 @@ def test_the_machine_stops_before_its_values_reach_the_limit(server) -> None:
 
     append()
     assert b"cmdstat_append" in server.info(b"commandstats")
-    assert NO_ROOM in remarks.told()
+    assert NO_ROOM in remarks.describe()
 
 
 def test_the_storm_stays_within_its_estimate(server) -> None:
@@ -192,7 +192,7 @@ def without():
 def test_a_server_without_info_gets_single_inputs_but_no_load(without) -> None:
     pair = subjects.at_address(without("INFO", "CONFIG", "SCAN", "UNLINK", "KEYS"))
     concurrent([[(b"INCR", b"a")]] * 2, pair)
-    assert UNKNOWN_ROOM in remarks.told()
+    assert UNKNOWN_ROOM in remarks.describe()
     with pytest.raises(FarmError, match=r"does not report its memory limit.*free_memory_mib"):
         stress(b"storm 0.01", pair)
 
@@ -241,7 +241,7 @@ def test_the_budget_lets_generated_dialogs_through(server) -> None:
     loads = [confine(sendable(dialog.parse(build(draw)), known), pair.judge)[1] for _ in range(300)]
     assert sum(load > 2 * MIB for load in loads) < 10
     confine(sendable(dialog.parse(b"SETBIT s 100000 1\nSETRANGE s -1 a\n"), known), pair.judge)
-    assert TOO_LARGE not in remarks.told()
+    assert TOO_LARGE not in remarks.describe()
 
 
 def test_raw_bytes_that_could_do_harm_are_not_sent(server) -> None:
@@ -254,7 +254,7 @@ def test_raw_bytes_that_could_do_harm_are_not_sent(server) -> None:
     )
     for data in harmful:
         wire.check(sent(data), pair)
-    counts = [int(told.split()[0]) for told in remarks.told().split(", ") if "not sent" in told]
+    counts = [int(told.split()[0]) for told in remarks.describe().split(", ") if "not sent" in told]
     assert sum(counts) == len(harmful)
 
 

@@ -95,12 +95,12 @@ def test_what_a_server_has_heard(data: bytes, commands: int, end: int) -> None:
 def test_servers_stand_what_boofuzz_makes(make) -> None:
     pytest.importorskip("boofuzz")
     pair, source = make(), Source(GRAPH, 7, 1 << 16)
-    before = remarks.told()
+    before = remarks.describe()
     for data in itertools.islice(source, 400):
         check.check(data, pair)
     source.close()
     check.stop(pair)
-    assert remarks.told() == before, "all of them were sent, and decided"
+    assert remarks.describe() == before, "all of them were sent, and decided"
 
 
 @pytest.mark.parametrize(
@@ -131,7 +131,7 @@ def test_who_ends_or_freezes_a_server_makes_no_crash(valkey, number: int, said: 
     before = check._attacked[valkey].pid
     os.kill(before, number)
     check.check(harmless, valkey)
-    assert f"a server that was {said} by another process" in remarks.told()
+    assert f"a server that was {said} by another process" in remarks.describe()
     check.check(harmless, valkey)
     assert check._attacked[valkey].pid != before
     with pytest.raises(ProcessLookupError):

@@ -186,7 +186,7 @@ def _play(server: Attacked, steps: Sequence[Step], clients: Iterable[Client]) ->
                 _send(server, client, data)
             elif client.talk is not None:
                 if server.is_shared:
-                    _hear_out(client)
+                    _read_to_end(client)
                 client.talk.close()
                 client.talk = None
         here = [client for client in clients if client.talk is not None]
@@ -204,8 +204,8 @@ def _play(server: Attacked, steps: Sequence[Step], clients: Iterable[Client]) ->
             str(error),
             key="wire: the server answers another connection",
         ) from None
-    for what, said in filter(None, troubles):
-        raise violation(f"wire: {what}", said)
+    for what, answer in filter(None, troubles):
+        raise violation(f"wire: {what}", answer)
 
 
 def _sent(steps: Sequence[Step]) -> list[tuple[str, bytes | str]]:
@@ -271,7 +271,7 @@ def _finish(client: Client) -> None:
         client.talk.finish()
 
 
-def _hear_out(client: Client) -> None:
+def _read_to_end(client: Client) -> None:
     """Wait until the server has processed everything that the client sent.
 
     Otherwise it might write a key after the cleanup, and leave that key among the user's data.

@@ -113,7 +113,7 @@ class Scripted:
             return _noted(STEPS[step % len(STEPS)](self, variant))
         return _noted(self._polite(0))
 
-    def _say(self, *payloads: bytes) -> bytes:
+    def _send(self, *payloads: bytes) -> bytes:
         data = bytearray()
         for payload in payloads:
             data += polite.packet(self._sequence, payload)
@@ -129,7 +129,7 @@ class Scripted:
         self._owes = False
         if self._phase == "login":
             self._phase = "commands"
-            return self._say(polite.ok())
+            return self._send(polite.ok())
         found = _LOAD.search(self.statement)
         if found is not None and not self._more:
             self._more = True
@@ -138,7 +138,7 @@ class Scripted:
         if QUERIED.search(self.statement) is None:
             if self.statement.startswith(b"SELECT"):
                 return self._rows([[b"1"]])
-            return self._say(polite.ok())
+            return self._send(polite.ok())
         return self._rows([[self._marker()]])
 
     def _marker(self) -> bytes:
@@ -148,7 +148,7 @@ class Scripted:
     def _rows(self, rows: list[list[bytes]], status: int = 2, kind: int = 0xFD) -> bytes:
         payloads = [b"\1", polite.column(b"c", kind), polite.eof(status)]
         payloads += [b"".join(bytes([len(cell)]) + cell for cell in row) for row in rows]
-        return self._say(*payloads, polite.eof(status))
+        return self._send(*payloads, polite.eof(status))
 
     def _answers(self) -> bool:
         """Return whether a query is waiting for its reply.
@@ -165,34 +165,34 @@ class Scripted:
         self._phase = "login"
         plugin = PLUGINS[variant % len(PLUGINS)]
         more = polite.SSL if variant & 0x80 else 0
-        return self._say(polite.greeting(plugin=plugin, capabilities=more))
+        return self._send(polite.greeting(plugin=plugin, capabilities=more))
 
     def _refuse(self, _variant: int) -> bytes:
         self.lawful = self.lawful and self._owes
         self._owes = False
-        return self._say(polite.error(b"no"))
+        return self._send(polite.error(b"no"))
 
     def _accept(self, _variant: int) -> bytes:
         self.lawful = self.lawful and self._owes and self._phase == "login"
         self._owes = False
         if self._phase == "login":
             self._phase = "commands"
-        return self._say(polite.ok())
+        return self._send(polite.ok())
 
     def _switch(self, variant: int) -> bytes:
         self.lawful = self.lawful and self._phase == "login" and self._owes
         plugin = PLUGINS[variant % len(PLUGINS)]
         self._owes = False
-        return self._say(b"\xfe" + plugin + b"\0" + b"".join(polite.SALT) + b"\0")
+        return self._send(b"\xfe" + plugin + b"\0" + b"".join(polite.SALT) + b"\0")
 
     def _auth_more(self, variant: int) -> bytes:
         self.lawful = self.lawful and self._phase == "login"
         bodies = (b"\3", b"\4", b"\2", b"", b"Password: ", b"-----BEGIN PUBLIC KEY-----\nx")
-        return self._say(b"\1" + bodies[variant % len(bodies)])
+        return self._send(b"\1" + bodies[variant % len(bodies)])
 
     def _ask_file(self, name: bytes) -> bytes:
         self._file_wanted = True
-        return self._say(b"\xfb" + name)
+        return self._send(b"\xfb" + name)
 
     def _ask_secret(self, _variant: int) -> bytes:
         self.lawful = False
@@ -205,7 +205,7 @@ class Scripted:
         first = self._rows(rows, status=2 | polite.MORE_RESULTS)
         for _ in range(variant % 3):
             first += self._rows(rows, status=2 | polite.MORE_RESULTS)
-        return first + (self._rows(rows) if variant & 8 else self._say(polite.ok()))
+        return first + (self._rows(rows) if variant & 8 else self._send(polite.ok()))
 
     def _bad_cell(self, variant: int) -> bytes:
         self._answers()
@@ -218,18 +218,18 @@ class Scripted:
         name = (b"\xff\xfe", b"c", b"")[variant % 3]
         column = polite.column(name, 0xFD, 255 + variant * 7)
         row = bytes([len(self._marker())]) + self._marker()
-        return self._say(b"\1", column, polite.eof(), row, polite.eof())
+        return self._send(b"\1", column, polite.eof(), row, polite.eof())
 
     def _breaks_off(self, variant: int) -> bytes:
         """Send a result that is interrupted by an error before or after its first row."""
         self._answers()
         marker = bytes([len(self._marker())]) + self._marker()
         payloads = [b"\1", polite.column(b"c"), polite.eof(), marker]
-        return self._say(*payloads[: 4 if variant & 1 else 3], polite.error(b"gone", 1317))
+        return self._send(*payloads[: 4 if variant & 1 else 3], polite.error(b"gone", 1317))
 
     def _end(self, _variant: int) -> bytes:
         self.lawful = False
-        return self._say(polite.eof())
+        return self._send(polite.eof())
 
     def _close(self, _variant: int) -> bytes:
         self._closed = True
@@ -257,7 +257,7 @@ class Scripted:
 
     def _raw(self, variant: int) -> bytes:
         self.lawful = False
-        return RAW[variant % len(RAW)] if variant & 0x80 else self._say(RAW[variant % len(RAW)])
+        return RAW[variant % len(RAW)] if variant & 0x80 else self._send(RAW[variant % len(RAW)])
 
 
 STEPS: Final[tuple[Callable[[Scripted, int], bytes], ...]] = (

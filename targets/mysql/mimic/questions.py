@@ -227,11 +227,11 @@ def _use(choices: Choices, model: _Model) -> list[Question]:
     """Draw a command that selects a database, followed by a query for the current database."""
     model.database = choices.choice(tuple(SCHEMA))
     asked = choices.choice(("DATABASE()", "SCHEMA()", "database()"))
-    told = Question(f"SELECT {asked.upper()}", f"SELECT {asked}", ((model.database,),))
+    question = Question(f"SELECT {asked.upper()}", f"SELECT {asked}", ((model.database,),))
     if choices.chance(0.4):
-        return [Question("the command to use a database", "", database=model.database), told]
+        return [Question("the command to use a database", "", database=model.database), question]
     quoted = choices.choice((model.database, f"`{model.database}`"))
-    return [Question("USE", f"USE {quoted}"), told]
+    return [Question("USE", f"USE {quoted}"), question]
 
 
 def _functions(choices: Choices, model: _Model) -> list[Question]:

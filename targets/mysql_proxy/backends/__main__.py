@@ -27,7 +27,7 @@ LOOK_S = 0.05
 """The interval in seconds at which the keeper checks that its owner is alive."""
 
 
-class Keeper:
+class ServerManager:
     """The manager of the servers, which starts them on first use and restarts them after a
     failure."""
 
@@ -67,7 +67,7 @@ def main(descriptor: int, owner: int) -> None:
             _leave()
 
     guardian.tag(0, None)  # this process outlives a run, to remove the servers' files
-    keeper, listener = Keeper(), socket.socket(fileno=descriptor)
+    keeper, listener = ServerManager(), socket.socket(fileno=descriptor)
     signal.signal(signal.SIGTERM, _leave)
     # A timer also detects the owner's exit during server start-up, which takes seconds.
     connects.defer_signals()

@@ -53,8 +53,8 @@ def backends() -> Backends:
             with socket.socket(socket.AF_UNIX) as keeper:
                 keeper.connect(name)
                 keeper.settimeout(ANSWER_S)
-                with keeper.makefile("rb") as said:
-                    answer = json.loads(said.read() if is_ours(keeper) else b"")
+                with keeper.makefile("rb") as reply:
+                    answer = json.loads(reply.read() if is_ours(keeper) else b"")
         except (ConnectionError, ValueError):
             _start(name, owner)
             continue

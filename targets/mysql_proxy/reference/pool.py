@@ -97,8 +97,8 @@ class Pool:
                     self._permits.release()
                     raise
         except TimeoutError:
-            said = f"pool timeout: all {settings.max_connections} connections are busy"
-            raise ServerError(1040, b"08004", said) from None
+            answer = f"pool timeout: all {settings.max_connections} connections are busy"
+            raise ServerError(1040, b"08004", answer) from None
         except (OSError, ProtocolError) as error:
             raise ServerError(1429, b"HY000", f"I/O error: {error}") from error
         link.owner = owner

@@ -8,7 +8,7 @@ from typing import Final
 from fuzzfarm.targets.mysql_proxy import line as wire
 from fuzzfarm.targets.mysql_proxy.client import give_way
 from fuzzfarm.targets.mysql_proxy.rig import Rig
-from fuzzfarm.targets.mysql_proxy.session import statements as said
+from fuzzfarm.targets.mysql_proxy.session import statements as answer
 from fuzzfarm.targets.mysql_proxy.session.twins import Prepared, Twins
 from fuzzfarm.targets.toolkit.oracles import Violation
 
@@ -77,7 +77,7 @@ class Clients:
     async def widen(self) -> None:
         """Add a column to both tables, unless an open transaction could block the ALTER TABLE."""
         for twins in self._there.values():
-            await twins.say("DO 0")  # refreshes the status, which errors lack
+            await twins.send("DO 0")  # refreshes the status, which errors lack
             if twins.sides[1].status & 3 != wire.AUTOCOMMIT:
                 return
         self._columns += 1
@@ -110,10 +110,10 @@ class Clients:
         await self.pause(3.0)
         there = [*self._there.values()]
         for twins in there:
-            await twins.say(said.SETTINGS_SEEN, said.ROWS)
+            await twins.send(answer.SETTINGS_SEEN, answer.ROWS)
             for statement in twins.prepared:
                 await twins.execute(statement)
         for twins in reversed(there):
-            await twins.say(*said.STATE_SEEN)
+            await twins.send(*answer.STATE_SEEN)
             await self.leave(twins, WAYS[0])
-        await (await self.get(0)).say(said.SETTINGS_SEEN, *said.STATE_SEEN, said.ROWS)
+        await (await self.get(0)).send(answer.SETTINGS_SEEN, *answer.STATE_SEEN, answer.ROWS)

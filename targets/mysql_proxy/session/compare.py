@@ -20,15 +20,15 @@ FLAGS: Final = {
 Difference = tuple[str, object, object]
 
 
-def require_same(said: str, proxied: Answer, direct: Answer) -> None:
+def require_same(answer: str, proxied: Answer, direct: Answer) -> None:
     """Raise a Violation named after the first difference between the replies to the statement
-    `said`.
+    `answer`.
     """
     for what, one, other in _aspects(proxied, direct):
         if one != other:
             raise Violation(
                 f"session: the proxy returns {_wording(what)}",
-                said,
+                answer,
                 key=f"session: {what}",
                 expected=other,
                 actual=one,

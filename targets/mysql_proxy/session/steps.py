@@ -11,7 +11,7 @@ from hypothesis.stateful import RuleBasedStateMachine, rule
 
 from fuzzfarm.targets.mysql_proxy import line as wire
 from fuzzfarm.targets.mysql_proxy.rig import Rig, remarked
-from fuzzfarm.targets.mysql_proxy.session import statements as said
+from fuzzfarm.targets.mysql_proxy.session import statements as answer
 from fuzzfarm.targets.mysql_proxy.session.clients import COLLATIONS, COUNT, WAYS, Clients
 
 CLIENT: Final = st.sampled_from((0, 0, 0, 1, 1, 2))
@@ -30,23 +30,23 @@ USES: Final = (
     "widen and execute",
 )
 _IN_A_ROW: Final = (
-    *said.SETTINGS,
-    *said.WRITES[:3] * 4,
-    *said.READS,
-    *said.BINDS,
+    *answer.SETTINGS,
+    *answer.WRITES[:3] * 4,
+    *answer.READS,
+    *answer.BINDS,
     "BEGIN",
     "COMMIT",
 )
 _BETWEEN: Final = {
-    "a write": said.WRITES[1:2],
+    "a write": answer.WRITES[1:2],
     "a commit": ("COMMIT", "SET autocommit = 1"),
-    "many settings": said.SETTINGS[:12],
+    "many settings": answer.SETTINGS[:12],
 }
 _SHARED: Final = {
-    "reads": said.PREPARED[:4],
-    "writes": said.PREPARED[2:6],
-    "a variable": said.PREPARED[6:7],
-    "a lock and a setting": said.PREPARED[7:9],
+    "reads": answer.PREPARED[:4],
+    "writes": answer.PREPARED[2:6],
+    "a variable": answer.PREPARED[6:7],
+    "a lock and a setting": answer.PREPARED[7:9],
 }
 Step = Callable[..., Awaitable[None]]
 
@@ -95,34 +95,34 @@ class Sessions(RuleBasedStateMachine):
         self.do(self.clients.look_back)
         self.rig.end()
 
-    async def _say(self, client: int, *texts: str) -> None:
-        await (await self.clients.get(client)).say(*texts)
+    async def _send(self, client: int, *texts: str) -> None:
+        await (await self.clients.get(client)).send(*texts)
 
-    @step(client=CLIENT, text=st.sampled_from((*said.READS, *said.LOCKS)))
+    @step(client=CLIENT, text=st.sampled_from((*answer.READS, *answer.LOCKS)))
     async def read(self, client: int, text: str) -> None:
         """Run a read, possibly a locking one."""
-        await self._say(client, text)
+        await self._send(client, text)
 
     @step(client=CLIENT)
     async def look(self, client: int) -> None:
         """Query the settings and the rows, using reads that do not pin the session."""
-        await self._say(client, said.SETTINGS_SEEN, said.ROWS)
+        await self._send(client, answer.SETTINGS_SEEN, answer.ROWS)
 
-    @step(client=CLIENT, text=st.sampled_from(said.WRITES))
+    @step(client=CLIENT, text=st.sampled_from(answer.WRITES))
     async def write(self, client: int, text: str) -> None:
         """Run a write and immediately read the rows back."""
-        await self._say(client, text, said.ROWS)
+        await self._send(client, text, answer.ROWS)
 
-    @step(client=CLIENT, text=st.sampled_from(said.CONTROLS))
+    @step(client=CLIENT, text=st.sampled_from(answer.CONTROLS))
     async def control(self, client: int, text: str) -> None:
         """Begin or end a transaction, or send a statement that only looks as if it did."""
-        await self._say(client, text)
+        await self._send(client, text)
 
     @step(
         client=CLIENT,
-        begin=st.sampled_from(said.BEGINS),
+        begin=st.sampled_from(answer.BEGINS),
         pause_s=st.sampled_from((0.0, 3.0)),
-        end=st.sampled_from((*said.COMMITS, "ROLLBACK", "ROLLBACK TO SAVEPOINT s")),
+        end=st.sampled_from((*answer.COMMITS, "ROLLBACK", "ROLLBACK TO SAVEPOINT s")),
     )
     async def transact(self, client: int, begin: str, pause_s: float, end: str) -> None:
         """Write in a transaction that may take some time, end it, and read the rows.
@@ -130,39 +130,39 @@ class Sessions(RuleBasedStateMachine):
         Before the read, another client runs a statement and takes the connection if the proxy has
         released it.
         """
-        await self._say(client, begin, said.WRITES[0], "SAVEPOINT s", said.WRITES[1])
+        await self._send(client, begin, answer.WRITES[0], "SAVEPOINT s", answer.WRITES[1])
         await self.clients.pause(pause_s)
-        await self._say(client, end)
-        await self._say(client + 1, "DO 0")
-        await self._say(client, said.ROWS)
+        await self._send(client, end)
+        await self._send(client + 1, "DO 0")
+        await self._send(client, answer.ROWS)
 
-    @step(client=CLIENT, texts=st.lists(st.sampled_from(said.SETTINGS), min_size=1, max_size=4))
+    @step(client=CLIENT, texts=st.lists(st.sampled_from(answer.SETTINGS), min_size=1, max_size=4))
     async def set(self, client: int, texts: list[str]) -> None:
         """Change settings or the schema, with statements that may fail."""
-        await self._say(client, *texts)
+        await self._send(client, *texts)
 
-    @step(client=CLIENT, texts=st.lists(st.sampled_from(said.SETTINGS), min_size=2, max_size=4))
+    @step(client=CLIENT, texts=st.lists(st.sampled_from(answer.SETTINGS), min_size=2, max_size=4))
     async def set_between_reads(self, client: int, texts: list[str]) -> None:
         """Connect a new client, whose reads may go to a replica, and query its settings after each
         change.
         """
         twins = await self.clients.replace(client)
         for text in texts:
-            await twins.say(text, said.SETTINGS_SEEN)
+            await twins.send(text, answer.SETTINGS_SEEN)
 
     @step(
-        text=st.sampled_from(said.PREPARED),
-        first=st.sampled_from(("DO 0", "DO 0", *said.BEGINS[:2])),
+        text=st.sampled_from(answer.PREPARED),
+        first=st.sampled_from(("DO 0", "DO 0", *answer.BEGINS[:2])),
         between=st.sampled_from(tuple(_BETWEEN)),
     )
     async def live_a_statement(self, text: str, first: str, between: str) -> None:
         """Have a new client prepare a statement, execute it twice, and close it."""
         twins = await self.clients.replace(1)
-        await twins.say(first)
+        await twins.send(first)
         if statement := await self.clients.prepare(twins, text):
-            await twins.say("DO 0")  # gets the status, which a PREPARE reply lacks
+            await twins.send("DO 0")  # gets the status, which a PREPARE reply lacks
             await twins.execute(statement)
-            await twins.say(*_BETWEEN[between])
+            await twins.send(*_BETWEEN[between])
             await twins.execute(statement)
             await self.clients.close(twins, statement)
 
@@ -176,32 +176,32 @@ class Sessions(RuleBasedStateMachine):
         for _ in range(2):
             twins = await self.clients.replace(0)
             statements = [await self.clients.prepare(twins, text) for text in _SHARED[kind]]
-        await twins.say(said.WRITES[1])
+        await twins.send(answer.WRITES[1])
         await self.clients.pause(3.0)
         for statement in filter(None, statements):
             await twins.execute(statement)
-        await self._say(1, said.WRITES[1])
-        await twins.say(said.SETTINGS_SEEN, *said.STATE_SEEN)
+        await self._send(1, answer.WRITES[1])
+        await twins.send(answer.SETTINGS_SEEN, *answer.STATE_SEEN)
 
-    @step(client=CLIENT, text=st.sampled_from((*said.BINDS, *said.STATE_SEEN)))
+    @step(client=CLIENT, text=st.sampled_from((*answer.BINDS, *answer.STATE_SEEN)))
     async def bind(self, client: int, text: str) -> None:
         """Use state that belongs to one connection: variables, temporary tables and locks."""
-        await self._say(client, text)
+        await self._send(client, text)
 
     @step(client=CLIENT, texts=st.lists(st.sampled_from(_IN_A_ROW), min_size=2, max_size=3))
     async def in_one_packet(self, client: int, texts: list[str]) -> None:
         """Send several statements in one query."""
-        await self._say(client, "; ".join(texts))
+        await self._send(client, "; ".join(texts))
 
-    @step(client=CLIENT, text=st.sampled_from(said.WARNS), other=CLIENT)
+    @step(client=CLIENT, text=st.sampled_from(answer.WARNS), other=CLIENT)
     async def ask_for_warnings(self, client: int, text: str, other: int) -> None:
         """Cause a warning, and query it after another client has run a statement."""
-        await self._say(client, text)
+        await self._send(client, text)
         if await self.clients.get(other) is not await self.clients.get(client):
-            await self._say(other, said.ROWS)
-        await self._say(client, "SHOW WARNINGS")
+            await self._send(other, answer.ROWS)
+        await self._send(client, "SHOW WARNINGS")
 
-    @step(client=CLIENT, text=st.sampled_from(said.PREPARED), twice=st.booleans())
+    @step(client=CLIENT, text=st.sampled_from(answer.PREPARED), twice=st.booleans())
     async def prepare(self, client: int, text: str, twice: bool) -> None:
         """Prepare a statement.
 
@@ -213,15 +213,15 @@ class Sessions(RuleBasedStateMachine):
             await self.clients.close(twins, first)
             await twins.execute(twins.prepared[-1])
 
-    @step(text=st.sampled_from((*said.SETTINGS * 2, *said.BINDS, *said.WRITES)))
+    @step(text=st.sampled_from((*answer.SETTINGS * 2, *answer.BINDS, *answer.WRITES)))
     async def visit(self, text: str) -> None:
         """Have a new client send one seemingly harmless statement and disconnect.
 
         The next client then queries its settings on a replica and on the primary.
         """
-        await (await self.clients.replace(2)).say(text)
+        await (await self.clients.replace(2)).send(text)
         twins = await self.clients.replace(2)
-        await twins.say(said.SETTINGS_SEEN, "BEGIN", said.SETTINGS_SEEN, "ROLLBACK")
+        await twins.send(answer.SETTINGS_SEEN, "BEGIN", answer.SETTINGS_SEEN, "ROLLBACK")
 
     @step(
         client=CLIENT,
@@ -234,12 +234,12 @@ class Sessions(RuleBasedStateMachine):
         Prepare one first if there is none.
         """
         twins = await self.clients.get(client)
-        if not twins.prepared and not await self.clients.prepare(twins, said.PREPARED[which]):
+        if not twins.prepared and not await self.clients.prepare(twins, answer.PREPARED[which]):
             return
         statement = twins.prepared[which % len(twins.prepared)]
         for use in uses:
             if use.startswith("write"):
-                await twins.say(said.WRITES[1])
+                await twins.send(answer.WRITES[1])
             elif use.startswith("widen"):
                 await self.clients.widen()
             if use == "close":
@@ -270,7 +270,7 @@ class Sessions(RuleBasedStateMachine):
         """Replace a client with a new one that uses the character set `names` and must see default
         settings.
         """
-        await (await self.clients.replace(client, way, names)).say(said.SETTINGS_SEEN)
+        await (await self.clients.replace(client, way, names)).send(answer.SETTINGS_SEEN)
 
     @step(seconds=st.sampled_from(PAUSES_S))
     async def pause(self, seconds: float) -> None:

@@ -15,14 +15,14 @@ from fuzzfarm.targets.mysql.reference.statements import write_execute
 from fuzzfarm.targets.mysql_proxy import line as wire
 from fuzzfarm.targets.mysql_proxy.client import Answer, Client
 from fuzzfarm.targets.mysql_proxy.rig import Rig
-from fuzzfarm.targets.mysql_proxy.session import statements as said
+from fuzzfarm.targets.mysql_proxy.session import statements as answer
 from fuzzfarm.targets.mysql_proxy.session.compare import require_same
 from fuzzfarm.targets.toolkit import custom_coverage
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 _WRITES: Final = re.compile(r"(?:INTO|UPDATE) \{t\} ", re.IGNORECASE)
-_ONLY_READS: Final = frozenset((*said.READS, said.SETTINGS_SEEN))
-_MOVABLE: Final = _ONLY_READS.union(said.WRITES, said.LOCKS, said.CONTROLS, said.SETTINGS)
+_ONLY_READS: Final = frozenset((*answer.READS, answer.SETTINGS_SEEN))
+_MOVABLE: Final = _ONLY_READS.union(answer.WRITES, answer.LOCKS, answer.CONTROLS, answer.SETTINGS)
 _connections: Final = itertools.count()
 
 
@@ -74,7 +74,7 @@ class Twins:
         """Return a statement with its placeholders filled in for one side."""
         return text.format_map(self._names[side])
 
-    async def say(self, *texts: str) -> None:
+    async def send(self, *texts: str) -> None:
         """Send each statement as a query on both sides, and compare the replies."""
         for text in texts:
             self._may_be_bound |= text not in _MOVABLE
@@ -159,7 +159,7 @@ class Twins:
         status = self.sides[1].status
         custom_coverage.reach(text[:24], status & 3, direct.error is None)
         is_single = len(proxied.results) == 1 and proxied.error is None
-        if is_single and proxied.rows and said.SERVER in text:
+        if is_single and proxied.rows and answer.SERVER in text:
             self._require_server(text, proxied.rows[0][0])
         require_same(text, proxied, direct)
         now_s = self._rig.stand.now_s or 0.0
@@ -170,7 +170,7 @@ class Twins:
         self._is_uncommitted |= writes and direct.error is None
         if self._is_uncommitted and not status & wire.IN_TRANSACTION:
             self._is_uncommitted = False
-            if writes or text in said.COMMITS:
+            if writes or text in answer.COMMITS:
                 self._committed_s = now_s
 
     def _require_server(self, text: str, server_id: bytes | None) -> None:
@@ -181,7 +181,7 @@ class Twins:
         if not self._rig.tables.is_primary(server_id):
             if status & wire.IN_TRANSACTION:
                 raise Violation("session: a replica answers within a transaction", text)
-            if text in said.LOCKS:
+            if text in answer.LOCKS:
                 raise Violation("session: a replica answers a read that locks", text)
             if stand.now_s is not None and stand.now_s - self._committed_s < stand.sticky_s:
                 raise Violation("session: a replica answers right after the client's write", text)

@@ -20,7 +20,7 @@ from fuzzfarm.targets.toolkit import faults, remarks
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 
-def say(*texts, client=0):
+def send(*texts, client=0):
     return "set", {"client": client, "texts": texts}
 
 
@@ -39,33 +39,33 @@ def one(size=1, client="reads", server="answers"):
 PAUSE = "pause", {"seconds": 3}
 SESSIONS = {
     "timestamp-leaks": [("visit", {"text": "SET timestamp = 1000000000"})],
-    "autocommit-unseen": [say("SET autocommit = 0")],
-    "snapshot-torn": [say("BEGIN")],
+    "autocommit-unseen": [send("SET autocommit = 0")],
+    "snapshot-torn": [send("BEGIN")],
     "cached-unpinned": [("follow_a_client", {"kind": "a variable"})],
     "prepared-insert-id": [("follow_a_client", {"kind": "reads"})],
-    "reset-status": [say("BEGIN"), ("command", {"client": 0, "name": "RESET", "names": "latin1"})],
+    "reset-status": [send("BEGIN"), ("command", {"client": 0, "name": "RESET", "names": "latin1"})],
     "stale-columns": [use(0, "widen and execute")],
-    "commit-stays": [say("BEGIN", "COMMIT")],
-    "history-forgets": [prepare(said.ROWS), say(said.SETTINGS[0], said.SETTINGS[10])],
+    "commit-stays": [send("BEGIN", "COMMIT")],
+    "history-forgets": [prepare(said.ROWS), send(said.SETTINGS[0], said.SETTINGS[10])],
     "statements-merged": [prepare(said.ROWS, twice=True)],
     "closed-on-one": [use(0, "write and execute", "close")],
     "reset-keeps-data": [use(1, "take data back")],
-    "several-replayed": [say(f"{said.SETTINGS[0]}; {said.WRITES[0]}")],
-    "names-hide-autocommit": [say(said.COMMITS[3])],
-    "block-is-begin": [say(said.WRITES[4])],
-    "replica-keeps-settings": [say(said.SETTINGS[0], said.ROWS, said.SETTINGS[1])],
-    "replica-keeps-schema": [say("USE information_schema")],
-    "comment-refused": [say("/* nothing */")],
-    "prepare-begins": [say("SET autocommit = 0"), prepare(said.ROWS)],
-    "bad-value-kept": [say("SET time_zone = 'nowhere'")],
-    "isolation-once": [say(said.SETTINGS[11])],
-    "never-reset": [say(said.BINDS[0])],
+    "several-replayed": [send(f"{said.SETTINGS[0]}; {said.WRITES[0]}")],
+    "names-hide-autocommit": [send(said.COMMITS[3])],
+    "block-is-begin": [send(said.WRITES[4])],
+    "replica-keeps-settings": [send(said.SETTINGS[0], said.ROWS, said.SETTINGS[1])],
+    "replica-keeps-schema": [send("USE information_schema")],
+    "comment-refused": [send("/* nothing */")],
+    "prepare-begins": [send("SET autocommit = 0"), prepare(said.ROWS)],
+    "bad-value-kept": [send("SET time_zone = 'nowhere'")],
+    "isolation-once": [send(said.SETTINGS[11])],
+    "never-reset": [send(said.BINDS[0])],
     "savepoint-ends": [
         ("transact", {"client": 0, "begin": "BEGIN", "pause_s": 0, "end": "ROLLBACK TO s"})
     ],
-    "commit-not-sticky": [say("BEGIN", said.WRITES[0]), PAUSE, say("COMMIT", said.ROWS)],
+    "commit-not-sticky": [send("BEGIN", said.WRITES[0]), PAUSE, send("COMMIT", said.ROWS)],
     "types-forgotten": [use(1, "execute", "write and execute")],
-    "ends-at-first-result": [say("SELECT 1; SELECT 2")],
+    "ends-at-first-result": [send("SELECT 1; SELECT 2")],
 }
 STREAMS = {
     "ends-at-columns": [[one()]],
@@ -172,7 +172,7 @@ def test_a_disturbed_server_is_replaced_and_told(rig, servers, number, word):
     play(rig, "commit-stays")
     os.kill(servers.pids[0], number)
     play(rig, "commit-stays")
-    assert f"MariaDB was {word}" in remarks.told()
+    assert f"MariaDB was {word}" in remarks.describe()
     assert not any(pathlib.Path(f"/proc/{pid}").exists() for pid in servers.pids)
     with faults.planted("commit-stays"), pytest.raises(Violation):
         play(rig, "commit-stays")

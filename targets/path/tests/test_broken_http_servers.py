@@ -91,7 +91,7 @@ def test_a_short_outage_is_remarked_with_its_input(start) -> None:
     subject = server_at(server.address)
     replies = iter([b"", b""])
     contain.check(b"/fatal", subject)
-    assert remarks.told() == "1 outage of the server after the input b'GET /fatal'"
+    assert remarks.describe() == "1 outage of the server after the input b'GET /fatal'"
 
 
 @CHECKS

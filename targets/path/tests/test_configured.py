@@ -78,7 +78,7 @@ def test_a_correct_nginx_passes_and_counts_as_tested(start):
     search(subject, 500)
     total.check(b"/assets/odd/socket", subject)
     assert sum(remarks.untested_counts().values()) < 50
-    assert not remarks.told()
+    assert not remarks.describe()
 
 
 def test_the_mount_is_found_if_it_is_a_usual_one(start):
@@ -94,7 +94,7 @@ def test_a_wrong_mount_gives_no_verdict(start):
 
 def test_an_unknown_root_is_remarked(start):
     contain.check(b"/", start(command=(*STDLIB, "{dir}")))
-    assert remarks.told() == f"1 {vitals.NO_CANARIES}"
+    assert remarks.describe() == f"1 {vitals.NO_CANARIES}"
 
 
 def test_an_own_root_needs_canaries(start, tmp_path):

@@ -108,7 +108,7 @@ class Browser:
         """
         return self._ask(_Way(self._address(path), None, follow))
 
-    def submit(self, path: str, told: Mapping[str, str], *, follow: bool = True) -> Answer:
+    def submit(self, path: str, values: Mapping[str, str], *, follow: bool = True) -> Answer:
         """Fill in and submit a form of the page, and return the response.
 
         The form's other fields, such as CSRF tokens, are sent too. If the page has no form, the
@@ -118,15 +118,15 @@ class Browser:
         shown = self.visit(path)
         forms = Document(shown.text).forms if shown.status == 200 else []
         if not forms:
-            return self._ask(_Way(self._address(path), list(told.items()), follow))
-        fitting = [form for form in forms if form.names.keys() >= told.keys()]
+            return self._ask(_Way(self._address(path), list(values.items()), follow))
+        fitting = [form for form in forms if form.names.keys() >= values.keys()]
         if not fitting:
             there = "; ".join(", ".join(form.names) or "none" for form in forms)
             raise LostError(
-                shown, f"no form has the fields {', '.join(told)}; the forms have: {there}"
+                shown, f"no form has the fields {', '.join(values)}; the forms have: {there}"
             )
         form = fitting[0]
-        address, fields = urljoin(shown.address, _quoted(form.action)), form.filled(told)
+        address, fields = urljoin(shown.address, _quoted(form.action)), form.filled(values)
         if form.method != "post":
             address = f"{address.partition('?')[0]}?{urlencode(fields)}"
         return self._ask(_Way(address, fields if form.method == "post" else None, follow), shown)
@@ -188,8 +188,8 @@ class Browser:
                 if time.monotonic() >= end_s:  # otherwise the response is too large
                     self.baseline.excuse(timeout_s, self._limit_s, late)
                 raise NoAnswerError(late) from None
-            said = str(reason) or type(reason).__name__
-            raise NoAnswerError(f"no response: {said}") from None
+            answer = str(reason) or type(reason).__name__
+            raise NoAnswerError(f"no response: {answer}") from None
 
 
 def _quoted(address: str, encoding: str = "utf-8") -> str:

@@ -77,8 +77,8 @@ def _tour(running: Running, of: App, kept: pathlib.Path) -> tuple[list[float], l
         times_s.append(time.monotonic() - began_s)
         if answer is not None:
             _keep(kept, number, page, answer)
-            told = shown(Document(answer.text).text, of.quiet) if "html" in answer.type else []
-            defects += [Defect(f"page {page.path}: text", line) for line in told]
+            items = shown(Document(answer.text).text, of.quiet) if "html" in answer.type else []
+            defects += [Defect(f"page {page.path}: text", line) for line in items]
         found += defects
         found += [Defect(f"page {page.path}: log", line) for line in _complaints(running, of)]
         code = running.ended()
@@ -151,13 +151,13 @@ def _keep(kept: pathlib.Path, number: int, page: Page, answer: Answer) -> None:
 def _violation(named: str, found: list[Defect], kept: pathlib.Path) -> Violation:
     """Return a violation that lists the defects on one line and is named after the first."""
     first, *others = found
-    told = [first.detail, *(f"{one.what}: {one.detail}" for one in others[: SHOWN - 1])]
+    items = [first.detail, *(f"{one.what}: {one.detail}" for one in others[: SHOWN - 1])]
     if len(found) > SHOWN:
-        told.append(f"and {len(found) - SHOWN} more")
+        items.append(f"and {len(found) - SHOWN} more")
     is_kept = os.environ.get(FILES)
-    told.append(f"see {kept}" if is_kept else f"{FILES}=FOLDER keeps the pages and logs")
+    items.append(f"see {kept}" if is_kept else f"{FILES}=FOLDER keeps the pages and logs")
     return Violation(
         f"release: {named}: {first.what}",
-        "; ".join(told),
+        "; ".join(items),
         key=f"release: {named}: {first.key or first.what}",
     )

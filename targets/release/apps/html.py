@@ -25,14 +25,14 @@ class Form:
     names: dict[str, None] = dataclasses.field(default_factory=dict)
     """The names of all fields that can be sent."""
 
-    def filled(self, told: Mapping[str, str]) -> list[tuple[str, str]]:
+    def filled(self, values: Mapping[str, str]) -> list[tuple[str, str]]:
         """Return the fields to send after filling in the given values.
 
         The first submit button is pressed unless the values name another.
         """
-        pressed = [] if any(name in told for name, _ in self.buttons) else self.buttons[:1]
-        kept = [pair for pair in (*self.fields, *pressed) if pair[0] and pair[0] not in told]
-        return [*kept, *told.items()]
+        pressed = [] if any(name in values for name, _ in self.buttons) else self.buttons[:1]
+        kept = [pair for pair in (*self.fields, *pressed) if pair[0] and pair[0] not in values]
+        return [*kept, *values.items()]
 
 
 class Document(HTMLParser):
@@ -64,17 +64,17 @@ class Document(HTMLParser):
 
     def handle_starttag(self, tag: str, attrs: list[tuple[str, str | None]]) -> None:
         """Record the start of an element."""
-        told = {name: value or "" for name, value in attrs}
+        values = {name: value or "" for name, value in attrs}
         if tag in _UNSEEN:
             self._inside = tag
             if tag == "title" and self._title is None:
                 self._title = []
                 self._inside = "first title"
         elif tag == "form":
-            self._form = Form(told.get("action", ""), told.get("method", "get").lower())
+            self._form = Form(values.get("action", ""), values.get("method", "get").lower())
             self.forms.append(self._form)
         elif self._form is not None:
-            self._take(self._form, tag, told)
+            self._take(self._form, tag, values)
 
     def handle_endtag(self, tag: str) -> None:
         """Record the end of an element."""
@@ -96,17 +96,17 @@ class Document(HTMLParser):
         elif not self._inside:
             self._shown.append(data)
 
-    def _take(self, form: Form, tag: str, told: Mapping[str, str]) -> None:
+    def _take(self, form: Form, tag: str, values: Mapping[str, str]) -> None:
         """Add a control element to the form."""
-        name, value = told.get("name", ""), told.get("value", "")
-        kind = told.get("type", "submit" if tag == "button" else "text").lower()
+        name, value = values.get("name", ""), values.get("value", "")
+        kind = values.get("type", "submit" if tag == "button" else "text").lower()
         if tag in ("input", "button", "select", "textarea") and name and kind != "reset":
             form.names[name] = None
         if tag in ("input", "button") and kind in _BUTTONS:
             form.buttons.append((name, value))
         elif tag == "input" and kind in ("checkbox", "radio"):
-            if "checked" in told:
-                form.fields.append((name, told.get("value", "on")))
+            if "checked" in values:
+                form.fields.append((name, values.get("value", "on")))
         elif tag == "input" and kind not in _NOT_SENT:
             form.fields.append((name, value))
         elif tag == "textarea":
@@ -114,9 +114,9 @@ class Document(HTMLParser):
             self._inside = tag
         elif tag == "select":
             self._field, self._has_choice = name, False
-        elif tag == "option" and ("selected" in told or not self._has_choice):
+        elif tag == "option" and ("selected" in values or not self._has_choice):
             if self._has_choice:
                 form.fields.pop()
             form.fields.append((self._field, value))
             self._has_choice = True
-            self._inside = "" if "value" in told else tag
+            self._inside = "" if "value" in values else tag

@@ -46,7 +46,7 @@ class Running:
         self._folders = contextlib.ExitStack()
         self._scratch = str(self._folders.enter_context(temporary_folder(f"fuzzfarm-{app.name}-")))
         self._printed = kept / "log.txt"
-        own = [pathlib.Path(self._told(name)) for name in app.logs]
+        own = [pathlib.Path(self._describe(name)) for name in app.logs]
         self._logs = [self._printed, *(project.folder / path for path in own)]
         self._read_bytes = {path: _size(path) for path in self._logs[1:]}
         further = {"PORT": str(self.port), "PYTHONUNBUFFERED": "1", "PATH": _path(project.folder)}
@@ -122,11 +122,11 @@ class Running:
             with contextlib.suppress(OSError):  # the application never wrote this log
                 shutil.copy(path, self._printed.parent / f"log-{number}-{path.name}")
 
-    def _told(self, text: str) -> str:
+    def _describe(self, text: str) -> str:
         return text.replace("{port}", str(self.port)).replace("{folder}", self._scratch)
 
     def _order(self, line: str) -> None:
-        words = [self._told(word) for word in shlex.split(line)]
+        words = [self._describe(word) for word in shlex.split(line)]
         note("command", words)
         self._program = words[0]
         try:

@@ -75,16 +75,18 @@ def apps(project: Project) -> dict[str, App]:
         raise FarmError(
             f"{file}: [tool.fuzzfarm]: apps = {tables!r} is not a table: write {EXAMPLE}"
         )
-    found = {name: _app(name, told, f"{file}: {TABLE}.{name}]") for name, told in tables.items()}
+    found = {
+        name: _app(name, values, f"{file}: {TABLE}.{name}]") for name, values in tables.items()
+    }
     for app in found.values():
         pages(app)
     return found
 
 
-def _app(name: str, told: object, where: str) -> App:
+def _app(name: str, values: object, where: str) -> App:
     if not _NAME.fullmatch(name):
         raise FarmError(f"{where}: use only letters, digits, - and _ in the name")
-    found = read(App, told, where, name=name)
+    found = read(App, values, where, name=name)
     for line in (found.start, *found.prepare):
         try:
             words = shlex.split(line)
@@ -98,9 +100,9 @@ def _app(name: str, told: object, where: str) -> App:
 def pages(of: App) -> list[Page]:
     """Return the pages of an application. Raise FarmError for invalid settings."""
     found = []
-    for number, told in enumerate(of.pages, 1):
+    for number, values in enumerate(of.pages, 1):
         where = f"{TABLE}.{of.name}]: page {number}"
-        page = read(Page, told, where)
+        page = read(Page, values, where)
         if not page.path.startswith("/"):
             raise FarmError(f"{where}: path = {page.path!r} must begin with /")
         for field, value in page.form.items():

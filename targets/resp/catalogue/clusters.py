@@ -66,9 +66,9 @@ def _node(draw: Draw, at: int) -> tuple[bytes, list[object]]:
 
 def _nodes(draw: Draw) -> Exchange:
     lines = [_node(draw, at) for at in range(draw.integer(1, 3))]
-    said = text(b"".join(line + b"\n" for line, _ in lines))
+    content = text(b"".join(line + b"\n" for line, _ in lines))
     kept = tuple(word for _, words in lines for word in words)
-    return Exchange("cluster", said, ("NODES",), kept=kept, kinds=(dict,), size=len(lines))
+    return Exchange("cluster", content, ("NODES",), kept=kept, kinds=(dict,), size=len(lines))
 
 
 def _replicas(draw: Draw) -> Exchange:
@@ -83,13 +83,13 @@ def _state(draw: Draw) -> Exchange:
     lines = [b"cluster_enabled:1", b"cluster_state:ok", b"cluster_known_nodes:%d" % known]
     if draw.chance(0.5):
         lines.append(b"cluster_stats_messages_ping_sent:%d" % count(draw))
-    said = text(b"".join(line + b"\r\n" for line in lines))
-    return Exchange("cluster", said, ("INFO",), kept=(known, "ok"), kinds=(dict,))
+    content = text(b"".join(line + b"\r\n" for line in lines))
+    return Exchange("cluster", content, ("INFO",), kept=(known, "ok"), kinds=(dict,))
 
 
 def _links(draw: Draw) -> Exchange:
     def link(draw: Draw) -> Frame:
-        said: list[tuple[bytes, Frame]] = [
+        content: list[tuple[bytes, Frame]] = [
             (b"direction", Bulk(draw.choice((b"to", b"from")))),
             (b"node", Bulk(_identity(draw))),
             (b"create-time", Integer(count(draw))),
@@ -97,7 +97,7 @@ def _links(draw: Draw) -> Exchange:
             (b"send-buffer-allocated", Integer(count(draw))),
             (b"send-buffer-used", Integer(0)),
         ]
-        return table(said)
+        return table(content)
 
     return Exchange("cluster", Array(some(draw, link)), ("LINKS",), kinds=(list,))
 
@@ -114,7 +114,7 @@ def _instance(draw: Draw, called: bytes) -> tuple[Frame, list[object]]:
     """
     flags = [draw.choice(ROLES), *(word for word in STATES if draw.chance(0.2))]
     quorum, port = draw.integer(1, 9), draw.integer(1, 65535)
-    said: list[tuple[bytes, Frame]] = [
+    content: list[tuple[bytes, Frame]] = [
         (b"name", Bulk(called)),
         (b"ip", Bulk(draw.choice(HOSTS))),
         (b"port", Bulk(b"%d" % port)),
@@ -126,10 +126,10 @@ def _instance(draw: Draw, called: bytes) -> tuple[Frame, list[object]]:
         (b"quorum", Bulk(b"%d" % quorum)),
     ]
     if draw.chance(0.4):
-        said.append((b"master-link-status", Bulk(b"ok")))
-        said.append((b"slave-priority", Bulk(draw.choice((b"100", b"?")))))
-        said.append((b"unheard-of", Bulk(plain(draw))))
-    return table(said), [called, port, quorum]
+        content.append((b"master-link-status", Bulk(b"ok")))
+        content.append((b"slave-priority", Bulk(draw.choice((b"100", b"?")))))
+        content.append((b"unheard-of", Bulk(plain(draw))))
+    return table(content), [called, port, quorum]
 
 
 def _master(draw: Draw) -> Exchange:

@@ -16,11 +16,11 @@ from fuzzfarm.targets.toolkit.drawing import Draw
 
 
 def _search(kind: str, **terms: int | bytes) -> Frame:
-    said = table(
+    content = table(
         (name.encode(), Integer(value) if isinstance(value, int) else Bulk(value))
         for name, value in terms.items()
     )
-    return table([(b"type", Bulk(kind.encode())), (b"spec", said)])
+    return table([(b"type", Bulk(kind.encode())), (b"spec", content)])
 
 
 _FIRST: Final = _search("index", index=1)

@@ -50,7 +50,7 @@ def text(data: bytes) -> Verbatim:
 def client_line(draw: Draw) -> tuple[bytes, tuple[bytes, ...]]:
     """Generate one line of CLIENT LIST, and the fields that the parsed value must contain."""
     address, called = draw.choice(ADDRESSES), draw.choice(CLIENT_NAMES)
-    said = [
+    content = [
         b"id=%d" % count(draw),
         b"addr=" + address,
         b"laddr=" + address,
@@ -67,20 +67,20 @@ def client_line(draw: Draw) -> tuple[bytes, tuple[bytes, ...]]:
         b"user=" + draw.choice((b"default", b"alice", b"(superuser)", b"a=b")),
     ]
     if draw.chance(0.6):
-        said.append(b"redir=-1 resp=%d" % draw.integer(2, 3))
+        content.append(b"redir=-1 resp=%d" % draw.integer(2, 3))
     if draw.chance(0.5):
-        said.append(b"lib-name=" + draw.choice(CLIENT_NAMES))
-        said.append(b"lib-ver=" + draw.choice((b"", b"5.0.1", b"1=2")))
+        content.append(b"lib-name=" + draw.choice(CLIENT_NAMES))
+        content.append(b"lib-ver=" + draw.choice((b"", b"5.0.1", b"1=2")))
     if draw.chance(0.3):
-        said.append(b"io-thread=0 tot-net-in=%d" % count(draw))
-    return b" ".join(said), (address, called)
+        content.append(b"io-thread=0 tot-net-in=%d" % count(draw))
+    return b" ".join(content), (address, called)
 
 
 def _clients(draw: Draw) -> Exchange:
     lines = [client_line(draw) for _ in range(draw.integer(0, 3))]
     kept = tuple(word for _, words in lines for word in words)
-    said = b"".join(line + b"\n" for line, _ in lines)
-    return Exchange("client_list", text(said), kept=kept, kinds=(list,), size=len(lines))
+    content = b"".join(line + b"\n" for line, _ in lines)
+    return Exchange("client_list", text(content), kept=kept, kinds=(list,), size=len(lines))
 
 
 def _client(draw: Draw) -> Exchange:
@@ -142,8 +142,8 @@ def _info(draw: Draw) -> Exchange:
         line, words = _module_line(draw)
         lines.append(line)
         kept += words
-    said = b"".join(line + b"\r\n" for line in lines)
-    return Exchange("info", text(said), kept=tuple(kept), kinds=(dict,))
+    content = b"".join(line + b"\r\n" for line in lines)
+    return Exchange("info", text(content), kept=tuple(kept), kinds=(dict,))
 
 
 def _slow_log(draw: Draw) -> Exchange:
@@ -171,7 +171,7 @@ def _slow_log(draw: Draw) -> Exchange:
 
 
 def _memory(draw: Draw) -> Exchange:
-    said: list[tuple[bytes, Frame]] = [
+    content: list[tuple[bytes, Frame]] = [
         (b"peak.allocated", Integer(count(draw))),
         (b"total.allocated", Integer(count(draw))),
         (b"replication.backlog", Integer(0)),
@@ -182,10 +182,10 @@ def _memory(draw: Draw) -> Exchange:
     for at in range(draw.integer(0, 2)):
         inside = [(b"overhead.hashtable.main", Integer(count(draw)))]
         inside.append((b"overhead.hashtable.expires", Integer(count(draw))))
-        said.append((b"db.%d" % at, table(inside)))
+        content.append((b"db.%d" % at, table(inside)))
     if draw.chance(0.3):
-        said.append((b"db.dict.rehashing.count", Integer(0)))
-    return Exchange("memory_stats", table(said), kinds=(dict,))
+        content.append((b"db.dict.rehashing.count", Integer(0)))
+    return Exchange("memory_stats", table(content), kinds=(dict,))
 
 
 def _patterns(draw: Draw, sign: bytes) -> bytes:
@@ -211,23 +211,23 @@ def _user(draw: Draw) -> Exchange:
     keys, channels = _patterns(draw, b"~"), _patterns(draw, b"&")
     kept += keys.split()
     new = draw.chance(0.7)
-    said: list[tuple[bytes, Frame]] = [
+    content: list[tuple[bytes, Frame]] = [
         (b"flags", Set(tuple(map(Bulk, flags)))),
         (b"passwords", passwords),
         (b"commands", Bulk(commands)),
         (b"keys", Bulk(keys) if new else texts(*keys.split())),
     ]
     if new or draw.chance(0.5):
-        said.append((b"channels", Bulk(channels) if new else texts(*channels.split())))
+        content.append((b"channels", Bulk(channels) if new else texts(*channels.split())))
         kept += channels.split()
     if new:
-        said.append((b"selectors", Array(some(draw, _selector, 2))))
-    return Exchange("acl_getuser", table(said), ("alice",), kept=tuple(kept), kinds=(dict,))
+        content.append((b"selectors", Array(some(draw, _selector, 2))))
+    return Exchange("acl_getuser", table(content), ("alice",), kept=tuple(kept), kinds=(dict,))
 
 
 def _selector(draw: Draw) -> Frame:
-    said = [(b"commands", Bulk(b"-@all +get")), (b"keys", Bulk(_patterns(draw, b"~")))]
-    return table([*said, (b"channels", Bulk(_patterns(draw, b"&")))])
+    content = [(b"commands", Bulk(b"-@all +get")), (b"keys", Bulk(_patterns(draw, b"~")))]
+    return table([*content, (b"channels", Bulk(_patterns(draw, b"&")))])
 
 
 def _log(draw: Draw) -> Exchange:
@@ -237,7 +237,7 @@ def _log(draw: Draw) -> Exchange:
         line, _ = client_line(draw)
         times, what, age = draw.integer(1, 9), plain(draw), draw.integer(0, 9000) / 8
         kept.extend([times, what, age])
-        said: list[tuple[bytes, Frame]] = [
+        content: list[tuple[bytes, Frame]] = [
             (b"count", Integer(times)),
             (b"reason", Bulk(draw.choice((b"auth", b"command", b"key", b"channel")))),
             (b"context", Bulk(draw.choice((b"toplevel", b"multi", b"lua", b"module")))),
@@ -247,9 +247,9 @@ def _log(draw: Draw) -> Exchange:
             (b"client-info", Bulk(line)),
         ]
         if draw.chance(0.6):  # since Redis 7.2
-            said.append((b"entry-id", Integer(count(draw))))
-            said.append((b"timestamp-created", Integer(count(draw))))
-        return table(said)
+            content.append((b"entry-id", Integer(count(draw))))
+            content.append((b"timestamp-created", Integer(count(draw))))
+        return table(content)
 
     reply = Array(some(draw, entry, 2))
     return Exchange("acl_log", reply, kept=tuple(kept), kinds=(list,), size=len(reply.items))
@@ -262,33 +262,33 @@ def _lines(method: str, *words: bytes) -> Command:
 
 
 def _tracking(draw: Draw) -> Exchange:
-    said: list[tuple[bytes, Frame]] = [
+    content: list[tuple[bytes, Frame]] = [
         (b"flags", Set((Bulk(draw.choice((b"on", b"off"))), Bulk(b"bcast")))),
         (b"redirect", Integer(draw.integer(-1, 9))),
         (b"prefixes", texts(*(plain(draw) for _ in range(draw.integer(0, 2))))),
     ]
-    return Exchange("client_trackinginfo", table(said))
+    return Exchange("client_trackinginfo", table(content))
 
 
 def _functions(draw: Draw) -> Exchange:
     def function(draw: Draw) -> Frame:
         flags = tuple(map(Bulk, draw.choice(((), (b"no-writes",), (b"allow-oom", b"no-writes")))))
-        said: list[tuple[bytes, Frame]] = [
+        content: list[tuple[bytes, Frame]] = [
             (b"name", Bulk(plain(draw))),
             (b"description", maybe(draw, Bulk(plain(draw)))),
             (b"flags", Set(flags)),
         ]
-        return table(said)
+        return table(content)
 
     def library(draw: Draw) -> Frame:
-        said: list[tuple[bytes, Frame]] = [
+        content: list[tuple[bytes, Frame]] = [
             (b"library_name", Bulk(plain(draw))),
             (b"engine", Bulk(b"LUA")),
             (b"functions", Array(some(draw, function, 2))),
         ]
         if draw.chance(0.5):
-            said.append((b"library_code", Bulk(b"#!lua name=lib\n return 1")))
-        return table(said)
+            content.append((b"library_code", Bulk(b"#!lua name=lib\n return 1")))
+        return table(content)
 
     return Exchange("function_list", Array(some(draw, library, 2)), kinds=(list,))
 
@@ -308,26 +308,26 @@ def _running_function(draw: Draw) -> Exchange:
 
 def _modules(draw: Draw) -> Exchange:
     def module(draw: Draw) -> Frame:
-        said: list[tuple[bytes, Frame]] = [
+        content: list[tuple[bytes, Frame]] = [
             (b"name", Bulk(plain(draw))),
             (b"ver", Integer(count(draw))),
         ]
         if draw.chance(0.5):
-            said += [(b"path", Bulk(b"/m.so")), (b"args", texts(*names(draw, 2)))]
-        return table(said)
+            content += [(b"path", Bulk(b"/m.so")), (b"args", texts(*names(draw, 2)))]
+        return table(content)
 
     return Exchange("module_list", Array(some(draw, module)), kinds=(list,))
 
 
 def _object(draw: Draw) -> Exchange:
-    said = b"Value at:0x7f%06x refcount:%d encoding:%b serializedlength:%d lru:%d" % (
+    content = b"Value at:0x7f%06x refcount:%d encoding:%b serializedlength:%d lru:%d" % (
         *(draw.integer(0, 2**24 - 1), draw.integer(1, 2**31 - 1)),
         *(draw.choice((b"int", b"embstr", b"quicklist")), count(draw), count(draw)),
     )
-    said += b" lru_seconds_idle:%d" % count(draw)
+    content += b" lru_seconds_idle:%d" % count(draw)
     if draw.chance(0.3):
-        said += b" ql_nodes:1 ql_avg_node:3.00 ql_listpack_max:-2 ql_compressed:0"
-    return Exchange("debug_object", Simple(said.decode()), ("k",), kept=())
+        content += b" ql_nodes:1 ql_avg_node:3.00 ql_listpack_max:-2 ql_compressed:0"
+    return Exchange("debug_object", Simple(content.decode()), ("k",), kept=())
 
 
 def _killed(draw: Draw) -> Exchange:
@@ -341,8 +341,8 @@ def _channels(draw: Draw) -> Exchange:
     return Exchange("pubsub_numsub", flat(entries), kinds=(list,), size=len(entries))
 
 
-def _started(method: str, said: str) -> Command:
-    return lambda _draw: Exchange(method, Simple(said), kept=())
+def _started(method: str, content: str) -> Command:
+    return lambda _draw: Exchange(method, Simple(content), kept=())
 
 
 def _role(draw: Draw) -> Exchange:

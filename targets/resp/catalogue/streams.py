@@ -129,14 +129,14 @@ def _pending_range(draw: Draw) -> Exchange:
 
 
 def _consumer(draw: Draw) -> Frame:
-    said: list[tuple[bytes, Frame]] = [
+    content: list[tuple[bytes, Frame]] = [
         (b"name", bulk(draw)),
         (b"pending", Integer(count(draw))),
         (b"idle", Integer(number(draw))),
     ]
     if draw.chance(0.5):
-        said.append((b"inactive", Integer(number(draw))))  # since Redis 7.2
-    return table(said)
+        content.append((b"inactive", Integer(number(draw))))  # since Redis 7.2
+    return table(content)
 
 
 def _consumers(draw: Draw) -> Exchange:
@@ -144,16 +144,16 @@ def _consumers(draw: Draw) -> Exchange:
 
 
 def _group(draw: Draw) -> Frame:
-    said: list[tuple[bytes, Frame]] = [
+    content: list[tuple[bytes, Frame]] = [
         (b"name", bulk(draw)),
         (b"consumers", Integer(count(draw))),
         (b"pending", Integer(count(draw))),
         (b"last-delivered-id", Bulk(_identity(draw))),
     ]
     if draw.chance(0.5):
-        said.append((b"entries-read", maybe(draw, Integer(count(draw)))))  # since Redis 7.0
-        said.append((b"lag", maybe(draw, Integer(count(draw)))))
-    return table(said)
+        content.append((b"entries-read", maybe(draw, Integer(count(draw)))))  # since Redis 7.0
+        content.append((b"lag", maybe(draw, Integer(count(draw)))))
+    return table(content)
 
 
 def _groups(draw: Draw) -> Exchange:
@@ -161,27 +161,27 @@ def _groups(draw: Draw) -> Exchange:
 
 
 def _head(draw: Draw) -> list[tuple[bytes, Frame]]:
-    said: list[tuple[bytes, Frame]] = [
+    content: list[tuple[bytes, Frame]] = [
         (b"length", Integer(count(draw))),
         (b"radix-tree-keys", Integer(count(draw))),
         (b"radix-tree-nodes", Integer(count(draw))),
         (b"last-generated-id", Bulk(_identity(draw))),
     ]
     if draw.chance(0.5):  # since Redis 7.0
-        said.append((b"max-deleted-entry-id", Bulk(_identity(draw))))
-        said.append((b"entries-added", Integer(count(draw))))
-        said.append((b"recorded-first-entry-id", Bulk(_identity(draw))))
+        content.append((b"max-deleted-entry-id", Bulk(_identity(draw))))
+        content.append((b"entries-added", Integer(count(draw))))
+        content.append((b"recorded-first-entry-id", Bulk(_identity(draw))))
     if draw.chance(0.2):
-        said.append((b"unheard-of", Bulk(plain(draw))))
-    return said
+        content.append((b"unheard-of", Bulk(plain(draw))))
+    return content
 
 
 def _stream(draw: Draw) -> Exchange:
-    said = [*_head(draw), (b"groups", Integer(count(draw)))]
+    content = [*_head(draw), (b"groups", Integer(count(draw)))]
     empty = draw.chance(0.3)
     for place in (b"first-entry", b"last-entry"):
-        said.append((place, NULL if empty else _entry(draw)))
-    return Exchange("xinfo_stream", table(said), ("s",), kinds=(dict,))
+        content.append((place, NULL if empty else _entry(draw)))
+    return Exchange("xinfo_stream", table(content), ("s",), kinds=(dict,))
 
 
 def _stream_full(draw: Draw) -> Exchange:
@@ -214,8 +214,8 @@ def _stream_full(draw: Draw) -> Exchange:
         assert isinstance(frame, Array)
         seen.setdefault(frame.items[0], frame)
     entries = Array(tuple(seen.values()))
-    said = [*_head(draw), (b"entries", entries), (b"groups", Array(some(draw, group, 2)))]
-    reply = table(said)
+    content = [*_head(draw), (b"entries", entries), (b"groups", Array(some(draw, group, 2)))]
+    reply = table(content)
     return Exchange("xinfo_stream", reply, ("s",), {"full": True}, older=older(reply))
 
 

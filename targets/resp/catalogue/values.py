@@ -32,8 +32,8 @@ def _flag(method: str, *arguments: object) -> Command:
     """Return a generator for a command whose reply 1 or 0 must become True or False."""
 
     def build(draw: Draw) -> Exchange:
-        said = draw.chance(0.5)
-        return Exchange(method, Integer(int(said)), arguments, kept=(said,), kinds=(bool,))
+        content = draw.chance(0.5)
+        return Exchange(method, Integer(int(content)), arguments, kept=(content,), kinds=(bool,))
 
     return build
 
@@ -190,9 +190,9 @@ def _lpos(draw: Draw) -> Exchange:
 
 def _bools(method: str, key: str) -> Command:
     def build(draw: Draw) -> Exchange:
-        said = [draw.chance(0.5) for _ in range(draw.integer(1, 3))]
-        reply = Array(tuple(Integer(int(flag)) for flag in said))
-        return Exchange(method, reply, (key, "a"), kept=tuple(said), kinds=(list,))
+        content = [draw.chance(0.5) for _ in range(draw.integer(1, 3))]
+        reply = Array(tuple(Integer(int(flag)) for flag in content))
+        return Exchange(method, reply, (key, "a"), kept=tuple(content), kinds=(list,))
 
     return build
 

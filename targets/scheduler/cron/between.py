@@ -144,17 +144,17 @@ def _finds(
     if start.tzinfo is not None and instants.spread(_utc(start), _utc(stop), case[1].tzinfo):
         return
     wanted = {"day_or": options.day_or, "second_at_beginning": options.seconds_first}
-    said = croniter.match_range(case[0], start, stop, **known_to(croniter.match_range, wanted))
+    answer = croniter.match_range(case[0], start, stop, **known_to(croniter.match_range, wanted))
     precision = _SECOND if len(case[0].split()) > 5 else _MINUTE
     within = next(instants.walls_between(schedule, _wall(start), _wall(stop)), None)
     about = next(instants.walls_between(schedule, _wall(start) - precision, _wall(stop)), None)
-    if said and about is None:
+    if answer and about is None:
         raise Violation(
             "between: match_range returns True for a span without a match",
             repr(case),
             key="between: match_range says yes to no match",
         )
-    if not said and within is not None:
+    if not answer and within is not None:
         raise Violation(
             "between: match_range returns False for a span with a match",
             f"{case!r}: {within}",

@@ -161,8 +161,10 @@ def _joins(words: str, placed: dict[Field, str], text: str) -> None:
         return
     either = not (day.startswith(_OPEN) or week.startswith(_OPEN))
     if (", or on " in words) != either:
-        told = "both" if either else "either"
-        raise violation(f"describe: {told} of two day fields must match", repr(text), actual=words)
+        description = "both" if either else "either"
+        raise violation(
+            f"describe: {description} of two day fields must match", repr(text), actual=words
+        )
 
 
 def _is_whole(field: Field, part: str) -> bool:
@@ -252,7 +254,7 @@ def _strange(placed: dict[Field, str], wording: Wording) -> Iterator[tuple[str, 
     for field, names in ((Field.MONTH, _MONTHS[1:]), (Field.WEEKDAY, _DAYS)):
         terms: tuple[Term, ...] = cut(placed[field])
         if all(term.kind == "value" and term.step is None for term in terms):
-            told = {
+            text = {
                 word
                 for _, word in (
                     *_of_months(placed[Field.MONTH]),
@@ -260,7 +262,7 @@ def _strange(placed: dict[Field, str], wording: Wording) -> Iterator[tuple[str, 
                 )
             }
             for name in names:
-                if name not in told:
+                if name not in text:
                     yield f"a {field.value[0]}", name
 
 
@@ -275,17 +277,17 @@ def _same_as_spelled(words: str, text: str, wording: Wording, subject: Cron) -> 
     if other == text:
         return
     try:
-        said = subject.describe(other, wording)
+        answer = subject.describe(other, wording)
     except Refused as refused:
         raise Violation(
             "describe: rejects an expression once its month names are replaced by numbers",
             repr(text),
             key="describe: refuses the same with months as numbers",
         ) from refused
-    if said != words:
+    if answer != words:
         raise Violation(
             "describe: months as numbers are described differently",
             f"{text!r} and {other!r}",
             expected=words,
-            actual=said,
+            actual=answer,
         )

@@ -52,7 +52,7 @@ def check(question: Question, subject: Cron) -> None:
     reading = read(question.text, subject.dialect, question.options, question.start)
     near_end = not 60 < question.start.year < 9939
     try:
-        said = subject.matches(question)
+        answer = subject.matches(question)
     except Refused as refused:
         if reading.verdict == ACCEPT:
             raise refusal(question, subject, refused) from refused
@@ -67,7 +67,7 @@ def check(question: Question, subject: Cron) -> None:
         return
     if question.start.tzinfo is not None and _at_change(question.start):
         if subject.dialect.gap == "after":
-            _follows_rule(question, reading.schedule, said)
+            _follows_rule(question, reading.schedule, answer)
         return
     wall = question.start.replace(tzinfo=None)
     if not subject.to_the_second:
@@ -75,14 +75,14 @@ def check(question: Question, subject: Cron) -> None:
         if len(question.text.split()) <= 5:
             wall = wall.replace(second=0)
     right = reading.schedule.due_at(wall)
-    if said != right:
+    if answer != right:
         field = reading.schedule.misses(wall)
         seconds = " with seconds" if len(question.text.split()) > 5 else ""
-        what = f"true though the {field} is not due" if said else "false though it is due"
-        raise violation(f"match: {what}{seconds}", repr(question), expected=right, actual=said)
+        what = f"true though the {field} is not due" if answer else "false though it is due"
+        raise violation(f"match: {what}{seconds}", repr(question), expected=right, actual=answer)
 
 
-def _follows_rule(question: Question, schedule: Schedule, said: bool) -> None:
+def _follows_rule(question: Question, schedule: Schedule, answer: bool) -> None:
     """Check the subject's answer near a clock change against the rule of Debian's cron."""
     zone = question.start.tzinfo
     assert zone is not None
@@ -91,10 +91,10 @@ def _follows_rule(question: Question, schedule: Schedule, said: bool) -> None:
     right = not schedule.misses(wall) and moment in instants.due(schedule, wall, zone)
     if not right and not schedule.by_clock:
         right = any(first == moment for first, _ in instants.put_off(schedule, moment, zone))
-    if said != right:
-        told = "true though it is not due" if said else "false though it is due"
+    if answer != right:
+        text = "true though it is not due" if answer else "false though it is due"
         raise violation(
-            f"match: {told} at a change of the clock", repr(question), expected=right, actual=said
+            f"match: {text} at a change of the clock", repr(question), expected=right, actual=answer
         )
 
 

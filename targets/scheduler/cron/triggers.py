@@ -108,17 +108,17 @@ def check(case: Case, subject: Cron) -> None:
         last = now = found
         fired.append(found)
     if case.jitter and case.how == "cron":
-        steady = _made(dataclasses.replace(case, jitter=None), trigger.timezone)
-        _is_no_oftener(case, steady, start, fired)
+        without_jitter = _made(dataclasses.replace(case, jitter=None), trigger.timezone)
+        _is_no_oftener(case, without_jitter, start, fired)
 
 
-def _is_no_oftener(case: Case, steady: Any, start: Moment, fired: list[Moment]) -> None:
+def _is_no_oftener(case: Case, without_jitter: Any, start: Moment, fired: list[Moment]) -> None:
     """Check that each jittered fire time belongs to a separate match of the unjittered trigger."""
     last, now = None, start
     for found in fired:
         if instants.spread(start.astimezone(UTC), found.astimezone(UTC), case.start.tzinfo):
             return
-        last = steady.get_next_fire_time(last, now)
+        last = without_jitter.get_next_fire_time(last, now)
         if last is None or found < last - datetime.timedelta(seconds=case.jitter or 0):
             shown = f"{case!r}: {found!r}, the match is {last!r}"
             raise Violation("triggers: cron with jitter fires more often than it matches", shown)

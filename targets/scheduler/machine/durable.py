@@ -119,7 +119,7 @@ class DurableJobs(Jobs):
             if self.ours.fired[before:]:
                 raise Violation(
                     "jobs: a job fires although its run was not saved",
-                    self.told(),
+                    self.describe(),
                     key="jobs: a job fires though its run is not saved",
                 )
             return
@@ -145,7 +145,7 @@ class DurableJobs(Jobs):
         if len(set(ran)) < len(ran):
             raise Violation(
                 "jobs: two scheduler instances both fire the same run",
-                self.told(),
+                self.describe(),
                 key="jobs: both of two tickers fire for one match",
             )
         for world in self.orders(outer, inner, (first, second), waited):
@@ -156,7 +156,7 @@ class DurableJobs(Jobs):
                 return
         raise Violation(
             "jobs: the result of two concurrent operations matches neither sequential order",
-            f"{outer}: {first}; {inner}: {second}; {self.ours.jobs(0)} {self.told()}",
+            f"{outer}: {first}; {inner}: {second}; {self.ours.jobs(0)} {self.describe()}",
             key="jobs: two operations at once do what neither order of them does",
         )
 
@@ -211,7 +211,7 @@ class DurableJobs(Jobs):
             if fired and fired != expected.fired:
                 raise Violation(
                     "jobs: a tick that is interrupted by a crash fires the wrong runs",
-                    self.told(),
+                    self.describe(),
                     key="jobs: with a death in it a tick fires for other slots",
                 )
             self.note(operation, fired)
@@ -219,13 +219,13 @@ class DurableJobs(Jobs):
         elif fired:
             raise Violation(
                 "jobs: a job fires although its run was not saved",
-                self.told(),
+                self.describe(),
                 key="jobs: a job fires though its run is not saved",
             )
         elif shown != self.model.views(self.world):
             raise Violation(
                 "jobs: a crash leaves neither the old nor the new jobs",
-                self.told(),
+                self.describe(),
                 key="jobs: a death leaves neither the old jobs nor the new",
                 expected=[self.model.views(self.world), self.model.views(world)],
                 actual=shown,

@@ -118,7 +118,7 @@ class Model:
     def views(self, world: World) -> dict[str, View]:
         """Return the job states that the scheduler is expected to report."""
         return {
-            name: View(job.enabled, job.next_s, job.last_s, job.runs, job.timetable.told)
+            name: View(job.enabled, job.next_s, job.last_s, job.runs, job.timetable.describe)
             for name, job in world.items()
         }
 

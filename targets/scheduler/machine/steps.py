@@ -180,7 +180,7 @@ class Jobs(RuleBasedStateMachine):
             actual, wanted = found.error or "done", expected.error or "done"
             raise Violation(
                 f"jobs: {self.last} has the wrong outcome",
-                self.told(),
+                self.describe(),
                 key=f"jobs: {self.last}: {actual} instead of {wanted}",
                 expected=wanted,
                 actual=actual,
@@ -188,7 +188,7 @@ class Jobs(RuleBasedStateMachine):
         wrong = self.wrong_firing(expected.fired, found.fired)
         if wrong:
             raise violation(
-                f"jobs: {wrong}", self.told(), expected=expected.fired, actual=found.fired
+                f"jobs: {wrong}", self.describe(), expected=expected.fired, actual=found.fired
             )
 
     def wrong_firing(self, expected: tuple[Fired, ...], found: tuple[Fired, ...]) -> str:
@@ -218,21 +218,21 @@ class Jobs(RuleBasedStateMachine):
         where = f"jobs: after {self.last}"
         names = {"expected": sorted(expected), "actual": sorted(found)}
         if set(found) - set(expected):
-            raise violation(f"{where}: a job too many", self.told(), **names)
+            raise violation(f"{where}: a job too many", self.describe(), **names)
         if set(expected) - set(found):
-            raise violation(f"{where}: a job is lost", self.told(), **names)
+            raise violation(f"{where}: a job is lost", self.describe(), **names)
         for name, view in expected.items():
             for field in ("enabled", "text", "next_s", "last_s", "runs"):
                 wanted, shown = getattr(view, field), getattr(found[name], field)
                 if wanted != shown and not (shown is None and field in _UNSAID):
                     raise violation(
                         f"{where}: {field} is wrong",
-                        f"job {name!r} {self.told()}",
+                        f"job {name!r} {self.describe()}",
                         expected=wanted,
                         actual=shown,
                     )
 
-    def told(self) -> str:
+    def describe(self) -> str:
         """Return the current time and jobs as text for the details of a violation."""
-        jobs = [f"{name}: {job.timetable.told}" for name, job in self.world.items()]
+        jobs = [f"{name}: {job.timetable.describe}" for name, job in self.world.items()]
         return f"at {self.subject.now_s()} with {jobs}"

@@ -236,7 +236,7 @@ def refusals() -> st.SearchStrategy[Operation]:
         st.tuples(st.just("* * * * *"), some(_BAD_ZONES)),
     )
     kinds = some((AddText, UpdateText))
-    return st.builds(lambda kind, name, told: kind(name, *told), kinds, some(NAMES), bad)
+    return st.builds(lambda kind, name, text: kind(name, *text), kinds, some(NAMES), bad)
 
 
 @functools.cache

@@ -60,7 +60,7 @@ class Timetable:
         return " ".join(part.text for part in parts)
 
     @property
-    def told(self) -> str:
+    def describe(self) -> str:
         """The cron expression and the time zone, as text."""
         return f"{self.text} in {self.zone}"
 

@@ -157,9 +157,9 @@ class Adapter:
         if hasattr(self.croniter, "is_valid"):
             is_valid = self.croniter.is_valid
             random.seed(text)
-            said = is_valid(text, **known_to(is_valid, wanted))
+            answer = is_valid(text, **known_to(is_valid, wanted))
             asked = Options(hash_id=options.hash_id, seconds_first=options.seconds_first)
-            if said != (accepted if asked == options else self.accepts(text, asked)):
+            if answer != (accepted if asked == options else self.accepts(text, asked)):
                 raise Violation("parse: is_valid and the constructor disagree", repr(text))
         if not accepted:
             raise Refused(text)

@@ -25,7 +25,7 @@ def runs(log: str) -> list[str]:
 def are_healthy(logs: Sequence[str]) -> bool:
     """Return whether the last role message in every log reports a healthy role."""
     changes = [_CHANGE.findall(log) for log in logs]
-    return all(told and told[-1][0] == HEALTHY.strip() for told in changes)
+    return all(items and items[-1][0] == HEALTHY.strip() for items in changes)
 
 
 def count_changes(logs: Mapping[str, Sequence[str]]) -> int:
@@ -38,8 +38,8 @@ def count_changes(logs: Mapping[str, Sequence[str]]) -> int:
     count = 0
     led: dict[str, str] = {}
     for name, log in [(name, log) for name, lives in logs.items() for log in lives]:
-        told = _CHANGE.findall(log)
-        all_words = [f"{verb} {role}" for verb, role, _ in told]
+        items = _CHANGE.findall(log)
+        all_words = [f"{verb} {role}" for verb, role, _ in items]
         words = [word for word in all_words if not word.startswith(HEALTHY)]
         for before, word in itertools.pairwise(["", *all_words]):
             if word.startswith(HEALTHY) and before != word.replace(HEALTHY, "start "):
@@ -49,7 +49,7 @@ def count_changes(logs: Mapping[str, Sequence[str]]) -> int:
                     detail,
                     key="failover: a role does not become healthy once",
                 )
-        roles = [role for verb, role, _ in told if verb == "start"]
+        roles = [role for verb, role, _ in items if verb == "start"]
         right = [f"{verb} {role}" for role in roles for verb in ("start", "stop")]
         again = any(old == new for old, new in itertools.pairwise(roles))
         if again or words not in (right, right[:-1]):  # the last role may not have stopped
@@ -59,7 +59,7 @@ def count_changes(logs: Mapping[str, Sequence[str]]) -> int:
                 detail,
                 key="failover: a role does not stop and start once",
             )
-        for epoch in [epoch for _, role, epoch in told if epoch and role == "primary"]:
+        for epoch in [epoch for _, role, epoch in items if epoch and role == "primary"]:
             if led.setdefault(epoch, name) != name:
                 detail = f"{led[epoch]} and {name} in epoch {epoch}"
                 raise Violation("failover: an epoch has two primaries", detail)

@@ -15,7 +15,7 @@ SETTLED_S: Final = 120.0
 """The virtual seconds within which a healed cluster must have one primary and equal rows on all
 nodes.
 """
-STEADY_S: Final = 5.0
+STABLE_S: Final = 5.0
 """The virtual seconds for which the cluster must stay healthy to count as settled.
 
 A resumed primary briefly believes that it still leads while the others elect a new one.
@@ -42,7 +42,7 @@ class Wish:
     """
 
     key: str
-    told: str = ""
+    verdict: str = ""
 
 
 class Cluster:
@@ -125,11 +125,11 @@ class Cluster:
         try:
             await node.write(wish.key, "1")
         except Refused:
-            wish.told = "refused"
+            wish.verdict = "refused"
         except Unknown:
             pass
         else:
-            wish.told = "counts"
+            wish.verdict = "counts"
 
     def run(self, seconds: float, step_s: float = 1.0) -> None:
         """Advance virtual time, and check the invariants after each step."""
@@ -187,8 +187,8 @@ class Cluster:
             host.resume()
             if not host.is_running:
                 self.start(host)
-        left_s, steady_s, epochs = SETTLED_S, 0.0, set[int]()
-        while steady_s < STEADY_S:
+        left_s, stable_s, epochs = SETTLED_S, 0.0, set[int]()
+        while stable_s < STABLE_S:
             found, before = self._wrong(), epochs
             if left_s <= 0:
                 key, detail = found or ("cluster: epochs have no end", f"epoch {max(epochs)}")
@@ -196,18 +196,18 @@ class Cluster:
                 violation.add_note(self._states())
                 raise violation
             epochs = {node.database.epoch for node in self.nodes.values()}
-            steady_s = steady_s + 1.0 if found is None and epochs == before else 0.0
+            stable_s = stable_s + 1.0 if found is None and epochs == before else 0.0
             self.run(1.0)
             left_s -= 1.0
 
     def _wrong(self) -> tuple[str, str] | None:
         if len(self.primaries) != 1:
-            told = ", ".join(host.name for host in self.primaries) or "none"
-            return "cluster: there is not one primary", f"the primaries are: {told}"
+            verdict = ", ".join(host.name for host in self.primaries) or "none"
+            return "cluster: there is not one primary", f"the primaries are: {verdict}"
         applied = {host.name: self.nodes[host].database.applied for host in self.hosts}
         if len(set(applied.values())) > 1:
             return "cluster: a node does not hear of all rows that count", f"applied: {applied}"
-        counts = {wish.key for wish in self.wishes if wish.told == "counts"}
+        counts = {wish.key for wish in self.wishes if wish.verdict == "counts"}
         rows = [self.nodes[host].database.rows() for host in self.hosts]
         for host, mine in zip(self.hosts, rows, strict=True):
             if lost := sorted(counts - mine.keys()):

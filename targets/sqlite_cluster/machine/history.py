@@ -41,12 +41,12 @@ class History:
         """Raise Violation if the node's state contradicts anything recorded earlier."""
         database, epoch = node.database, node.database.epoch
         if node.role == "primary" and (first := self._led.setdefault(epoch, host)) is not host:
-            told = f"{first.name} and {host.name} in epoch {epoch}"
-            raise Violation("cluster: two primaries at once", told)
+            text = f"{first.name} and {host.name} in epoch {epoch}"
+            raise Violation("cluster: two primaries at once", text)
         vote = self._voted.setdefault((host, epoch), database.vote) if database.vote else ""
         if vote != database.vote:
-            told = f"{host.name} voted for {vote} and {database.vote} in epoch {epoch}"
-            raise Violation("cluster: a node votes twice in an epoch", told)
+            text = f"{host.name} voted for {vote} and {database.vote} in epoch {epoch}"
+            raise Violation("cluster: a node votes twice in an epoch", text)
         self._look_at_log(host, database)
 
     def _look_at_log(self, host: Host, database: Database) -> None:
@@ -71,10 +71,10 @@ class History:
         self._counted += counted[both:]
         for number, entry in enumerate(database.log, 1):
             if self._written.setdefault((entry.epoch, number), entry) != entry:
-                told = f"entry {number} of epoch {entry.epoch} on {host.name}"
+                text = f"entry {number} of epoch {entry.epoch} on {host.name}"
                 raise Violation(
                     "cluster: two different entries have the same epoch and log index",
-                    told,
+                    text,
                     expected=self._written[entry.epoch, number],
                     actual=entry,
                     key="cluster: two rows of an epoch have the same place",

@@ -77,11 +77,11 @@ class Ballots:
         """Process each new candidacy, and publish a vote if `decide` grants one."""
         self._news.set()
         for name, seen in self._seen.items():
-            told = self._node.store.get(STANDS.format(candidate=name))
-            if told is None or told == seen:
+            stored = self._node.store.get(STANDS.format(candidate=name))
+            if stored is None or stored == seen:
                 continue
-            self._seen[name] = told
-            epoch, last_epoch, count = json.loads(told)
+            self._seen[name] = stored
+            epoch, last_epoch, count = json.loads(stored)
             if self._decide(Candidacy(name, epoch, (last_epoch, count))):
                 self._node.store.set(VOTE.format(voter=self._name, candidate=name), b"%d" % epoch)
                 self._node.spread()

@@ -103,7 +103,7 @@ def test_a_graph_becomes_dialogs(graphs: None, tmp_path: pathlib.Path) -> None:
     assert any(one.connection == 2 for dialog in dialogs for one in dialog)
     assert any(one.direction == "close" for dialog in dialogs for one in dialog)
     assert any(dialog[-1].data == b"bye\n" for dialog in dialogs)
-    assert "graph callbacks ignored" in remarks.told()
+    assert "graph callbacks ignored" in remarks.describe()
     assert [path.name for path in tmp_path.iterdir() if path.suffix != ".py"] in (
         [],
         ["__pycache__"],
@@ -188,7 +188,7 @@ def test_a_server_that_does_not_start_is_told() -> None:
     server.stop()
     codes.append("raise SystemExit('no room')")
     assert server.play(b'{"send": ""}') == []
-    assert "server restarts that failed or timed out" in remarks.told()
+    assert "server restarts that failed or timed out" in remarks.describe()
     with pytest.raises(MissingError, match=r"the server did not start \(no room\)"):
         Server(lambda port: [sys.executable, "-c", codes[-1], str(port)]).play(b"")
 

@@ -60,14 +60,14 @@ def serve(reference: str, seed: int, most_bytes: int, out: BinaryIO) -> None:
     build: Callable[[object], object] = load(reference)
     try:
         walk = Walk(build, seed, most_bytes)
-        _say(out, {"callbacks": walk.callbacks})
+        _send(out, {"callbacks": walk.callbacks})
         for dialog in dialogs(walk, random.Random(seed)):
             out.write(write(dialog) + b"\n")
     except FarmError as error:
         raise FarmError(f"graph {reference} {error}") from None
 
 
-def _say(out: BinaryIO, record: dict[str, object]) -> None:
+def _send(out: BinaryIO, record: dict[str, object]) -> None:
     out.write(json.dumps(record).encode() + b"\n")
 
 
@@ -83,7 +83,7 @@ def main(arguments: Sequence[str]) -> int:
         try:
             serve(reference, int(seed), int(most_bytes), out)
         except FarmError as error:
-            _say(out, {"refused": str(error), "exit_code": error.exit_code})
+            _send(out, {"refused": str(error), "exit_code": error.exit_code})
         except BrokenPipeError:
             with contextlib.suppress(BrokenPipeError):
                 out.close()

@@ -90,7 +90,7 @@ class Client:
         with contextlib.suppress(ConnectionError):
             self._socket.sendall(data)
 
-    def hear_out(self, patience: Patience) -> bool:
+    def read_to_end(self, patience: Patience) -> bool:
         """Close the sending side, and read until the server closes the connection or goes idle.
 
         Return False if the connection was reset, because replies may then be missing. Raise Stuck
@@ -220,4 +220,4 @@ def _play(dialog: Dialog, port: int, pid: int, clients: list[Client]) -> list[Cl
         elif message.direction == CLOSE and message.connection in connected:
             connected.pop(message.connection).close()
     patience = Patience(pid)
-    return [client for client in connected.values() if client.hear_out(patience)]
+    return [client for client in connected.values() if client.read_to_end(patience)]

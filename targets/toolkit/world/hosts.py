@@ -189,7 +189,7 @@ class World:
         self.seed = seed
         self.loop, self.network = self._make(random.Random(seed))
         self.loop.network = self.network
-        self.loop.set_exception_handler(self._hear)
+        self.loop.set_exception_handler(self._handle_error)
         self.hosts: dict[str, Host] = {}
         self._addresses = 0
         self._buried: list[Life] = []
@@ -291,7 +291,7 @@ class World:
         if not main.cancelled() and (error := main.exception()) is not None:
             self._failures.append(error)
 
-    def _hear(self, _loop: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:
+    def _handle_error(self, _loop: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:
         error = context.get("exception")
         if isinstance(error, Exception):
             self._failures.append(error)

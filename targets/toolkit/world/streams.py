@@ -61,7 +61,7 @@ class Stream(Connection):
     def begin(self, protocol: Any) -> None:
         """Attach the protocol and start delivering data to it."""
         self._protocol = protocol
-        self._tell(protocol.connection_made, self)
+        self._notify(protocol.connection_made, self)
         self._hand_over()
 
     def write(self, data: Any) -> None:
@@ -128,7 +128,7 @@ class Stream(Connection):
         if not self._ended:
             self._ended = self._closing = True
             if self._protocol is not None and not (self.life and self.life.is_dead):
-                self._tell(self._protocol.connection_lost, error)
+                self._notify(self._protocol.connection_lost, error)
 
     def _send(self, data: bytes | None) -> None:
         network = self._network
@@ -173,7 +173,7 @@ class Stream(Connection):
         else:
             self._hand_over()
 
-    def _tell(self, action: Callable[..., Any], *arguments: object) -> Any:
+    def _notify(self, action: Callable[..., Any], *arguments: object) -> Any:
         """Call a protocol method in its host's context, which is copied to allow reentrant
         calls."""
         return self._context.copy().run(action, *arguments)
@@ -183,8 +183,8 @@ class Stream(Connection):
             data = self._arrived.popleft()
             try:
                 if data is not None:
-                    self._tell(self._protocol.data_received, data)
-                elif not self._tell(self._protocol.eof_received):
+                    self._notify(self._protocol.data_received, data)
+                elif not self._notify(self._protocol.eof_received):
                     self.close()
             except Exception as error:  # report it to the loop, like an error in any other callback
                 self._network.loop.call_exception_handler({"message": "bytes", "exception": error})

@@ -35,7 +35,7 @@ def test_one_dear_input_makes_the_others_no_dearer(
         folder=str(tmp_path),
         corpus=str(box),
         store=str(store),
-        ledger=str(tmp_path / "ledger"),
+        index=str(tmp_path / "ledger"),
         measure=True,
     )
     with open(os.devnull, "wb") as nowhere:  # noqa: PTH123 - a path has no descriptor

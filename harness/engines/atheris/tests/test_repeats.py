@@ -17,7 +17,7 @@ def search(fails, *, is_steered=True, error=KeyError, fatal=()):
     """Mutate in chains of five as libFuzzer does, and return the executed inputs."""
     rng, executed = random.Random(1), []
     bytewise = ByteMutator(rng, (), CORPUS)
-    repeats = Repeats(Effort(executed.__len__, is_steady=True), lambda: 0, 1, fatal)
+    repeats = Repeats(Effort(executed.__len__, is_deterministic=True), lambda: 0, 1, fatal)
 
     def usual(data, max_size, _seed):
         return bytewise(data, max_size)
@@ -58,7 +58,7 @@ def test_a_parent_whose_children_mostly_fail_gets_less_but_not_nothing():
 
 def test_a_failing_input_is_mutated_although_no_corpus_has_it():
     rng = random.Random(1)
-    repeats = Repeats(Effort(lambda: 0, is_steady=True), lambda: 0, 1)
+    repeats = Repeats(Effort(lambda: 0, is_deterministic=True), lambda: 0, 1)
     mutate = repeats.steering(lambda data, *_: data + b"+")
     repeats.failed("known", KeyError(), b"deep")
     assert b"deep+" in {mutate(rng.choice(CORPUS), 64, 0) for _ in range(20)}

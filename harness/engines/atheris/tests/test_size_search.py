@@ -45,7 +45,7 @@ def test_the_size_search_alone_finds(name, monkeypatch):
         return True
 
     # Each step follows so many executions that every account has effort left.
-    effort = Effort(lambda: 1_000_000 * len(steps), is_steady=True)
+    effort = Effort(lambda: 1_000_000 * len(steps), is_deterministic=True)
     search = SizeSearch(Runner(effort, execute, lambda: 0, print), (), sizes.ROOM_BYTES, 1)
     with pytest.raises(parsers.BugError):
         steps.extend(search.step(parsers.SEEDS[name]) for _ in range(300))
@@ -55,7 +55,7 @@ def test_the_size_search_alone_finds(name, monkeypatch):
 def measure(monkeypatch, seconds):
     """Measure a subject with a simulated clock, and return the sizes that it got."""
     seen = []
-    monkeypatch.setattr(resource, "steady", False)
+    monkeypatch.setattr(resource, "deterministic", False)
     monkeypatch.setattr(resource, "every", 64)
     monkeypatch.setattr(cpu_time, "hottest", lambda *_: "")
 

@@ -30,7 +30,7 @@ class Kept:
     def __init__(self) -> None:
         self.count = 0
 
-    def mark_of(self, error: BaseException) -> str:
+    def fingerprint_of(self, error: BaseException) -> str:
         """The type's name."""
         return type(error).__name__
 

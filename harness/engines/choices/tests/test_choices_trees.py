@@ -38,7 +38,7 @@ class Counter(RuleBasedStateMachine):
         """One step."""
 
     @rule(word=st.text())
-    def say(self, word: str) -> None:
+    def send(self, word: str) -> None:
         """Another."""
 
 

@@ -30,7 +30,7 @@ from fuzzfarm.harness.protocol.messages import Progress
 from fuzzfarm.harness.protocol.spec import NO_DATABASE, Spec
 from fuzzfarm.harness.workers import lifecycle, limits
 from fuzzfarm.harness.workers.clock import now_s
-from fuzzfarm.harness.workers.failure_recorder import Keeper, let_go
+from fuzzfarm.harness.workers.failure_recorder import FailureRecorder, let_go
 from fuzzfarm.harness.workers.loading import Loaded
 from fuzzfarm.harness.workers.watchdog import Watch
 from fuzzfarm.targets.support.errors import MissingError
@@ -45,7 +45,7 @@ MIN_EXAMPLES: Final = 10
 """The number of test cases that a round runs however slow they are, as the first are trivial."""
 SHRINK_S: Final = 2.0
 """The seconds for shrinking a new failure."""
-STEADY_PER_S: Final = 1000
+COUNTED_PER_S: Final = 1000
 """The number of executions that count as one second in a deterministic run."""
 REPORT_S: Final = 0.5
 MANY: Final = 200
@@ -71,7 +71,7 @@ class Process:
     def __init__(self, spec: Spec, channel: Channel, loaded: Loaded) -> None:
         self.spec, self.channel, self.loaded = spec, channel, loaded
         folder = pathlib.Path(spec.folder)
-        self.keeper = Keeper(channel, folder, loaded.own)
+        self.recorder = FailureRecorder(channel, folder, loaded.own)
         self.rng = random.Random(spec.seed)
         self.executions = 0
         self.is_stopping = False
@@ -98,11 +98,11 @@ class Process:
         cases.has_usual_format()  # this runs a test, which must not happen inside another
         self._watch.start()
         limits.limit_memory(self.loaded.check.memory_mib)
-        self.channel.say_ready()
+        self.channel.send_ready()
 
     def clock_s(self) -> float:
         """Return the time. A deterministic run counts executions instead."""
-        return self.executions / STEADY_PER_S if self.spec.steady else now_s()
+        return self.executions / COUNTED_PER_S if self.spec.deterministic else now_s()
 
     def record(self, data: bytes, executions: int = 1) -> None:
         """Count an execution, and write its input where it survives a process crash."""
@@ -119,17 +119,17 @@ class Process:
         progress = Progress(
             executions=self.executions,
             slowest_s=self._watch.slowest_s,
-            counts=self.keeper.take_counts(),
+            counts=self.recorder.take_counts(),
             known_hangs=tuple(sorted(self._watch.known_hangs)),
             sampled=0,
             seen=0,
             singletons=0,
             silent=deviations.silent(),
-            note=remarks.told(),
+            note=remarks.describe(),
             untested=remarks.untested_counts() | self.untested,
             rejections=remarks.rejection_counts(),
         )
-        self.channel.say(progress)
+        self.channel.send(progress)
 
     def _on_tick(self) -> None:
         if now_s() - self._reported_s >= REPORT_S and not self.channel.busy:
@@ -141,7 +141,7 @@ class Found:
     """A failure with its fingerprint and the input to store."""
 
     error: BaseException
-    mark: str
+    fingerprint: str
     data: bytes
 
 
@@ -173,8 +173,8 @@ class Search:
         if not self.name:  # in a user's suite, even a FarmError is a test failure
             lifecycle.refuse(found.error, self.process.channel)
         self.has_tested = True
-        self.inputs[found.mark] = found.data
-        self.process.keeper.keep(found.error, found.data)
+        self.inputs[found.fingerprint] = found.data
+        self.process.recorder.keep(found.error, found.data)
 
     def record(self, data: bytes) -> None:
         """Count an execution of this input."""
@@ -200,9 +200,9 @@ class Search:
             return None
         except BaseException as raised:  # every exception from the test is a finding
             error = raised
-        if error is None or self.process.keeper.is_blocked(error):
+        if error is None or self.process.recorder.is_blocked(error):
             return None
-        return Found(error, self.process.keeper.mark_of(error), self.name + stored)
+        return Found(error, self.process.recorder.fingerprint_of(error), self.name + stored)
 
     def round(
         self, call: GivenCall, max_examples: int = MAX_EXAMPLES, *, keeps: bool = True
@@ -220,7 +220,7 @@ class _Round:
         self._position = Seeded(self._process.rng.getrandbits(32), max_examples, 0)
         self._end_s = self._process.clock_s() + ROUND_S
         self._database = Database(self._on_save)
-        self._mark: str | None = None
+        self._fingerprint: str | None = None
         """The fingerprint of the failure that Hypothesis shrinks."""
         self._latest: BaseException | None = None
         """The failure of the latest test case, if Hypothesis was informed of it."""
@@ -273,24 +273,24 @@ class _Round:
         search.record(self._argument if search.takes_bytes else self._seeded())
         error = search.body.failure(self._call.test, arguments, named)
         search.has_tested = True
-        if error is None or process.keeper.is_blocked(error):
+        if error is None or process.recorder.is_blocked(error):
             return
         let_go(error)
-        mark = process.keeper.mark_of(error)
-        if self._mark is None and mark not in search.inputs:
-            self._mark, self._end_s = mark, process.clock_s() + SHRINK_S
-        if mark == self._mark:
+        fingerprint = process.recorder.fingerprint_of(error)
+        if self._fingerprint is None and fingerprint not in search.inputs:
+            self._fingerprint, self._end_s = fingerprint, process.clock_s() + SHRINK_S
+        if fingerprint == self._fingerprint:
             self._latest = error
             raise cases.FailedError
-        if mark in search.inputs:
-            process.keeper.keep(error, search.inputs[mark])  # this only counts the failure
+        if fingerprint in search.inputs:
+            process.recorder.keep(error, search.inputs[fingerprint])  # this only counts the failure
 
     def _seeded(self) -> bytes:
         return self._search.name + self._position.encoded()
 
     def _is_over(self) -> bool:
         process = self._process
-        if self._mark is not None:
+        if self._fingerprint is not None:
             return process.is_stopping or process.clock_s() > self._end_s
         is_late = self._position.position >= MIN_EXAMPLES and process.clock_s() > self._end_s
         return is_late or process.is_over
@@ -310,7 +310,7 @@ class _Round:
     def _adopt(self, error: BaseException, value: bytes) -> Found:
         search = self._search
         data = self._argument if search.takes_bytes else search.name + cases.stored_of(value)
-        self._best = Found(error, self._process.keeper.mark_of(error), data)
+        self._best = Found(error, self._process.recorder.fingerprint_of(error), data)
         self._best_value = value
         return self._best
 

@@ -19,7 +19,7 @@ from fuzzfarm.harness.engines.choices.unguided import rounds
 from fuzzfarm.harness.engines.choices.unguided.calls import given_call
 from fuzzfarm.harness.instrumentation import omissions
 from fuzzfarm.harness.protocol.channel import Channel
-from fuzzfarm.harness.protocol.messages import Broke, Over, Test
+from fuzzfarm.harness.protocol.messages import InternalError, Over, Test
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.workers import lifecycle
 from fuzzfarm.harness.workers.clock import now_s
@@ -47,7 +47,7 @@ class _Tested:
     """The calls of a plain test whose failures fail the test."""
     expected: set[str] = dataclasses.field(default_factory=set)
     """The calls whose failure the test catches. They are left to Hypothesis."""
-    marks: set[str] = dataclasses.field(default_factory=set)
+    fingerprints: set[str] = dataclasses.field(default_factory=set)
     """The fingerprints of the failures outside test cases."""
     compared: set[str] = dataclasses.field(default_factory=set)
     """The fingerprints of the failures that were looked for in an ordinary run of the test."""
@@ -62,7 +62,9 @@ class _Tested:
 
     @property
     def has_tested(self) -> bool:
-        return bool(self.marks) or any(search.has_tested for search in self.searches.values())
+        return bool(self.fingerprints) or any(
+            search.has_tested for search in self.searches.values()
+        )
 
     def end(self, note: str, *, meant: bool) -> None:
         self.note, self.meant, self.over = note, meant, True
@@ -89,7 +91,7 @@ class _Tested:
             self.end("Hypothesis ran no test cases for this test", meant=False)
 
     def message(self) -> Test:
-        failures = self.marks.union(*(search.inputs for search in self.searches.values()))
+        failures = self.fingerprints.union(*(search.inputs for search in self.searches.values()))
         return Test(
             name=self.name,
             executions=self.executions,
@@ -125,7 +127,7 @@ class SuiteWorker:
         self._sort(self._shelf.begin())
         self._sort(item.data for item in self._shelf.first())
         for test in self._tests.values():
-            self._channel.say(test.message())
+            self._channel.send(test.message())
         last, chosen = None, self._next(None)
         while chosen is not None and not process.is_over:
             after = self._next(chosen)
@@ -136,9 +138,9 @@ class SuiteWorker:
         if last is not None:
             self._keep(last, ended)
             if not any(test.has_tested for test in self._tests.values()):
-                self._channel.say(last.message()._replace(idle=True))  # the run must not pass
+                self._channel.send(last.message()._replace(idle=True))  # the run must not pass
         if chosen is None:
-            self._channel.say(Over())
+            self._channel.send(Over())
         process.report()
         os._exit(0)
 
@@ -157,8 +159,10 @@ class SuiteWorker:
     def _next(self, now: _Tested | None) -> _Tested | None:
         """Return the test that has had the least time, other than `now` if there is one."""
         waiting = (test for test in self._tests.values() if not test.over and test is not now)
-        is_steady = self._process.spec.steady
-        return min(waiting, key=lambda it: it.turns if is_steady else it.active_s, default=now)
+        is_deterministic = self._process.spec.deterministic
+        return min(
+            waiting, key=lambda it: it.turns if is_deterministic else it.active_s, default=now
+        )
 
     def _run_slice(self, test: _Tested, after: str | None) -> None:
         began_s, is_plain = now_s(), self._suite.is_plain(test.name)
@@ -190,7 +194,7 @@ class SuiteWorker:
         test.turns += 1
         test.active_s += now_s() - began_s
         test.review(ended, is_plain=is_plain)
-        self._channel.say(test.message())
+        self._channel.send(test.message())
 
     def _explore(self, test: _Tested, call: Call, *, keeps: bool) -> rounds.Found | None:
         if call.label not in test.searches:
@@ -210,24 +214,24 @@ class SuiteWorker:
         except HypothesisException:  # the test is written wrongly, which pytest reports
             raise
         except Exception:  # our own bug, which pytest would report as a test failure
-            self._channel.say(Broke(traceback.format_exc()))
-            os._exit(lifecycle.BROKE)
+            self._channel.send(InternalError(traceback.format_exc()))
+            os._exit(lifecycle.INTERNAL_ERROR)
 
     def _compare(self, test: _Tested, error: BaseException, after: str | None) -> None:
         """Record a failure of the code around the calls if an ordinary run fails like that, too."""
-        mark_of = self._process.keeper.mark_of
-        mark = mark_of(error)
-        if mark not in test.compared:
-            test.compared.add(mark)
+        fingerprint_of = self._process.recorder.fingerprint_of
+        fingerprint = fingerprint_of(error)
+        if fingerprint not in test.compared:
+            test.compared.add(fingerprint)
             usual = self._suite.turn(test.name, run_unwatched, after, lambda _: True)
-            if usual.error is not None and mark_of(usual.error) == mark:
+            if usual.error is not None and fingerprint_of(usual.error) == fingerprint:
                 self._keep(test, usual)
 
     def _keep(self, test: _Tested, ended: Ended) -> None:
         """Record a failure that happened outside test cases."""
-        keeper = self._process.keeper
-        if ended.error is not None and not keeper.is_blocked(ended.error):
+        recorder = self._process.recorder
+        if ended.error is not None and not recorder.is_blocked(ended.error):
             test = self._tests.get(ended.test, test)
-            keeper.keep(ended.error, stored(test.name, b""))
-            test.marks.add(keeper.mark_of(ended.error))
-            self._channel.say(test.message())
+            recorder.keep(ended.error, stored(test.name, b""))
+            test.fingerprints.add(recorder.fingerprint_of(ended.error))
+            self._channel.send(test.message())

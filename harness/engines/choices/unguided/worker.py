@@ -21,7 +21,7 @@ from fuzzfarm.targets.toolkit.kinds import Fuzz, Machine, Property
 
 
 class OfCheck:
-    """A runner of the test cases of a `Property` or `Machine`; see `loading.Tells`."""
+    """A runner of the test cases of a `Property` or `Machine`; see `loading.Describer`."""
 
     def __init__(self, check: Property | Machine, subject: object, where: str) -> None:
         calls.wrap_given()
@@ -31,7 +31,7 @@ class OfCheck:
         """Run the test case in `stored`. The test's exceptions propagate."""
         cases.replay_stored(self.call, cases.Body(), stored, None)
 
-    def tell(self, stored: bytes, emit: Callable[[object], None]) -> None:
+    def describe(self, stored: bytes, emit: Callable[[object], None]) -> None:
         """Run the test case in `stored`, and pass the callback its arguments or steps."""
         cases.replay_stored(self.call, cases.Body(), stored, emit)
 

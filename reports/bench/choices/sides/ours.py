@@ -8,7 +8,7 @@ import sys
 
 from fuzzfarm.harness.engines.choices import string_hooks
 from fuzzfarm.harness.engines.choices.cases import of_test
-from fuzzfarm.harness.engines.choices.worker import Engine
+from fuzzfarm.harness.engines.choices.worker import ChoicesWorker
 from fuzzfarm.harness.instrumentation import code_words, import_hook
 from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.spec import Spec
@@ -48,7 +48,7 @@ def main(arguments: list[str]) -> int:
     subject = Subject(adapter="", summary="", instrument=watcher.case.instrument)
     check = Machine(machine="", summary="")
     loaded = Loaded(check, subject, Inputs(""), case.run, None, None, case)
-    Engine(spec, Channel(nowhere), loaded).fuzz()
+    ChoicesWorker(spec, Channel(nowhere), loaded).fuzz()
     return 0
 
 

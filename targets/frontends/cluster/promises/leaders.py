@@ -22,7 +22,7 @@ PROMISE: Final = "one-leader"
 TWO_LEADERS: Final = "two nodes are leaders at the same time"
 IN_MINORITY: Final = "a node in a minority remains the leader"
 NO_LEADER: Final = "there is no leader after the heal"
-STEADY_S: Final = 0.5
+STABLE_S: Final = 0.5
 ANSWER_S: Final = 2.0
 """The time limit of a poll during faults."""
 

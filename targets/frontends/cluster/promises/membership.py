@@ -14,7 +14,7 @@ from fuzzfarm.targets.frontends.cluster.promises.waiting import SILENT
 PROMISE: Final = "membership"
 MISSING: Final = "a running node is not listed as a member"
 LINGERING: Final = "a node that has left is still listed as a member"
-STEADY_S: Final = 1.5
+STABLE_S: Final = 1.5
 """The seconds for which the nodes must keep agreeing."""
 
 

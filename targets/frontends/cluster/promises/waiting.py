@@ -49,15 +49,15 @@ def overdue(broken: Broken, settings: ClusterSettings, name: str, waited_s: floa
 
 
 def wait(
-    cluster: Cluster, name: str, poll: Poll, since_s: float, steady_s: float = 0.0
+    cluster: Cluster, name: str, poll: Poll, since_s: float, stable_s: float = 0.0
 ) -> Broken | None:
-    """Poll until nothing is wrong for `steady_s`, or return what is wrong after the limit `name`.
+    """Poll until nothing is wrong for `stable_s`, or return what is wrong after the limit `name`.
 
     Raise MachineBusyError if the load explains a delay, and ServerFailure if a node ends.
     """
     limit = deadline(cluster.settings, name)
     # Earlier waits may have used up the time, and one lost reply proves nothing.
-    broken, waited_s = until(cluster, lambda _: poll(), limit, since_s, steady_s, least_failures=3)
+    broken, waited_s = until(cluster, lambda _: poll(), limit, since_s, stable_s, least_failures=3)
     if broken is None:
         return None
     cluster.require_alive()
@@ -69,11 +69,11 @@ def until(
     poll: Callable[[float], T | None],
     limit: machine_load.Deadline,
     since_s: float,
-    steady_s: float,
+    stable_s: float,
     *,
     least_failures: int = 1,
 ) -> tuple[T | None, float]:
-    """Call `poll` with the seconds since `since_s`, until it has returned None for `steady_s`.
+    """Call `poll` with the seconds since `since_s`, until it has returned None for `stable_s`.
 
     Return None and the time of the first of those polls. Once the limit is over and enough polls
     have failed, return the result and the time of the last one instead.
@@ -86,7 +86,7 @@ def until(
         waited_s = cluster.now_s() - since_s
         if (wrong := poll(waited_s)) is None:
             held_s = waited_s if held_s is None else held_s
-            if waited_s - held_s >= steady_s:
+            if waited_s - held_s >= stable_s:
                 limit.require_measured()
                 return None, held_s
         else:

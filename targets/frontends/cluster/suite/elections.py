@@ -20,7 +20,7 @@ from fuzzfarm.targets.frontends.cluster.suite.waiting import Goal, Pending, wait
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 DISCOVERED: Final = Goal("the nodes do not discover each other", "membership", 15.0)
-ELECTED: Final = Goal(ONE_LEADER.failure, "election", 20.0, steady_s=1.0)
+ELECTED: Final = Goal(ONE_LEADER.failure, "election", 20.0, stable_s=1.0)
 TAKEN_OVER: Final = Goal("no node takes over from a failed leader", "failover", 60.0)
 STEPPED_DOWN: Final = Goal("a leader without a majority does not step down", "split-brain", 25.0)
 MINORITY_ELECTS: Final = "a minority elects a leader"
@@ -157,8 +157,8 @@ def _step_down(cluster: Cluster, minority: Sequence[Node]) -> str:
         return pending
 
     limit_s = float(cluster.settings.limits.get(STEPPED_DOWN.limit, STEPPED_DOWN.default_s))
-    goal = dataclasses.replace(STEPPED_DOWN, steady_s=WATCHED * limit_s)
-    return f"{wait(cluster, goal, poll)}, no leader in the minority for {goal.steady_s:g} s"
+    goal = dataclasses.replace(STEPPED_DOWN, stable_s=WATCHED * limit_s)
+    return f"{wait(cluster, goal, poll)}, no leader in the minority for {goal.stable_s:g} s"
 
 
 def _has_data(replicas: Replicas) -> bool:

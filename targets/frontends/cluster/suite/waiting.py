@@ -25,7 +25,7 @@ class Goal:
     limit: str
     """The key in the setting `limits` that overrides `default_s`: usually the scenario's name."""
     default_s: float
-    steady_s: float = 0.0
+    stable_s: float = 0.0
     """The seconds for which the state must then last. They do not count towards the limit."""
 
 
@@ -75,7 +75,7 @@ def wait(cluster: Cluster, goal: Goal, poll: Callable[[], Pending | None]) -> Re
             marks_s.update({mark: waited_s for mark in MARKS if pending.done < mark})
         return pending
 
-    pending, waited_s = until(cluster, measured, deadline, cluster.now_s(), goal.steady_s)
+    pending, waited_s = until(cluster, measured, deadline, cluster.now_s(), goal.stable_s)
     if pending is None:
         return Reached(waited_s, limit_s, tuple(marks_s.values()) if has_progress else ())
     advice = f"the limit is {limit_s:g} s, and the setting is limits.{goal.limit}"

@@ -26,8 +26,8 @@ def quiet(monkeypatch):
 def test_scenarios_that_do_not_fit_are_named_with_the_reason():
     assert set(THRESHOLDS) == set(registry.SCENARIOS)
     assert registry.scenarios(cluster(promises=("membership",), faults=("join",))) == ("ten-nodes",)
-    assert "detection (needs the fault kill)" in remarks.told()
-    assert "many-keys (needs the promise convergence)" in remarks.told()
+    assert "detection (needs the fault kill)" in remarks.describe()
+    assert "many-keys (needs the promise convergence)" in remarks.describe()
     with pytest.raises(MissingError, match="no scenario fits"):
         registry.scenarios(cluster(promises=()))
     with pytest.raises(MissingError, match="many-keys needs the promise convergence"):

@@ -39,7 +39,7 @@ def test_a_failing_sequence_is_shown_and_exported_as_source(name, expected):
     notes.record_with(lines.append)
     try:
         with pytest.raises(expected):
-            case.tell(data, lambda line: lines.append(line) if "state." in str(line) else None)
+            case.describe(data, lambda line: lines.append(line) if "state." in str(line) else None)
     finally:
         notes.record_with(None)
     with pytest.raises(expected):

@@ -47,7 +47,7 @@ class Echo:
         await loop.create_datagram_endpoint(lambda: self, local_addr=("0.0.0.0", PORT))
         await asyncio.Event().wait()
 
-    def say(self, data: bytes, name: str) -> None:
+    def send(self, data: bytes, name: str) -> None:
         self.socket.sendto(data, (name, PORT))
 
 
@@ -68,7 +68,7 @@ def pair(world):
 
 def test_a_question_is_answered(world, pair) -> None:
     a, b, one, other = pair
-    one.say(b"?x", "b")
+    one.send(b"?x", "b")
     world.run(1.0)
     assert other.heard == [(b"?x", a.address)]
     assert one.heard == [(b"!x", b.address)]
@@ -77,11 +77,11 @@ def test_a_question_is_answered(world, pair) -> None:
 def test_a_link_is_cut_in_one_direction(world, pair) -> None:
     a, b, one, other = pair
     world.network.cut([b.address], [a.address])
-    one.say(b"?x", "b")
+    one.send(b"?x", "b")
     world.run(1.0)
     assert (len(other.heard), len(one.heard)) == (1, 0)
     world.network.heal()
-    one.say(b"?y", "b")
+    one.send(b"?y", "b")
     world.run(1.0)
     assert one.heard == [(b"!y", b.address)]
 
@@ -90,13 +90,13 @@ def test_links_refuse_lose_double_and_delay(world, pair) -> None:
     a, b, one, other = pair
     link = world.network.link(a.address, b.address)
     link.refuses = True
-    one.say(b"1", "b")
+    one.send(b"1", "b")
     assert one.errors == [errno.ENETUNREACH]
     link.refuses, link.lose, link.double = False, 1, 1
     for data in (b"2", b"3", b"4"):
-        one.say(data, "b")
+        one.send(data, "b")
     link.delay_s = 5.0
-    one.say(b"5", "b")
+    one.send(b"5", "b")
     world.run(4.9)
     assert [data for data, _ in other.heard] == [b"3", b"4", b"3"]
     world.run(0.2)
@@ -106,15 +106,15 @@ def test_links_refuse_lose_double_and_delay(world, pair) -> None:
 def test_a_datagram_has_a_limit_and_a_name_is_needed(world, pair) -> None:
     _, _, one, _ = pair
     world.network.most_bytes = 10
-    one.say(b"x" * 11, "b")
-    one.say(b"x", "nobody")
+    one.send(b"x" * 11, "b")
+    one.send(b"x", "nobody")
     assert one.errors == [errno.EMSGSIZE, errno.EHOSTUNREACH]
 
 
 def test_an_answer_reaches_the_next_life(world, pair) -> None:
     a, b, one, _ = pair
     world.network.link(b.address, a.address).delay_s = 3.0
-    one.say(b"?x", "b")
+    one.send(b"?x", "b")
     world.run(1.0)
     a.kill()
     later = a.start(Echo)
@@ -126,7 +126,7 @@ def test_an_answer_reaches_the_next_life(world, pair) -> None:
 def test_a_paused_host_catches_up(world, pair) -> None:
     _, b, one, other = pair
     b.pause()
-    one.say(b"?x", "b")
+    one.send(b"?x", "b")
     world.run(60.0)
     assert other.heard == one.heard == []
     b.resume()
@@ -173,7 +173,7 @@ def test_one_task_stands_still_while_others_go_on(world) -> None:
 def test_who_dies_in_a_pause_stays_dead(world, pair) -> None:
     _, b, one, other = pair
     b.pause()
-    one.say(b"?x", "b")
+    one.send(b"?x", "b")
     world.run(1.0)
     b.kill()
     b.resume()
@@ -330,7 +330,7 @@ def talk(world: World) -> str:
             serving = asyncio.ensure_future(super().run())
             while not serving.done():
                 await asyncio.sleep(self.host.random.random())
-                self.say(b"?" + self.host.name.encode(), self.host.random.choice(names))
+                self.send(b"?" + self.host.name.encode(), self.host.random.choice(names))
 
         def datagram_received(self, data, source) -> None:
             super().datagram_received(data, source)

@@ -36,17 +36,17 @@ def test_datagrams_go_over_loopback(world) -> None:
     a, b = world.host("a"), world.host("b")
     one, other = a.start(Echo), b.start(Echo)
     assert world.waits(lambda: None not in (one.socket, other.socket), 10) is not None
-    one.say(b"?x", "b")
+    one.send(b"?x", "b")
     assert world.waits(lambda: one.heard, 10) is not None
     assert one.heard == [(b"!x", b.address)]
     world.network.cut([a.address], [b.address])
-    one.say(b"?lost", "b")
-    other.say(b"last", "a")
+    one.send(b"?lost", "b")
+    other.send(b"last", "a")
     assert world.waits(lambda: len(one.heard) > 1, 10) is not None
     assert [data for data, _ in other.heard] == [b"?x"]
     world.network.heal()
     b.pause()
-    one.say(b"?y", "b")
+    one.send(b"?y", "b")
     world.run(0.3)
     assert len(one.heard) == 2
     b.resume()
@@ -70,7 +70,7 @@ def test_what_was_sent_arrives_though_the_sender_is_dead(world) -> None:
     one, other = a.start(Echo), b.start(Echo)
     assert world.waits(lambda: None not in (one.socket, other.socket), 10) is not None
     world.network.link(a.address, b.address).delay_s = 0.5
-    one.say(b"late", "b")
+    one.send(b"late", "b")
     a.kill()
     assert world.waits(lambda: other.heard, 10) is not None
 

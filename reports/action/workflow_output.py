@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from typing import Final
 
 from fuzzfarm.harness.output.summary import counted
-from fuzzfarm.reports.action.asked import Asked
+from fuzzfarm.reports.action.action_inputs import ActionInputs
 from fuzzfarm.reports.action.step import Outcome
 from fuzzfarm.targets.support.escaping import for_terminal
 from fuzzfarm.targets.support.masking import mask
@@ -24,14 +24,14 @@ _CORPUS: Final = {
 }
 
 
-def outputs(asked: Asked, outcome: Outcome) -> dict[str, str]:
+def outputs(inputs: ActionInputs, outcome: Outcome) -> dict[str, str]:
     """Return the step's outputs by name."""
     return {
         "new-crashes": str(len(new_crashes(outcome))),
         "corpus": outcome.corpus,
         "code": str(outcome.code),
-        "home": str(asked.home),
-        "mode": asked.mode,
+        "home": str(inputs.home),
+        "mode": inputs.mode,
         "changed": str(outcome.changed).lower(),
         "upload": "true",
     }
@@ -43,7 +43,7 @@ def new_crashes(outcome: Outcome) -> tuple[str, ...]:
     return (*ended.new_crashes, *ended.regressed_crashes) if ended else ()
 
 
-def page(asked: Asked, outcome: Outcome) -> str:
+def page(inputs: ActionInputs, outcome: Outcome) -> str:
     """Return the step summary as Markdown.
 
     Output from subjects is fenced, so it is not rendered.
@@ -53,7 +53,7 @@ def page(asked: Asked, outcome: Outcome) -> str:
     whole = "\n".join([*outcome.notes, "", outcome.text]) if outcome.notes else outcome.text
     text = mask(whole).encode("utf-8", "backslashreplace")[:MAX_BYTES].decode("utf-8", "ignore")
     corpus = [_CORPUS[outcome.corpus], ""] if outcome.corpus in _CORPUS else []
-    return "\n".join([f"### fuzzfarm, {asked.mode}: {title}", "", *corpus, fence(text), ""])
+    return "\n".join([f"### fuzzfarm, {inputs.mode}: {title}", "", *corpus, fence(text), ""])
 
 
 def error(message: str) -> None:

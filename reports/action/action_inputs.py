@@ -22,7 +22,7 @@ INPUT: Final = "FUZZFARM_"
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Asked:
+class ActionInputs:
     """The parsed inputs of the action."""
 
     select: tuple[str, ...]
@@ -89,7 +89,7 @@ class Asked:
         return self.folder / "reports"
 
 
-def read(environment: Mapping[str, str]) -> Asked:
+def read(environment: Mapping[str, str]) -> ActionInputs:
     """Parse the action's inputs from environment variables. Raise FarmError if one is invalid."""
 
     def given(name: str, default: str = "") -> str:
@@ -112,7 +112,7 @@ def read(environment: Mapping[str, str]) -> Asked:
     if given("COVERAGE", "false").lower() not in ("true", "false"):
         raise FarmError(f"invalid coverage input {given('COVERAGE')!r}: use true or false")
     temporary = environment.get("RUNNER_TEMP") or ".fuzz"
-    return Asked(
+    return ActionInputs(
         select=select,
         mode=mode,
         minutes=_minutes(given("MINUTES")),
@@ -129,21 +129,21 @@ def read(environment: Mapping[str, str]) -> Asked:
 
 
 def within_job_limit(
-    asked: Asked,
+    inputs: ActionInputs,
     environment: Mapping[str, str],
     warn: Callable[[str], None],
     *,
     builds: bool = False,
-) -> Asked:
+) -> ActionInputs:
     """Shorten a budget with which GitHub would end the job before it has saved its results."""
     longest = longest_minutes(environment, builds=builds)
-    if asked.mode != "hunt" or asked.minutes is None or asked.minutes <= longest:
-        return asked
+    if inputs.mode != "hunt" or inputs.minutes is None or inputs.minutes <= longest:
+        return inputs
     warn(
-        f"fuzzing for {longest:g} minutes instead of {asked.minutes:g}, because GitHub ends a "
+        f"fuzzing for {longest:g} minutes instead of {inputs.minutes:g}, because GitHub ends a "
         "hosted job after 6 hours: use several jobs or a self-hosted runner"
     )
-    return dataclasses.replace(asked, minutes=longest)
+    return dataclasses.replace(inputs, minutes=longest)
 
 
 def _max_issues(text: str) -> int | None:

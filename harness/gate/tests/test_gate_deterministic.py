@@ -28,7 +28,7 @@ def test_branches_are_numbered_in_the_order_of_the_code(hooks: patch_cache.Hooks
 
 def test_no_clock_judges_a_steady_run(monkeypatch: pytest.MonkeyPatch) -> None:
     """What would be timed runs, but no time counts."""
-    monkeypatch.setattr(resource, "steady", True)
+    monkeypatch.setattr(resource, "deterministic", True)
     runs: list[bytes] = []
     assert not cpu_time.exceeds(runs.append, b"x", -1.0)
     growth.require_linear("linear", runs.append, b"abc" * 9)

@@ -12,7 +12,7 @@ from fuzzfarm.harness.failures.failure import Failure, to_record
 from fuzzfarm.harness.failures.fingerprint import fingerprint
 from fuzzfarm.harness.failures.unnamed import MAX_REPORTED, Variety
 from fuzzfarm.harness.protocol.channel import Channel
-from fuzzfarm.harness.protocol.messages import Judged, Judging, Sighting
+from fuzzfarm.harness.protocol.messages import Judged, Judging, Occurrence
 from fuzzfarm.harness.workers.failure_recorder import is_worth_it
 
 
@@ -22,7 +22,7 @@ class _Named:
     failure: Failure
 
 
-class Sightings:
+class Occurrences:
     """The failures of one worker. A key stands for a stack of addresses, and is never stored."""
 
     def __init__(self, folder: pathlib.Path, channel: Channel) -> None:
@@ -43,7 +43,7 @@ class Sightings:
         path = self._folder / f"judging-{self._announced}"
         path.write_bytes(data)
         self._announced += 1
-        self._channel.say(Judging(str(path), to_record(failure) if failure else None))
+        self._channel.send(Judging(str(path), to_record(failure) if failure else None))
 
     def add(self, key: Hashable, data: bytes, name: Callable[[], Failure | None]) -> bool:
         """Count a failure, and report it if it is new or its input is much smaller.
@@ -57,19 +57,19 @@ class Sightings:
             self._count(self._named[key], data, is_new=is_new)
         if self._announced:
             self._announced = 0
-            self._channel.say(Judged())
+            self._channel.send(Judged())
         return key in self._named
 
     def _count(self, named: _Named, data: bytes, *, is_new: bool) -> None:
-        mark = named.fingerprint
-        self._counts[mark] += 1
-        is_compared = is_new or self._counts[mark] <= MAX_REPORTED  # comparing is slow
-        is_sample = is_compared and self._variety.admits(mark, named.failure, data)
-        if mark not in self._smallest or is_sample or self._is_better(named, len(data)):
-            self._smallest[mark] = min(len(data), self._smallest.get(mark, len(data)))
+        fingerprint = named.fingerprint
+        self._counts[fingerprint] += 1
+        is_compared = is_new or self._counts[fingerprint] <= MAX_REPORTED  # comparing is slow
+        is_sample = is_compared and self._variety.admits(fingerprint, named.failure, data)
+        if fingerprint not in self._smallest or is_sample or self._is_better(named, len(data)):
+            self._smallest[fingerprint] = min(len(data), self._smallest.get(fingerprint, len(data)))
             path = self._folder / f"failure-{next(self._numbers)}"
             path.write_bytes(data)
-            self._channel.say(Sighting(mark, to_record(named.failure), str(path)))
+            self._channel.send(Occurrence(fingerprint, to_record(named.failure), str(path)))
 
     def _is_better(self, named: _Named, size: int) -> bool:
         # Confirming another input of a hang would take the whole time limit again.
