@@ -1,5 +1,6 @@
 """Old imports give the current modules, and never hide a package of the user."""
 
+import importlib
 import os
 import pathlib
 import subprocess
@@ -182,3 +183,21 @@ from fuzzfarm.targets.world.hosts import World
 print(World.__module__)
 """
     assert run(tmp_path, code, ROOT, setup="") == "fuzzfarm.targets.toolkit.world.hosts"
+
+
+@pytest.mark.parametrize(
+    ("old", "current"),
+    [
+        ("pyfunction.calling", "frontends.pyfunction.calling"),
+        ("pyfunction.cron", "scheduler.cron.grammar"),
+        ("pyharness.standalone", "frontends.pyharness.standalone"),
+        ("cluster.interfaces", "frontends.cluster.interfaces"),
+        ("wire_protocol", "frontends.wire"),
+        ("wire.dialogs", "toolkit.wire.dialogs"),
+        ("kv.talk", "toolkit.resp_client"),
+    ],
+)
+def test_a_moved_front_end_keeps_its_import_and_its_name_in_crash_ids(old, current):
+    old, current = f"fuzzfarm.targets.{old}", f"fuzzfarm.targets.{current}"
+    assert importlib.import_module(old) is importlib.import_module(current)
+    assert moved.original_name(current) == old
