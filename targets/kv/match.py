@@ -73,12 +73,10 @@ def _lack(name: str, subject: Server) -> None:
         leave_out(name)
 
 
-def _only_reads(sendable_step: SendableStep, *replies: Heard) -> bool:
+def _only_reads(sent: SendableStep, *replies: Heard) -> bool:
     """Return whether a step changes neither the data nor a transaction, whatever its reply is."""
     is_queued = any(one.reply == b"QUEUED" or one.closed for one in replies)
-    return not (
-        sendable_step.command.writes or is_queued or sendable_step.command.group == "transactions"
-    )
+    return not (sent.command.writes or is_queued or sent.command.group == "transactions")
 
 
 @dataclasses.dataclass(slots=True)
@@ -137,16 +135,14 @@ class Match:
         theirs, mine = self._heard
         queues: dict[int, list[SendableStep]] = {}
         writes: list[int] = []
-        for place, (sendable_step, heard, right) in enumerate(
-            zip(self.steps, mine, theirs, strict=True)
-        ):
-            if not isinstance(sendable_step, SendableStep) or heard.given_up:
+        for place, (sent, heard, right) in enumerate(zip(self.steps, mine, theirs, strict=True)):
+            if not isinstance(sent, SendableStep) or heard.given_up:
                 continue
-            name = sendable_step.command.name
+            name = sent.command.name
             if is_unknown(heard.reply):
                 _lack(name, self.subject)
                 return None
-            queue = queues.setdefault(sendable_step.step.speaker, [])
+            queue = queues.setdefault(sent.step.speaker, [])
             if heard.trouble or heard.closed:
                 what, last_words = self.subject.examine()
                 if what:
@@ -154,16 +150,16 @@ class Match:
             manner = manner_of(heard, right) if self.short else ""
             if manner:
                 self.replies = replies_of(heard, right)
-                return f"agree: {manner}", compared_at(sendable_step.step)
+                return f"agree: {manner}", compared_at(sent.step)
             found = self._compared(place, queue, writes)
             if found == EXCUSED:
                 return None  # from here on, the two servers may be in different states
-            items = queue if name == "EXEC" else [sendable_step]
+            items = queue if name == "EXEC" else [sent]
             if found != SAME and (heard.trouble or not self._choice(place).covers(items)):
                 self.replies = replies_of(heard, right, of_keys=found[1].startswith(_KEY_DIFFERS))
-                return self._name(place, found, last=last), compared_at(sendable_step.step)
+                return self._name(place, found, last=last), compared_at(sent.step)
             if right.reply == b"QUEUED" and isinstance(right.reply, Line):
-                queue.append(sendable_step)
+                queue.append(sent)
             elif name in ("EXEC", "DISCARD"):
                 queue.clear()
         if writes or any(heard.given_up for heard in mine):
@@ -175,14 +171,14 @@ class Match:
 
         `writes` collects the writes that had a known difference in their reply.
         """
-        sendable_step, before = cast("SendableStep", self.steps[place]), len(self._passed)
+        sent, before = cast("SendableStep", self.steps[place]), len(self._passed)
         right, heard = self._heard[0][place], self._heard[1][place]
-        found = self._of_step(sendable_step, heard, right, queue)
+        found = self._of_step(sent, heard, right, queue)
         passed = self._passed[before:]
-        self._count(sendable_step, heard, found, is_passed=bool(passed))
+        self._count(sent, heard, found, is_passed=bool(passed))
         if found in self.known or (found == SAME and heard.closed):
             return EXCUSED
-        if _only_reads(sendable_step, heard, right):
+        if _only_reads(sent, heard, right):
             found = SAME if found == EXCUSED else found
         elif passed and Refusal in (type(heard.reply), type(right.reply)):
             return EXCUSED
@@ -190,18 +186,16 @@ class Match:
             writes.append(place)
         return EXCUSED if found not in (SAME, EXCUSED) and self._has_diverged(writes) else found
 
-    def _count(
-        self, sendable_step: SendableStep, heard: Heard, found: Found, *, is_passed: bool
-    ) -> None:
+    def _count(self, sent: SendableStep, heard: Heard, found: Found, *, is_passed: bool) -> None:
         """Record a reply as coverage, and as evidence of the arguments that known bugs need."""
-        name, offered = sendable_step.command.name, repertoire.current()
+        name, offered = sent.command.name, repertoire.current()
         for option in (
             b"",
-            *(offered.options(sendable_step.command).keys() & sendable_step.step.words),
+            *(offered.options(sent.command).keys() & sent.step.words),
         ):
             custom_coverage.reach(name, option, kind(heard.reply), bool(heard.reply))
         is_known = is_passed or offered.known.confirmed[found] > 0
-        offered.known.count(name, sendable_step.step.words, is_known=is_known)
+        offered.known.count(name, sent.step.words, is_known=is_known)
 
     def _has_diverged(self, writes: Sequence[int]) -> bool:
         """Return whether a write with a known difference in its reply has also left wrong data.
@@ -217,12 +211,12 @@ class Match:
 
     def _name(self, place: int, found: Found, *, last: bool) -> str:
         """Return the name of the difference at a step. With `last`, add the options it needs."""
-        sendable_step, offered = cast("SendableStep", self.steps[place]), repertoire.current()
+        sent, offered = cast("SendableStep", self.steps[place]), repertoire.current()
         right, heard = (replies[place] for replies in self._heard)
         is_plain = heard.trouble or Refusal in (type(heard.reply), type(right.reply))
-        words = frozenset(map(bytes.upper, sendable_step.step.words))
-        key = (found, words.intersection(offered.options(sendable_step.command)))
-        self.found, self.is_named = found, bool(is_plain) or not culprits.has_options(sendable_step)
+        words = frozenset(map(bytes.upper, sent.step.words))
+        key = (found, words.intersection(offered.options(sent.command)))
+        self.found, self.is_named = found, bool(is_plain) or not culprits.has_options(sent)
         if resource.every > 1 and not last and key in offered.known.names and not self.is_named:
             self.is_named = True
             return offered.known.names[key]
@@ -233,19 +227,19 @@ class Match:
             theirs, mine = self._play([*self.steps[:place], other, *self.steps[place + 1 :]])
             return self._of_step(other, mine[place], theirs[place], ()) == found
 
-        options = culprits.needed(sendable_step, differs) if last and not self.is_named else []
+        options = culprits.needed(sent, differs) if last and not self.is_named else []
         offered.reported[found[0]] += last
         name = f"agree: {' '.join([found[0], *options])}: {found[1]}"
         if last:
             offered.known.names[key] = name
         return name
 
-    def _may_send(self, sendable_step: SendableStep) -> bool:
+    def _may_send(self, sent: SendableStep) -> bool:
         """Return whether the safety filters allow a modified step to be sent unchanged."""
-        passed = sendable([sendable_step.step], repertoire.current().commands)
+        passed = sendable([sent.step], repertoire.current().commands)
         if is_confined(self.subject):
             passed = confine(passed, self.pair.judge)[0]
-        return sendable_step in passed
+        return sent in passed
 
     @property
     def _sets(self) -> bool:
@@ -282,26 +276,26 @@ class Match:
         Commands are pipelined, so earlier replies may be lost too. This replays ever longer
         prefixes of the sequence.
         """
-        for end, sendable_step in enumerate(self.steps, 1):
-            if isinstance(sendable_step, SendableStep):
+        for end, sent in enumerate(self.steps, 1):
+            if isinstance(sent, SendableStep):
                 self._play(self.steps[:end])
                 again, words = self.subject.examine()
                 if again:
-                    line = dialog.line(sendable_step.step).decode("latin-1")
+                    line = dialog.line(sent.step).decode("latin-1")
                     return (
-                        f"agree: {sendable_step.command.name}: the server {again}",
+                        f"agree: {sent.command.name}: the server {again}",
                         f"{line}; {words}",
                     )
         return f"agree: the server {what}", last_words
 
     def _of_step(
-        self, sendable_step: SendableStep, heard: Heard, right: Heard, queue: Sequence[SendableStep]
+        self, sent: SendableStep, heard: Heard, right: Heard, queue: Sequence[SendableStep]
     ) -> Found:
         """Return the difference in one step's reply or in the keys that it wrote, or `SAME`."""
-        name = sendable_step.command.name
+        name = sent.command.name
         if heard.trouble:
             return name, heard.trouble
-        found = self._of_replies(sendable_step, heard.reply, right.reply, queue)
+        found = self._of_replies(sent, heard.reply, right.reply, queue)
         if found != SAME:
             return found
         what = self._of_looks(heard, right)
@@ -320,11 +314,11 @@ class Match:
         return ""
 
     def _of_replies(
-        self, sendable_step: SendableStep, mine: Reply, theirs: Reply, queue: Sequence[SendableStep]
+        self, sent: SendableStep, mine: Reply, theirs: Reply, queue: Sequence[SendableStep]
     ) -> Found:
         """Compare two replies. For EXEC, return the first queued command whose replies differ."""
         if (
-            sendable_step.command.name == "EXEC"
+            sent.command.name == "EXEC"
             and isinstance(mine, list)
             and isinstance(theirs, list)
             and len(mine) == len(theirs) == len(queue)
@@ -334,24 +328,18 @@ class Match:
                 if found != SAME:
                     return found
             return SAME
-        words = sendable_step.step.words
-        if (
-            mine is DISCONNECTED
-            and not isinstance(theirs, Refusal)
-            and culprits.has_options(sendable_step)
-        ):
-            leave_out(
-                f"some options of {sendable_step.command.name}"
-            )  # that is how this server rejects
+        words = sent.step.words
+        if mine is DISCONNECTED and not isinstance(theirs, Refusal) and culprits.has_options(sent):
+            leave_out(f"some options of {sent.command.name}")  # that is how this server rejects
             return EXCUSED
-        terms = terms_of(sendable_step.command, words, self.slow_ms, sets=self._sets)
-        what, mine = self._unknown(sendable_step.command.name, mine, theirs, terms)
-        if not what or (sendable_step.command.name == "HLEN" and ENDED_FIELDS.excuses(self.steps)):
+        terms = terms_of(sent.command, words, self.slow_ms, sets=self._sets)
+        what, mine = self._unknown(sent.command.name, mine, theirs, terms)
+        if not what or (sent.command.name == "HLEN" and ENDED_FIELDS.excuses(self.steps)):
             return SAME
         return (
             EXCUSED
             if is_excused(words, mine, theirs, claimed=self._claimed)
-            else (sendable_step.command.name, what)
+            else (sent.command.name, what)
         )
 
     def _unknown(self, name: str, mine: Reply, theirs: Reply, terms: Terms) -> tuple[str, Reply]:
@@ -380,12 +368,10 @@ class Match:
         name = ""
         self.found, self.is_named = (found[0], found[1]), False
         if last and (first := self._first_write()) is not None:
-            sendable_step, found = first
-            name = f"{sendable_step.command.name}: "
-            repertoire.current().reported[sendable_step.command.name] += 1
-            repertoire.current().known.count(
-                sendable_step.command.name, sendable_step.step.words, is_known=True
-            )
+            sent, found = first
+            name = f"{sent.command.name}: "
+            repertoire.current().reported[sent.command.name] += 1
+            repertoire.current().known.count(sent.command.name, sent.step.words, is_known=True)
         type_, what, details, mine, theirs = found
         self.replies = {"expected": theirs, "actual": mine}
         return f"agree: {name}it leaves a {type_} behind: {what}", details
@@ -396,9 +382,9 @@ class Match:
         Return its step and the difference, or None if no prefix that ends in a write shows one.
         """
         ends = [
-            (end, sendable_step)
-            for end, sendable_step in enumerate(self.steps, 1)
-            if isinstance(sendable_step, SendableStep) and sendable_step.command.writes
+            (end, sent)
+            for end, sent in enumerate(self.steps, 1)
+            if isinstance(sent, SendableStep) and sent.command.writes
         ]
         low, high = 0, len(ends) - 1
         found = None
@@ -425,12 +411,7 @@ class Match:
 
     def _contents(self, steps: Sequence[Step | SendableStep]) -> Contents | None:
         """Return the first difference in the contents of a key, skipping unspecified contents."""
-        names = {
-            name
-            for sendable_step in steps
-            if isinstance(sendable_step, SendableStep)
-            for name in keys_of(sendable_step)
-        }
+        names = {name for sent in steps if isinstance(sent, SendableStep) for name in keys_of(sent)}
         free = self._choices[-1].keys if self._choices else frozenset()
         for name in sorted(names - free):
             key = self.prefix + name
