@@ -8,7 +8,6 @@ from collections.abc import Iterator, Sequence
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.failures import unnamed
 from fuzzfarm.harness.failures.failure import Failure
-from fuzzfarm.targets.frontends.cluster import evidence
 from fuzzfarm.targets.support.masking import mask
 from fuzzfarm.targets.support.moved import current_name
 from fuzzfarm.targets.toolkit import injection, notes
@@ -33,7 +32,7 @@ _EVENTS = {
 def verdict(crash: Crash) -> str:
     """Return what the crash means for the package. Only an exception or a crash proves a bug."""
     name = crash.package if crash.versions else ""
-    if crash.kind == "oracle" and evidence.sections(crash.example.failure.text):
+    if crash.kind == "oracle" and crash.example.failure.evidence:
         return f"{crash.package} broke a promise that its settings list"
     if crash.kind == "oracle":
         subject = name or "the subject"
@@ -72,7 +71,7 @@ def stack(failure: Failure) -> str:
     """
     sent, rest = _split(failure)
     is_shown = len(sent) <= MAX_LINES and all(len(line) <= MAX_LINE for line in sent)
-    text = evidence.shortened(rest if is_shown else failure.text)
+    text = rest if is_shown and failure.evidence is None else failure.short_text
     if text.strip():
         return text.strip("\n").rstrip()
     frames = [f"{frame.file}:{frame.line} in {frame.function}" for frame in failure.frames]
@@ -93,8 +92,8 @@ def _split(failure: Failure) -> tuple[list[str], str]:
 
 def _sent(crash: Crash) -> Sequence[str]:
     """Return the last notes or steps of the test case; without either, the input itself."""
-    if schedule := evidence.sections(crash.example.failure.text).get(evidence.SCHEDULE):
-        return ["schedule:", *(f"  {line}" for line in schedule)]
+    if evidence := crash.example.failure.evidence:
+        return ["schedule:", *(f"  {line}" for line in evidence.schedule)]
     lines = _split(crash.example.failure)[0]
     if len(lines) > MAX_LINES:
         return [f"… {len(lines) - MAX_LINES} earlier lines", *lines[-MAX_LINES:]]

@@ -25,7 +25,6 @@ from fuzzfarm.harness.jobs.replay_cases import Case
 from fuzzfarm.harness.subcommands import python_option
 from fuzzfarm.targets.discovery.own_code import selection_of, short_form
 from fuzzfarm.targets.discovery.registry import Registry, discover
-from fuzzfarm.targets.frontends.cluster import evidence
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 
 TIMES = "Replay N times, each time in a new process."
@@ -186,7 +185,7 @@ def _print_outcome(job: Job, case: Case, outcome: Outcome) -> None:
         click.echo(f"{name}: did not fail")
         return
     failure = masked(outcome.failure, Scope(own=_own(job)))
-    click.echo(evidence.shortened(failure.text).rstrip())
+    click.echo(failure.short_text.rstrip())
     click.echo(f"{name}: {failure.kind}: {title(failure, _own(job))}")
     if case.fingerprint is not None:
         same = case.is_shown_by(outcome)

@@ -19,7 +19,6 @@ from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Outcome
 from fuzzfarm.harness.output.summary import counted
 from fuzzfarm.targets.discovery.own_code import short_form
-from fuzzfarm.targets.frontends.cluster import evidence
 from fuzzfarm.targets.support.errors import FarmError
 
 PASSED: Final = "passed"
@@ -88,6 +87,7 @@ def _described(job: Job, failure: Failure) -> Record:
         "fingerprint": line_of(shown, own),
         "trace": shown.text,
         "files": [],
+        "short_trace": shown.short_text,
     }
 
 
@@ -99,7 +99,7 @@ def _print_result(result: Record, failure: Record | None) -> None:
         return
     first, *others = failure["files"]
     if not others:
-        click.echo(f"\n{evidence.shortened(failure['trace']).rstrip()}")
+        click.echo(f"\n{failure['short_trace'].rstrip()}")
     details = [f"as {first}"] if others else []
     if result["tries"] > 1:
         details.append(f"{result['failed']} of {result['tries']} replays")
@@ -117,7 +117,7 @@ def _record(jobs: Sequence[Job], results: list[Record], failures: list[Record]) 
         "failed": states.count(FAILED),
         "not_run": states.count(NOT_RUN),
         "inputs": results,
-        "failures": failures,
+        "failures": [{key: it[key] for key in it if key != "short_trace"} for it in failures],
     }
 
 

@@ -11,6 +11,7 @@ from fuzzfarm.harness.crashes import regressions
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.input_files import Input, files_in, read
 from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.targets.toolkit.front_ends import CommonSettings
 
 
 def of(
@@ -22,7 +23,9 @@ def of(
     in libFuzzer, the empty input runs too, and `-max_len` truncates each input.
     """
     described = job.selected.subject.described
-    max_len = (described.settings.get("flags", {}).get("max_len") if described else None) or None
+    max_len = (CommonSettings.of(described.settings if described else {}).flags or {}).get(
+        "max_len"
+    ) or None
     named = map(read, files_in((*files, *folders)))
     seen: set[bytes] = set()
     for is_named, inputs in ((True, named), (False, () if files else _own(home, job))):
@@ -46,7 +49,7 @@ def _own(home: Home, job: Job) -> Iterator[Input]:
     stored = home.corpus(job.selected.found.name, job.corpus)
     described = job.selected.subject.described
     # `job.seeds` has copies of these, but a failing seed should be reported by its own name.
-    seeds = described.settings.get("seeds", ()) if described else ()
+    seeds = CommonSettings.of(described.settings).seeds if described else ()
     folders = (*(pathlib.Path(os.path.relpath(it)) for it in seeds), job.seeds, stored)
     yield from map(read, files_in(it for it in folders if it.is_dir()))
     if job.usual_engine.inputs.allows_empty:

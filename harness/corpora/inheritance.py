@@ -24,6 +24,7 @@ from fuzzfarm.targets.discovery.own_code import short_form
 from fuzzfarm.targets.discovery.selection import Selected
 from fuzzfarm.targets.support.renames import Location
 from fuzzfarm.targets.support.user_code import corpus_name, project_root
+from fuzzfarm.targets.toolkit.front_ends import CommonSettings
 from fuzzfarm.targets.toolkit.kinds import Described, spelled
 
 Inputs = dict[str, bytes]
@@ -107,7 +108,10 @@ def _had_name(item: Selected, folder: str) -> bool:
     """Return whether a folder is named like the corpus that the code had under an earlier name."""
     described, (readable, _, digest) = item.subject.described, folder.rpartition("-")
     assert described is not None, "only the user's own code has earlier names"
-    is_moved_binary = "binary" in described.settings and readable == item.corpus.rpartition("-")[0]
+    is_moved_binary = (
+        bool(CommonSettings.of(described.settings).binary)
+        and readable == item.corpus.rpartition("-")[0]
+    )
     return is_moved_binary or f"-{digest}" in _earlier_digests(described)
 
 

@@ -9,6 +9,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
 from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.targets.toolkit.front_ends import CommonSettings
 
 MOST_FILES: Final = 5000
 """The number of files that are read for one job, because the run waits for them."""
@@ -30,8 +31,8 @@ def _of(job: Job, given: Sequence[pathlib.Path]) -> Iterator[str]:
 
     described = job.selected.subject.described
     # `job.seeds` has copies of these, but under other names.
-    own = described.settings.get("seeds") if described and job.inputs.collect else None
-    folders = [*map(pathlib.Path, own or [job.seeds]), *given]
+    own = CommonSettings.of(described.settings).seeds if described and job.inputs.collect else None
+    folders = [*(map(pathlib.Path, own) if own else [job.seeds]), *given]
     for path in itertools.islice(_files(folders), MOST_FILES):
         item = input_files.read(path)
         if item.problem or len(item.data) > job.selected.check.max_size_bytes:

@@ -263,7 +263,7 @@ def with_sample(crash: Crash, data: bytes) -> Crash:
     sample = next((it for it in crash.other_samples if it.data == data), None)
     if sample is None:
         return crash
-    failure = dataclasses.replace(crash.example.failure, text=sample.output)
+    failure = dataclasses.replace(crash.example.failure, text=sample.output, evidence=None)
     example = dataclasses.replace(
         crash.example, data=sample.data, failure=failure, original_bytes=None
     )

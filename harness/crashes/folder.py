@@ -34,6 +34,7 @@ from fuzzfarm.harness.crashes.crash import (
     without_secrets,
 )
 from fuzzfarm.harness.crashes.files import Files, InMemory, OnDisk
+from fuzzfarm.harness.crashes.old_evidence import with_evidence
 from fuzzfarm.harness.crashes.scrubbing import scrub
 from fuzzfarm.harness.failures.failure import MAX_TEXT, from_record
 from fuzzfarm.harness.failures.fingerprint import VERSION
@@ -219,6 +220,7 @@ def _decoded(record: dict[str, Any], files: Files) -> Crash:
         example = migration.with_native_report(example)
     if version < 10:
         example = migration.with_current_title(example)
+        example = dataclasses.replace(example, failure=with_evidence(example.failure))
     crash = Crash(
         id=str(record["id"]),
         target=str(record["target"]),

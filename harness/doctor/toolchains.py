@@ -13,6 +13,7 @@ from typing import Final
 from fuzzfarm.harness.doctor.finding import Finding
 from fuzzfarm.targets.discovery.selection import Selected
 from fuzzfarm.targets.toolkit import front_ends
+from fuzzfarm.targets.toolkit.front_ends import CommonSettings
 
 VERSION_TIMEOUT_S: Final = 60.0
 _OTHER_COMPILER: Final = re.compile(r"clang(\+\+)?-\d|/clang|\b(cargo|zig|bazel|docker|afl-)")
@@ -26,8 +27,8 @@ def of_toolchains() -> list[Finding]:
 
 def needed_by(jobs: Sequence[Selected]) -> Iterator[Finding]:
     """Report the toolchains of these jobs. A run also works without the symbolizer."""
-    settings = [it.subject.described.settings for it in jobs if it.subject.described]
-    if commands := [it["build_command"] for it in settings if "build_command" in it]:
+    settings = [CommonSettings.of_subject(it.subject) for it in jobs]
+    if commands := [it.build_command for it in settings if it.build_command]:
         compilers = " ".join(os.environ.get(name, "") for name in ("CC", "CXX"))
         uses_clang = not all(_OTHER_COMPILER.search(f"{it} {compilers}") for it in commands)
         yield dataclasses.replace(_clang(), required=uses_clang)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import functools
 import inspect
 from collections.abc import Callable
 from typing import cast
@@ -22,6 +23,8 @@ def load_function(loaded: Loaded, request: LoadRequest) -> Loaded:
     _must_take_two(run, where)
     run = awaiting.checking(run, where)
     mutate = load(loaded.inputs.mutate) if loaded.inputs.mutate else None
+    if mutate is not None and mutate in vars(type(loaded.adapter)).values():
+        mutate = functools.partial(mutate, loaded.adapter)  # a method of the subject
     return dataclasses.replace(loaded, run=run, mutate=mutate)
 
 

@@ -20,6 +20,7 @@ from fuzzfarm.harness.failures import masking_note, ownership
 from fuzzfarm.harness.failures.handled_errors import is_known
 from fuzzfarm.harness.failures.native_stack import native_calls
 from fuzzfarm.harness.failures.statement import failing
+from fuzzfarm.targets.toolkit import trial_evidence
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 MAX_FRAMES = 200
@@ -93,6 +94,7 @@ class Failure:
     - `culprit`: the user's frame of a native failure, with its statement (see `native.blame`).
     - `former`: the fingerprint of version 9, if it cannot be derived from the other fields.
     - `is_split_off`: whether the IDs of older versions belong to another crash.
+    - `evidence`: the facts of a cluster's failed trial, which `text` ends with.
     """
 
     kind: str
@@ -111,6 +113,16 @@ class Failure:
     culprit: Frame | None = None
     former: str = ""
     is_split_off: bool = False
+    evidence: trial_evidence.Evidence | None = None
+
+    @property
+    def short_text(self) -> str:
+        """The text for the console, in which a cluster's evidence is brief."""
+        if self.evidence is None:
+            return self.text
+        head = self.text.rstrip("\n").split("\n")[: -len(self.evidence.lines())]
+        is_promise = self.kind == "oracle" and not self.server  # its traceback is the farm's own
+        return "\n".join((*([self.message] if is_promise else head), *self.evidence.brief()))
 
 
 def to_record(failure: Failure) -> dict[str, Any]:
@@ -122,7 +134,8 @@ def to_record(failure: Failure) -> dict[str, Any]:
     if masking := record.pop("masking"):
         record["masking"] = masking._asdict()
     record["culprit"] = failure.culprit and plain(failure.culprit)
-    for name in ("tool", "server", "culprit", "former", "is_split_off"):
+    record["evidence"] = failure.evidence and failure.evidence.to_record()
+    for name in ("tool", "server", "culprit", "former", "is_split_off", "evidence"):
         if not record[name]:
             del record[name]
     return record
@@ -158,6 +171,7 @@ def from_record(record: dict[str, Any]) -> Failure:
         culprit=_frame(record["culprit"]) if "culprit" in record else None,
         former=str(record.get("former", "")),
         is_split_off=bool(record.get("is_split_off", False)),
+        evidence=trial_evidence.from_record(record["evidence"]) if "evidence" in record else None,
     )
 
 
@@ -196,7 +210,10 @@ def qualified(cls: type) -> str:
 
 def from_exception(error: BaseException) -> Failure:
     """Return the failure for a live exception, including its chain and the members of groups."""
-    return dataclasses.replace(_describe(error, set(), 0), text=_text(error))
+    failure = dataclasses.replace(_describe(error, set(), 0), text=_text(error))
+    evidence = error.__dict__.get("evidence")
+    has_evidence = isinstance(evidence, trial_evidence.Evidence)
+    return dataclasses.replace(failure, evidence=evidence) if has_evidence else failure
 
 
 def _describe(error: BaseException, seen: set[int], depth: int) -> Failure:

@@ -148,6 +148,8 @@ def _cipher(data: bytes, variables: tuple[str, ...], crash: str) -> bytes:
 def _texts(failure: Failure) -> Iterator[str]:
     for link in links(failure):
         yield from (link.type, link.about, link.message, link.text, link.former)
+        if link.evidence is not None:  # the text may be cut, and it indents the logs
+            yield from (*link.evidence.lines(), *(log for _, log in link.evidence.logs))
         for frame in (*link.frames, *filter(None, [link.culprit])):
             yield from (frame.module, frame.function, frame.file, frame.statement, frame.source)
 
@@ -171,6 +173,7 @@ def _replaced(failure: Failure, masker: Masker) -> Failure:
         text=masker.text(failure.text, cut=len(failure.text) >= MAX_TEXT),
         frames=tuple(frames[frame] for frame in failure.frames),
         culprit=failure.culprit and _replaced_frame(failure.culprit, masker),
+        evidence=failure.evidence and failure.evidence.with_texts(masker.text),
         former=masker.text(failure.former),
         chain=tuple(_replaced(link, masker) for link in failure.chain),
         members=tuple(_replaced(link, masker) for link in failure.members),

@@ -57,7 +57,7 @@ def named(error: ServerFailure, plain: Failure) -> Failure:
     own = (KEY_NOTE, "The server's last output")
     notes = "\n".join(it for it in getattr(error, "__notes__", ()) if not it.startswith(own))
     text += f"{notes[-(MAX_TEXT // 3) :]}\n" if notes else ""
-    return dataclasses.replace(found, text=text, server=error.oracle)
+    return dataclasses.replace(found, text=text, server=error.oracle, evidence=plain.evidence)
 
 
 def _of_output(error: ServerFailure) -> Failure:

@@ -19,6 +19,7 @@ from fuzzfarm.harness.gate.import_graph import Project, Reach, names_of
 from fuzzfarm.targets.discovery.registry import Found
 from fuzzfarm.targets.discovery.selection import Selected
 from fuzzfarm.targets.support.user_code import split_options
+from fuzzfarm.targets.toolkit.front_ends import CommonSettings
 from fuzzfarm.targets.toolkit.kinds import spelled
 
 _HARNESS: Final = pathlib.Path(gate.__file__).resolve().parents[1]
@@ -181,7 +182,7 @@ def _companions(selected: Selected, changed: Changed) -> list[pathlib.Path]:
     subject = selected.subject
     if subject.described is None:
         return []
-    paths = [*subject.described.settings.get("seeds", ())]
+    paths = [*CommonSettings.of_subject(subject).seeds]
     paths += [subject.inputs.dictionary] if subject.inputs and subject.inputs.dictionary else []
     paths += (f"{file.removesuffix('.py')}.options" for file in subject.described.files)
     own = [pathlib.Path(path).resolve() for path in paths]

@@ -11,6 +11,7 @@ from fuzzfarm.harness.crashes import rulings
 from fuzzfarm.harness.gate.file_kinds import Kind, kind_of
 from fuzzfarm.targets.discovery.selection import Selected
 from fuzzfarm.targets.toolkit import front_ends
+from fuzzfarm.targets.toolkit.front_ends import CommonSettings
 
 _CORPORA: Final = frozenset(("corpus", "corpora", "artifacts", "seeds", "seed_corpus"))
 
@@ -18,10 +19,10 @@ _CORPORA: Final = frozenset(("corpus", "corpora", "artifacts", "seeds", "seed_co
 def own_data(selected: Selected, files: Iterable[pathlib.Path]) -> list[pathlib.Path]:
     """Return the absolute `files` that are the target's seeds, dictionary or options."""
     subject = selected.subject
-    settings = subject.described.settings if subject.described else {}
-    paths = [*settings.get("seeds", ())]
+    settings = CommonSettings.of_subject(subject)
+    paths = [*settings.seeds]
     paths += [subject.inputs.dictionary] if subject.inputs and subject.inputs.dictionary else []
-    options = f"{pathlib.Path(settings.get('binary', '')).name}.options"
+    options = f"{pathlib.Path(settings.binary).name}.options"
     own = _resolved(paths)
     return [file for file in files if file.name == options or any(map(file.is_relative_to, own))]
 
@@ -35,8 +36,8 @@ def used(
     own list settles it only for files in its language, because a build may read any other file.
     """
     described, front_end = selected.subject.described, front_ends.named(selected.found.name)
-    settings = described.settings if described else {}
-    sources, compiled = (_resolved(settings.get(key, ())) for key in ("sources", "compiled"))
+    settings = CommonSettings.of_subject(selected.subject)
+    sources, compiled = _resolved(settings.sources), _resolved(settings.compiled)
     decisions = rulings.place(selected.found).parent.resolve()
 
     def is_used(file: pathlib.Path) -> bool:

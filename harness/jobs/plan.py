@@ -21,6 +21,7 @@ from fuzzfarm.targets.discovery.requirements import PROGRAM, installed, require
 from fuzzfarm.targets.discovery.selection import Selected, select
 from fuzzfarm.targets.frontends.cluster import describing as clusters
 from fuzzfarm.targets.toolkit import dictionaries, front_ends
+from fuzzfarm.targets.toolkit.front_ends import CommonSettings
 from fuzzfarm.targets.toolkit.kinds import (
     Inputs,
     spelled,
@@ -118,7 +119,7 @@ class Job:
         from fuzzfarm.harness.jobs import sanitizer_runtime
 
         described = self.selected.subject.described
-        flags = described.settings.get("flags", {}) if described else {}
+        flags = CommonSettings.of(described.settings if described else {}).flags or {}
         limit_mib = flags.get("malloc_limit_mb") or self.selected.check.memory_mib
         return sanitizer_runtime.variables(found, limit_mib)
 

@@ -36,7 +36,7 @@ def event_of(
         action=attempt.action,
         resource=attempt.resource,
         setting=attempt.setting,
-        input=None if data is None else preview(data),
+        input=None if data is None else preview(data, attempt.job.partition(":")[0]),
         size_bytes=len(data or b""),
         replay=replay,
     )

@@ -14,11 +14,9 @@ from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.fingerprint import blamed, title
 from fuzzfarm.harness.failures.origin import causes, with_group_calls
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.targets.frontends.cluster import evidence
-from fuzzfarm.targets.frontends.gofuzz import values as go_values
 from fuzzfarm.targets.support.masking import hidden
 from fuzzfarm.targets.support.moved import current_name
-from fuzzfarm.targets.toolkit import injection, input_sequences, notes
+from fuzzfarm.targets.toolkit import front_ends, injection, input_sequences, notes
 
 MOST_LETTERS: Final = 70
 """The number of characters that are shown of an input or of a line of code."""
@@ -48,7 +46,7 @@ def describe(crash: Crash, job: Job, suffix: str = "") -> CrashTold:
     location = location.removesuffix(":0")  # optimized code may have no line
     package = job.selected.subject.package
     is_bytes = not job.usual_engine.inputs.is_choices
-    of_cluster = evidence.brief(example.failure.text)
+    of_cluster = example.failure.evidence.brief() if example.failure.evidence else []
     details = (*_details(example.failure, crash.title), *_about_samples(crash, suffix))
     return CrashTold(
         crash=crash.id,
@@ -120,16 +118,16 @@ def _cause(failure: Failure, cause: Failure, own: tuple[str, ...]) -> str:
     return title(with_group_calls(failure, cause), own)
 
 
-def preview(data: bytes) -> str:
+def preview(data: bytes, target: str = "") -> str:
     """Return the data as a Python literal: a string if it is printable text, or else bytes.
 
-    A corpus file of Go is shown as its values. A long literal is truncated and ends in `…`.
+    The front end of `target` may show it as code instead. A long result is cut and ends in `…`.
 
     >>> preview(b"a=1"), preview(b"\\xff1")
     ("'a=1'", "b'\\\\xff1'")
     """
-    if go_code := go_values.show(data):
-        return _cut(hidden(go_code.encode()).decode(errors="replace"))
+    if code := front_ends.named(target).show_input(data):
+        return _cut(hidden(code.encode()).decode(errors="replace"))
     data = hidden(data[: 8 * MOST_LETTERS])
     head = data[: 4 * MOST_LETTERS]
     try:
@@ -148,7 +146,7 @@ def _shown(crash: Crash, is_bytes: bool) -> tuple[str, ...]:
         what = "input" if is_bytes else "test case"
         return (f"{len(inputs)} {what}{'' if len(inputs) == 1 else 's'}, run repeatedly",)
     if is_bytes:
-        return (preview(inputs[-1]) + (", run repeatedly" if is_repeated else ""),)
+        return (preview(inputs[-1], crash.target) + (", run repeatedly" if is_repeated else ""),)
     program, _, rest = crash.example.failure.text.partition("\n\n")
     lines = [line for line in program.splitlines() if rest and not line.startswith("# at ")]
     return tuple(line.rstrip()[: 2 * MOST_LETTERS] for line in lines[-MOST_LINES:])
@@ -161,7 +159,7 @@ def _before(crash: Crash, is_bytes: bool) -> tuple[str, ...]:
     """
     inputs = () if crash.kind == "leak" else input_sequences.split(crash.example.shown)[:-1]
     if is_bytes or not inputs:
-        return tuple(map(preview, inputs[-MOST_LINES:]))
+        return tuple(preview(it, crash.target) for it in inputs[-MOST_LINES:])
     return (f"{len(inputs)} other test case{'' if len(inputs) == 1 else 's'}",)
 
 

@@ -15,6 +15,7 @@ from fuzzfarm.targets.discovery.own_code import selections_of, suite_of
 from fuzzfarm.targets.support import user_code
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import front_ends
+from fuzzfarm.targets.toolkit.front_ends import CommonSettings
 
 RUNS: Final = "runs"
 
@@ -122,7 +123,9 @@ def require_use(flags: Sequence[str], jobs: Sequence[Job]) -> None:
     """Raise FarmError if there are flags, but no job to which they apply."""
     flags = _of_harnesses(flags)
     subjects = (job.selected.subject.described for job in jobs)
-    if flags and not any(it is not None and "flags" in it.settings for it in subjects):
+    if flags and not any(
+        it is not None and CommonSettings.of(it.settings).flags is not None for it in subjects
+    ):
         raise FarmError(
             f"-{flags[0].lstrip('-')} applies only to a harness that is named by its path: "
             "leave it out, or name one, as in fuzz run fuzz/fuzz_parse.py"

@@ -6,8 +6,8 @@ import difflib
 import os
 import pathlib
 import re
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
-from typing import Any, Final
+from collections.abc import Collection, Iterable, Iterator, Sequence
+from typing import Final
 
 from fuzzfarm.harness.crashes import regressions
 from fuzzfarm.harness.engines.registry import engine_of
@@ -21,6 +21,7 @@ from fuzzfarm.targets.discovery.selection import Selected
 from fuzzfarm.targets.support.project import find_project
 from fuzzfarm.targets.support.user_code import project_root
 from fuzzfarm.targets.toolkit.companions import SEED_PARENTS
+from fuzzfarm.targets.toolkit.front_ends import CommonSettings
 
 REGRESSIONS: Final = "regression input"
 """The kind of omission with which a gate gives no verdict."""
@@ -58,10 +59,6 @@ def _event(kind: str, parts: Iterable[pathlib.Path | str], reason: str) -> Itera
         yield LeftOut(kind, tuple(dict.fromkeys(names)), reason)
 
 
-def _settings(item: Selected) -> Mapping[str, Any]:
-    return item.subject.described.settings if item.subject.described else {}
-
-
 def _entries(selected: Sequence[Selected]) -> Iterator[LeftOut]:
     """Yield the clusters and servers of the settings that run only if they are named."""
     subjects = {it.subject_name for it in selected}
@@ -93,7 +90,8 @@ def _unbuilt_sources(selected: Sequence[Selected]) -> Iterator[LeftOut]:
         files = (pathlib.Path(parent, it) for it in sorted(names) if it.endswith(C_SUFFIXES))
         likely = (it for it in files if "fuzz" in str(it.relative_to(root)).lower())
         sources += (it for it in likely if it.is_file() and _ENTRY.search(it.read_bytes()))
-    binaries = [pathlib.Path(it["binary"]) for it in map(_settings, selected) if "binary" in it]
+    paths = (CommonSettings.of_subject(it.subject).binary for it in selected)
+    binaries = [pathlib.Path(it) for it in paths if it]
     stems = {binary.name for binary in binaries}
     if len(sources) > len(binaries):
         reason = f"no binary was found; build one in [[tool.fuzzfarm.builds]], or use {SETTING}"
@@ -110,7 +108,7 @@ def _named_after(source: pathlib.Path) -> Iterator[pathlib.Path]:
 
 
 def _used_files(selected: Sequence[Selected]) -> set[pathlib.Path]:
-    seeds = [path for it in selected for path in _settings(it).get("seeds", ())]
+    seeds = [path for it in selected for path in CommonSettings.of_subject(it.subject).seeds]
     dictionaries = [it.subject.inputs.dictionary for it in selected if it.subject.inputs]
     return {pathlib.Path(path) for path in (*seeds, *dictionaries) if path}
 
@@ -128,8 +126,8 @@ def _companions(selected: Sequence[Selected]) -> Iterator[LeftOut]:
     """Yield the seeds, dictionaries and options whose names fit no harness in their folder."""
     names: dict[pathlib.Path, set[str]] = {}
     for item in selected:
-        if path := _settings(item).get("companions_of"):
-            names.setdefault(pathlib.Path(path).parent, set()).add(pathlib.Path(path).name)
+        if own := CommonSettings.of_subject(item.subject).companions_of:
+            names.setdefault(pathlib.Path(own).parent, set()).add(pathlib.Path(own).name)
     used = _used_files(selected)
     for folder, stems in names.items():
         siblings = (*folder.glob("*"), *folder.glob("fuzz_targets/*"))

@@ -3,22 +3,18 @@
 from __future__ import annotations
 
 import os
-import pathlib
 import signal
 import time
 import traceback
 
 from fuzzfarm.harness.protocol import last_input
-from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.messages import InternalError, Over, Progress
-from fuzzfarm.harness.protocol.spec import Spec
-from fuzzfarm.harness.workers import leaks, lifecycle, limits, servers
+from fuzzfarm.harness.workers import lifecycle, limits, servers
+from fuzzfarm.harness.workers.context import WorkerContext
 from fuzzfarm.harness.workers.failure_recorder import (
     MAX_RECENT_BYTES,
-    FailureRecorder,
     recent_inputs,
 )
-from fuzzfarm.harness.workers.loading import Loaded
 from fuzzfarm.harness.workers.watchdog import Watch
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import remarks
@@ -32,17 +28,19 @@ REPORT_S = 0.5
 class Executions:
     """The runner of a worker that executes inputs one by one, with its counts and failures."""
 
-    def __init__(self, spec: Spec, channel: Channel, loaded: Loaded) -> None:
+    def __init__(self, context: WorkerContext) -> None:
+        spec, channel, loaded = context.spec, context.channel, context.loaded
         self.count = 0
         """The number of executions that have started."""
         self.scenario = ""
         """The scenario that is running, if the check is a suite."""
         self._channel = channel
         self._loaded = loaded
+        self._leaks = context.leaks
         size_bytes = loaded.check.max_size_bytes
         self._recent = recent_inputs(MAX_RECENT_BYTES // size_bytes)
-        folder = pathlib.Path(spec.folder)
-        self._recorder = FailureRecorder(channel, folder, loaded.own, self._recent)
+        folder = context.folder
+        self._recorder = context.recorder(self._recent)
         self._memory = last_input.create(folder, size_bytes)
         self._header = memoryview(self._memory)[: last_input.HEADER_BYTES].cast("Q")
         self._reported_s = 0.0
@@ -68,8 +66,8 @@ class Executions:
         """
         # The watchdog counts CPU time, so it rarely ticks if executions mostly wait.
         self._on_tick()
-        if leaks.watch is not None and not self.scenario:  # scenarios differ too much to compare
-            leaks.watch.before_execution()
+        if self._leaks is not None and not self.scenario:  # scenarios differ too much to compare
+            self._leaks.before_execution()
         self._memory[last_input.HEADER_BYTES : last_input.HEADER_BYTES + len(data)] = data
         self.count += 1
         self._header[0], self._header[1] = len(data) + 1, self.count

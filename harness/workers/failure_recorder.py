@@ -45,12 +45,14 @@ class FailureRecorder:
         folder: pathlib.Path,
         own: tuple[str, ...],
         recent: Sequence[bytes] = (),
+        leak_watch: leaks.LeakWatch | None = None,
     ) -> None:
         """Create a recorder.
 
         `recent` holds the latest inputs of this process, with the failing input last.
         """
         self._recent = recent
+        self._leaks = leak_watch
         self._channel = channel
         self._folder = folder
         self._own = own
@@ -94,8 +96,8 @@ class FailureRecorder:
             self.latest = known
             self.counts[known] = self.counts.get(known, 0) + 1
             return None
-        if leaks.watch is not None:  # exhaustion can cause any type of error
-            leaks.watch.after_failure()
+        if self._leaks is not None:  # exhaustion can cause any type of error
+            self._leaks.after_failure()
         failure = servers.failure_of(error)
         fingerprint = self.latest = self._fingerprint(key, failure)
         self.counts[fingerprint] = self.counts.get(fingerprint, 0) + 1
@@ -111,9 +113,9 @@ class FailureRecorder:
         """
         if servers.is_undecided(error):
             return True
-        if leaks.watch is not None and isinstance(error, leaks.SHORTAGES):
+        if self._leaks is not None and isinstance(error, leaks.SHORTAGES):
             let_go(error)
-            leaks.watch.after_failure()
+            self._leaks.after_failure()
         if not confinement.blocked_attempt(error):
             return False
         if self._aftermath is None or not self._aftermath.has_counted:

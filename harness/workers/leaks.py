@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import collections
 import gc
+import mmap
 import os
 import pathlib
 from collections.abc import Callable, Sequence
@@ -54,10 +55,14 @@ class LeakWatch:
         self._executions = self._failures = 0
         self._has_suspected = False
         self._latest = collections.deque[bytes](maxlen=RECENT)
-        self._memory = last_input.attach(folder)
+        self._memory: mmap.mmap | None = None
         self._recent: Sequence[bytes] = self._latest
         self._count: Callable[[], int] = lambda: self._executions
         self._before_leaving: Callable[[], None] = lambda: None
+
+    def begin(self) -> None:
+        """Start to read the last input, which the engine must already record in the folder."""
+        self._memory = last_input.attach(self._folder)
 
     def follow(
         self, recent: Sequence[bytes], count: Callable[[], int], before_leaving: Callable[[], None]
@@ -77,7 +82,7 @@ class LeakWatch:
             self.look()
 
     def _remember_last_input(self) -> None:
-        if (data := last_input.of(self._memory)) is not None:
+        if self._memory is not None and (data := last_input.of(self._memory)) is not None:
             self._latest.append(data)
 
     def look(self) -> None:
@@ -177,13 +182,3 @@ class LeakWatch:
         path = self._folder / f"growing-{os.getpid()}-{int(replaced)}"
         path.write_bytes(input_sequences.repeated(inputs[::-1] or [b""], expected))
         self._channel.send(Growing(name, rate, str(path), replaced))
-
-
-watch: LeakWatch | None = None
-"""The leak monitor of this process, or None if the process is not a fuzzing worker."""
-
-
-def start(channel: Channel, folder: pathlib.Path) -> None:
-    """Start watching this process, which must already record its last input in `folder`."""
-    global watch  # noqa: PLW0603 - the resources belong to the whole process
-    watch = LeakWatch(channel, folder)

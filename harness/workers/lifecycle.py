@@ -39,6 +39,7 @@ from fuzzfarm.harness.workers import (
     server_guidance,
     startup,
 )
+from fuzzfarm.harness.workers.context import WorkerContext
 from fuzzfarm.harness.workers.loading import Loaded, load_job, send_limits
 from fuzzfarm.targets.discovery.registry import BUILT_IN
 from fuzzfarm.targets.support.errors import FarmError, MissingError
@@ -60,7 +61,7 @@ class Drive:
     code.
     """
 
-    make: Callable[[Spec, Channel, Loaded], FuzzingLoop]
+    make: Callable[[WorkerContext], FuzzingLoop]
     rewrite: Rewrite | None = None
     probe: Callable[[Spec, Callable[[], object]], None] | None = None
     """A function that calls its argument with the engine's hooks installed; see the module
@@ -86,9 +87,10 @@ def work(drive: Drive, spec: Spec, channel: Channel, loaded: Loaded) -> int:
     write_faults(spec)
     try:
         confinement.begin_executing(spec, pathlib.Path(spec.folder))
-        server_guidance.start(spec, loaded)
-        engine = drive.make(spec, channel, loaded)
-        leaks.start(channel, pathlib.Path(spec.folder))
+        server = server_guidance.start(spec, loaded)
+        leak_watch = leaks.LeakWatch(channel, pathlib.Path(spec.folder))
+        engine = drive.make(WorkerContext(spec, channel, loaded, leak_watch, server))
+        leak_watch.begin()
         startup.loaded()
         engine.fuzz()
     except FarmError as error:

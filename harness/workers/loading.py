@@ -31,6 +31,7 @@ from fuzzfarm.targets.toolkit.kinds import (
 from fuzzfarm.targets.toolkit.references import load
 
 if TYPE_CHECKING:
+    from fuzzfarm.harness.injection.watch import Watch as Detectors
     from fuzzfarm.targets.frontends.pytest.suite import TestSuite
 
 PYTEST = "fuzzfarm.targets.frontends.pytest"
@@ -66,6 +67,8 @@ class Loaded:
     """All tests of a suite, if the check is one."""
     has_reached: Callable[[], bool | None] = lambda: None
     """A function that returns whether a harness has called its package, if that is known."""
+    detectors: Detectors | None = None
+    """The injection detectors. A `case` applies them itself, and otherwise `run` does."""
 
     @property
     def own(self) -> tuple[str, ...]:
@@ -129,7 +132,9 @@ def load_job(
     inputs = check.inputs(subject)
     loader: Loader = load(spec.loader or BYTES_LOADER)
     request = LoadRequest(f"check {spec.check} of {name}", instrumented, rewrite, hooks, on_project)
-    loaded = loader(Loaded(check, subject, inputs, _never, adapter, None), request)
+    watching = detectors.for_check(spec, check, subject)
+    loaded = Loaded(check, subject, inputs, _never, adapter, None, detectors=watching)
+    loaded = loader(loaded, request)
     if subject.described is not None:
         watch.look_next_to(loaded.own)
     if on_demand:
@@ -137,7 +142,9 @@ def load_job(
     if loaded.suite is None and not spec.package.startswith("fuzzfarm."):
         uncaught_errors.listen()  # again, because a user's check may have imported asyncio
     forks.remember_handlers()
-    return detectors.install(spec, loaded)
+    if watching is None or loaded.case is not None:
+        return loaded
+    return dataclasses.replace(loaded, run=watching.around(loaded.run))
 
 
 def send_limits(loaded: Loaded, channel: Channel) -> None:

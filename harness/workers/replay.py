@@ -32,7 +32,6 @@ from fuzzfarm.harness.protocol.spec import Spec, read
 from fuzzfarm.harness.sandbox.attempts import UNFINISHED
 from fuzzfarm.harness.workers import (
     confinement,
-    detectors,
     import_time,
     limits,
     sanitizer,
@@ -66,7 +65,6 @@ def execute_one(spec: Spec, loaded: Loaded, channel: Channel, request: dict[str,
     folder = pathlib.Path(request["folder"])
     data = pathlib.Path(request["input"]).read_bytes()
     confinement.begin_executing(spec, folder)
-    detectors.select(request["check"])
     if request["limited"]:
         limits.limit_memory(loaded.check.memory_mib)
     if input_sequences.expected(data) is not None:

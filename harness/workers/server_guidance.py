@@ -82,21 +82,20 @@ class Guide:
         return sorted(found, key=lambda pair: -len(pair[0]))
 
 
-current: Guide | None = None
-"""The guide of this worker, or None if its job starts no server or must be deterministic."""
-
-
-def start(spec: Spec, loaded: Loaded) -> None:
-    """Follow the job's server, if its subject is one of the user's servers."""
-    global current  # noqa: PLW0603 - a process works for one job at a time
-    current = None
+def start(spec: Spec, loaded: Loaded) -> Guide | None:
+    """Follow the job's server and return its guide, if the job starts a server of the user."""
     scheme, _, name = spec.subject.partition("://")
-    described = loaded.subject.described
-    entry = described.settings.get("server") if described and scheme == "server" else None
-    if scheme == "tcp" or (entry and not entry["command"]):
+    entry = None
+    if scheme == "server" and (described := loaded.subject.described):
+        from fuzzfarm.targets.toolkit.servers.settings import from_record
+
+        entry = from_record(described.settings)
+    if scheme == "tcp" or (entry and not entry.command):
         omissions.report("server", [name], BY_ADDRESS)
     elif entry and not spec.deterministic:  # a server's threads and timers would make the run vary
         from fuzzfarm.targets.toolkit.servers.coverage import starts
 
-        current = Guide(entry["name"], spec.secrets)
-        starts.listen(entry["name"], current.started)
+        guide = Guide(entry.name, spec.secrets)
+        starts.listen(entry.name, guide.started)
+        return guide
+    return None

@@ -30,7 +30,7 @@ from fuzzfarm.harness.failures.fingerprint import fingerprint
 from fuzzfarm.harness.protocol import last_input, spectra
 from fuzzfarm.harness.protocol.spec import Spec, read
 from fuzzfarm.harness.protocol.spectra import Failing, Jump, Request, Spectrum
-from fuzzfarm.harness.workers import confinement, detectors, limits, servers, startup
+from fuzzfarm.harness.workers import confinement, limits, servers, startup
 from fuzzfarm.harness.workers.loading import Loaded, load_job
 from fuzzfarm.harness.workers.near_misses import variants_of
 from fuzzfarm.targets.support.errors import FarmError
@@ -214,7 +214,6 @@ class _Study:
         if (check, data) in self._passed:
             return {}, ""
         loaded = self._load(check)
-        detectors.select(check)
         last_input.write(self._memory, data)
         steps, error = self._tracer.run(functools.partial(loaded.run, data, loaded.adapter))
         text = data.partition(b"\0")[2] if loaded.suite is not None else data

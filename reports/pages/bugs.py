@@ -15,7 +15,6 @@ from fuzzfarm.harness.failures.fingerprint_line import Parts
 from fuzzfarm.harness.failures.frames import Sieve
 from fuzzfarm.harness.failures.origin import origin, resolved
 from fuzzfarm.harness.output.crash_description import preview
-from fuzzfarm.targets.frontends.cluster import evidence
 from fuzzfarm.targets.toolkit import input_sequences, notes
 from fuzzfarm.targets.toolkit.wire import dialogs
 
@@ -76,8 +75,8 @@ class Bug:
         self.state = crash.state if accepted is None or crash.state == "fixed" else "accepted"
         self.rank = URGENCY.index(_OPEN[0] if self.state in _OPEN else self.state)
         self.call = blamed(self.example.failure, self.example.own)
-        self.evidence = evidence.sections(self.example.failure.text)
-        """The schedule, the operations and the logs of a real cluster, by heading."""
+        self.evidence = self.example.failure.evidence
+        """The schedule, the operations and the logs of a real cluster."""
         head, _, rest = self.example.failure.text.partition("\n\n")
         is_case = rest and head.startswith(("Failing test case", "Falsifying example", "state = "))
         self.program = head.splitlines() if is_case else []
@@ -113,13 +112,14 @@ class Bug:
             )
         if self.program:
             return " ".join(line.strip() for line in self.program[1:-1] or self.program)
-        if schedule := self.evidence.get(evidence.SCHEDULE):
+        if self.evidence is not None:
+            schedule = self.evidence.schedule
             return " → ".join(line.partition(" ")[2] for line in schedule[1:-1]) or "no faults"
         if self.dialog:
             return " → ".join(preview(message.data) for message in self.dialog[:3])
         if self.notes:  # the input only stands for what the subject received
             return self.notes[0]
-        return preview(input_sequences.split(self.crash.data)[-1])
+        return preview(input_sequences.split(self.crash.data)[-1], self.crash.target)
 
     @property
     def literal(self) -> str:
@@ -155,8 +155,8 @@ class Bug:
     @functools.cached_property
     def timeline(self) -> list[Moment]:
         """The events of a real cluster, or the last steps of a test case that has marks."""
-        if real := evidence.moments(self.example.failure.text):
-            return [Moment(text, f"{time_s:.3f}", nodes) for time_s, text, nodes in real]
+        if real := self.evidence and self.evidence.moments():
+            return [Moment(it.text, f"{it.time_s:.3f}", [*it.nodes]) for it in real]
         found: list[Moment] = []
         marks: list[re.Match[str]] = []
         for line in self.program:

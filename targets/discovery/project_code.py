@@ -25,6 +25,8 @@ from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.project import find_project
 from fuzzfarm.targets.support.settings_tables import as_strings
 from fuzzfarm.targets.support.user_code import ROOT_MARKERS, portable, split_options
+from fuzzfarm.targets.toolkit import front_ends
+from fuzzfarm.targets.toolkit.front_ends import CommonSettings
 from fuzzfarm.targets.toolkit.references import load
 
 _BUILT: Final = f"{FRONTENDS}.libfuzzer.build_settings:binaries_in"
@@ -40,7 +42,6 @@ FINDERS: Final = (
 One of `own_code.RECOGNIZERS` must accept each path.
 """
 _PROJECT_FILES: Final = (*ROOT_MARKERS, "Cargo.toml", "go.mod", "CMakeLists.txt", "Makefile")
-_COMPILERS: Final = {"libfuzzer:fuzz@cargo:": "cargo", "gofuzz:": "go"}
 Warn = Callable[[str], object]
 
 
@@ -123,7 +124,7 @@ def named(text: str) -> list[Own]:
     if os.path.lexists(text):
         return [own for path in _at(pathlib.Path(text)) for own in _harnesses(path, None)]
     selections = recognized(text)
-    kind = "function" if selections[0].startswith("pyfunction:") else "harness"
+    kind = "function" if front_ends.of(selections[0]).generates_calls else "harness"
     return [Own(text, kind, selections, (text,))]
 
 
@@ -135,8 +136,8 @@ def buildable(selections: Sequence[str], warn: Warn) -> list[str]:
     """
     project = find_project(pathlib.Path.cwd())
     kept = list(selections)
-    for prefix, program in _COMPILERS.items():
-        needing = [text for text in kept if text.startswith(prefix)]
+    for program in sorted({*map(front_ends.compiler_of, kept)} - {""}):
+        needing = [text for text in kept if front_ends.compiler_of(text) == program]
         if needing and not shutil.which(program) and not (project and "harnesses" in project[1]):
             warn(f"left out: {', '.join(map(short_form, needing))}: {program} is not on PATH")
             kept = [text for text in kept if text not in needing]
@@ -150,7 +151,7 @@ def harnesses_below(folder: pathlib.Path) -> list[pathlib.Path]:
 
 def is_discovered(item: Selected) -> bool:
     """Return whether a default selection is a harness that the settings do not name."""
-    if item.subject.described is None or "build" in item.subject.described.settings:
+    if item.subject.described is None or CommonSettings.of_subject(item.subject).build:
         return False  # a manifest or the settings name whatever has a build
     project = find_project(pathlib.Path.cwd())
     functions = names_in(text for own in own_functions() for text in own.selections) or ()

@@ -17,6 +17,7 @@ from typing import Any, Final
 from fuzzfarm.targets.support.errors import FarmError, one_line
 from fuzzfarm.targets.support.folder_walk import files_below
 from fuzzfarm.targets.support.text_encoding import text_of
+from fuzzfarm.targets.toolkit.front_ends import CommonSettings
 from fuzzfarm.targets.toolkit.kinds import Subject
 
 LARGEST_BYTES: Final = 1 << 20
@@ -120,10 +121,10 @@ def given_flags(options: Mapping[str, Sequence[str]]) -> dict[str, str]:
 
 def collect(subject: Subject) -> Iterator[bytes]:
     """Yield the seeds in the folders and zip files of a described subject."""
-    settings = subject.described.settings if subject.described else {}
+    settings = CommonSettings.of_subject(subject)
     left = MOST_SEED_BYTES
-    largest = max(settings["flags"].get("max_len", 0), LARGEST_BYTES)
-    for source in map(pathlib.Path, settings["seeds"]):
+    largest = max((settings.flags or {}).get("max_len", 0), LARGEST_BYTES)
+    for source in map(pathlib.Path, settings.seeds):
         for data in _in_folder(source, largest) if source.is_dir() else _in_zip(source, largest):
             left -= len(data)
             if left < 0:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import dataclasses
 import functools
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, ClassVar, Final, NamedTuple, Self
 
 from fuzzfarm.targets.toolkit.references import load
@@ -16,7 +16,7 @@ from fuzzfarm.targets.toolkit.references import load
 if TYPE_CHECKING:
     import pathlib
 
-    from fuzzfarm.targets.toolkit.kinds import Described
+    from fuzzfarm.targets.toolkit.kinds import Described, Subject
 
 FRONT_ENDS: Final = {
     "gofuzz": "fuzzfarm.targets.frontends.gofuzz.front_end:GoPackages",
@@ -41,6 +41,36 @@ class Settings:
         given = {key.replace("-", "_"): value for key, value in record.items()}
         names = given.keys() & {field.name for field in dataclasses.fields(cls)}
         return cls(**{name: given[name] for name in names})
+
+    @classmethod
+    def of_subject(cls, subject: Subject) -> Self:
+        """Return the settings of a subject, which are the defaults unless it is described."""
+        return cls.of(subject.described.settings if subject.described else {})
+
+
+@dataclasses.dataclass(frozen=True, slots=True, kw_only=True)
+class CommonSettings(Settings):
+    """The settings that shared code reads. Each front end sets those that apply to it."""
+
+    path: str = ""
+    """The source file of a harness in Python."""
+    seeds: Sequence[str] = ()
+    """The folders and zip files with the user's own seeds."""
+    flags: Mapping[str, int] | None = None
+    """libFuzzer's flags, or None if the subject takes none."""
+    companions_of: str = ""
+    """The path next to which seeds, a dictionary and options are looked for."""
+    has_mutator: bool = False
+    binary: str = ""
+    build: str = ""
+    """A reference to the function that builds the binary, if fuzzfarm builds it."""
+    build_command: str = ""
+    """The user's shell command, which runs in `build_folder`."""
+    build_folder: str = ""
+    sources: Sequence[str] = ()
+    """All source files and folders of the binary, if the user has listed them."""
+    compiled: Sequence[str] = ()
+    """The source files that the compiler has listed for the binary."""
 
 
 class FailingInput(NamedTuple):

@@ -13,7 +13,6 @@ import shutil
 import sys
 import time
 from collections.abc import Iterator, Mapping, Sequence
-from typing import Any
 
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.engines.registry import engine_of
@@ -30,6 +29,7 @@ from fuzzfarm.targets.support.project import find_project
 from fuzzfarm.targets.support.user_code import ROOT_MARKERS, project_root, split_options
 from fuzzfarm.targets.toolkit import builds, front_ends, input_sequences
 from fuzzfarm.targets.toolkit.binaries import elf
+from fuzzfarm.targets.toolkit.front_ends import CommonSettings
 from fuzzfarm.triage.bisect.attempts import Attempt, attempt
 from fuzzfarm.triage.bisect.search import Verdict
 from fuzzfarm.triage.bisect.search_steps import OutOfTime
@@ -93,7 +93,9 @@ class Builder:
         except FarmError:
             self._copy_harness(checkout)
             (selected,) = select([self.current.name], self.registry)
-        if "build_command" in _settings(selected):  # `command` has replaced the revision's own
+        if CommonSettings.of_subject(
+            selected.subject
+        ).build_command:  # `command` has replaced the revision's own
             selected = build_settings.with_settings(selected, build="")
         prepare = engine_of(selected.check).prepare
         return prepare(selected, scratch) if prepare else selected
@@ -147,7 +149,7 @@ def builder(
     Raise FarmError if the target lies outside the project, or if nothing can build it.
     """
     name = split_options(parse(selected.name).argument)[0]
-    root, settings = project_root(), _settings(selected)
+    root, settings = project_root(), CommonSettings.of_subject(selected.subject)
     harness = _harness_of(selected, crash)
     if pathlib.Path(name).is_absolute():
         raise FarmError(
@@ -166,14 +168,14 @@ def builder(
             f"{word} has to be built for each revision: give the command with --build, as in "
             "--build 'make'"
         )
-    if "binary" in settings and "build" not in settings:
+    if settings.binary and not settings.build:
         raise FarmError(
             f"{name} has to be built for each revision: give the command with --build, as in "
             f"--build 'make {name}', or in [[{build_settings.TABLE}]] of pyproject.toml"
         )
-    folder = pathlib.Path(settings.get("build_folder", root))
+    folder = pathlib.Path(settings.build_folder or root)
     below = folder.relative_to(root) if folder.is_relative_to(root) else pathlib.Path()
-    command = settings.get("build_command", "")
+    command = settings.build_command
     return Builder(home, crash, registry, selected, root, harness, command, below)
 
 
@@ -203,10 +205,6 @@ def _harness_of(selected: Selected, crash: Crash) -> list[pathlib.Path]:
         return [project_root() / test.partition("::")[0]] if test else []
     described = selected.subject.described
     return front_ends.named(selected.found.name).harness_files(described) if described else []
-
-
-def _settings(selected: Selected) -> dict[str, Any]:
-    return dict(selected.subject.described.settings) if selected.subject.described else {}
 
 
 @contextlib.contextmanager

@@ -20,7 +20,6 @@ from fuzzfarm.harness.output.group_description import described
 from fuzzfarm.harness.output.summary import evidence_lines
 from fuzzfarm.targets.discovery.own_code import named_in, short_form
 from fuzzfarm.targets.discovery.registry import discover
-from fuzzfarm.targets.frontends.cluster import evidence
 from fuzzfarm.targets.toolkit import front_ends
 from fuzzfarm.triage import damaged_folders, finding
 from fuzzfarm.triage.crash_entry import entries
@@ -126,11 +125,11 @@ def _lines(
         if value:
             yield f"{name:<12} {safe(value)}"
     yield ""
-    yield "evidence" if evidence.sections(example.failure.text) else "stack"
+    yield "evidence" if example.failure.evidence else "stack"
     yield from (
         f"  {safe(text, keep=chr(9))}" for text in finding.stack(example.failure).splitlines()
     )
-    if evidence.sections(example.failure.text):  # the input is the schedule above
+    if example.failure.evidence:  # the input is the schedule above
         return
     yield ""
     yield "input, with its secrets masked" if example.has_secret else "input"

@@ -11,6 +11,7 @@ from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import replay_cases, single_task
 from fuzzfarm.targets.discovery.registry import Registry
+from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 from fuzzfarm.targets.support.user_code import portable
@@ -67,7 +68,9 @@ def _search(described: Described | None) -> str:
     """Return the statements that make code importable which is not installed."""
     if described is None or not described.folders:
         return ""
-    marker = described.settings["file"] or next(iter(described.files), described.folders[0])
+    marker = FunctionSettings.of(described.settings).file or next(
+        iter(described.files), described.folders[0]
+    )
     names = [portable(pathlib.Path(folder)) for folder in described.folders]
     return _SEARCH.format(marker=portable(pathlib.Path(marker)), names=names)
 

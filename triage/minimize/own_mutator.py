@@ -17,6 +17,7 @@ from fuzzfarm.harness.engines.python_program import PythonProgram
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.worker import Worker
 from fuzzfarm.harness.protocol.messages import Tried
+from fuzzfarm.targets.toolkit.front_ends import CommonSettings
 from fuzzfarm.triage.minimize.problem import Problem
 from fuzzfarm.triage.minimize.search import TimeIsUp
 
@@ -27,7 +28,7 @@ PATIENCE: Final = 8
 def has_own_mutator(job: Job) -> bool:
     """Return whether the job is a Python harness with a custom mutator."""
     described = job.selected.subject.described
-    return described is not None and bool(described.settings.get("has_mutator"))
+    return described is not None and CommonSettings.of(described.settings).has_mutator
 
 
 class OwnMutator:

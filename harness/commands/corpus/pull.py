@@ -20,7 +20,7 @@ FIRST = "Accept an empty REMOTE. Use this before the first push."
 
 
 @click.command("pull")
-@click.argument("places", nargs=-1, required=True, metavar="REMOTE...")
+@click.argument("remotes", nargs=-1, required=True, metavar="REMOTE...")
 @click.option("--first", is_flag=True, help=FIRST)
 @click.option("--home", type=pathlib.Path, metavar="DIR", help=help_texts.HOME)
 @click.option("--json", "as_json", is_flag=True, help=help_texts.JSON_OBJECT)

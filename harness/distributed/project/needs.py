@@ -21,6 +21,7 @@ from fuzzfarm.targets.frontends.cluster import describing as clusters
 from fuzzfarm.targets.support import user_code
 from fuzzfarm.targets.toolkit import front_ends
 from fuzzfarm.targets.toolkit.binaries import elf
+from fuzzfarm.targets.toolkit.front_ends import CommonSettings
 from fuzzfarm.targets.toolkit.kinds import spelled
 
 _SYSTEM: Final = ("/usr/", "/bin/", "/sbin/", "/lib/", "/lib64/", "/nix/", "/snap/")
@@ -73,7 +74,7 @@ def obstacle(item: Selected) -> str:
 def needs_of(job: Job) -> Needs:
     """Return the needs of a job."""
     item, described = job.selected, job.selected.subject.described
-    settings = described.settings if described else {}
+    settings = CommonSettings.of_subject(item.subject)
     needs = Needs(has_sources=item.is_users or bool(item.subject.argument))
     needs.has_python = needs.has_sources and not front_ends.named(item.found.name).is_compiled
     needs.programs += (
@@ -86,7 +87,7 @@ def needs_of(job: Job) -> Needs:
     if not item.found.built_in and item.found.sys_path:
         needs.files.append(item.found.corpus)
     if described is not None:
-        needs.files += map(pathlib.Path, (*described.files, *settings.get("seeds", ())))
+        needs.files += map(pathlib.Path, (*described.files, *settings.seeds))
         needs.files += filter(None, [job.dictionary])
         options = user_code.split_options(parse(item.name).argument)[1]
         needs.files += map(user_code.located, options.get("dict", ()))
@@ -100,8 +101,8 @@ def needs_of(job: Job) -> Needs:
         needs.files += (named, named.with_name(f"{named.name}.options"))
         needs.has_sources = False
         _add_binary(needs, named)
-    elif "path" in settings:
-        needs.files.append(pathlib.Path(settings["path"]).with_suffix(".options"))
+    elif settings.path:
+        needs.files.append(pathlib.Path(settings.path).with_suffix(".options"))
     elif job.engine.capabilities.tests_project and item.subject.argument:
         needs.files += _tests(spelled(item.subject_name).argument)
     _add_commands(needs, item)

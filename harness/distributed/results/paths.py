@@ -56,6 +56,7 @@ class Translator:
             failure,
             message=self.text(failure.message),
             text=self.text(failure.text),
+            evidence=failure.evidence and failure.evidence.with_texts(self.text),
             frames=tuple(frames[frame] for frame in failure.frames),
             culprit=failure.culprit and frames[failure.culprit],
             chain=tuple(map(self.failure, failure.chain)),

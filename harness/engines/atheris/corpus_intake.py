@@ -155,3 +155,11 @@ def seed_inputs(scratch: str, folder: str, names: Collection[str]) -> list[str]:
     listing = pathlib.Path(scratch) / "first.txt"
     listing.write_text(",".join(f"{folder}/{name}" for name in names), encoding="ascii")
     return [f"-seed_inputs=@{listing}"]
+
+
+def initial_inputs(spec: Spec, intake: Intake | None) -> list[bytes]:
+    """Return the inputs that a search without libFuzzer starts with."""
+    folders = spec.seeds if intake is not None else (*spec.seeds, spec.corpus)
+    files = (path for folder in folders for path in sorted(pathlib.Path(folder).rglob("*")))
+    seeds = [path.read_bytes() for path in files if path.is_file()]
+    return [*(intake.initial() if intake is not None else ()), *filter(None, seeds)]

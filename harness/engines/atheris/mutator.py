@@ -8,8 +8,8 @@ from collections.abc import Callable
 from typing import Any, Final
 
 from fuzzfarm.harness.instrumentation import branch_counts, traced_counts
-from fuzzfarm.harness.workers import detectors, sanitizer
-from fuzzfarm.harness.workers.loading import Mutate
+from fuzzfarm.harness.workers import sanitizer
+from fuzzfarm.harness.workers.loading import Loaded, Mutate
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import drawing, text_mutations, vocabulary
 
@@ -94,18 +94,22 @@ def mixed(mutate: Mutate | None, ways: int, bytewise: Bytewise | None = None) ->
 
 
 def steered(
-    mutate: Seeded, execute: Callable[[bytes], object], max_len: int, at_limit: Callable[[], None]
+    mutate: Seeded,
+    loaded: Loaded,
+    execute: Callable[[bytes], object],
+    max_len: int,
+    at_limit: Callable[[], None],
 ) -> Seeded:
     """Return a mutator that first executes the probes of the injection detectors that are due.
 
     A probe is not returned as a mutation, because libFuzzer allows only a few bytes at first.
     libFuzzer does not count probes, so `at_limit` must end the process after its last execution.
     """
-    if detectors.current is None:
+    if loaded.detectors is None:
         return mutate
     from fuzzfarm.harness.injection.steering import RANDOM_EVERY
 
-    steering = detectors.current.steering
+    steering = loaded.detectors.steering
     waiting, has_probed = steering.waiting, False
 
     def probe_and_mutate(data: bytes, max_size: int, seed: int) -> bytes:

@@ -8,7 +8,7 @@ from typing import Any, Final
 
 from fuzzfarm.harness.engines.atheris.mutator import Seeded
 from fuzzfarm.harness.instrumentation import coverage
-from fuzzfarm.harness.workers import server_guidance
+from fuzzfarm.harness.workers.server_guidance import Guide
 
 Run = Callable[[bytes, Any], object]
 COUNTERS: Final = 1 << 16
@@ -17,12 +17,11 @@ REPLACE_EVERY: Final = 8
 """The rarity of mutations that replace a compared part: one call in this many tries one."""
 
 
-def recording(run: Run, forget: Callable[[], None]) -> Run:
+def recording(guide: Guide | None, run: Run, forget: Callable[[], None]) -> Run:
     """Return `run` with the server's edges counted as branches.
 
     `forget` drops all coverage of a slow execution.
     """
-    guide = server_guidance.current
     if guide is None:
         return run
     count = coverage.extra_counters(COUNTERS)
@@ -41,12 +40,11 @@ def recording(run: Run, forget: Callable[[], None]) -> Run:
     return guided
 
 
-def replacing(usual: Seeded) -> Seeded:
+def replacing(guide: Guide | None, usual: Seeded) -> Seeded:
     """Return a mutator that sometimes gives the server a value that it has just looked for.
 
     libFuzzer mutates an input several times in a row, so the latest execution mostly ran `data`.
     """
-    guide = server_guidance.current
     if guide is None:
         return usual
     rng = random.Random()

@@ -19,7 +19,7 @@ from collections.abc import Callable
 from typing import Any, cast
 
 from fuzzfarm.harness.engines.atheris import libfuzzer_options, server_feedback, side_search
-from fuzzfarm.harness.engines.atheris.corpus_intake import Intake
+from fuzzfarm.harness.engines.atheris.corpus_intake import Intake, initial_inputs
 from fuzzfarm.harness.engines.atheris.harness_search import HarnessSearch, with_dictionary
 from fuzzfarm.harness.engines.atheris.hooks import run_with_hooks
 from fuzzfarm.harness.engines.atheris.mutator import Bytewise, Seeded, completed, mixed, steered
@@ -34,20 +34,19 @@ from fuzzfarm.harness.instrumentation.comparisons import STRETCH, Compares
 from fuzzfarm.harness.instrumentation.coverage import Counters, Incidence, find_counters
 from fuzzfarm.harness.instrumentation.traced_counts import TracedCounters
 from fuzzfarm.harness.protocol import last_input
-from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.messages import InternalError, Progress
-from fuzzfarm.harness.protocol.spec import Spec
-from fuzzfarm.harness.workers import leaks, lifecycle, limits, sanitizer, server_guidance
+from fuzzfarm.harness.workers import lifecycle, limits, sanitizer
+from fuzzfarm.harness.workers.context import WorkerContext
 from fuzzfarm.harness.workers.failure_recorder import (
     MAX_RECENT_BYTES,
-    FailureRecorder,
     recent_inputs,
 )
 from fuzzfarm.harness.workers.lifecycle import INTERNAL_ERROR
-from fuzzfarm.harness.workers.loading import Loaded, Mutate
+from fuzzfarm.harness.workers.loading import Mutate
 from fuzzfarm.harness.workers.uncaught_errors import noted as strays
 from fuzzfarm.harness.workers.uncaught_errors import raise_first
 from fuzzfarm.harness.workers.watchdog import Watch
+from fuzzfarm.targets.frontends.pyharness.settings import HarnessSettings
 from fuzzfarm.targets.toolkit import deviations, dictionaries, remarks
 from fuzzfarm.targets.toolkit.callbacks import Callback
 from fuzzfarm.targets.toolkit.kinds import Fuzz
@@ -71,7 +70,8 @@ class AtherisWorker:
     takes: type[Intake] = Intake
     """The class that imports the shared corpus."""
 
-    def __init__(self, spec: Spec, channel: Channel, loaded: Loaded) -> None:
+    def __init__(self, context: WorkerContext) -> None:
+        spec, channel, loaded = context.spec, context.channel, context.loaded
         self._has_atheris = sys_monitoring.has_atheris()
         if not self._has_atheris and sys_monitoring.finds_atheris():
             # The supervisor has chosen atheris's corpus index, for which our verdicts do not hold.
@@ -79,20 +79,19 @@ class AtherisWorker:
         self._spec = with_dictionary(spec, loaded.adapter)
         self._channel = channel
         self._loaded = loaded
-        self._folder = pathlib.Path(spec.folder)
+        self._leaks, self._server = context.leaks, context.server
+        max_size = loaded.check.max_size_bytes
         is_harness = isinstance(loaded.adapter, Callback)
         self._harness = HarnessSearch(loaded.adapter, spec) if is_harness else None
-        self._max_len = self._harness.max_len if self._harness else loaded.check.max_size_bytes
+        self._max_len = self._harness.max_len if self._harness else max_size
         self._recent = recent_inputs(min(MAX_RECENT_BYTES // self._max_len, 1000))
-        self._recorder = FailureRecorder(channel, self._folder, loaded.own, self._recent)
+        self._recorder = context.recorder(self._recent)
         self._incidence = Incidence()
         self._counters: Counters | TracedCounters | None = None
         self._reported_s = 0.0
         self._log_fd = os.dup(2)
         self._run = self._usual()
-        self._intake = (
-            self.takes(spec, channel, loaded.check.max_size_bytes) if spec.store else None
-        )
+        self._intake = self.takes(spec, channel, max_size) if spec.store else None
         self._between = self._intake is None
         """Whether the worker is in ordinary fuzzing, so that a tick may add work to the next
         execution.
@@ -102,7 +101,7 @@ class AtherisWorker:
         self._switch = Compares(loaded.own).switch
         self._has_coverage = False
         self._runs = spec.executions - (len(spec.inputs) if spec.deterministic else 0)
-        self._memory = last_input.create(self._folder, side_search.largest_bytes(loaded))
+        self._memory = last_input.create(context.folder, side_search.largest_bytes(loaded))
         self._execute, self._count, self._once = self._make_execute()
         worker = side_search.Worker(self._execute, self._count, self._latest, self._leave_at_limit)
         self._side = side_search.SideSearch(spec, loaded, worker, self._max_len)
@@ -112,11 +111,7 @@ class AtherisWorker:
             self._execute.__code__,
             self._on_tick,
             spec.known_hangs,
-            (
-                AtherisWorker._keep.__code__,
-                AtherisWorker._take_portion.__code__,
-                AtherisWorker._milestone.__code__,
-            ),
+            tuple(own.__code__ for own in (self._keep, self._take_portion, self._milestone)),
         )
 
     def _make_execute(self) -> tuple[Execute, Callable[[], int], Callable[[Run], None]]:
@@ -174,15 +169,15 @@ class AtherisWorker:
         """
         if executions % STRETCH == 0 and self._has_atheris:
             self._switch()
-        if executions.bit_count() == 1 and executions > 1 and leaks.watch is not None:
-            leaks.watch.look()
+        if executions.bit_count() == 1 and executions > 1 and self._leaks is not None:
+            self._leaks.look()
         if executions == self._runs > 1:  # libFuzzer ends the process without a warning
             self.report()
         following = (1 << executions.bit_length(), executions - executions % STRETCH + STRETCH)
         return min((*following, self._runs) if self._runs > executions else following)
 
     def _usual(self) -> Run:
-        plain = server_feedback.recording(self._loaded.run, self._forget)
+        plain = server_feedback.recording(self._server, self._loaded.run, self._forget)
         if self._harness is not None:
             plain = self._harness.rejecting(plain, self._forget)
         if not (deadly := frozenset(self._spec.deadly)):
@@ -197,6 +192,9 @@ class AtherisWorker:
     def _forget(self) -> None:
         """Drop the coverage of an input that the harness has rejected, or that is too slow."""
         self._has_coverage = True
+        self._clear_counters()
+
+    def _clear_counters(self) -> None:
         if self._counters is not None:
             self._counters.forget()
 
@@ -228,8 +226,8 @@ class AtherisWorker:
                 self.report()
 
     def _sampled(self, data: bytes, subject: Any) -> object:
-        if leaks.watch is not None and not self._spec.deterministic:
-            leaks.watch.look()
+        if self._leaks is not None and not self._spec.deterministic:
+            self._leaks.look()
         try:
             return self._run(data, subject)
         finally:
@@ -245,13 +243,11 @@ class AtherisWorker:
         sanitizer.reclaim_reports()
         self._counters = self._counters or find_counters()
         limits.limit_memory(self._loaded.check.memory_mib)
-        if leaks.watch is not None:
-            leaks.watch.follow(self._recent, self._count, self.report)
+        if self._leaks is not None:
+            self._leaks.follow(self._recent, self._count, self.report)
         for path in self._spec.inputs:
             self._execute(pathlib.Path(path).read_bytes())
-        if self._counters is not None:
-            # Their coverage must still count as new when a small input reaches it.
-            self._counters.forget()
+        self._clear_counters()  # their coverage must still count as new in a small input
         self._go_on_beginning()
         result = self._run(data, subject)
         if self._counters is not None:
@@ -304,8 +300,7 @@ class AtherisWorker:
             self._channel.send(InternalError(traceback.format_exc()))
             os._exit(INTERNAL_ERROR)
         self._between = True
-        if self._counters is not None:
-            self._counters.forget()
+        self._clear_counters()
         if self._count() == before:
             return self._run(data, subject)
         return self._execute(data)  # this records it again as the current input
@@ -345,6 +340,7 @@ class AtherisWorker:
 
     def report(self) -> None:
         """Send the statistics of this process to the supervisor."""
+        notes = (remarks.describe(), self._intake.note if self._intake else "")
         progress = Progress(
             executions=self._count(),
             slowest_s=self._watch.slowest_s,
@@ -354,9 +350,7 @@ class AtherisWorker:
             seen=self._incidence.seen,
             singletons=self._incidence.singletons,
             silent=deviations.silent(),
-            note="; ".join(
-                filter(None, (remarks.describe(), self._intake.note if self._intake else ""))
-            ),
+            note="; ".join(filter(None, notes)),
             is_blind=self._is_blind(),
             has_reached=self._loaded.has_reached(),
             untested=remarks.untested_counts(),
@@ -394,7 +388,7 @@ class AtherisWorker:
         """Fuzz with the farm's own loop instead of libFuzzer, and exit."""
         from fuzzfarm.harness.engines.atheris.python_loop import Loop, Settings
 
-        spec, intake = self._spec, self._intake
+        intake = self._intake
         settings = Settings(
             runs=self._runs,
             max_size=self._max_len,
@@ -403,14 +397,11 @@ class AtherisWorker:
             own=self._loaded.own,
             mutator=self._mutator,
         )
-        loop = Loop(spec, self._channel, settings, self._execute)
+        loop = Loop(self._spec, self._channel, settings, self._execute)
         self._counters = loop.counters
         if intake is not None:
             intake.receive = loop.imports.append
-        folders = spec.seeds if intake is not None else (*spec.seeds, spec.corpus)
-        files = (path for folder in folders for path in sorted(pathlib.Path(folder).rglob("*")))
-        seeds = [path.read_bytes() for path in files if path.is_file()]
-        loop.run([*(intake.initial() if intake is not None else ()), *filter(None, seeds)])
+        loop.run(initial_inputs(self._spec, intake))
         self.report()
         self._leave(signal.SIGTERM, None)
 
@@ -426,33 +417,34 @@ class AtherisWorker:
         ways = 16 if isinstance(check, Fuzz) and check.rarely_blurred else 4
         usual = mixed(self._grammar, ways, bytewise)
         if described is not None and self._grammar is None:
-            head = described.settings.get("head_bytes", 0)
+            head = HarnessSettings.of(described.settings).head_bytes
             path = self._spec.dictionary
             entries = dictionaries.read(pathlib.Path(path)) if path else ()
             usual = WordMutator(self._loaded.own, self._spec.seed, head, entries).mixed_with(usual)
         usual = self._harness.mutator(usual) if self._harness else usual
         if self._harness and self._harness.has_mutator:  # probes would not have its form
             return self._side.around(usual)
-        usual = self._side.around(server_feedback.replacing(usual))
-        return steered(usual, self._execute, self._max_len, self._leave_at_limit)
+        usual = self._side.around(server_feedback.replacing(self._server, usual))
+        return steered(usual, self._loaded, self._execute, self._max_len, self._leave_at_limit)
 
     def _leave_at_limit(self) -> None:
         if self._count() >= self._runs > 1:
             self._leave(signal.SIGTERM, None)
 
     def _arguments(self) -> list[str]:
-        arguments = [
+        return [
+            "fuzzfarm",
             *libfuzzer_options.usual(self._spec, self._max_len, self._runs, self._patience),
             *(self._harness.flags() if self._harness else ()),
             f"-dict={libfuzzer_options.dictionary(self._spec)}",
             *(self._intake.options if self._intake else ()),
+            *libfuzzer_options.inputs(self._spec),
         ]
-        return ["fuzzfarm", *arguments, *libfuzzer_options.inputs(self._spec)]
 
     @property
     def _patience(self) -> int:
         # A server runs too few inputs per second to wait for longer ones.
-        return PATIENCE if self._grammar is None and server_guidance.current is None else 0
+        return PATIENCE if self._grammar is None and self._server is None else 0
 
 
 DRIVE = lifecycle.Drive(AtherisWorker, probe=run_with_hooks)

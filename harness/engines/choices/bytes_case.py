@@ -61,7 +61,7 @@ class Drawn:
                 remember(value)
             run(value, subject)
 
-        self.case: Case = of_test(test)
+        self.case: Case = of_test(test, loaded.detectors)
 
     def choices(self, data: bytes) -> tuple[Any, ...] | None:
         """Return the choices that draw exactly these bytes, or None if the input is too long."""

@@ -12,7 +12,7 @@ import functools
 import inspect
 import sys
 from collections.abc import Callable, Sequence, Sized
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import hypothesis.core
 from hypothesis.database import choices_from_bytes, choices_to_bytes
@@ -27,9 +27,12 @@ from fuzzfarm.harness.engines.choices.internals import (
     spare_random_states,
 )
 from fuzzfarm.harness.engines.choices.outline import Outliner
-from fuzzfarm.harness.workers import detectors, uncaught_errors
+from fuzzfarm.harness.workers import uncaught_errors
 from fuzzfarm.targets.toolkit import hypothesis_tests
 from fuzzfarm.targets.toolkit.kinds import Machine, Property
+
+if TYPE_CHECKING:
+    from fuzzfarm.harness.injection.watch import Watch as Detectors
 
 _STEP: Final = "execute:rule:"
 
@@ -58,7 +61,8 @@ class Case:
     `state` is Hypothesis's own `StateForActualGivenExecution`: the test with its arguments.
     """
 
-    def __init__(self, state: Any) -> None:
+    def __init__(self, state: Any, detectors: Detectors | None = None) -> None:
+        self.detectors = detectors
         self._state = state
         self._skips = skips()
         self.skipped = ""
@@ -108,7 +112,9 @@ class Case:
             # An error in building the outline must not hide the failure. The subject may have used
             # up the memory limit, and an interruption may have left Hypothesis's spans incomplete.
             with contextlib.suppress(MemoryError, AssertionError, IndexError):
-                others = spare_steps.steps(outliner.rules, lambda test: of_test(test).execute)
+                others = spare_steps.steps(
+                    outliner.rules, lambda it: of_test(it, self.detectors).execute
+                )
                 emit(outliner.outline()._replace(spare=others))
 
     def run(self, stored: bytes, _subject: object) -> None:
@@ -130,11 +136,11 @@ class Case:
 
     def _once(self, data: ConjectureData, **terms: bool) -> Status:
         try:
-            if detectors.current is None:
+            if self.detectors is None:
                 self._state.execute_once(data, **terms)
             else:
                 test = functools.partial(self._state.execute_once, data, **terms)
-                detectors.current.run_test(test, lambda: data.choices)
+                self.detectors.run_test(test, lambda: data.choices)
             if uncaught_errors.noted:
                 uncaught_errors.raise_first()
         except StopTest:
@@ -159,9 +165,9 @@ def skips() -> tuple[type[BaseException], ...]:
     return found if outcomes is None else (*found, outcomes.XFailed)
 
 
-def of_test(test: Any) -> Case:
+def of_test(test: Any, detectors: Detectors | None = None) -> Case:
     """Return the `Case` for a `@given` test that takes no further arguments."""
-    return Case(_state_of(test))
+    return Case(_state_of(test), detectors)
 
 
 def _state_of(test: Any) -> Any:
@@ -176,9 +182,11 @@ def stored(data: ConjectureData) -> bytes:
     return choices_to_bytes(data.choices)
 
 
-def case_of(check: Property | Machine, subject: object, where: str) -> Case:
+def case_of(
+    check: Property | Machine, subject: object, where: str, detectors: Detectors | None = None
+) -> Case:
     """Return the check as a Hypothesis test of `subject`.
 
     Raise FarmError if a function or class that the check refers to cannot be loaded.
     """
-    return of_test(hypothesis_tests.test_of(check, subject, where, max_examples=1))
+    return of_test(hypothesis_tests.test_of(check, subject, where, max_examples=1), detectors)

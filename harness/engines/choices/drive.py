@@ -9,25 +9,25 @@ from collections.abc import Callable
 from fuzzfarm.harness.engines.choices import compatibility, guidance, string_hooks
 from fuzzfarm.harness.engines.choices.feedback import Feedback
 from fuzzfarm.harness.instrumentation import omissions
-from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.workers import lifecycle
-from fuzzfarm.harness.workers.loading import Loaded
+from fuzzfarm.harness.workers.context import WorkerContext
 
 
 class _Guided:
     """A guided worker that is replaced by an unguided one if a private name fails it."""
 
-    def __init__(self, spec: Spec, channel: Channel, loaded: Loaded) -> None:
+    def __init__(self, context: WorkerContext) -> None:
+        spec, loaded = context.spec, context.loaded
         self._engine: lifecycle.FuzzingLoop
         if loaded.suite is None:
             from fuzzfarm.harness.engines.choices.worker import ChoicesWorker
 
-            self._engine = ChoicesWorker(spec, channel, loaded)
+            self._engine = ChoicesWorker(context)
         else:
             from fuzzfarm.harness.engines.choices.suite_worker import SuiteEngine
 
-            self._engine = SuiteEngine(spec, channel, loaded)
+            self._engine = SuiteEngine(context)
         guidance.worker_folder = pathlib.Path(spec.folder)
 
     def fuzz(self) -> None:
@@ -40,17 +40,18 @@ class _Guided:
             raise
 
 
-def _make(spec: Spec, channel: Channel, loaded: Loaded) -> lifecycle.FuzzingLoop:
+def _make(context: WorkerContext) -> lifecycle.FuzzingLoop:
+    spec, loaded = context.spec, context.loaded
     reason = compatibility.problem(of_suite=loaded.suite is not None)
     reason = reason or guidance.earlier_problem(pathlib.Path(spec.folder))
     if not reason:
-        return _Guided(spec, channel, loaded)
+        return _Guided(context)
     from fuzzfarm.harness.engines.choices.unguided import suite_worker, worker
 
     omissions.report("guidance", [f"Hypothesis {guidance.version()}"], reason)
     if loaded.suite is None:
-        return worker.CheckWorker(spec, channel, loaded)
-    return suite_worker.SuiteWorker(spec, channel, loaded, loaded.suite)
+        return worker.CheckWorker(context)
+    return suite_worker.SuiteWorker(context, loaded.suite)
 
 
 def run_with_hooks(_spec: Spec, execute: Callable[[], object]) -> None:

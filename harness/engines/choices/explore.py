@@ -17,7 +17,8 @@ from fuzzfarm.harness.engines.choices.provider import Bias, Guided, Recorder
 from fuzzfarm.harness.engines.choices.sequences import Sequences
 from fuzzfarm.harness.engines.choices.states import States
 from fuzzfarm.harness.engines.choices.trees import Token, Value, tree_of
-from fuzzfarm.harness.workers import detectors, leaks, server_guidance, servers
+from fuzzfarm.harness.workers import servers
+from fuzzfarm.harness.workers.context import WorkerContext
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.injection.steering import Steering
@@ -100,8 +101,7 @@ class Rarity:
 class Explorer:
     """The state of the fuzzing loop for one test.
 
-    `keep` is called with each failure and its choices, and may return its fingerprint. `recorder`
-    is called before each execution, and returns the `Recorder` that writes down its choices.
+    `keep` is called with each failure and its choices, and may return its fingerprint.
     """
 
     def __init__(
@@ -112,7 +112,7 @@ class Explorer:
         keep: Callable[[BaseException, ConjectureData], str | None],
         *,
         words: Sequence[Value] = (),
-        recorder: Callable[[], Recorder | None] = lambda: None,
+        context: WorkerContext | None = None,
     ) -> None:
         self.pool = Pool(rng)
         self.executions = 0
@@ -129,6 +129,8 @@ class Explorer:
         """The share of the effort that goes into fully random test cases."""
         self.samples: list[bytes] = []
         """Valid inputs of the code under test, which are sometimes drawn as strings."""
+        self.recorder: Callable[[], Recorder | None] = lambda: None
+        """Returns, before each execution, the `Recorder` that writes down its choices."""
         self.known = KnownFailures()
         self._repeated = False
         """Whether the latest execution ended in a known failure."""
@@ -143,14 +145,13 @@ class Explorer:
         self._feedback = feedback
         self._rng = rng
         self._keep = keep
-        self._recorder = recorder
         self._data = ConjectureData.for_choices(())
         self._mutator = Mutator(self.pool, rng, words)
         self._states = States()
         self._events: set[tuple[str, str]] = set()
         self._new = False
         """Whether the latest execution had a new feature."""
-        self._guide = server_guidance.current
+        self._guide, self._leaks = (context.server, context.leaks) if context else (None, None)
         self._is_slow = False
         """Whether the server took too long for the latest test case to be kept."""
         self._spent = self._fresh = 0
@@ -161,7 +162,7 @@ class Explorer:
 
         Return its data if it has a new feature, and None otherwise.
         """
-        if detectors.current is not None and self._probe(detectors.current.steering):
+        if self.case.detectors is not None and self._probe(self.case.detectors.steering):
             return None
         share = self.fresh_share if self.executions > self._early else FRESH_EARLY
         is_stale = bool(self._rules) and self.executions > self._latest_new + STALE
@@ -190,7 +191,7 @@ class Explorer:
         choices = steering.probe(lambda: self._data.choices, self._rng.getrandbits(32))
         if choices is not None:
             with steering.probing():
-                self._run(ConjectureData.for_choices(choices, observer=self._recorder()), Steps())
+                self._run(ConjectureData.for_choices(choices, observer=self.recorder()), Steps())
         return choices is not None
 
     def _ends_at_a_sum(self) -> bool:
@@ -212,8 +213,8 @@ class Explorer:
 
         Return as `step` does.
         """
-        if leaks.watch is not None:
-            leaks.watch.before_execution()
+        if self._leaks is not None:
+            self._leaks.before_execution()
         narrow = NARROW if self._rules else NARROW_OTHERS
         # Varied values find shallow bugs sooner, so the first test cases are never narrow.
         is_narrow = self.executions > EARLY // 2 and self._rng.random() < narrow
@@ -222,7 +223,7 @@ class Explorer:
             random=self._rng,
             provider=Guided,
             provider_kw={"tokens": tokens, "stop": STOP if tokens else 0.0, "bias": bias},
-            observer=self._recorder(),
+            observer=self.recorder(),
         )
         steps = Steps(bias.picks)
         status, features = self._run(data, steps)
@@ -234,9 +235,9 @@ class Explorer:
 
     def replay(self, choices: Sequence[Any]) -> ConjectureData | None:
         """Run stored choices unchanged, and return as `step` does."""
-        if leaks.watch is not None:
-            leaks.watch.before_execution()
-        data = ConjectureData.for_choices(choices, observer=self._recorder())
+        if self._leaks is not None:
+            self._leaks.before_execution()
+        data = ConjectureData.for_choices(choices, observer=self.recorder())
         return self._judge(data, *self._run(data, Steps()))
 
     def execute(self, data: ConjectureData) -> Status:
@@ -244,7 +245,7 @@ class Explorer:
 
         The test's exceptions propagate.
         """
-        recorder = self._recorder()
+        recorder = self.recorder()
         self._feedback.begin()
         self.executions += 1
         if recorder is not None and data.prefix:

@@ -11,7 +11,7 @@ from __future__ import annotations
 
 import collections
 from collections.abc import Callable, Iterator, Sequence
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from fuzzfarm.harness.engines.choices.cases import Case
 from fuzzfarm.harness.engines.choices.internals import ConjectureData, Status
@@ -20,6 +20,9 @@ from fuzzfarm.targets.frontends.pytest.calls import Call
 from fuzzfarm.targets.frontends.pytest.suite import TestSuite
 from fuzzfarm.targets.frontends.pytest.watcher import Ended
 from fuzzfarm.targets.support.unpatched import Patches
+
+if TYPE_CHECKING:
+    from fuzzfarm.harness.injection.watch import Watch as Detectors
 
 MAX_RUNS: Final = 4
 """The maximum runs of the test in one time slice. A failure raised to the test ends a run early."""
@@ -32,8 +35,14 @@ class SuiteCase(Case):
     of any other type is put into `held` instead of being raised.
     """
 
-    def __init__(self, state: Any, patches: Patches, counted: set[str] | None = None) -> None:
-        super().__init__(state)
+    def __init__(
+        self,
+        state: Any,
+        patches: Patches,
+        detectors: Detectors | None,
+        counted: set[str] | None = None,
+    ) -> None:
+        super().__init__(state, detectors)
         self.state = state
         self.held: tuple[BaseException, Sequence[Any]] | None = None
         self.first: Sequence[Any] | None = None
@@ -63,8 +72,13 @@ class InnerCalls:
     """
 
     def __init__(
-        self, suite: TestSuite, test: str, fingerprint_of: Callable[[BaseException], str]
+        self,
+        suite: TestSuite,
+        test: str,
+        fingerprint_of: Callable[[BaseException], str],
+        detectors: Detectors | None,
     ) -> None:
+        self._detectors = detectors
         self._suite, self._test, self._fingerprint_of = suite, test, fingerprint_of
         self.labels: dict[str, None] = {}
         self._expected: set[str] = set()
@@ -145,7 +159,12 @@ class InnerCalls:
             elif focus in (None, label) and held is None:
                 has_passed = True
                 self._runs[label] += focus is None
-                case = SuiteCase(call.state, self._suite.patches, self._failing.get(label, set()))
+                case = SuiteCase(
+                    call.state,
+                    self._suite.patches,
+                    self._detectors,
+                    self._failing.get(label, set()),
+                )
                 case.first = self._first.pop(label, None)
                 explore(label, case)
                 if case.held is not None:

@@ -22,11 +22,11 @@ def load_test(loaded: Loaded, request: LoadRequest) -> Loaded:
     if compatibility.problem(of_suite=False):
         from fuzzfarm.harness.engines.choices.unguided.worker import OfCheck
 
-        case = OfCheck(check, loaded.adapter, request.where)
+        case = OfCheck(check, loaded.adapter, request.where, loaded.detectors)
     else:
         from fuzzfarm.harness.engines.choices.cases import case_of
 
-        case = case_of(check, loaded.adapter, request.where)
+        case = case_of(check, loaded.adapter, request.where, loaded.detectors)
     return dataclasses.replace(loaded, run=case.run, case=case)
 
 
@@ -55,9 +55,9 @@ def load_suite(loaded: Loaded, request: LoadRequest) -> Loaded:
     if compatibility.problem(of_suite=True):
         from fuzzfarm.harness.engines.choices.unguided import suite_cases as unguided_cases
 
-        case = unguided_cases.OfSuite(suite)
+        case = unguided_cases.OfSuite(suite, loaded.detectors)
     else:
         from fuzzfarm.harness.engines.choices import suite_cases
 
-        case = suite_cases.OfSuite(suite)
+        case = suite_cases.OfSuite(suite, loaded.detectors)
     return dataclasses.replace(loaded, run=case.run, case=case, suite=suite)

@@ -20,8 +20,8 @@ from fuzzfarm.harness.engines.choices.internals import ConjectureData
 from fuzzfarm.harness.engines.choices.provider import Recorder
 from fuzzfarm.harness.engines.choices.shrink import shrink
 from fuzzfarm.harness.engines.choices.trees import Value
-from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.messages import InternalError
+from fuzzfarm.harness.workers.context import WorkerContext
 from fuzzfarm.harness.workers.failure_recorder import FailureRecorder, let_go
 from fuzzfarm.harness.workers.lifecycle import INTERNAL_ERROR, refuse
 from fuzzfarm.targets.toolkit import vocabulary
@@ -47,7 +47,7 @@ class Surroundings:
     itself.
     """
 
-    channel: Channel
+    context: WorkerContext
     recorder: FailureRecorder
     feedback: Feedback
     memory: mmap.mmap | None
@@ -117,8 +117,9 @@ class Search:
         self.fingerprints: set[str] = set()
         """The fingerprints of this test's failures."""
         self.explorer = Explorer(
-            case, around.feedback, rng, self._keep, words=around.words, recorder=self._record
+            case, around.feedback, rng, self._keep, words=around.words, context=around.context
         )
+        self.explorer.recorder = self._record
         for fingerprint in around.known_failures:
             self.explorer.known.know(fingerprint)
 
@@ -186,7 +187,7 @@ class Search:
     def _keep(self, error: BaseException, data: ConjectureData) -> str | None:
         # A named test is from a user's suite, where even a FarmError is a test failure.
         if not self._name:
-            refuse(error, self._around.channel)
+            refuse(error, self._around.context.channel)
         if self._around.recorder.is_blocked(error):
             return None
         try:
@@ -201,7 +202,7 @@ class Search:
                     self._failing.append((fingerprint, encoded, self._first_s))
                 self._smaller(encoded)
         except BaseException:  # our own bug must not look like a bug of the subject
-            self._around.channel.send(InternalError(traceback.format_exc()))
+            self._around.context.channel.send(InternalError(traceback.format_exc()))
             os._exit(INTERNAL_ERROR)
         return fingerprint
 

@@ -69,7 +69,9 @@ def _explorer(case: cases.Case, memory: mmap.mmap) -> Explorer:
     def keep(error: BaseException, _data: object) -> None:
         raise error
 
-    return Explorer(case, Feedback(), random.Random(0), keep, recorder=lambda: Recorder(memory, 1))
+    explorer = Explorer(case, Feedback(), random.Random(0), keep)
+    explorer.recorder = lambda: Recorder(memory, 1)
+    return explorer
 
 
 @contextlib.contextmanager

@@ -5,6 +5,7 @@ from __future__ import annotations
 import abc
 import signal
 from collections.abc import Callable
+from typing import TYPE_CHECKING
 
 from fuzzfarm.targets.frontends.pytest.calls import Call
 from fuzzfarm.targets.frontends.pytest.stored import choices_of, label_of, test_of
@@ -13,6 +14,9 @@ from fuzzfarm.targets.frontends.pytest.watcher import Ended
 from fuzzfarm.targets.support.stored_choices import bound_of
 from fuzzfarm.targets.support.unpatched import unpatched
 
+if TYPE_CHECKING:
+    from fuzzfarm.harness.injection.watch import Watch as Detectors
+
 
 class Replays(abc.ABC):
     """A runner of a suite's test cases, with the interface of `cases.Case`.
@@ -20,7 +24,8 @@ class Replays(abc.ABC):
     It ignores an input that does not name a test of the suite.
     """
 
-    def __init__(self, suite: TestSuite) -> None:
+    def __init__(self, suite: TestSuite, detectors: Detectors | None) -> None:
+        self.detectors = detectors
         self.suite = suite
 
     @abc.abstractmethod

@@ -26,7 +26,6 @@ from fuzzfarm.harness.engines.choices.suite_entry import Tested
 from fuzzfarm.harness.engines.choices.worker import REPORT_S
 from fuzzfarm.harness.instrumentation import omissions
 from fuzzfarm.harness.protocol import last_input
-from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.messages import (
     IMPORTED,
     INITIAL,
@@ -36,12 +35,11 @@ from fuzzfarm.harness.protocol.messages import (
     Over,
     Progress,
 )
-from fuzzfarm.harness.protocol.spec import NO_DATABASE, Spec
+from fuzzfarm.harness.protocol.spec import NO_DATABASE
 from fuzzfarm.harness.workers import lifecycle, limits
 from fuzzfarm.harness.workers.clock import now_s
+from fuzzfarm.harness.workers.context import WorkerContext
 from fuzzfarm.harness.workers.corpus_backlog import Item
-from fuzzfarm.harness.workers.failure_recorder import FailureRecorder
-from fuzzfarm.harness.workers.loading import Loaded
 from fuzzfarm.harness.workers.scheduler import charge, pick, pulls
 from fuzzfarm.harness.workers.watchdog import Watch
 from fuzzfarm.targets.frontends.pytest.calls import Call
@@ -62,21 +60,22 @@ MOST_DOUBLINGS: Final = 10
 class SuiteEngine:
     """The state of a worker that runs the searches of all tests in a suite."""
 
-    def __init__(self, spec: Spec, channel: Channel, loaded: Loaded) -> None:
+    def __init__(self, context: WorkerContext) -> None:
+        spec, channel, loaded = context.spec, context.channel, context.loaded
         if loaded.suite is None:
             raise ValueError(f"{spec.job} is not a check that this engine can run")
         self._spec, self._channel, self._loaded = spec, channel, loaded
         self._suite: TestSuite = loaded.suite
         self._shelf = Shelf(spec, channel, loaded.check.max_size_bytes)
         self._rng = random.Random(spec.seed)
-        folder = pathlib.Path(spec.folder)
+        folder = context.folder
         deaths = suite_order.deaths(folder)
-        self._recorder = FailureRecorder(channel, folder, loaded.own)
+        self._recorder = context.recorder()
         feedback = Feedback(loaded.own)
         feedback.install()
         memory = last_input.create(folder, loaded.check.max_size_bytes)
         self._around = Surroundings(
-            channel, self._recorder, feedback, memory, words(), deterministic=spec.deterministic
+            context, self._recorder, feedback, memory, words(), deterministic=spec.deterministic
         )
         self._around.known_failures = spec.known_failures
         self._now_s = self._around.clock(now_s)
@@ -85,7 +84,9 @@ class SuiteEngine:
         ]
         for test in self._tests:
             if self._suite.is_plain(test.name):
-                test.inner = InnerCalls(self._suite, test.name, self._recorder.fingerprint_of)
+                test.inner = InnerCalls(
+                    self._suite, test.name, self._recorder.fingerprint_of, loaded.detectors
+                )
         self._by_name = {test.name: test for test in self._tests}
         for name, count in deaths.items():
             if name in self._by_name:
@@ -210,7 +211,7 @@ class SuiteEngine:
                 os._exit(lifecycle.INTERNAL_ERROR)
 
         def body(call: Call) -> None:
-            explore(call.label, SuiteCase(call.state, self._suite.patches))
+            explore(call.label, SuiteCase(call.state, self._suite.patches, self._loaded.detectors))
 
         if self._around.memory is not None:  # the test's fixtures may kill the process
             Recorder(self._around.memory, self._around.executions, stored(test.name, b""))

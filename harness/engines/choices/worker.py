@@ -7,7 +7,6 @@ coverage with the same messages as the atheris engine, so a run handles both ali
 from __future__ import annotations
 
 import os
-import pathlib
 import random
 import signal
 import time
@@ -22,13 +21,11 @@ from fuzzfarm.harness.engines.choices.search import MANY, Search, Surroundings, 
 from fuzzfarm.harness.engines.choices.stored_cases import Shelf
 from fuzzfarm.harness.instrumentation import missing_coverage
 from fuzzfarm.harness.protocol import last_input
-from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.messages import IMPORTED, INITIAL, SEARCH, Coverage, Progress
-from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.workers import limits
+from fuzzfarm.harness.workers.context import WorkerContext
 from fuzzfarm.harness.workers.corpus_backlog import Item
-from fuzzfarm.harness.workers.failure_recorder import FailureRecorder, recent_inputs
-from fuzzfarm.harness.workers.loading import Loaded
+from fuzzfarm.harness.workers.failure_recorder import recent_inputs
 from fuzzfarm.harness.workers.watchdog import Watch
 from fuzzfarm.targets.toolkit import deviations, remarks, vocabulary
 
@@ -44,20 +41,21 @@ REJECTED: Final = "assume() or filter() reject every test case; loosen the condi
 class ChoicesWorker:
     """The state of a worker that runs one `Search`."""
 
-    def __init__(self, spec: Spec, channel: Channel, loaded: Loaded) -> None:
+    def __init__(self, context: WorkerContext) -> None:
+        spec, channel, loaded = context.spec, context.channel, context.loaded
         self._spec = spec
         self._channel = channel
         self._loaded = loaded
         self._shelf = Shelf(spec, channel, loaded.check.max_size_bytes)
-        folder = pathlib.Path(spec.folder)
+        folder = context.folder
         recent = recent_inputs(RECENT_GENERATED)
-        self._recorder = FailureRecorder(channel, folder, loaded.own, recent)
+        self._recorder = context.recorder(recent)
         self._reported_s = 0.0
         feedback = Feedback(loaded.own)
         feedback.install()
         memory = last_input.create(folder, loaded.check.max_size_bytes)
         around = Surroundings(
-            channel, self._recorder, feedback, memory, words(), deterministic=spec.deterministic
+            context, self._recorder, feedback, memory, words(), deterministic=spec.deterministic
         )
         around.is_time_limited = spec.executions < 0
         around.known_failures = spec.known_failures

@@ -15,6 +15,7 @@ from fuzzfarm.harness.engines.go import overlay
 from fuzzfarm.harness.home import write_atomic
 from fuzzfarm.targets.discovery.selection import Selected
 from fuzzfarm.targets.frontends.gofuzz import source
+from fuzzfarm.targets.frontends.gofuzz.settings import GoSettings
 from fuzzfarm.targets.support.user_code import corpus_name, portable
 from fuzzfarm.targets.toolkit import builds
 
@@ -37,7 +38,7 @@ def prepare(selected: Selected, home: pathlib.Path) -> Selected:
     described = selected.subject.described
     if described is None:
         return selected
-    key = (pathlib.Path(described.settings["folder"]), home.absolute())
+    key = (pathlib.Path(GoSettings.of(described.settings).folder), home.absolute())
     if key not in _latest or selected.name in _latest[key][0]:
         _latest[key] = (set(), _build(*key))
     receivers, built = _latest[key]

@@ -8,8 +8,8 @@ import itertools
 import os
 import pathlib
 import re
-from collections.abc import Collection, Mapping, Sequence
-from typing import Any, Final
+from collections.abc import Collection, Sequence
+from typing import Final
 
 from fuzzfarm.harness.engines.go import launching, mirror, reports
 from fuzzfarm.harness.engines.libfuzzer.process import Process, Stopwatch
@@ -18,6 +18,7 @@ from fuzzfarm.harness.protocol.spec import read
 from fuzzfarm.harness.protocol.subjects import check_and_subject
 from fuzzfarm.harness.workers import confinement, limits
 from fuzzfarm.targets.frontends.gofuzz import edited_files
+from fuzzfarm.targets.frontends.gofuzz.settings import GoSettings
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit.kinds import Check
 
@@ -59,7 +60,7 @@ class _Output:
 class _Run:
     """The processes that run the inputs of one Fuzz function in a mirror of its module."""
 
-    def __init__(self, settings: Mapping[str, Any], check: Check, folder: pathlib.Path) -> None:
+    def __init__(self, settings: GoSettings, check: Check, folder: pathlib.Path) -> None:
         self._settings, self._check, self._folder = settings, check, folder
         self._package, self._testdata = mirror.create(settings, folder)
         self._profiles = (folder / f"{number}.profile" for number in itertools.count())
@@ -68,7 +69,7 @@ class _Run:
     def result(self, inputs: Sequence[bytes]) -> dict[str, int]:
         """Run the seeds of `f.Add` and the inputs, and return the answer for the command."""
         os.chdir(self._package)
-        test, done = f"^{self._settings['function']}$", list[str]()
+        test, done = f"^{self._settings.function}$", list[str]()
         while names := self._attempt(
             f"-test.run={test}", *([f"-test.skip={test}/^({'|'.join(done)})$"] if done else [])
         ):
@@ -94,7 +95,7 @@ class _Run:
             return output.unfit
         if not output.started and output.verdict != "PASS":
             why = reports.reason_in(output.text) or "it ended without a message"
-            raise FarmError(f"{self._settings['function']} fails before it runs an input: {why}")
+            raise FarmError(f"{self._settings.function} fails before it runs an input: {why}")
         self._ran.update(output.started)
         self._failed |= output.failed
         is_saved = profile.exists() and profile.stat().st_size > 0
@@ -118,7 +119,7 @@ class _Run:
                 output.add(lines.decode(errors="replace"))
                 if len(output.started) > count:
                     watch = Stopwatch(process.pid)
-                    limit_s = check.timeout_s + (SET_UP_S if settings["has_hooks"] else 0)
+                    limit_s = check.timeout_s + (SET_UP_S if settings.has_hooks else 0)
             output.text = process.text
         return output
 
@@ -130,7 +131,7 @@ def main(arguments: list[str]) -> int:
     spec = read(pathlib.Path(arguments[0]))
     check, subject = check_and_subject(spec)
     folder = pathlib.Path(spec.folder)
-    run = _Run(subject.described.settings if subject.described else {}, check, folder)
+    run = _Run(GoSettings.of_subject(subject), check, folder)
     inputs = [
         it for path in spec.inputs for it in edited_files.readings(pathlib.Path(path).read_bytes())
     ]

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from fuzzfarm.harness.engines.go import building
 from fuzzfarm.harness.engines.hit_counts import FileHits, Function, Hits
+from fuzzfarm.targets.frontends.gofuzz.settings import GoSettings
 from fuzzfarm.targets.frontends.libfuzzer.build_settings import with_settings
 
 if TYPE_CHECKING:
@@ -29,7 +30,8 @@ def cover(task: CoverageTask) -> Hits:
     """Return the coverage of the module's packages that the Fuzz function's test binary links."""
     described = task.selected.subject.described
     assert described is not None, "a Fuzz function is described"
-    package, root = (pathlib.Path(described.settings[it]) for it in ("folder", "module"))
+    settings = GoSettings.of(described.settings)
+    package, root = pathlib.Path(settings.folder), pathlib.Path(settings.module)
     built = _built(package, task.home, described.project, task.shared)
     answer = task.run(with_settings(task.selected, **built), [_RUN])
     profiles = (it.read_text(encoding="utf-8") for it in task.scratch.glob("*.profile"))

@@ -6,19 +6,19 @@ from fuzzfarm.harness.engines.go import building, covering, programs
 from fuzzfarm.harness.engines.interface import Capabilities, Engine, InputFormat
 from fuzzfarm.harness.engines.python_program import python_program
 from fuzzfarm.targets.discovery.selection import Selected
+from fuzzfarm.targets.frontends.gofuzz.settings import GoSettings
 
 
 def digest(selected: Selected) -> str:
     """Return the digest of the test binary, or "" if it has not been built."""
-    described = selected.subject.described
-    return str(described.settings.get("digest", "")) if described else ""
+    return GoSettings.of_subject(selected.subject).digest
 
 
 def _review(data: bytes, selected: Selected, is_seed: bool) -> str:
     from fuzzfarm.targets.frontends.gofuzz import edited_files, source
 
-    described = selected.subject.described
-    names = (described.settings["folder"], described.settings["function"]) if described else None
+    settings = GoSettings.of_subject(selected.subject)
+    names = (settings.folder, settings.function) if settings.function else None
     types = edited_files.types_in(source.parameters_of(*names)) if names else []
     return edited_files.review(data, types, is_seed=is_seed)
 

@@ -5,7 +5,9 @@ from __future__ import annotations
 import os
 import pathlib
 from collections.abc import Mapping
-from typing import Any, Final
+from typing import Final
+
+from fuzzfarm.targets.frontends.gofuzz.settings import GoSettings
 
 STACK_MIB: Final = 64
 """The stack limit. Go's own is 1 GB, which an endless recursion takes many seconds to fill."""
@@ -17,14 +19,14 @@ _INPUTS: Final = "FUZZFARM_INPUTS"
 _ONE_CORE: Final = "FUZZFARM_ONE_CORE"
 
 
-def binary(settings: Mapping[str, Any]) -> list[str]:
+def binary(settings: GoSettings) -> list[str]:
     """Return the start of every command line."""
-    return [settings["binary"], "-test.paniconexit0"]
+    return [settings.binary, "-test.paniconexit0"]
 
 
-def replay_command(settings: Mapping[str, Any]) -> list[str]:
+def replay_command(settings: GoSettings) -> list[str]:
     """Return the command that runs `INPUT` alone."""
-    selection = f"-test.run=^{settings['function']}$/^{INPUT}$"
+    selection = f"-test.run=^{settings.function}$/^{INPUT}$"
     # As under `go test`, the timer keeps the runtime from ending a deadlock with another report.
     return [*binary(settings), "-test.v", "-test.timeout=1000h", selection]
 
@@ -34,7 +36,7 @@ def inputs_folder(root: pathlib.Path) -> pathlib.Path:
     return root / "testdata" / "fuzz"
 
 
-def variables(settings: Mapping[str, Any], timeout_s: float, root: pathlib.Path) -> dict[str, str]:
+def variables(settings: GoSettings, timeout_s: float, root: pathlib.Path) -> dict[str, str]:
     """Return the variables for a process with the scratch folder `root`, including its limits."""
     usual = {
         # A job has one core, and Go switches goroutines much faster within one thread.
@@ -44,12 +46,12 @@ def variables(settings: Mapping[str, Any], timeout_s: float, root: pathlib.Path)
     }
     for_hooks = {
         "FUZZFARM_TIMEOUT_MS": str(round(1000 * timeout_s)),
-        "FUZZFARM_MEMORY_MIB": str(settings["memory_mib"]),
+        "FUZZFARM_MEMORY_MIB": str(settings.memory_mib),
         "FUZZFARM_STACK_MIB": str(STACK_MIB),
         _INPUTS: str(inputs_folder(root)),
         _ONE_CORE: "" if "GOMAXPROCS" in os.environ else "1",
     }
-    return usual | for_hooks if settings["has_hooks"] else usual
+    return usual | for_hooks if settings.has_hooks else usual
 
 
 def has_hooks(environment: Mapping[str, str]) -> bool:

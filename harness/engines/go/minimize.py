@@ -10,8 +10,7 @@ import pathlib
 import signal
 import subprocess
 import tempfile
-from collections.abc import Mapping
-from typing import Any, Final
+from typing import Final
 
 from fuzzfarm.harness.engines.go import launching, mirror, reports
 from fuzzfarm.harness.engines.go.control import OVERFLOW, Control, Run
@@ -21,6 +20,7 @@ from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.spec import read
 from fuzzfarm.harness.protocol.subjects import check_and_subject
 from fuzzfarm.harness.workers import confinement, limits
+from fuzzfarm.targets.frontends.gofuzz.settings import GoSettings
 
 QUICK_STACK_MIB: Final = 8
 """The stack limit of the quick search, whose result is confirmed with Go's own limit."""
@@ -32,7 +32,7 @@ MOST_OUTPUT_BYTES: Final = 1 << 20
 class Candidates:
     """The runner of candidates for one Fuzz function, in the scratch folder `root`."""
 
-    def __init__(self, settings: Mapping[str, Any], root: pathlib.Path) -> None:
+    def __init__(self, settings: GoSettings, root: pathlib.Path) -> None:
         self._settings, self._root = settings, root
         self.package, self._testdata = mirror.create(settings, root)
         """The working directory that `name_of` needs, and the folder for its input."""
@@ -49,13 +49,13 @@ class Candidates:
             process = subprocess.Popen(
                 command, env=variables, stdin=subprocess.DEVNULL, stdout=log, stderr=log
             )
-            code = _wait(process, want.limit_s + (SET_UP_S if settings["has_hooks"] else 0))
+            code = _wait(process, want.limit_s + (SET_UP_S if settings.has_hooks else 0))
             if code == 0:
                 return ""
             log.seek(max(os.fstat(log.fileno()).st_size - MOST_OUTPUT_BYTES, 0))
             text = log.read().decode(errors="replace")
         # A shorter input may recurse deeply enough for our stack limit, but not for Go's.
-        is_doubtful = OVERFLOW in text and settings["has_hooks"] and is_apart
+        is_doubtful = OVERFLOW in text and settings.has_hooks and is_apart
         if is_doubtful and Control(command, variables).compare(text, Run(code, text))[1]:
             return ""
         return want.name_of(reports.failure_of(text, code, settings), ())
@@ -79,7 +79,7 @@ def main(arguments: list[str]) -> int:
     folder, channel = pathlib.Path(spec.folder).absolute(), Channel(spec.event_fd)
     described = check_and_subject(spec)[1].described
     root = pathlib.Path(tempfile.mkdtemp(prefix=".go-", dir=folder))
-    candidates = Candidates(described.settings if described else {}, root)
+    candidates = Candidates(GoSettings.of(described.settings if described else {}), root)
     confinement.begin_loading(spec)
     confinement.begin_executing(spec, folder)
     os.chdir(candidates.package)

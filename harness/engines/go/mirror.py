@@ -12,11 +12,12 @@ import itertools
 import os
 import pathlib
 import shutil
-from collections.abc import Collection, Mapping
-from typing import Any, Final, NamedTuple
+from collections.abc import Collection
+from typing import Final, NamedTuple
 
 from fuzzfarm.harness.engines.go import launching
 from fuzzfarm.targets.frontends.gofuzz import source
+from fuzzfarm.targets.frontends.gofuzz.settings import GoSettings
 
 MOST_ENTRIES: Final = 20_000
 MOST_BYTES: Final = 128 << 20
@@ -36,26 +37,26 @@ class Mirror(NamedTuple):
     """The empty folder from which Go reads inputs, and to which it writes failing ones."""
 
 
-def create(settings: Mapping[str, Any], root: pathlib.Path) -> Mirror:
+def create(settings: GoSettings, root: pathlib.Path) -> Mirror:
     """Create the mirror for a Fuzz function below the scratch folder `root`."""
-    package, function = pathlib.Path(settings["folder"]), settings["function"]
-    top = _top(pathlib.Path(settings["module"]))
+    package, function = pathlib.Path(settings.folder), settings.function
+    top = _top(pathlib.Path(settings.module))
     into = root / "tree"
     # A binary without hooks takes its inputs from the package's own folder.
-    last = package if settings["has_hooks"] else package / "testdata" / "fuzz" / function
+    last = package if settings.has_hooks else package / "testdata" / "fuzz" / function
     way = [it for it in (last, *last.parents) if it.is_relative_to(top)]
     names = source.path_names_in(package) | {"testdata"}
     # Each replay has a mirror, so copying a large corpus for nothing would be slow.
     corpora = None if source.walks_folders(package) else package / "testdata" / "fuzz"
     copier = _Copier(root.resolve(), way, corpora)
     (into / last.relative_to(top)).mkdir(parents=True)
-    for folder in way if settings["has_hooks"] else way[1:]:  # the nearest get the copies
+    for folder in way if settings.has_hooks else way[1:]:  # the nearest get the copies
         is_named = folder.is_relative_to(package / "testdata") or (
             folder == package and "." in names
         )
         copier.fill(folder, into / folder.relative_to(top), None if is_named else names)
     inputs = into / last.relative_to(top)
-    if settings["has_hooks"]:
+    if settings.has_hooks:
         inputs = launching.inputs_folder(root) / function
         inputs.mkdir(parents=True)
     return Mirror(into / package.relative_to(top), inputs)

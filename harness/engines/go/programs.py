@@ -28,6 +28,7 @@ from fuzzfarm.harness.protocol.corpus_index import IDLE, NEEDED, REACHED, SPENT
 from fuzzfarm.harness.protocol.messages import Message, Progress, Refused
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.targets.frontends.gofuzz import edited_files, source
+from fuzzfarm.targets.frontends.gofuzz.settings import GoSettings
 from fuzzfarm.targets.support import masking
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import dictionaries
@@ -54,8 +55,8 @@ class _GoProgram(ExternalProgram):
     def __init__(self, setting: Setting) -> None:
         super().__init__(setting)
         described = setting.selected.subject.described
-        self.settings = described.settings if described else {}
-        self.function: str = self.settings["function"]
+        self.settings = GoSettings.of(described.settings if described else {})
+        self.function: str = self.settings.function
         self.root = self.package = self.testdata = pathlib.Path()
         """The scratch folder, and the folders of its mirror. `command` creates them."""
 
@@ -155,7 +156,7 @@ class Fuzzer(_GoProgram):
         """Stage the initial inputs and the dictionary, and return the command for fuzzing."""
         self._spec = spec
         self._unmeasured = scratch.stage(spec, self._cache, everything=self.measures_all)
-        words = source.words_in(pathlib.Path(self.settings["folder"]))
+        words = source.words_in(pathlib.Path(self.settings.folder))
         words += dictionaries.read(pathlib.Path(spec.dictionary)) if spec.dictionary else ()
         words = [word for word in words if not masking.current().in_input(word)]
         text = "" if spec.plain_mutations else "\n".join(word.hex() for word in words)
@@ -301,6 +302,6 @@ class Measure(Fuzzer):
 
     def messages(self, line: str) -> Iterator[Message]:
         """Return the fuzzer's messages. Only the hooks can report coverage."""
-        if self.settings["has_hooks"]:
+        if self.settings.has_hooks:
             return super().messages(line)
         raise FarmError(f"{self.function}: a corpus cannot be measured without the hooks for Go")

@@ -9,14 +9,14 @@ import dataclasses
 import pathlib
 import re
 import textwrap
-from collections.abc import Mapping
-from typing import Any, Final
+from typing import Final
 
 from fuzzfarm.harness.failures.exit_cause import cause_of
 from fuzzfarm.harness.failures.failure import MAX_TEXT, Failure, Frame
 from fuzzfarm.harness.failures.native import go, report
 from fuzzfarm.harness.failures.native.blame import blamed, in_loop
 from fuzzfarm.harness.failures.native_reports import parsed_output
+from fuzzfarm.targets.frontends.gofuzz.settings import GoSettings
 
 _HANG: Final = "the execution exceeded its time limit"
 _REASON: Final = re.compile(r"^\s+(\S+\.go:\d+: .+|fuzzing process .+)|^(panic: .+)", re.MULTILINE)
@@ -34,9 +34,9 @@ _TEST_RUNNER: Final = re.compile(
 """The calls by which Go runs the function. They are the same in every stack."""
 
 
-def failure_of(text: str, code: int, settings: Mapping[str, Any]) -> Failure:
+def failure_of(text: str, code: int, settings: GoSettings) -> Failure:
     """Return the failure in the output of a test binary or a worker that exited with `code`."""
-    function, package = settings["function"], pathlib.Path(settings["folder"])
+    function, package = settings.function, pathlib.Path(settings.folder)
     text = _NOISE.sub("", text)
     code = int(found[1]) if (found := _WORKER_EXIT.search(text)) else code
     # The parser drops the frames of the standard library, to which the package may belong.

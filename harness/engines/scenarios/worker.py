@@ -5,12 +5,10 @@ from __future__ import annotations
 import sys
 import time
 
-from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.messages import Test
-from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.workers import lifecycle
+from fuzzfarm.harness.workers.context import WorkerContext
 from fuzzfarm.harness.workers.executions import NO_VERDICT, Executions
-from fuzzfarm.harness.workers.loading import Loaded
 from fuzzfarm.targets.toolkit import machine_load, remarks
 from fuzzfarm.targets.toolkit.kinds import Suite
 from fuzzfarm.targets.toolkit.references import load
@@ -19,7 +17,8 @@ from fuzzfarm.targets.toolkit.references import load
 class ScenarioWorker:
     """The state of a worker that runs a list of scenarios."""
 
-    def __init__(self, spec: Spec, channel: Channel, loaded: Loaded) -> None:
+    def __init__(self, context: WorkerContext) -> None:
+        spec, channel, loaded = context.spec, context.channel, context.loaded
         if not isinstance(loaded.check, Suite):
             raise ValueError(f"{spec.job} is not a check that this engine can run")
         self._scale = spec.scale
@@ -27,7 +26,7 @@ class ScenarioWorker:
         declared = loaded.check.scenarios
         found = load(declared, spec.job)(loaded.adapter) if isinstance(declared, str) else declared
         self._scenarios: tuple[str, ...] = found
-        self._executions = Executions(spec, channel, loaded)
+        self._executions = Executions(context)
 
     def fuzz(self) -> None:
         """Run all scenarios and exit the process."""

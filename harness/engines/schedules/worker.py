@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import dataclasses
 import os
-import pathlib
 import signal
 import sys
 import time
@@ -16,9 +15,8 @@ from fuzzfarm.harness.engines.schedules.pool import Pool, Result
 from fuzzfarm.harness.protocol import last_input
 from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.messages import InternalError, LeftOut, Over, Progress
-from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.workers import lifecycle
-from fuzzfarm.harness.workers.loading import Loaded
+from fuzzfarm.harness.workers.context import WorkerContext
 from fuzzfarm.targets.frontends.cluster import generating, replaying
 from fuzzfarm.targets.frontends.cluster.running import can_partition
 from fuzzfarm.targets.frontends.cluster.schedules import CUTS, Schedule
@@ -36,12 +34,13 @@ MOST_REFUSALS: Final = 3
 class ScheduleWorker:
     """The state of a worker that keeps several trials running."""
 
-    def __init__(self, spec: Spec, channel: Channel, loaded: Loaded) -> None:
+    def __init__(self, context: WorkerContext) -> None:
+        spec, channel, loaded = context.spec, context.channel, context.loaded
         settings: ClusterSettings = loaded.adapter
         self._spec = spec
         self._channel = channel
         # It stays empty: if the worker dies, no schedule is to blame.
-        last_input.create(pathlib.Path(spec.folder), 0)
+        last_input.create(context.folder, 0)
         self._faults = _possible_faults(settings, channel)
         self._schedules = generating.schedules(settings.nodes, self._faults, spec.seed)
         self._at_once = replaying.trials_at_once(settings)

@@ -3,6 +3,7 @@
 import ast
 import json
 import pathlib
+import re
 import sys
 
 import pytest
@@ -181,9 +182,17 @@ def test_only_engines_and_front_ends_test_names():
         # These two look a name up in the tables of targets.
         "targets/discovery/registry.py": 1,
         "targets/toolkit/front_ends.py": 1,
-        "targets/discovery/project_code.py": 2,  # the kind and the compiler of a selection
         "triage/commands/export.py": 1,  # `pytest` is also the name of an export format
     }
+
+
+def test_no_code_looks_up_a_setting_of_a_subject_by_its_key():
+    lookup = re.compile(r"described\.settings(?:\[|\.get\()|\" in \S*described\.settings")
+    files = (
+        path for layer in ("harness", "triage", "targets") for path in ROOT.glob(f"{layer}/**/*.py")
+    )
+    sources = (path for path in files if "tests" not in path.parts)
+    assert [path for path in sources if lookup.search(path.read_text("utf-8"))] == []
 
 
 def test_only_engines_test_the_kind_of_a_check():

@@ -16,12 +16,10 @@ from fuzzfarm.harness.engines.wire.mutations import MOST_BYTES
 from fuzzfarm.harness.engines.wire.placement import Placement
 from fuzzfarm.harness.engines.wire.search import Search
 from fuzzfarm.harness.instrumentation import code_words
-from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.messages import IMPORTED, INITIAL, SEARCH, Coverage
-from fuzzfarm.harness.protocol.spec import Spec
+from fuzzfarm.harness.workers.context import WorkerContext
 from fuzzfarm.harness.workers.corpus_backlog import Item
 from fuzzfarm.harness.workers.executions import Executions
-from fuzzfarm.harness.workers.loading import Loaded
 from fuzzfarm.targets.toolkit import remarks
 from fuzzfarm.targets.toolkit.wire import dialogs, seed_files
 from fuzzfarm.targets.toolkit.wire.dialogs import PASSWORD, SEND, Dialog, Message
@@ -38,7 +36,8 @@ _STEPS: Final = 32
 class Guided:
     """The state of a worker whose subject is a `Player`."""
 
-    def __init__(self, spec: Spec, channel: Channel, loaded: Loaded, runner: Executions) -> None:
+    def __init__(self, context: WorkerContext, runner: Executions) -> None:
+        spec, channel, loaded = context.spec, context.channel, context.loaded
         self._spec, self._channel, self._runner = spec, channel, runner
         self._player: Player = loaded.adapter
         self._most_bytes = loaded.check.max_size_bytes

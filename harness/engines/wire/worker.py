@@ -16,11 +16,9 @@ import sys
 from collections.abc import Iterator
 
 from fuzzfarm.harness.engines.wire.guided import Guided
-from fuzzfarm.harness.protocol.channel import Channel
-from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.workers import lifecycle
+from fuzzfarm.harness.workers.context import WorkerContext
 from fuzzfarm.harness.workers.executions import Executions
-from fuzzfarm.harness.workers.loading import Loaded
 from fuzzfarm.targets.toolkit import remarks
 from fuzzfarm.targets.toolkit.kinds import Wire
 from fuzzfarm.targets.toolkit.wire.dialogs import read
@@ -31,7 +29,8 @@ from fuzzfarm.targets.toolkit.wire.source import Source
 class WireWorker:
     """The state of a worker that sends message sequences to a server."""
 
-    def __init__(self, spec: Spec, channel: Channel, loaded: Loaded) -> None:
+    def __init__(self, context: WorkerContext) -> None:
+        spec, loaded = context.spec, context.loaded
         if not isinstance(loaded.check, Wire):
             raise ValueError(f"{spec.job} is not a check that this engine can run")
         self._spec = spec
@@ -39,9 +38,9 @@ class WireWorker:
         folders = loaded.subject.described.folders if loaded.subject.described else ()
         self._farm = (*spec.farm, *folders) if spec.farm else ()
         self._most_bytes = loaded.check.max_size_bytes
-        self._executions = Executions(spec, channel, loaded)
+        self._executions = Executions(context)
         is_guided = isinstance(loaded.adapter, Player)
-        self._guided = Guided(spec, channel, loaded, self._executions) if is_guided else None
+        self._guided = Guided(context, self._executions) if is_guided else None
 
     def fuzz(self) -> None:
         """Fuzz until SIGTERM arrives or `Spec.executions` executions are done.

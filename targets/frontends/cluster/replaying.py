@@ -40,14 +40,13 @@ def errors(schedule: Schedule, verdict: Verdict) -> dict[str, Violation]:
     found: dict[str, Violation] = {}
     if verdict.death is not None:
         found[DEATH] = verdict.death  # its own report takes most of the failure's text
-        verdict.death.add_note(evidence.written(schedule, verdict, (), LOG_CHARACTERS // 4))
+        evidence.collected(schedule, verdict, (), LOG_CHARACTERS // 4).attach(verdict.death)
     for broken in verdict.broken:
         key = f"{broken.promise}: {broken.summary}"
         if key not in found:
             found[key] = Violation(key, broken.detail)
-            found[key].add_note(
-                evidence.written(schedule, verdict, broken.operations, LOG_CHARACTERS)
-            )
+            facts = evidence.collected(schedule, verdict, broken.operations, LOG_CHARACTERS)
+            facts.attach(found[key])
     return found
 
 

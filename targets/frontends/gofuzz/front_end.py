@@ -11,6 +11,7 @@ from typing import Final
 
 from fuzzfarm.targets.discovery.patterns import parse
 from fuzzfarm.targets.frontends.gofuzz import values
+from fuzzfarm.targets.frontends.gofuzz.settings import GoSettings
 from fuzzfarm.targets.frontends.gofuzz.source import functions_in
 from fuzzfarm.targets.support.user_code import located, split_options
 from fuzzfarm.targets.toolkit.front_ends import BuildFiles, FailingInput, FrontEnd
@@ -30,13 +31,13 @@ class GoPackages(FrontEnd):
 
     def build_files(self, described: Described) -> BuildFiles:
         """Return the package's module."""
-        return BuildFiles((pathlib.Path(described.settings["module"]),))
+        return BuildFiles((pathlib.Path(GoSettings.of(described.settings).module),))
 
     def is_built_from(self, described: Described, file: pathlib.Path) -> bool | None:
         """Decide for a Go file, from the packages that the tests import."""
         if file.suffix != ".go":
             return None
-        package = pathlib.Path(described.settings["folder"]).resolve()
+        package = pathlib.Path(GoSettings.of(described.settings).folder).resolve()
         if file.name.endswith("_test.go"):
             return file.parent == package
         folders = _dependencies(package)
@@ -44,8 +45,12 @@ class GoPackages(FrontEnd):
 
     def harness_files(self, described: Described) -> list[pathlib.Path]:
         """Return the test file that defines the Fuzz function."""
-        files = pathlib.Path(described.settings["folder"]).glob("*_test.go")
-        return [file for file in files if described.settings["function"] in functions_in(file)]
+        files = pathlib.Path(GoSettings.of(described.settings).folder).glob("*_test.go")
+        return [
+            file
+            for file in files
+            if GoSettings.of(described.settings).function in functions_in(file)
+        ]
 
     def reproduce_command(self, failing: FailingInput, folder: pathlib.Path) -> str:
         """Return the commands that install the input as a seed, and run it with `go test`."""

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from typing import Any, NamedTuple
 
 from fuzzfarm.targets.frontends.pyfunction import names, values
@@ -10,6 +10,7 @@ from fuzzfarm.targets.frontends.pyfunction.callee import Arguments
 from fuzzfarm.targets.frontends.pyfunction.contents import Content, bytes_of, text_of
 from fuzzfarm.targets.frontends.pyfunction.function import Function, Outcome
 from fuzzfarm.targets.frontends.pyfunction.names import Name
+from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
 from fuzzfarm.targets.frontends.pyfunction.source_code import Code, raised
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import remarks
@@ -31,9 +32,9 @@ class Answer(NamedTuple):
 class Counterpart:
     """The other function, in this process."""
 
-    def __init__(self, name: Name, settings: Mapping[str, Any]) -> None:
+    def __init__(self, name: Name, settings: FunctionSettings) -> None:
         # The options that allow errors name classes of the function under test.
-        self.function = Function(name, {"same-as": name, "own": settings.get("own", ())})
+        self.function = Function(name, FunctionSettings(same_as=name.unpinned, own=settings.own))
 
     def arguments(self, given: Sequence[Any]) -> Arguments | None:
         """Return the arguments for the function's own values, or None if they do not convert."""
@@ -71,9 +72,9 @@ class Counterpart:
 class Agreement:
     """The comparison with another function, which may belong to another release."""
 
-    def __init__(self, settings: Mapping[str, Any]) -> None:
+    def __init__(self, settings: FunctionSettings) -> None:
         """Import the other function. Raise FarmError if that fails."""
-        self.name = names.required(settings["same-as"])
+        self.name = names.required(settings.same_as)
         self.counterpart = None if self.name.version else Counterpart(self.name, settings)
         self.ask: Callable[[Sequence[Any]], Answer]
         if self.counterpart is None:

@@ -6,20 +6,22 @@ import copy
 import functools
 import inspect
 import pathlib
+import random
 import sys
 from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any, Final
 
-from fuzzfarm.targets.frontends.pyfunction import METHODS, mutating
 from fuzzfarm.targets.frontends.pyfunction.agreement import Agreement
 from fuzzfarm.targets.frontends.pyfunction.callee import Arguments
 from fuzzfarm.targets.frontends.pyfunction.contents import Content
 from fuzzfarm.targets.frontends.pyfunction.function import Function
 from fuzzfarm.targets.frontends.pyfunction.layout import FIELD
+from fuzzfarm.targets.frontends.pyfunction.mutating import Mutator
 from fuzzfarm.targets.frontends.pyfunction.names import Name, resolve
 from fuzzfarm.targets.frontends.pyfunction.option_errors import blamed, blaming
 from fuzzfarm.targets.frontends.pyfunction.round_trip import RoundTrip
 from fuzzfarm.targets.frontends.pyfunction.scaling import COMPARED_BYTES, LARGE_BYTES, Scaling
+from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
 from fuzzfarm.targets.frontends.pyfunction.source_code import Code, Writer
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import custom_coverage, remarks
@@ -41,30 +43,35 @@ NO_ARGUMENTS: Final = (
 class Prepared:
     """The subject of all checks: a function with its oracles, or a class with its methods."""
 
-    def __init__(self, settings: Mapping[str, Any]) -> None:
+    def __init__(self, settings: FunctionSettings) -> None:
         self._settings = settings
-        self.name = Name(settings["module"], settings["qualname"])
-        self.is_class = bool(settings.get(METHODS))
+        self.name = Name(settings.module, settings.qualname)
+        self.is_class = settings.methods
         """Whether the subject is meant for the check `methods`."""
         self.intercept_step: Callable[[Method, Arguments], None] | None = None
         """A function that receives the calls of the check `methods` instead of the class."""
         self.round_trip: RoundTrip | None = None
         self.agreement: Agreement | None = None
-        if settings.get("inverse") or settings.get("same-as"):
+        if settings.inverse or settings.same_as:
             self._prepare_oracles(self.function)
         self.scaling = Scaling()
+        self.mutator = Mutator(0, "", None, ())
         self._is_compiled = not hasattr(inspect.unwrap(resolve(self.name)[1]), "__code__")
         self.intercept: Callable[[Arguments, bool], None] | None = None
         """A function that receives the arguments instead of the function under test, and whether
         they are for a measurement of time.
         """
 
+    def mutate(self, data: bytes, max_size: int, rng: random.Random) -> bytes:
+        """Return a mutation of `data` of at most `max_size` bytes."""
+        return self.mutator.mutate(data, max_size, rng)
+
     def _prepare_oracles(self, function: Function) -> None:
         settings = self._settings
-        if inverse := settings.get("inverse"):
+        if inverse := settings.inverse:
             with blaming("inverse", inverse, self.name.qualname):
                 self.round_trip = RoundTrip(function, settings)
-        if other := settings.get("same-as"):
+        if other := settings.same_as:
             with blaming("same-as", other, self.name.qualname):
                 self.agreement = Agreement(settings)
 
@@ -100,7 +107,7 @@ class Prepared:
             try:
                 self.agreement.check(_copied(arguments), outcome)
             except FarmError as error:
-                other = self._settings["same-as"]
+                other = self._settings.same_as
                 raise blamed(error, "same-as", other, self.name.qualname) from None
         if self.round_trip is not None and outcome.rejection is None:
             self.round_trip.check(arguments, outcome.value)
@@ -136,17 +143,18 @@ class Prepared:
         note("call", source)
 
 
-def prepare(settings: Mapping[str, Any]) -> Prepared:
+def prepare(record: Mapping[str, Any]) -> Prepared:
     """Import and probe the function that the settings name. Raise FarmError if that fails."""
-    _require_unshadowed(settings["module"], settings.get("file", ""))
+    settings = FunctionSettings.of(record)
+    _require_unshadowed(settings.module, settings.file)
     prepared = Prepared(settings)
     if prepared.is_class:  # its constructor need not be worth fuzzing alone
         return prepared
     plan = prepared.function.plan
     scaling = prepared.scaling if plan.main is not None else None
     own = prepared.function.rejections.packages
-    format_name = settings.get("format", "")
-    mutating.use(mutating.Mutator(plan.field_count, format_name, scaling, own, plan.option_fields))
+    format_name = settings.format
+    prepared.mutator = Mutator(plan.field_count, format_name, scaling, own, plan.option_fields)
     return prepared
 
 

@@ -13,6 +13,7 @@ from fuzzfarm.targets.frontends.pyfunction import METHODS, TARGET, formats, loca
 from fuzzfarm.targets.frontends.pyfunction.definitions import Sources
 from fuzzfarm.targets.frontends.pyfunction.names import Name
 from fuzzfarm.targets.frontends.pyfunction.naming import FOLDER, PACKAGE
+from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
 from fuzzfarm.targets.support import user_code
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import injection, vocabulary
@@ -30,11 +31,11 @@ def describe(argument: str) -> Subject:
 
 def collect(subject: Subject) -> Iterator[bytes]:
     """Yield the seeds of the function's format, and those found in its package."""
-    assert subject.described is not None, "`describe` made the subject"
-    if subject.described.settings.get(METHODS):
+    settings = FunctionSettings.of_subject(subject)
+    if settings.methods:
         yield from (vocabulary.SAMPLE + seed for seed in seeds.collect(subject))
         return
-    if name := subject.described.settings["format"]:
+    if name := settings.format:
         yield from formats.FORMATS[name].seed_inputs()
     yield from seeds.collect(subject)
 
@@ -127,7 +128,7 @@ def _inputs(name: Name, format_name: str) -> Inputs:
     dictionary = formats.FORMATS[format_name].dictionary_path() if format_name else None
     return Inputs(
         user_code.corpus_name(name.unpinned, name.unpinned),
-        mutate=f"{_HERE}.mutating:mutate",
+        mutate=f"{_HERE}.calling:Prepared.mutate",
         tokens=f"{_HERE}.layout:tokens",
         dictionary=dictionary,
         collect=f"{_HERE}.describing:collect",

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Mapping
 from typing import Any, NamedTuple
 
 from fuzzfarm.targets.frontends.pyfunction import probing
@@ -11,6 +10,7 @@ from fuzzfarm.targets.frontends.pyfunction.arguments import first_plan
 from fuzzfarm.targets.frontends.pyfunction.callee import Arguments, Callee
 from fuzzfarm.targets.frontends.pyfunction.names import Name
 from fuzzfarm.targets.frontends.pyfunction.rejections import Rejections
+from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
 from fuzzfarm.targets.toolkit.remarks import Rejection
 
 
@@ -24,15 +24,15 @@ class Outcome(NamedTuple):
 class Function:
     """A function with the plan for its arguments and the rules for its errors."""
 
-    def __init__(self, name: Name, settings: Mapping[str, Any]) -> None:
+    def __init__(self, name: Name, settings: FunctionSettings) -> None:
         """Import and probe the function. Raise FarmError if it cannot be fuzzed."""
         self.callee = Callee(name)
         self.rejections = rejections_of(self.callee, settings)
         # A flag may change the meaning of the input, of which the other function knows nothing.
-        is_compared = bool(settings.get("inverse") or settings.get("same-as"))
+        is_compared = bool(settings.inverse or settings.same_as)
         plan = first_plan(self.callee, varies_options=not is_compared)
         # With a root, the point is to see which files the text can name.
-        self.plan = probing.probed(self.callee, plan, may_take_file_name=not settings.get("root"))
+        self.plan = probing.probed(self.callee, plan, may_take_file_name=not settings.root)
         if is_compared:
             self.plan = dataclasses.replace(self.plan, forms=self.plan.forms[:1])
 
@@ -47,9 +47,9 @@ class Function:
             return Outcome(None, rejection)
 
 
-def rejections_of(callee: Callee, settings: Mapping[str, Any]) -> Rejections:
+def rejections_of(callee: Callee, settings: FunctionSettings) -> Rejections:
     """Return the rules for a function's errors under the settings of a subject."""
     top = callee.name.module.partition(".")[0]
-    own = settings.get("own", ())
+    own = settings.own
     own = own if any(name.partition(".")[0] == top for name in own) else (top,)
-    return Rejections(callee, own, settings.get("allow", ()), settings.get("only-allow", ()))
+    return Rejections(callee, own, settings.allow, settings.only_allow)

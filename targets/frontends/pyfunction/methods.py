@@ -21,6 +21,7 @@ from fuzzfarm.targets.frontends.pyfunction.function import rejections_of
 from fuzzfarm.targets.frontends.pyfunction.guessing import DEFAULT, Kind
 from fuzzfarm.targets.frontends.pyfunction.names import Name
 from fuzzfarm.targets.frontends.pyfunction.rejections import DOCUMENTED, Rejections, rejection_of
+from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import cpu_time, remarks
 
@@ -62,7 +63,7 @@ class Method:
 class Methods:
     """The constructor of a class, and the methods and properties that can be fuzzed."""
 
-    def __init__(self, name: Name, settings: Mapping[str, Any]) -> None:
+    def __init__(self, name: Name, settings: FunctionSettings) -> None:
         """Import and probe the class. Raise FarmError if it cannot be fuzzed."""
         self._settings = settings
         maker = Callee(name)

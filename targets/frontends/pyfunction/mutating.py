@@ -116,17 +116,3 @@ def _other_field(field: bytes, rng: random.Random) -> bytes:
     if way == 3:
         return rng.randbytes(rng.choice((2, 4, 8, 32)))
     return any_text.GRAMMAR.mutate(field, 64, rng)
-
-
-_mutator = Mutator(0, "", None, ())
-
-
-def use(mutator: Mutator) -> None:
-    """Make `mutate` use the mutator of the function that this process has loaded."""
-    global _mutator  # noqa: PLW0603 - the engine passes no subject to a mutator
-    _mutator = mutator
-
-
-def mutate(data: bytes, max_size: int, rng: random.Random) -> bytes:
-    """Return a mutation of `data` of at most `max_size` bytes."""
-    return _mutator.mutate(data, max_size, rng)

@@ -12,14 +12,14 @@ import pickle
 import select
 import subprocess
 import sys
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from typing import IO, Any, Final
 
 from fuzzfarm.targets.frontends.pyfunction import names, values
 from fuzzfarm.targets.frontends.pyfunction.agreement import Answer, Counterpart
 from fuzzfarm.targets.frontends.pyfunction.names import Name
+from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.toolkit.kinds import OTHER_PYTHON
 from fuzzfarm.targets.toolkit.oracles import shown
 
 ANSWER_S: Final = 4.0
@@ -31,10 +31,10 @@ _NO_ANSWER: Final = Answer(failure="inputs not compared, because the other relea
 class OtherRelease:
     """The worker's end of the connection."""
 
-    def __init__(self, name: Name, settings: Mapping[str, Any]) -> None:
+    def __init__(self, name: Name, settings: FunctionSettings) -> None:
         """Check that the function can be loaded. Raise FarmError if it cannot."""
         self._name = name
-        self._command = [settings[OTHER_PYTHON], "-I", "-m", __name__, name.unpinned]
+        self._command = [settings.other_python, "-I", "-m", __name__, name.unpinned]
         self._child: subprocess.Popen[bytes] | None = None
         self._start()
         self._stop()  # each fork of this process needs a child of its own
@@ -98,7 +98,7 @@ def _receive(pipe: IO[bytes]) -> bytes:
 def serve(name: Name, requests: IO[bytes], replies: IO[bytes]) -> None:
     """Answer requests until their pipe is closed. A reply that is a string is a user's mistake."""
     try:
-        counterpart = Counterpart(name, {})
+        counterpart = Counterpart(name, FunctionSettings())
         _send(replies, marshal.dumps(()))
         while request := _receive(requests):
             answer = counterpart.answer(pickle.loads(request))

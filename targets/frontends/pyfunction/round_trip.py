@@ -5,7 +5,6 @@ from __future__ import annotations
 import contextlib
 import io
 import re
-from collections.abc import Mapping
 from typing import Any, Final
 
 from fuzzfarm.targets.frontends.pyfunction import names, values
@@ -14,6 +13,7 @@ from fuzzfarm.targets.frontends.pyfunction.contents import Content, bytes_of
 from fuzzfarm.targets.frontends.pyfunction.function import Function, rejections_of
 from fuzzfarm.targets.frontends.pyfunction.probing import SAMPLES
 from fuzzfarm.targets.frontends.pyfunction.rejections import ALLOWED
+from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
 from fuzzfarm.targets.frontends.pyfunction.source_code import raised
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import remarks
@@ -34,10 +34,10 @@ class RoundTrip:
     again. An encoder must lose nothing, so the inverse must return its argument.
     """
 
-    def __init__(self, function: Function, settings: Mapping[str, Any]) -> None:
+    def __init__(self, function: Function, settings: FunctionSettings) -> None:
         """Import the inverse. Raise FarmError if it cannot take the function's result."""
         self.function = function
-        self.inverse = Callee(names.required(settings["inverse"]), makes_instance=False)
+        self.inverse = Callee(names.required(settings.inverse), makes_instance=False)
         self._rejections = rejections_of(self.inverse, settings)
         plan, parameters = function.plan, self.inverse.parameters
         encodes = [bool(_ENCODES.search(it.attribute)) for it in (function.callee, self.inverse)]

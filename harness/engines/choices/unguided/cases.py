@@ -13,7 +13,7 @@ import io
 import sys
 import unittest
 from collections.abc import Callable, Iterable, Iterator
-from typing import Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from hypothesis import Phase, Verbosity, reject
 from hypothesis import strategies as st
@@ -22,7 +22,7 @@ from hypothesis.errors import HypothesisException
 
 from fuzzfarm.harness.engines.choices import guidance
 from fuzzfarm.harness.engines.choices.unguided.calls import GIVEN, GivenCall
-from fuzzfarm.harness.workers import detectors, uncaught_errors
+from fuzzfarm.harness.workers import uncaught_errors
 from fuzzfarm.targets.frontends.pytest.watcher import first_line
 from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.support.stored_choices import (
@@ -32,6 +32,9 @@ from fuzzfarm.targets.support.stored_choices import (
     choices_to_bytes,
 )
 from fuzzfarm.targets.support.unpatched import Patches
+
+if TYPE_CHECKING:
+    from fuzzfarm.harness.injection.watch import Watch as Detectors
 
 Emit = Callable[[object], None]
 GENERATING: Final = (Phase.reuse, Phase.generate, Phase.shrink)
@@ -134,7 +137,8 @@ def value_of(stored: bytes) -> bytes | Seeded | None:
 class Body:
     """Runs the bodies of tests, and separates their failures from Hypothesis's own signals."""
 
-    def __init__(self, patches: Patches | None = None) -> None:
+    def __init__(self, detectors: Detectors | None, patches: Patches | None = None) -> None:
+        self._detectors = detectors
         self._patches = patches
         self.skipped = ""
         """The reason for the most recent skip."""
@@ -143,11 +147,11 @@ class Body:
         """Run one test case and return its failure. A rejected test case raises an exception."""
         try:
             with self._patches.applied() if self._patches else contextlib.nullcontext():
-                if detectors.current is None:
+                if self._detectors is None:
                     test(*arguments, **named)
                 else:
                     values = (*arguments, *named.values())
-                    detectors.current.run_test(lambda: test(*arguments, **named), lambda: values)
+                    self._detectors.run_test(lambda: test(*arguments, **named), lambda: values)
             if uncaught_errors.noted:
                 uncaught_errors.raise_first()
         except skips() as skip:

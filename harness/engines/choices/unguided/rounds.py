@@ -10,7 +10,6 @@ import contextlib
 import dataclasses
 import inspect
 import os
-import pathlib
 import random
 import sys
 import time
@@ -25,13 +24,12 @@ from fuzzfarm.harness.engines.choices.unguided import cases
 from fuzzfarm.harness.engines.choices.unguided.calls import GivenCall
 from fuzzfarm.harness.engines.choices.unguided.cases import Body, Database, Seeded, Stop
 from fuzzfarm.harness.protocol import last_input
-from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.messages import Progress
-from fuzzfarm.harness.protocol.spec import NO_DATABASE, Spec
+from fuzzfarm.harness.protocol.spec import NO_DATABASE
 from fuzzfarm.harness.workers import lifecycle, limits
 from fuzzfarm.harness.workers.clock import now_s
-from fuzzfarm.harness.workers.failure_recorder import FailureRecorder, let_go
-from fuzzfarm.harness.workers.loading import Loaded
+from fuzzfarm.harness.workers.context import WorkerContext
+from fuzzfarm.harness.workers.failure_recorder import let_go
 from fuzzfarm.harness.workers.watchdog import Watch
 from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.support.unpatched import Patches, unpatched
@@ -68,10 +66,11 @@ def _table_builders() -> list[CodeType]:
 class Process:
     """The counters, limits and reports that all tests of a worker share."""
 
-    def __init__(self, spec: Spec, channel: Channel, loaded: Loaded) -> None:
+    def __init__(self, context: WorkerContext) -> None:
+        spec, channel, loaded = context.spec, context.channel, context.loaded
         self.spec, self.channel, self.loaded = spec, channel, loaded
-        folder = pathlib.Path(spec.folder)
-        self.recorder = FailureRecorder(channel, folder, loaded.own)
+        folder = context.folder
+        self.recorder = context.recorder()
         self.rng = random.Random(spec.seed)
         self.executions = 0
         self.is_stopping = False
@@ -161,7 +160,7 @@ class Search:
         takes_bytes: bool = False,
     ) -> None:
         self.process, self.name, self.takes_bytes = process, name, takes_bytes
-        self.body = Body(patches)
+        self.body = Body(process.loaded.detectors, patches)
         self.executions = 0
         self.has_tested = False
         """Whether any test case ran to its end or failed."""

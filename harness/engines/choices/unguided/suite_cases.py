@@ -21,7 +21,7 @@ class OfSuite(Replays):
         """Run a test case of this call, and pass `emit` its decorator and its arguments."""
         if emit is not None and choices and (line := cases.reproduce_failure(choices)):
             emit(line)
-        body = cases.Body(self.suite.patches)
+        body = cases.Body(self.detectors, self.suite.patches)
         if choices:
             cases.replay_stored(given_call(call), body, choices, emit)
         elif cases.has_usual_format():  # an explicit example, or a test case of `just` or `none`

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import dataclasses
 import os
-import pathlib
 import signal
 import traceback
 from collections.abc import Iterable
@@ -18,12 +17,10 @@ from fuzzfarm.harness.engines.choices.suite_replay import run_unwatched
 from fuzzfarm.harness.engines.choices.unguided import rounds
 from fuzzfarm.harness.engines.choices.unguided.calls import given_call
 from fuzzfarm.harness.instrumentation import omissions
-from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.messages import InternalError, Over, Test
-from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.workers import lifecycle
 from fuzzfarm.harness.workers.clock import now_s
-from fuzzfarm.harness.workers.loading import Loaded
+from fuzzfarm.harness.workers.context import WorkerContext
 from fuzzfarm.targets.frontends.pytest.calls import Call
 from fuzzfarm.targets.frontends.pytest.stored import label_of, stored, test_of
 from fuzzfarm.targets.frontends.pytest.suite import TestSuite
@@ -106,11 +103,12 @@ class _Tested:
 class SuiteWorker:
     """The state of a worker that runs rounds of all tests. It never changes the corpus."""
 
-    def __init__(self, spec: Spec, channel: Channel, loaded: Loaded, suite: TestSuite) -> None:
+    def __init__(self, context: WorkerContext, suite: TestSuite) -> None:
+        spec, channel, loaded = context.spec, context.channel, context.loaded
         self._suite, self._channel = suite, channel
         self._shelf = Shelf(spec, channel, loaded.check.max_size_bytes)
-        deaths = suite_order.deaths(pathlib.Path(spec.folder))
-        self._process = rounds.Process(spec, channel, loaded)
+        deaths = suite_order.deaths(context.folder)
+        self._process = rounds.Process(context)
         names = suite_order.ordered(suite.tests, spec.job, deaths)
         self._tests = {name: _Tested(name) for name in names}
         for name, test in self._tests.items():

@@ -5,35 +5,41 @@ from __future__ import annotations
 import os
 import signal
 from collections.abc import Callable, Iterable
-from typing import Any, cast
+from typing import TYPE_CHECKING, Any, cast
 
 from hypothesis import strategies as st
 from hypothesis.errors import HypothesisException
 
 from fuzzfarm.harness.engines.choices.stored_cases import Shelf
 from fuzzfarm.harness.engines.choices.unguided import calls, cases, rounds
-from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.spec import Spec
+from fuzzfarm.harness.workers.context import WorkerContext
 from fuzzfarm.harness.workers.loading import Loaded
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import hypothesis_tests
 from fuzzfarm.targets.toolkit.kinds import Fuzz, Machine, Property
 
+if TYPE_CHECKING:
+    from fuzzfarm.harness.injection.watch import Watch as Detectors
+
 
 class OfCheck:
     """A runner of the test cases of a `Property` or `Machine`; see `loading.Describer`."""
 
-    def __init__(self, check: Property | Machine, subject: object, where: str) -> None:
+    def __init__(
+        self, check: Property | Machine, subject: object, where: str, detectors: Detectors | None
+    ) -> None:
+        self._detectors = detectors
         calls.wrap_given()
         self.call = calls.call_of(hypothesis_tests.public_test_of(check, subject, where))
 
     def run(self, stored: bytes, _subject: object) -> None:
         """Run the test case in `stored`. The test's exceptions propagate."""
-        cases.replay_stored(self.call, cases.Body(), stored, None)
+        cases.replay_stored(self.call, cases.Body(self._detectors), stored, None)
 
     def describe(self, stored: bytes, emit: Callable[[object], None]) -> None:
         """Run the test case in `stored`, and pass the callback its arguments or steps."""
-        cases.replay_stored(self.call, cases.Body(), stored, emit)
+        cases.replay_stored(self.call, cases.Body(self._detectors), stored, emit)
 
 
 def _call_of(spec: Spec, loaded: Loaded) -> calls.GivenCall:
@@ -41,7 +47,7 @@ def _call_of(spec: Spec, loaded: Loaded) -> calls.GivenCall:
     if isinstance(loaded.case, OfCheck):
         return loaded.case.call
     if isinstance(check, Property | Machine):  # an earlier worker has given up guidance
-        return OfCheck(check, loaded.adapter, spec.job).call
+        return OfCheck(check, loaded.adapter, spec.job, loaded.detectors).call
 
     def test(value: bytes) -> None:
         loaded.run(value[: check.max_size_bytes], loaded.adapter)
@@ -58,10 +64,11 @@ def _call_of(spec: Spec, loaded: Loaded) -> calls.GivenCall:
 class CheckWorker:
     """The state of a worker that runs rounds of one check. It never changes the corpus."""
 
-    def __init__(self, spec: Spec, channel: Channel, loaded: Loaded) -> None:
+    def __init__(self, context: WorkerContext) -> None:
+        spec, channel, loaded = context.spec, context.channel, context.loaded
         self._call = _call_of(spec, loaded)
         self._shelf = Shelf(spec, channel, loaded.check.max_size_bytes)
-        self._process = rounds.Process(spec, channel, loaded)
+        self._process = rounds.Process(context)
         self._search = rounds.Search(self._process, takes_bytes=loaded.case is None)
 
     def fuzz(self) -> None:

@@ -11,6 +11,7 @@ import pytest
 from fuzzfarm.harness.engines.go import mirror
 from fuzzfarm.harness.tests.farm import Farm
 from fuzzfarm.targets.frontends.gofuzz import values
+from fuzzfarm.targets.frontends.gofuzz.settings import GoSettings
 from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import repository, require
 
 TESTS = """package p
@@ -188,8 +189,8 @@ def test_the_mirror_copies_what_tests_name_and_links_the_rest(tmp_path, has_hook
     top = repository(tmp_path / "repository", FILES | more)
     root = top / ".fuzz/scratch"
     root.mkdir(parents=True)
-    settings = {"folder": top / "m/p", "module": top / "m", "function": "FuzzWorld"}
-    package, inputs = mirror.create(settings | {"has_hooks": has_hooks}, root)
+    settings = {"folder": f"{top}/m/p", "module": f"{top}/m", "function": "FuzzWorld"}
+    package, inputs = mirror.create(GoSettings(**settings, has_hooks=has_hooks), root)
 
     def is_copy(name: str) -> bool:
         return pathlib.Path(package, name).resolve(strict=True).is_relative_to(root)
@@ -206,8 +207,8 @@ def test_the_mirror_copies_what_tests_name_and_links_the_rest(tmp_path, has_hook
 def test_the_corpus_is_not_copied_for_tests_that_walk_no_folder(tmp_path):
     more = {"m/p/p_test.go": "package p\n", "m/p/testdata/fuzz/FuzzWorld/old": ""}
     top = repository(tmp_path / "repository", FILES | more)
-    settings = {"folder": top / "m/p", "module": top / "m", "function": "FuzzWorld"}
-    package, _ = mirror.create(settings | {"has_hooks": True}, tmp_path / "scratch")
+    settings = {"folder": f"{top}/m/p", "module": f"{top}/m", "function": "FuzzWorld"}
+    package, _ = mirror.create(GoSettings(**settings, has_hooks=True), tmp_path / "scratch")
     corpora = package / "testdata/fuzz"
     assert not corpora.is_symlink()
     assert (corpora / "FuzzWorld").is_symlink()

@@ -13,6 +13,7 @@ from fuzzfarm.harness.instrumentation import code_words, import_hook
 from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.workers import lifecycle, limits
+from fuzzfarm.harness.workers.context import WorkerContext
 from fuzzfarm.harness.workers.loading import Loaded
 from fuzzfarm.reports.bench.choices import referee
 from fuzzfarm.targets.toolkit import vocabulary
@@ -48,7 +49,7 @@ def main(arguments: list[str]) -> int:
     subject = Subject(adapter="", summary="", instrument=watcher.case.instrument)
     check = Machine(machine="", summary="")
     loaded = Loaded(check, subject, Inputs(""), case.run, None, None, case)
-    ChoicesWorker(spec, Channel(nowhere), loaded).fuzz()
+    ChoicesWorker(WorkerContext(spec, Channel(nowhere), loaded)).fuzz()
     return 0
 
 

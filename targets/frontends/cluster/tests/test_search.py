@@ -8,9 +8,9 @@ from fuzzfarm.harness.crashes import store
 from fuzzfarm.harness.home import find_home
 from fuzzfarm.harness.tests.farm import Farm
 from fuzzfarm.reports.pages.bugs import Bug
-from fuzzfarm.targets.frontends.cluster import evidence
 from fuzzfarm.targets.frontends.cluster.schedules import parse
 from fuzzfarm.targets.mysql_proxy.tests.conftest import need
+from fuzzfarm.targets.toolkit.trial_evidence import OPERATIONS
 
 TABLE = """
 [tool.fuzzfarm.clusters.mine]
@@ -34,7 +34,7 @@ def test_a_replay_shows_the_operations_and_the_end_of_the_log(farm):
     (farm.project / "schedule").write_text("1 kill n1\n1.1 end")
     done = farm.fuzz("replay", "schedule", "cluster@mine")
     assert done.code == 1, done.stderr
-    for part in ("1.0 kill n1", evidence.OPERATIONS, ": acknowledged", "End of the log of n1"):
+    for part in ("1.0 kill n1", OPERATIONS, ": acknowledged", "End of the log of n1"):
         assert part in done.stdout
     assert "Traceback" not in done.stdout
 
@@ -57,7 +57,7 @@ def test_a_run_in_which_no_trial_ends_is_no_pass(farm):
 def test_an_interrupted_run_keeps_its_finding(farm):
     done = farm.hunt("run", "cluster@mine", "--minutes", "4", until=lambda: bool(farm.crashes))
     assert done.code == 1
-    assert evidence.OPERATIONS in done.stdout
+    assert OPERATIONS in done.stdout
     assert farm.wait_until_alone(30) == []
 
 
@@ -74,7 +74,7 @@ def test_a_crash_is_shrunk_once_and_later_fixed(farm):
     assert (again.code, "known, confirmed" in again.stdout) == (0, True)
     assert "to confirm and shrink" not in again.stdout
     assert farm.triage("minimize", crash).code == 0
-    assert evidence.OPERATIONS in farm.triage("show", crash).stdout
+    assert OPERATIONS in farm.triage("show", crash).stdout
     assert "cannot be exported" in farm.triage("export", crash, "--format", "pytest").stderr
     bug = Bug(store.load(find_home(farm.home), crash), None, "")
     assert {"kill n1", "healthy"} < {moment.step for moment in bug.timeline}

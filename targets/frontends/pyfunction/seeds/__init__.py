@@ -12,6 +12,7 @@ import pathlib
 import sys
 from collections.abc import Iterable
 
+from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
 from fuzzfarm.targets.support import masking, user_cache
 from fuzzfarm.targets.support.user_code import project_root
 from fuzzfarm.targets.toolkit.kinds import Subject
@@ -22,7 +23,8 @@ def collect(subject: Subject) -> Iterable[bytes]:
     described = subject.described
     if described is None:
         return []
-    module, qualname = described.settings["module"], described.settings["qualname"]
+    settings = FunctionSettings.of(described.settings)
+    module, qualname = settings.module, settings.qualname
     modules = tuple(dict.fromkeys(it.partition(".")[0] for it in (module, *subject.instrument)))
     key = (module, qualname, modules, subject.package, described.folders, project_root(), sys.path)
     name = hashlib.sha256(ascii(key).encode()).hexdigest()[:32]

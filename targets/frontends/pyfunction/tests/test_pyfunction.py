@@ -11,7 +11,7 @@ from hypothesis import Phase, given, settings
 from fuzzfarm.targets.discovery.own_code import selections_of
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.discovery.selection import select
-from fuzzfarm.targets.frontends.pyfunction import calling, exporting, formats, mutating
+from fuzzfarm.targets.frontends.pyfunction import calling, exporting, formats
 from fuzzfarm.targets.frontends.pyfunction.callee import MAX_ITEMS
 from fuzzfarm.targets.frontends.pyfunction.layout import FIELD
 from fuzzfarm.targets.frontends.pyfunction.tests import named_functions
@@ -274,25 +274,26 @@ def test_only_superlinear_time_is_reported():
 
 
 def test_the_mutator_gets_past_a_pattern_and_varies_other_arguments():
-    prepare("options")
-    made = [mutating.mutate(b"a", 100, random.Random(seed)) for seed in range(200)]
+    subject = prepare("options")
+    made = [subject.mutate(b"a", 100, random.Random(seed)) for seed in range(200)]
     assert any(named_functions.SERIAL.fullmatch(it.decode("latin-1")) for it in made)
     assert any(FIELD in it for it in made)
 
 
 @pytest.mark.parametrize("name", formats.FORMATS)
 def test_every_format_generates_and_has_its_files(name):
-    prepare("unhinted_bytes", format=name)
-    made = {mutating.mutate(b"", 4096, random.Random(seed)) for seed in range(8)}
+    subject = prepare("unhinted_bytes", format=name)
+    made = {subject.mutate(b"", 4096, random.Random(seed)) for seed in range(8)}
     assert len(made) > 3
-    assert all(len(mutating.mutate(it, 50, random.Random(1))) <= 50 for it in made)
+    assert all(len(subject.mutate(it, 50, random.Random(1))) <= 50 for it in made)
     chosen = formats.FORMATS[name]
     assert bool(list(chosen.seed_inputs())) == bool(chosen.seeds)
     assert not chosen.dictionary or pathlib.Path(chosen.dictionary_path()).is_file()
 
 
 def test_a_format_produces_valid_documents():
-    function = prepare("json:loads", format="json").function
-    made = [mutating.mutate(b"", 4096, random.Random(seed)) for seed in range(40)]
+    subject = prepare("json:loads", format="json")
+    function = subject.function
+    made = [subject.mutate(b"", 4096, random.Random(seed)) for seed in range(40)]
     valid = [it for it in made if not function.outcome(function.plan.decode(it)).rejection]
     assert any(isinstance(json.loads(it), dict) for it in valid)

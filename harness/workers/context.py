@@ -1,0 +1,35 @@
+"""The objects that all parts of a fuzzing worker share."""
+
+from __future__ import annotations
+
+import dataclasses
+import pathlib
+from collections.abc import Sequence
+
+from fuzzfarm.harness.protocol.channel import Channel
+from fuzzfarm.harness.protocol.spec import Spec
+from fuzzfarm.harness.workers.failure_recorder import FailureRecorder
+from fuzzfarm.harness.workers.leaks import LeakWatch
+from fuzzfarm.harness.workers.loading import Loaded
+from fuzzfarm.harness.workers.server_guidance import Guide
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class WorkerContext:
+    """The job of a worker, its channel to the supervisor, and the monitors of its process."""
+
+    spec: Spec
+    channel: Channel
+    loaded: Loaded
+    leaks: LeakWatch | None = None
+    server: Guide | None = None
+    """The coverage of the job's server, unless it starts none or must be deterministic."""
+
+    @property
+    def folder(self) -> pathlib.Path:
+        """The worker's own folder."""
+        return pathlib.Path(self.spec.folder)
+
+    def recorder(self, recent: Sequence[bytes] = ()) -> FailureRecorder:
+        """Create the recorder of failures. `recent` holds the latest inputs, oldest first."""
+        return FailureRecorder(self.channel, self.folder, self.loaded.own, recent, self.leaks)
