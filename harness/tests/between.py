@@ -1,4 +1,4 @@
-"""Races without luck: a rival acts between any two lines of a module, one place after the other."""
+"""Deterministic races: a competing action runs between each pair of lines of a module in turn."""
 
 import contextlib
 import fcntl
@@ -8,7 +8,7 @@ from unittest import mock
 
 
 class _WaitsError(BaseException):
-    """The rival met a lock that it would wait for: its turn comes afterwards."""
+    """The competing action would block on a lock, so it runs afterwards instead."""
 
 
 def _flock(fd, how, real=fcntl.flock):
@@ -21,9 +21,9 @@ def _flock(fd, how, real=fcntl.flock):
 
 
 def cut_in(module, line, first, rival):
-    """Run `first`, and `rival` before the `line`-th line of `module` that it runs, counted from 0.
+    """Run `first`, and run `rival` just before the `line`-th executed line of `module`.
 
-    False when `first` ran fewer lines, and the rival did not act.
+    Lines count from 0. Return False if `first` executed fewer lines, so that `rival` did not run.
     """
     lines = itertools.count()
     done = []

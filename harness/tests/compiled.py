@@ -1,8 +1,8 @@
-"""The code of all tests is compiled once, not by each process that runs some of them.
+"""A pytest plugin that compiles each test module once instead of once per xdist worker.
 
-pytest rewrites each `assert`, which takes longer than to import the rest, and every process of
-pytest-xdist collects all tests. So each begins with another folder, and finds the code of the
-others when it comes to theirs. A pytest plugin, named in pyproject.toml.
+Rewriting the `assert` statements takes longer than the imports, and every worker collects all
+tests. Each worker therefore starts with a different folder, and finds the others already compiled.
+The plugin is named in pyproject.toml.
 """
 
 from __future__ import annotations
@@ -18,13 +18,13 @@ from fuzzfarm.harness.workers import startup
 
 @pytest.hookimpl(wrapper=True)
 def pytest_collection(session: pytest.Session) -> Generator[None, object, object]:
-    """Collect the folders of the command line, those first that are this process's to compile."""
+    """Collect the folders on the command line, starting with those that this process compiles."""
     folders = session.config.args
     number = getattr(session.config, "workerinput", {}).get("workerid", "gw0").removeprefix("gw")
     first = int(number) % len(folders) if all(map(_is_folder, folders)) else 0
     usual = folders[:]
     folders[:] = usual[first:] + usual[:first]
-    gc.disable()  # all that is imported stays: no test should have to look through it
+    gc.disable()  # imported objects stay, so scanning them would waste time
     try:
         return (yield)
     finally:
@@ -35,7 +35,7 @@ def pytest_collection(session: pytest.Session) -> Generator[None, object, object
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Put files into their order by name: every process has to have the same one."""
+    """Sort the files by name, because every xdist worker must have the same order."""
     items.sort(key=lambda item: item.nodeid.partition("::")[0])
 
 

@@ -25,13 +25,13 @@ from fuzzfarm.harness.tests.lean import FEW_PLUGINS
 ROOT = pathlib.Path(early_start.ROOT)
 COMMAND = "import sys; from fuzzfarm.{0}.cli import main; sys.exit(main())"
 BYTECODE = ("PYTHONPYCACHEPREFIX", "PYTHONDONTWRITEBYTECODE")
-"""Variables that say where compiled code goes."""
+"""The environment variables that determine where bytecode is cached."""
 LIMIT_S = 300.0
 """Wall seconds after which a command of a test counts as hung, however busy the machine is."""
 
 
 def places_of_code() -> dict[str, str]:
-    """Those of them that are set here."""
+    """Return the bytecode cache variables that are set in this process."""
     return {name: os.environ[name] for name in BYTECODE if name in os.environ}
 
 
@@ -129,7 +129,7 @@ def write_project(
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Done:
-    """How a command ended."""
+    """The result of a finished command."""
 
     code: int
     stdout: str
@@ -138,7 +138,7 @@ class Done:
 
     @property
     def line(self) -> str:
-        """The only line on stderr; fails when there are more, or a traceback."""
+        """Return the only line on stderr. Fail if there are more lines or a traceback."""
         lines = self.stderr.splitlines()
         assert len(lines) == 1, self.stderr
         return lines[0]
@@ -146,7 +146,7 @@ class Done:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Farm:
-    """One home and the project that commands run in."""
+    """A state directory, and the project that commands run in."""
 
     home: pathlib.Path
     project: pathlib.Path
@@ -156,9 +156,9 @@ class Farm:
     """A command that runs each command, for example in other namespaces."""
 
     def start(self, *arguments: str, room: str = "harness") -> subprocess.Popen[str]:
-        """`fuzz arguments…` (or a room's own command), running; its process group is its own.
+        """Start `fuzz`, or another package's command, in its own process group.
 
-        A command that searches has pytest's `--hypothesis-seed`, unless the arguments name one.
+        A command that searches gets pytest's `--hypothesis-seed`, unless the arguments give a seed.
         """
         if arguments[:1] in (("run",), ("faults",)):
             arguments = (arguments[0], "--seed", str(core.global_force_seed), *arguments[1:])
@@ -182,7 +182,7 @@ class Farm:
         )
 
     def fuzz(self, *arguments: str) -> Done:
-        """`fuzz arguments…` to its end."""
+        """Run `fuzz` with these arguments, and wait for it."""
         began_s = time.monotonic()
         process = self.start(*arguments)
         return finish(process, began_s)
@@ -194,8 +194,10 @@ class Farm:
         deaths: int = 0,
         until: Callable[[], bool] = lambda: True,
     ) -> Done:
-        """`fuzz arguments…`, told to end once so many crashes are judged, so many workers have
-        died, and `until` holds as well: its budget is a limit."""
+        """Run `fuzz`, and stop it early once it has found enough.
+
+        That means the given numbers of replayed crashes and dead workers, and that `until` holds.
+        """
         began_s = time.monotonic()
         process = self.start(*arguments)
         while process.poll() is None:
@@ -209,13 +211,13 @@ class Farm:
         return finish(process, began_s)
 
     def triage(self, *arguments: str) -> Done:
-        """`triage arguments…` to its end."""
+        """Run `triage` with these arguments, and wait for it."""
         began_s = time.monotonic()
         return finish(self.start(*arguments, room="triage"), began_s)
 
     @property
     def crashes(self) -> dict[str, dict[str, Any]]:
-        """Crash id → its record, of all that this home keeps."""
+        """Return the record of each stored crash by its ID."""
         found = {}
         for folder in sorted((self.home / "crashes").glob("crash-*")):
             with contextlib.suppress(FileNotFoundError):  # a run has just renamed it
@@ -224,25 +226,25 @@ class Farm:
         return found
 
     def journals(self) -> list[pathlib.Path]:
-        """Journals of this home, oldest run first (by their folder's time)."""
+        """Return the event logs, oldest first by the time of their folders."""
         found = (self.home / "runs").glob("*/events.jsonl")
         return sorted(found, key=lambda path: path.stat().st_ctime_ns)
 
     def events(self) -> list[dict[str, Any]]:
-        """The last run's journal, every line parsed."""
+        """Return the parsed events of the last run."""
         lines = self.journals()[-1].read_text(encoding="utf-8").splitlines()
         return [json.loads(line) for line in lines]
 
     def said(self, kind: str) -> list[dict[str, Any]]:
-        """Events of one kind in the last run's journal."""
+        """Return the last run's events of one kind."""
         return [event for event in self.events() if event["event"] == kind]
 
     def children(self) -> list[int]:
-        """Processes that work for this home, the command itself included."""
+        """Return the processes that use this state directory, including the command itself."""
         return list(_with_home(self.home))
 
     def wait_until_alone(self, limit_s: float) -> list[int]:
-        """Which processes are left after at most so many seconds."""
+        """Wait up to `limit_s` for all processes to exit, and return those that remain."""
         end_s = time.monotonic() + limit_s
         while (left := self.children()) and time.monotonic() < end_s:
             pause(0.02)
@@ -250,14 +252,14 @@ class Farm:
 
 
 def git(folder: pathlib.Path, *arguments: str) -> str:
-    """What a command of git prints that nobody in particular gives."""
+    """Run git under a placeholder identity, and return its output."""
     who = ("-c", "user.name=nobody", "-c", "user.email=nobody@localhost")
     command = ["git", *who, *arguments]
     return subprocess.run(command, cwd=folder, check=True, capture_output=True, text=True).stdout
 
 
 def finish(process: subprocess.Popen[str], began_s: float) -> Done:
-    """Wait for the end of a command that `Farm.start` started; kill it when it takes too long."""
+    """Wait for a command from `Farm.start`, and kill it if it takes too long."""
     try:
         stdout, stderr = process.communicate(timeout=LIMIT_S)
     except subprocess.TimeoutExpired:
@@ -268,12 +270,12 @@ def finish(process: subprocess.Popen[str], began_s: float) -> Done:
 
 
 def pause(seconds: float) -> None:
-    """Give way between two looks at something that nobody announces."""
+    """Sleep between two polls."""
     threading.Event().wait(seconds)
 
 
 def check_journal(events: list[dict[str, Any]]) -> None:
-    """A journal begins with its one `RunStarted` and ends with its one `RunFinished`."""
+    """Check that the only `RunStarted` comes first and the only `RunFinished` comes last."""
     kinds = [event["event"] for event in events]
     assert kinds[0] == "RunStarted"
     assert kinds[-1] == "RunFinished"
@@ -282,17 +284,17 @@ def check_journal(events: list[dict[str, Any]]) -> None:
 
 
 def shas(corpus: pathlib.Path) -> set[str]:
-    """Names of the inputs in a corpus folder."""
+    """Return the names of the inputs in a corpus folder."""
     return {path.name for path in corpus.iterdir()}
 
 
 def named(done: Done) -> list[str]:
-    """Crash ids in the order in which the summary tells them."""
+    """Return the crash IDs in the order of the summary."""
     return re.findall(r"^(crash-[0-9a-f]{12}) ", done.stdout, re.MULTILINE)
 
 
 def _with_home(home: pathlib.Path) -> Iterator[int]:
-    """Children inherit FUZZ_HOME, so it tells whose they are, whoever their parent is now."""
+    """Yield the processes with this FUZZ_HOME, which finds orphaned children too."""
     mark = f"FUZZ_HOME={home}".encode()
     for folder in pathlib.Path("/proc").iterdir():
         if not folder.name.isdecimal():

@@ -1,4 +1,4 @@
-"""Fixtures of the end-to-end tests: homes, and projects with the targets of `examples`."""
+"""Fixtures for the end-to-end tests: state directories, and projects with the example targets."""
 
 from __future__ import annotations
 
@@ -13,13 +13,13 @@ from fuzzfarm.harness.tests.farm import Farm, write_project
 
 @pytest.fixture(scope="session")
 def project(tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
-    """A user's project whose targets are the examples."""
+    """Create a project whose targets are the examples."""
     return write_project(tmp_path_factory.mktemp("project"), EXAMPLES)
 
 
 @pytest.fixture
 def farm(tmp_path: pathlib.Path, project: pathlib.Path) -> Iterator[Farm]:
-    """A new home beside the project of examples; no process may be left behind."""
+    """Yield a farm with a new state directory, and check that no process outlives the test."""
     farm = Farm(tmp_path / "home", project)
     yield farm
     assert farm.wait_until_alone(2.0) == []

@@ -1,8 +1,8 @@
-"""Processes that tests start begin quickly: with kept code, and without foreign plugins.
+"""A pytest plugin that makes child processes start faster, with cached bytecode and few plugins.
 
-Where Python is told to leave no bytecode, each of them would compile all that it imports. The
-plugins that subjects and tools bring along double the start of pytest, and of every program that
-imports Hypothesis. A pytest plugin, named in pyproject.toml before any that imports Hypothesis.
+Without a bytecode cache, each child would compile everything that it imports. The plugins of
+subjects and tools double the start time of pytest, and of every program that imports Hypothesis.
+pyproject.toml names this plugin before any that imports Hypothesis.
 """
 
 from __future__ import annotations
@@ -20,12 +20,12 @@ FEW_PLUGINS = {
 
 
 def _keep_code() -> None:
-    """Have this process and its children leave their code in the farm's folder for it."""
+    """Make this process and its children cache their bytecode in fuzzfarm's cache folder."""
     place = code_cache.folder()
     if sys.dont_write_bytecode and place is not None:
         sys.pycache_prefix = sys.pycache_prefix or str(place / "bytecode")
         sys.dont_write_bytecode = False
-        code_cache.folder.cache_clear()  # it is the prefix from now on, as for the children
+        code_cache.folder.cache_clear()  # the prefix applies from now on, as in the children
         os.environ["PYTHONPYCACHEPREFIX"] = sys.pycache_prefix
         os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
 

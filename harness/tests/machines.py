@@ -96,7 +96,7 @@ class Machine:
 
     @property
     def is_busy(self):
-        """Whether a command from `start` is still running."""
+        """Return whether a command from `start` is still running."""
         return any(process.poll() is None for process in self._started)
 
     def processes(self):

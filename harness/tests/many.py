@@ -1,6 +1,6 @@
-"""Many commands in one process of its own: what each printed, how and when it ended.
+"""Runs many commands in one child process, and records the output, exit code and time of each.
 
-Run as a program it reads command lines as JSON, one list a line, and answers each with one line.
+As a program, it reads one JSON list of arguments per line and answers each with one line.
 """
 
 from __future__ import annotations
@@ -23,17 +23,17 @@ from fuzzfarm.harness import exit_status
 from fuzzfarm.harness.tests.farm import ROOT, Done
 
 LIMIT_S = 120.0
-"""No barrage takes longer."""
+"""The time limit for a whole batch of commands."""
 GROUPS = {"fuzz": "fuzzfarm.harness.commands", "triage": "fuzzfarm.triage.cli"}
-"""Program → the module that its commands are in, under its name."""
+"""The module that defines each program's commands, under the program's name."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Ended(Done):
-    """One command's end."""
+    """The result of one command."""
 
     peak_mib: int
-    """Most memory that the process had up to then, in MiB."""
+    """The peak memory of the process so far, in MiB."""
 
 
 def run_all(
@@ -42,8 +42,10 @@ def run_all(
     commands: Sequence[Sequence[str]],
     home: pathlib.Path | None = None,
 ) -> list[Ended]:
-    """Run commands of `fuzz` or `triage`, one after the other, in a project; `home` is where they
-    look when they name none."""
+    """Run `fuzz` or `triage` commands in a project, one after another.
+
+    `home` is the default state directory.
+    """
     told = {} if home is None else {"FUZZ_HOME": str(home)}
     done = subprocess.run(
         [sys.executable, "-P", "-m", __name__, program],

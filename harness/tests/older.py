@@ -1,4 +1,4 @@
-"""Crashes rewritten as the farm stored them when its rooms were packages of their own."""
+"""Rewrites crashes in the format used when fuzzfarm's subpackages were top-level packages."""
 
 import json
 import shutil
@@ -9,11 +9,14 @@ from fuzzfarm.harness.failures.fingerprint import crash_id, former
 from fuzzfarm.harness.home import Home
 
 VERSION = 4
-"""Version of fingerprints, a number, that the farm wrote then."""
+"""The fingerprint version of that format."""
 
 
 def make_older(home: Home, crash: Crash) -> str:
-    """Rewrite a stored crash; returns the id of then, which only hangs and violations lost."""
+    """Rewrite a stored crash, and return its old ID.
+
+    Only hangs and violations had a different one.
+    """
     folder = home.crash(crash.id)
     facts = json.loads((folder / "crash.json").read_text())
     (line,) = former(crash.example.failure, crash.example.own) or (crash.fingerprint,)

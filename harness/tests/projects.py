@@ -44,7 +44,7 @@ LIBC = ctypes.CDLL(None)
 
 @dataclasses.dataclass(frozen=True)
 class Project:
-    """A project folder, with a home directory and a temporary folder of the test's beside it."""
+    """A project folder, with its own home directory and temporary folder next to it."""
 
     folder: pathlib.Path
 

@@ -1,4 +1,4 @@
-"""Small subjects whose bugs need particular steps or options, or lie behind a louder bug.
+"""Small subjects whose bugs need particular steps or options, or are masked by a more frequent bug.
 
 They are not instrumented, so the search gets no hint from comparisons or branches.
 """

@@ -1,4 +1,4 @@
-"""Homes with inputs in them, for the tests of `fuzz corpus`; and a writer that pushes in a loop."""
+"""Filled state directories for the tests of `fuzz corpus`, and a writer that pushes in a loop."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ def sha256(data: bytes) -> str:
 
 
 def stock(home: Home, key: Key, inputs: list[bytes], **verdicts: str) -> list[str]:
-    """Put inputs into a corpus, with a verdict of each of these ledgers; returns their names."""
+    """Add inputs to a corpus, with a verdict in each of these indexes. Return their names."""
     folder, claims = local_corpus.folder(home, key), local_corpus.claims(home, key)
     folder.mkdir(parents=True, exist_ok=True)
     claims.mkdir(parents=True, exist_ok=True)
@@ -40,7 +40,7 @@ def stock(home: Home, key: Key, inputs: list[bytes], **verdicts: str) -> list[st
 
 
 def some(number: int, seed: int, most_bytes: int = 200) -> list[bytes]:
-    """Different inputs, the same for a seed."""
+    """Return distinct inputs that depend only on the seed."""
     rng = random.Random(seed)
     return [
         b"%d %d " % (seed, at) + rng.randbytes(rng.randrange(most_bytes)) for at in range(number)
@@ -48,7 +48,7 @@ def some(number: int, seed: int, most_bytes: int = 200) -> list[bytes]:
 
 
 def everything(home: Home) -> dict[Key, dict[str, bytes]]:
-    """All inputs of a home."""
+    """Return all inputs in a state directory."""
     return {
         key: {
             name: (local_corpus.folder(home, key) / name).read_bytes()
@@ -59,7 +59,7 @@ def everything(home: Home) -> dict[Key, dict[str, bytes]]:
 
 
 def write_on(place: Remote, root: pathlib.Path, writer: int, rounds: int) -> None:
-    """Push a new input in each round, from a new home each time, as machines of a matrix do."""
+    """Push a new input from a new state directory in each round, as CI matrix jobs do."""
     for number in range(rounds):
         home = open_home(root / f"{writer}-{number}")
         stock(home, PARSE, [b"%d of writer %d" % (number, writer)], redis="+")
@@ -67,8 +67,7 @@ def write_on(place: Remote, root: pathlib.Path, writer: int, rounds: int) -> Non
 
 
 def race(where: str, root: pathlib.Path, rounds: int) -> None:
-    """Have two processes push at once, and this one pull meanwhile: it must never miss anything,
-    and all must be there at the end."""
+    """Pull while two processes push. Check that no pull misses an input, and that all arrive."""
     module = [sys.executable, "-P", "-m", "fuzzfarm.harness.tests.stocked"]
     writers = [
         subprocess.Popen([*module, where, str(root / "homes"), str(writer), str(rounds)])

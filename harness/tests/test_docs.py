@@ -1,4 +1,4 @@
-"""Documents tell the truth: commands exist, links lead somewhere, exit codes are the code's."""
+"""The documents match the code: commands exist, links resolve, and exit codes are correct."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ WORKFLOW_COMMAND = re.compile(r"^\s*(?:- )?(?:run: )?(uv run .+)$", re.MULTILINE
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Quoted:
-    """A command of ours that a document names; a whole one can be typed as it stands."""
+    """A fuzzfarm command in a document. A whole one can be run as written."""
 
     words: tuple[str, ...]
     whole: bool
@@ -53,7 +53,7 @@ def documents(root: pathlib.Path) -> list[pathlib.Path]:
 
 
 def quoted(markdown: str) -> Iterator[Quoted]:
-    """Commands of ours in fenced blocks (whole) and in backticks (perhaps only a name)."""
+    """Yield our commands from fenced blocks (whole) and from backticks (perhaps only a name)."""
     fence = re.compile(r"^\s*```.*?\n(.*?)^\s*```", re.MULTILINE | re.DOTALL)
     for block in fence.findall(markdown):
         for line in block.replace("\\\n", " ").splitlines():
@@ -63,18 +63,18 @@ def quoted(markdown: str) -> Iterator[Quoted]:
 
 
 def commands(line: str, whole: bool) -> Iterator[Quoted]:
-    """The commands of ours in one line of shell."""
+    """Yield our commands in one line of shell."""
     for part in re.split(r"&&|\|\|?|;", line):
         try:
             words = shlex.split(LEADING.sub("", part.strip()), comments=True)
-        except ValueError:  # an apostrophe in prose: no line of shell
+        except ValueError:  # an apostrophe in prose, so not a shell line
             continue
         if words and words[0] in GROUPS:
             yield Quoted(tuple(words), whole)
 
 
 def objection(command: Quoted) -> str | None:
-    """Why the command cannot be typed like this; None when it can."""
+    """Return why the command is invalid, or None if it is valid."""
     name, *rest = command.words
     found: click.Command = group(name)
     context = click.Context(found, info_name=name)
@@ -102,12 +102,12 @@ def objection(command: Quoted) -> str | None:
 
 
 def is_missing(parameter: click.Parameter, value: object) -> bool:
-    """Whether nothing was given for it; click has a word of its own for that since 8.3."""
+    """Return whether a parameter has no value. Since 8.3, click uses a sentinel for that."""
     return value is None or value == () or parameter.value_is_missing(value)
 
 
 def dead_links(document: pathlib.Path) -> list[str]:
-    """Relative links that lead to no file, or to no heading of one."""
+    """Return the relative links to files or headings that do not exist."""
     dead = []
     text = re.sub(r"```.*?```", "", document.read_text(encoding="utf-8"), flags=re.DOTALL)
     for link in re.findall(r"\]\(([^)\s]+)\)", text):
@@ -121,7 +121,7 @@ def dead_links(document: pathlib.Path) -> list[str]:
 
 
 def headings(document: pathlib.Path) -> set[str]:
-    """Anchors of a document's headings, as GitHub makes them."""
+    """Return the anchors that GitHub generates for a document's headings."""
     found = re.findall(r"^#+ (.+)$", document.read_text(encoding="utf-8"), re.MULTILINE)
     return {re.sub(r"[^\w\- ]", "", title.lower()).replace(" ", "-") for title in found}
 
@@ -130,20 +130,20 @@ DOCUMENTS = documents(ROOT)
 
 
 def named(path: pathlib.Path) -> str:
-    """A document's name in the test report."""
+    """Return a document's name for the test report."""
     return path.relative_to(ROOT).as_posix()
 
 
 @pytest.mark.parametrize("document", DOCUMENTS, ids=named)
 def test_every_command_in_a_document_exists(document: pathlib.Path) -> None:
-    """What a reader can copy runs: the command, its verbs and each of its options exist."""
+    """The program, its subcommands and each of its options must exist."""
     text = document.read_text(encoding="utf-8")
     assert [said for command in quoted(text) if (said := objection(command))] == []
 
 
 @pytest.mark.parametrize("workflow", sorted(ROOT.glob(".github/workflows/*.yml")), ids=named)
 def test_every_command_in_a_workflow_exists(workflow: pathlib.Path) -> None:
-    """Nightly jobs must not find out at night that an option was renamed."""
+    """A renamed option must not first show up as a failed nightly job."""
     text = re.sub(r"\$\{\{.*?\}\}", "1", workflow.read_text(encoding="utf-8"))
     said = [
         objection(command)
@@ -212,7 +212,7 @@ def test_every_page_is_linked_from_another() -> None:
 
 
 def test_every_field_of_an_event_and_a_crash_is_documented() -> None:
-    """Programs read them: what is not in the document cannot be relied on."""
+    """Programs read these fields, and can rely only on documented ones."""
     text = (ROOT / "docs" / "json.md").read_text(encoding="utf-8")
     for name, kind in events.KINDS.items():
         (row,) = [line for line in text.splitlines() if line.startswith(f"| `{name}` |")]
@@ -238,7 +238,6 @@ def test_every_extra_in_a_document_can_be_installed(document: pathlib.Path) -> N
 
 
 def test_every_room_has_a_readme() -> None:
-    """Who enters a room finds its map."""
     rooms = ("targets", "corpus", "harness", "triage", "reports")
     assert [room for room in rooms if not (ROOT / room / "README.md").is_file()] == []
 
@@ -262,7 +261,7 @@ def test_exit_codes_are_those_of_the_code() -> None:
 
 
 def test_ci_runs_the_command_of_the_readme() -> None:
-    """What is promised is what is checked: `.ci/run` ends with the README's test command."""
+    """`.ci/run` ends with the README's test command."""
     text = (ROOT / "README.md").read_text(encoding="utf-8")
     _, told = next(line for line in text.splitlines() if "pytest" in line).split("&&", 1)
     script = (ROOT / ".ci" / "run").read_text(encoding="utf-8")
@@ -270,7 +269,7 @@ def test_ci_runs_the_command_of_the_readme() -> None:
 
 
 def test_the_readme_opens_with_two_commands() -> None:
-    """Two lines that anyone can paste stand before everything that explains them."""
+    """Two lines that can be pasted come before any explanation."""
     text = (ROOT / "README.md").read_text(encoding="utf-8")
     block = text.split("```")[1].splitlines()[1:]
     assert [line.split("#")[0].strip() for line in block] == [
@@ -291,12 +290,12 @@ UNTRUE = [
 
 @pytest.mark.parametrize(("markdown", "said"), UNTRUE, ids=[text for text, _ in UNTRUE])
 def test_an_untrue_document_is_caught(markdown: str, said: str) -> None:
-    """A command, option or argument that does not exist is seen wherever it is written."""
+    """A nonexistent command, option or argument is detected wherever it is written."""
     assert any(said in (objection(command) or "") for command in quoted(markdown))
 
 
 def test_a_dead_link_is_caught(tmp_path: pathlib.Path) -> None:
-    """A link to a file or heading that is not there is seen; web addresses are left alone."""
+    """A link to a missing file or heading is detected. Web addresses are ignored."""
     document = tmp_path / "README.md"
     document.write_text(
         "# Exit codes\n[a](gone.md) [b](#exit-codes) [c](#gone) [d](https://example.org)\n",

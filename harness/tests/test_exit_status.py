@@ -16,13 +16,13 @@ ROOT = Path(__file__).parents[2]
 
 @click.group(name="tool")
 def tool() -> None:
-    """Commands that end in every way."""
+    """Group commands that exit in every possible way."""
 
 
 @tool.command()
 @click.argument("how")
 def end(how: str) -> int | None:
-    """End in one way."""
+    """Exit in the given way."""
     match how:
         case "mistake":
             raise FarmError("given: x\npossible: y")
@@ -49,18 +49,17 @@ def end(how: str) -> int | None:
     ],
 )
 def test_every_end_has_its_exit_code(how: str, code: int) -> None:
-    """Zero, the command's own, 2 and 3 for mistakes, 70 for our bug, 130 for Ctrl-C."""
+    """The codes are 0, the command's own, 2 and 3 (mistakes), 70 (our bug) and 130 (Ctrl-C)."""
     assert code == exit_status.run(tool, ["end", how])
 
 
 def test_a_mistake_is_one_line_without_traceback(capsys: pytest.CaptureFixture[str]) -> None:
-    """A user sees what was wrong, not our stack."""
     exit_status.run(tool, ["end", "mistake"])
     assert tuple(capsys.readouterr()) == ("", "tool: given: x possible: y\n")
 
 
 def test_our_bug_shows_its_traceback(capsys: pytest.CaptureFixture[str]) -> None:
-    """A bug of the farm is never dressed up as something else."""
+    """An internal error is never disguised as something else."""
     exit_status.run(tool, ["end", "bug"])
     shown = capsys.readouterr().err
     assert "Traceback (most recent call last)" in shown
@@ -69,7 +68,7 @@ def test_our_bug_shows_its_traceback(capsys: pytest.CaptureFixture[str]) -> None
 
 @pytest.mark.parametrize("args", [["nonsense"], ["end"], ["end", "well", "--no-such-option"], []])
 def test_wrong_use_is_two(args: list[str], capsys: pytest.CaptureFixture[str]) -> None:
-    """Unknown commands and options, and missing arguments, are told with the usage."""
+    """Unknown commands and options, and missing arguments, print the usage."""
     assert exit_status.run(tool, args) == 2
     shown = capsys.readouterr()
     assert "Usage: tool" in shown.out + shown.err

@@ -1,4 +1,4 @@
-"""What a plain installation lacks is said."""
+"""A plain installation reports the extras that it lacks."""
 
 import os
 import subprocess
@@ -23,7 +23,7 @@ sys.exit({room}.cli.main())
 
 
 def plain(room: str, *arguments: str, home: Path) -> subprocess.CompletedProcess[str]:
-    """A command where the packages of all extras are missing."""
+    """Run a command with the packages of all extras missing."""
     environment = {
         **os.environ,
         "PYTHONPATH": str(ROOT),
@@ -46,7 +46,7 @@ def plain(room: str, *arguments: str, home: Path) -> subprocess.CompletedProcess
 def test_a_missing_extra_is_named(
     tmp_path: Path, room: str, arguments: list[str], extra: str
 ) -> None:
-    """One line says how to get it; exit 3."""
+    """One line explains how to install it, and the exit code is 3."""
     crash, _ = record(open_home(tmp_path), seen(failed=1, tries=1))
     done = plain(
         room, *(crash.id if item == "CRASH" else item for item in arguments), home=tmp_path
@@ -56,7 +56,7 @@ def test_a_missing_extra_is_named(
 
 
 def test_what_needs_no_extra_works_without(tmp_path: Path) -> None:
-    """Other commands, and the list of benchmarks."""
+    """This covers the other commands, and the list of benchmarks."""
     record(open_home(tmp_path), seen())
     for room, arguments in (("harness", ["bench", "--help"]), ("triage", ["list"])):
         done = plain(room, *arguments, home=tmp_path)

@@ -11,7 +11,10 @@ from fuzzfarm.targets.support.errors import FarmError
 
 
 def test_opening_makes_the_home(tmp_path: Path) -> None:
-    """A new home is whole, absolute, and invisible to git; opening it again changes nothing."""
+    """A new state directory is complete, absolute and ignored by git.
+
+    Reopening it changes nothing.
+    """
     home = open_home(tmp_path / "deep" / "down")
     assert home == open_home(tmp_path / "deep" / "down")
     assert home.root.is_absolute()
@@ -27,7 +30,7 @@ def test_opening_makes_the_home(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("place", ["file/home", "file", "\0", "/proc/self/home", "/sys/home"])
 def test_a_home_that_cannot_be_written_is_told_in_one_line(tmp_path: Path, place: str) -> None:
-    """Also as root, whom no permission bit stops: what counts is that files can be written."""
+    """Root ignores permission bits, so the check is whether files can really be written."""
     (tmp_path / "file").write_bytes(b"")
     with pytest.raises(FarmError) as told:
         open_home(tmp_path / place)
@@ -37,14 +40,14 @@ def test_a_home_that_cannot_be_written_is_told_in_one_line(tmp_path: Path, place
 
 
 def test_a_part_that_cannot_be_written_counts(tmp_path: Path) -> None:
-    """A home whose crashes could not be stored is no home."""
+    """A state directory is unusable if crashes cannot be stored in it."""
     (tmp_path / "crashes").write_bytes(b"")
     with pytest.raises(FarmError, match="cannot be written"):
         open_home(tmp_path)
 
 
 def test_finding_makes_nothing(tmp_path: Path) -> None:
-    """Who only reads neither makes a home nor needs to write it."""
+    """A read-only command neither creates a state directory nor needs write access."""
     with pytest.raises(FarmError, match="cannot be read: No such file"):
         find_home(tmp_path / "home")
     assert not (tmp_path / "home").exists()
@@ -52,7 +55,7 @@ def test_finding_makes_nothing(tmp_path: Path) -> None:
 
 
 def test_default_root(monkeypatch: pytest.MonkeyPatch) -> None:
-    """`$FUZZ_HOME`, or `.fuzz` here; an empty variable says nothing."""
+    """The root is `$FUZZ_HOME`, or `.fuzz` in the working directory if that is unset or empty."""
     monkeypatch.setenv("FUZZ_HOME", "/a/b")
     assert default_root() == Path("/a/b")
     monkeypatch.setenv("FUZZ_HOME", "")
@@ -60,7 +63,7 @@ def test_default_root(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def test_writing_replaces_whole_files(tmp_path: Path) -> None:
-    """The new bytes are there, nothing else is, and others may read them."""
+    """The file has the new bytes and is readable by others. No temporary file remains."""
     path = tmp_path / "x"
     write_atomic(path, b"old")
     write_atomic(path, b"new", durable=False)
@@ -72,7 +75,7 @@ def test_writing_replaces_whole_files(tmp_path: Path) -> None:
 
 
 def test_a_failed_write_leaves_the_old_file(tmp_path: Path) -> None:
-    """What cannot be put in place leaves no trace of the attempt."""
+    """The failed attempt leaves no temporary file."""
     (tmp_path / "x").mkdir()
     with pytest.raises(IsADirectoryError):
         write_atomic(tmp_path / "x", b"new")
@@ -80,7 +83,7 @@ def test_a_failed_write_leaves_the_old_file(tmp_path: Path) -> None:
 
 
 def test_paths_touch_no_file(tmp_path: Path) -> None:
-    """Naming a place does not make it."""
+    """Computing a path does not create it."""
     home = Home(tmp_path / "no")
     assert home.envs.name == "envs"
     assert home.run("r").parent.name == "runs"

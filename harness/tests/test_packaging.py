@@ -1,4 +1,4 @@
-"""What is shipped: the wheel holds the rooms and their data, the lock file every dependency."""
+"""The wheel holds the packages and their data, and the lock file holds every dependency."""
 
 from __future__ import annotations
 
@@ -67,7 +67,7 @@ def names(wheel: pathlib.Path) -> list[str]:
 
 
 def test_wheel_holds_the_rooms_and_nothing_else(wheel: pathlib.Path) -> None:
-    """One package and the metadata; no tests, no state, no tools of the repository."""
+    """The wheel has one package and its metadata, without tests, state or repository tools."""
     tops = {name.split("/")[0] for name in names(wheel)}
     assert {top for top in tops if not top.endswith(".dist-info")} == {"fuzzfarm"}
     inside = {name.split("/")[1] for name in names(wheel) if name.startswith("fuzzfarm/")}
@@ -76,7 +76,7 @@ def test_wheel_holds_the_rooms_and_nothing_else(wheel: pathlib.Path) -> None:
 
 
 def test_wheel_holds_every_module_and_seed(wheel: pathlib.Path) -> None:
-    """Whatever a room holds beside tests and findings is shipped: modules, seeds, dictionaries."""
+    """Modules, seeds and dictionaries are shipped. Tests and findings are not."""
     here = {
         f"fuzzfarm/{path.relative_to(ROOT).as_posix()}"
         for room in ROOMS
@@ -88,7 +88,7 @@ def test_wheel_holds_every_module_and_seed(wheel: pathlib.Path) -> None:
 
 
 def test_wheel_brings_the_three_programs_and_the_license(wheel: pathlib.Path) -> None:
-    """`fuzz`, `triage` and `reports` are installed by it, and its licence text is inside."""
+    """The wheel installs `fuzz`, `triage` and `reports`, and contains the license text."""
     with zipfile.ZipFile(wheel) as archive:
         inside = {name.partition(".dist-info/")[2]: name for name in archive.namelist()}
         programs = archive.read(inside["entry_points.txt"]).decode()
@@ -103,7 +103,7 @@ def test_wheel_brings_the_three_programs_and_the_license(wheel: pathlib.Path) ->
 
 
 def test_an_installed_wheel_lists_its_targets(wheel: pathlib.Path, tmp_path: pathlib.Path) -> None:
-    """Far from the checkout, the shipped farm finds its own targets."""
+    """The installed package finds its targets without the checkout."""
     installed, elsewhere = tmp_path / "installed", tmp_path / "elsewhere"
     elsewhere.mkdir()
     with zipfile.ZipFile(wheel) as archive:
@@ -160,7 +160,7 @@ def test_mypy_sees_the_types_of_a_wheel(wheel: pathlib.Path, tmp_path: pathlib.P
 
 
 def locked() -> list[tuple[Requirement, int]]:
-    """Every pin of the lock file, with the number of its hashes."""
+    """Return every pin in the lock file, with its number of hashes."""
     text = (ROOT / "requirements.lock").read_text(encoding="utf-8").replace("\\\n", " ")
     lines = [line for line in text.splitlines() if line and not line.startswith("#")]
     return [(Requirement(line.split("--hash")[0]), line.count("--hash=sha256:")) for line in lines]
@@ -193,7 +193,7 @@ def test_lock_satisfies_every_dependency(python: str) -> None:
 
 
 def test_lock_has_a_hash_for_every_pin_and_no_address() -> None:
-    """What is installed is what was locked, wherever it is downloaded from."""
+    """The hashes guarantee the locked content, whichever index it is downloaded from."""
     assert [str(pin) for pin, hashes in locked() if not hashes] == []
     text = (ROOT / "requirements.lock").read_text(encoding="utf-8")
     assert "://" not in text
@@ -201,12 +201,12 @@ def test_lock_has_a_hash_for_every_pin_and_no_address() -> None:
 
 
 def test_every_dependency_is_bounded_and_says_what_it_is_for() -> None:
-    """Each line of dependencies in `pyproject.toml` has a lower bound, and a comment beside it."""
+    """Each dependency in `pyproject.toml` has a lower bound and a comment."""
     text = (ROOT / "pyproject.toml").read_text(encoding="utf-8")
     extras = PROJECT["optional-dependencies"].values()
     for line in (line for group in (PROJECT["dependencies"], *extras) for line in group):
         need = Requirement(line)
-        own = need.name == PROJECT["name"]  # an extra that is made of others
+        own = need.name == PROJECT["name"]  # an extra that combines other extras
         assert own or any(one.operator == ">=" for one in need.specifier), line
         assert re.search(re.escape(f'"{line}"') + r"[],] +# \S", text), f"{line}: what for?"
 

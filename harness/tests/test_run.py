@@ -1,4 +1,4 @@
-"""`fuzz run` end to end: it finds what is known to be there, keeps its budget and its promises."""
+"""`fuzz run` end to end: it finds known bugs, stays within its budget, and reports correctly."""
 
 from __future__ import annotations
 
@@ -22,20 +22,20 @@ THREE = ("clean2", "clean3", "clean4")
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Canary:
-    """The canary in two homes, and a second time in the first."""
+    """The canary's runs in two state directories, and a second run in the first."""
 
     first: Farm
     first_run: Done
     again: Done
     count: dict[str, int]
-    """Crash id → sightings after the first run."""
+    """The number of occurrences of each crash after the first run, by ID."""
     other: Farm
     other_run: Done
 
 
 @pytest.fixture(scope="module")
 def canary(tmp_path_factory: pytest.TempPathFactory, project: pathlib.Path) -> Canary:
-    """Three runs of the canary."""
+    """Run the canary three times."""
     place = tmp_path_factory.mktemp("canary")
     first, other = Farm(place / "first", project), Farm(place / "other", project)
     arguments = ("run", "canary", "--seconds", "60", "--jobs", "1", "--seed")
@@ -47,7 +47,7 @@ def canary(tmp_path_factory: pytest.TempPathFactory, project: pathlib.Path) -> C
 
 
 def test_the_canary_fails_in_its_three_ways_in_every_home(canary: Canary) -> None:
-    """Exception, hang and memory arrive as three confirmed crashes with the same ids anywhere."""
+    """The exception, hang and memory failure become three confirmed crashes with stable IDs."""
     assert canary.first_run.code == canary.other_run.code == 1
     assert set(canary.first.crashes) == set(canary.other.crashes)
     assert set(named(canary.first_run)) == set(canary.first.crashes)
@@ -57,14 +57,14 @@ def test_the_canary_fails_in_its_three_ways_in_every_home(canary: Canary) -> Non
 
 
 def test_inputs_of_the_canary_fail_for_the_reason_known(canary: Canary) -> None:
-    """The input kept of each crash begins with what the canary dies of."""
+    """Each stored input starts with the bytes that trigger its crash."""
     for crash, record in canary.first.crashes.items():
         data = (canary.first.home / "crashes" / crash / "input").read_bytes()
         assert data.startswith(MINIMAL_INPUTS[record["kind"]])
 
 
 def test_a_second_run_knows_the_crashes(canary: Canary) -> None:
-    """It exits with 0, calls them known, and their counts grow."""
+    """The second run exits with code 0, reports the crashes as known, and raises their counts."""
     assert canary.again.code == 0, canary.again.stdout
     again = named(canary.again)
     assert f"0 new crashes, {len(again)} known" in canary.again.stdout
@@ -77,7 +77,7 @@ def test_a_second_run_knows_the_crashes(canary: Canary) -> None:
 
 @pytest.mark.alone
 def test_the_budget_is_kept(farm: Farm) -> None:
-    """Within two seconds by the journal, though crashes are still tried at its end."""
+    """The run ends within two seconds of its budget, although it still replays crashes."""
     farm.fuzz("run", "canary", "clean", "--seconds", str(BUDGET_S), "--jobs", "2")
     (finished,) = farm.said("RunFinished")
     assert abs(finished["wall_s"] - BUDGET_S) <= 2
@@ -85,13 +85,16 @@ def test_the_budget_is_kept(farm: Farm) -> None:
 
 
 def test_every_crash_line_says_how_to_replay_it(canary: Canary) -> None:
-    """The summary names the command, and it is complete."""
+    """The summary gives the complete command."""
     for crash in canary.first.crashes:
         assert f"fuzz replay {crash}" in canary.first_run.stdout
 
 
 def test_a_journal_has_a_beginning_and_an_end(canary: Canary) -> None:
-    """One `RunStarted`, one `RunFinished`, one `JobFinished` for each job, every line parses."""
+    """Every line parses.
+
+    There is one `RunStarted`, one `RunFinished`, and one `JobFinished` per job.
+    """
     for farm in (canary.first, canary.other):
         check_journal(farm.events())
         (started,) = farm.said("RunStarted")
@@ -99,7 +102,7 @@ def test_a_journal_has_a_beginning_and_an_end(canary: Canary) -> None:
 
 
 def test_three_jobs_share_one_worker(farm: Farm) -> None:
-    """Each gets turn after turn and its part of the time, and only one works at a time."""
+    """Each job gets repeated time slices and its share of the time. Only one runs at once."""
     began_s = time.monotonic()
     process = farm.start("run", *THREE, "--jobs", "1", "--seconds", "50")
     turns: list[str] = []
@@ -127,7 +130,7 @@ def test_three_jobs_share_one_worker(farm: Farm) -> None:
 
 
 def test_a_home_is_used_again_and_damage_is_set_aside(farm: Farm, tmp_path: pathlib.Path) -> None:
-    """The corpus is there in the next run; a damaged file and a huge seed are named, not fatal."""
+    """The next run reuses the corpus. A damaged file and a huge seed are reported but not fatal."""
     first = farm.fuzz("run", "clean", "--executions", "2000")
     corpus = farm.home / "corpus" / "clean" / "read"
     before = shas(corpus)
@@ -153,8 +156,10 @@ def test_a_home_is_used_again_and_damage_is_set_aside(farm: Farm, tmp_path: path
 
 
 def test_what_fails_by_leaked_state_is_flaky(farm: Farm) -> None:
-    """Where no earlier input brings it back, it is kept and named as flaky; it is no crash that a
-    run ends with 1 for."""
+    """No earlier input reproduces the failure.
+
+    It is stored as flaky, and does not cause exit code 1.
+    """
     done = farm.fuzz("run", "worn", "--executions", "3500")
     assert done.code == 0, done.stdout
     (record,) = farm.crashes.values()
@@ -166,7 +171,7 @@ def test_what_fails_by_leaked_state_is_flaky(farm: Farm) -> None:
 
 
 def test_a_run_that_tried_nothing_is_no_success(farm: Farm) -> None:
-    """A subject that takes longer than the budget to import: one line says what to do."""
+    """The subject's import outlasts the budget. One line explains what to do."""
     done = farm.fuzz("run", "never_ready", "--seconds", "3", "--jobs", "1")
     assert done.code == 3, done.stdout
     assert re.search(
@@ -176,13 +181,13 @@ def test_a_run_that_tried_nothing_is_no_success(farm: Farm) -> None:
 
 
 def test_events_go_to_stdout_for_programs(farm: Farm) -> None:
-    """With --json every line on stdout is the journal's, and nothing else is."""
+    """With --json, stdout has the lines of the event log and nothing else."""
     done = farm.fuzz("run", "clean", "--executions", "100", "--json")
     assert done.code == 0
     assert done.stdout == farm.journals()[-1].read_text(encoding="utf-8")
 
 
 def test_kept_inputs_are_named_by_their_content(canary: Canary) -> None:
-    """SHA-256, so that two corpora merge by copying."""
+    """Names are SHA-256 hashes, so that two corpora can be merged by copying."""
     for path in (canary.first.home / "corpus" / "canary" / "sing").iterdir():
         assert path.name == hashlib.sha256(path.read_bytes()).hexdigest()

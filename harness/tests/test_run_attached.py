@@ -1,4 +1,4 @@
-"""`fuzz run` on a server that the user started: only when allowed, and it says what it does."""
+"""`fuzz run` on a server that the user started needs consent, and announces what it does."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Dictionaries and settings are read however they were saved, or refused with file and line."""
+"""Dictionaries and settings are read however they were saved, or rejected with file and line."""
 
 from __future__ import annotations
 

@@ -37,7 +37,10 @@ def test_a_property_test_draws_the_same_examples_again():
 
 
 def drawn_by_pytest(folder, seed, **variables):
-    """The examples of a property test in a new project with our plugin; warnings are errors."""
+    """Return the examples of a property test in a new project with our plugin.
+
+    Warnings are errors.
+    """
     folder.mkdir()
     (folder / "pyproject.toml").write_text("[tool.pytest.ini_options]\nfilterwarnings = ['error']")
     (folder / "test_noting.py").write_text(NOTING)

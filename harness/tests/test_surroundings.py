@@ -1,4 +1,4 @@
-"""What the surroundings do to a command is told as that, and costs neither summary nor crashes."""
+"""Problems in a command's environment are reported, and lose neither summary nor crashes."""
 
 import resource
 import shutil

@@ -1,4 +1,4 @@
-"""A run goes on through deaths and hangs, ends when told to, and leaves no process behind."""
+"""A run survives process crashes and hangs, stops on request, and leaves no process behind."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ SIGNALS = [signal.SIGINT, signal.SIGTERM]
 
 
 def receive(process: subprocess.Popen[str], until_s: float) -> Iterator[dict[str, Any]]:
-    """Events of a run with `--json`, as they come, until then (monotonic seconds)."""
+    """Yield the events of a `--json` run as they arrive, until the monotonic time `until_s`."""
     assert process.stdout is not None
     fd, rest = process.stdout.fileno(), b""
     while (left_s := until_s - time.monotonic()) > 0:
@@ -38,7 +38,7 @@ def receive(process: subprocess.Popen[str], until_s: float) -> Iterator[dict[str
 
 
 def wait_for(process: subprocess.Popen[str], kind: str, **fields: object) -> dict[str, Any]:
-    """The next event of that kind with these fields."""
+    """Return the next event of that kind that has these fields."""
     for event in receive(process, time.monotonic() + EVENT_LIMIT_S):
         if event["event"] == kind and fields.items() <= event.items():
             return event
@@ -46,7 +46,7 @@ def wait_for(process: subprocess.Popen[str], kind: str, **fields: object) -> dic
 
 
 def killed(pid: int) -> bool:
-    """End the process the hard way; whether it was still there."""
+    """Kill the process, and return whether it still existed."""
     try:
         os.kill(pid, signal.SIGKILL)
     except ProcessLookupError:
@@ -55,7 +55,7 @@ def killed(pid: int) -> bool:
 
 
 def test_a_native_death_is_a_crash_and_the_run_goes_on(farm: Farm) -> None:
-    """Signal, stack and input are kept, other bugs are found after it, and it replays."""
+    """Signal, stack and input are stored, the crash replays, and other bugs are found later."""
     done = farm.fuzz("run", "native", "--executions", "3000")
     assert done.code == 1
     deaths = {id_: record for id_, record in farm.crashes.items() if record["kind"] == "death"}
@@ -77,7 +77,7 @@ def test_a_native_death_is_a_crash_and_the_run_goes_on(farm: Farm) -> None:
 
 
 def test_an_error_that_nobody_catches_in_a_thread_or_task_is_a_crash(farm: Farm) -> None:
-    """It is the input's that was running, fails again in a clean process, and replays."""
+    """The crash is attributed to the running input, is confirmed, and replays."""
     done = farm.fuzz("run", "threads", "--executions", "50")
     assert done.code == 1, done.stderr
     titles = sorted(record["title"] for record in farm.crashes.values())
@@ -92,8 +92,10 @@ def test_an_error_that_nobody_catches_in_a_thread_or_task_is_a_crash(farm: Farm)
 
 @pytest.mark.nightly
 def test_hangs_without_cpu_time_or_with_the_lock_held_are_ended(farm: Farm) -> None:
-    """Waiting for ever, looping inside C code and catching what is raised are hangs, also when a
-    job has only short turns; all jobs find bugs afterwards."""
+    """Blocking forever, looping in C code and swallowing the interrupt are all hangs.
+
+    This holds with short time slices too, and every job finds bugs afterwards.
+    """
     names = ("sleeps", "holds", "swallows")
     done = farm.hunt("run", *names, "--seconds", "240", "--jobs", "2", crashes=6)
     assert done.code == 1
@@ -106,7 +108,7 @@ def test_hangs_without_cpu_time_or_with_the_lock_held_are_ended(farm: Farm) -> N
 
 
 def test_inputs_that_end_the_process_end_it_once(farm: Farm) -> None:
-    """Deadly files of the corpus do not keep a job from its work."""
+    """Corpus inputs that crash the process do not keep a job from fuzzing."""
     corpus = farm.home / "corpus" / "native" / "read"
     corpus.mkdir(parents=True)
     for number in range(5):
@@ -119,7 +121,7 @@ def test_inputs_that_end_the_process_end_it_once(farm: Farm) -> None:
 
 
 def test_workers_killed_at_random_cost_nothing(farm: Farm, tmp_path: pathlib.Path) -> None:
-    """Ten times `kill -9`, while workers fail: every crash is there, the run ends when told."""
+    """After ten SIGKILLs of failing workers, no crash is lost and the run stops on request."""
     for kind, data in MINIMAL_INPUTS.items():
         (tmp_path / "seeds").mkdir(exist_ok=True)
         (tmp_path / "seeds" / kind).write_bytes(data)
@@ -151,7 +153,7 @@ def test_workers_killed_at_random_cost_nothing(farm: Farm, tmp_path: pathlib.Pat
 
 
 def test_a_sighting_outlives_the_worker_that_had_it(farm: Farm) -> None:
-    """Killed the moment that it saw a failure, which it could see only once: the crash is kept."""
+    """The worker is killed right after a one-time failure, and the crash is still stored."""
     began_s = time.monotonic()
     process = farm.start("run", "once", "--seconds", "20", "--jobs", "1", "--json")
     pid = wait_for(process, "JobStarted")["pid"]
@@ -171,7 +173,7 @@ def test_a_sighting_outlives_the_worker_that_had_it(farm: Farm) -> None:
 @pytest.mark.parametrize("times", [1, 2])
 @pytest.mark.parametrize("number", SIGNALS, ids=lambda number: number.name)
 def test_a_run_ends_when_told_to(farm: Farm, number: signal.Signals, times: int) -> None:
-    """Ctrl-C or SIGTERM, even twice: in order, within 3 s, and no process is left."""
+    """After Ctrl-C or SIGTERM, even twice, the run and all its processes end within 3 s."""
     process = farm.start("run", "clean", "once", "--seconds", "60", "--jobs", "2", "--json")
     wait_for(process, "CrashFound")
     began_s = time.monotonic()
@@ -187,13 +189,13 @@ def test_a_run_ends_when_told_to(farm: Farm, number: signal.Signals, times: int)
     assert finished["reason"] == "interrupted"
     assert sorted(finished["new_crashes"]) == sorted(farm.crashes)
     assert finished["exit_code"] == 1
-    # The second signal may come when Python itself is leaving already.
+    # The second signal may arrive while Python is already exiting.
     assert done.code in ([1] if times == 1 else [1, -number])
     assert len(farm.said("JobFinished")) == 2
 
 
 def test_an_interrupted_run_without_crashes_exits_as_shells_do(farm: Farm) -> None:
-    """130, with its summary; paused workers end as well."""
+    """The run prints its summary and exits with code 130. Paused workers exit too."""
     process = farm.start("run", "clean2", "clean3", "clean4", "--seconds", "60", "--jobs", "1")
     while not farm.journals() or len(farm.said("JobStarted")) < 2:
         assert process.poll() is None
@@ -222,7 +224,7 @@ def test_no_worker_outlives_a_killed_supervisor(farm: Farm) -> None:
 
 
 def test_a_subject_that_dies_of_everything_is_told_as_such(farm: Farm) -> None:
-    """A subject that aborts on every input is one confirmed crash; the run goes on to its end."""
+    """Aborting on every input gives one confirmed crash, and the run continues to its end."""
     done = farm.fuzz("run", "doomed", "--executions", "20")
     assert done.code == 1
     assert farm.said("JobFinished")[0]["executions"] >= 20
@@ -232,7 +234,10 @@ def test_a_subject_that_dies_of_everything_is_told_as_such(farm: Farm) -> None:
 
 
 def test_exits_and_noise_of_the_subject_are_not_the_farms(farm: Farm) -> None:
-    """`os._exit(0)` and `SystemExit` are crashes, what it prints is no event and no end."""
+    """`os._exit(0)` and `SystemExit` are crashes.
+
+    The subject's output is never taken for an event.
+    """
     done = farm.fuzz("run", "quits", "--executions", "2000")
     assert done.code == 1
     kinds = {record["example"]["failure"]["type"] for record in farm.crashes.values()}

@@ -1,4 +1,4 @@
-"""The style of the farm as tests: every file keeps each rule, each rule catches its violation."""
+"""Style rules as tests: every file follows each rule, and each rule catches its violation."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ import pytest
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 
 EXCEPTIONS: dict[tuple[str, str], str] = {}
-"""(rule, path) → reason. It may only shrink: an entry that is not needed any more fails a test."""
+"""The reason for each exempt (rule, path). An entry that is no longer needed fails a test."""
 
 MAX_FILE_LINES = 400
 MAX_FUNCTION_LINES = 60
@@ -30,7 +30,7 @@ MAX_README_LINES = 140
 EMPTY_WORD = re.compile(r"(util|helper|manager|common|base|misc)s?(\.py)?")
 LEFT_BY_TOOLS = re.compile(r"__pycache__|dist|build|uv\.lock|\.(git|fuzz|venv|hypothesis|.+_cache)")
 # Spelled in pieces, or this file would break its own rule.
-# Each begins with a letter or sign: such a search is many times as fast.
+# Each pattern starts with a literal character, which makes the search much faster.
 MACHINE_WORDS = [
     re.compile(pattern)
     for pattern in (
@@ -61,7 +61,7 @@ class File:
 
     @property
     def is_data(self) -> bool:
-        """Seeds, dictionaries and what tests compare with are what they are: they need no style."""
+        """Return whether this is a seed, dictionary or expected output, which are exempt."""
         inside = self.path.startswith("corpus/") or "/tests/data/" in self.path
         return inside and not self.path.endswith((".py", ".md"))
 
@@ -71,7 +71,7 @@ Rule = Callable[[File], Iterator[str]]
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Function:
-    """What the rules ask of a function."""
+    """The facts about a function that the rules need."""
 
     name: str
     lines: int
@@ -80,8 +80,11 @@ class Function:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Outline:
-    """What several rules ask of a Python file. Its syntax tree is not kept: those of all files are
-    millions of objects, and the garbage collector looks at them again and again."""
+    """The facts about a Python file that several rules need.
+
+    The syntax tree is not kept, because all trees together are millions of objects that slow the
+    garbage collector.
+    """
 
     docstring: str | None
     functions: tuple[Function, ...]
@@ -172,7 +175,7 @@ def at_home_anywhere(file: File) -> Iterator[str]:
 
 
 def clean_ends(file: File) -> Iterator[str]:
-    """No blanks at the end of a line, and one newline at the end of a file."""
+    """No line ends with whitespace, and a file ends with one newline."""
     if file.is_data or not file.text:
         return
     for number, line in enumerate(file.text.split("\n"), 1):
@@ -238,18 +241,18 @@ def paths(root: pathlib.Path) -> list[pathlib.Path]:
 
 
 def files(root: pathlib.Path) -> Iterable[File]:
-    """The text files below `root`; what is not UTF-8 is data."""
+    """Return the text files below `root`. A file that is not UTF-8 counts as data."""
     return own_files() if root == ROOT else read(root)
 
 
 @functools.cache
 def own_files() -> tuple[File, ...]:
-    """Those of the farm: each rule looks at all."""
+    """Return the repository's own text files, which all rules share."""
     return tuple(read(ROOT))
 
 
 def read(root: pathlib.Path) -> Iterator[File]:
-    """See `files`."""
+    """Read the files that `files` returns."""
     for path in paths(root):
         content = path.read_bytes()
         try:
@@ -259,19 +262,19 @@ def read(root: pathlib.Path) -> Iterator[File]:
 
 
 def broken(rule: Rule, root: pathlib.Path) -> dict[str, list[str]]:
-    """Path → what `rule` says against it."""
+    """Return the violations of `rule` by path."""
     return {file.path: said for file in files(root) if (said := list(rule(file)))}
 
 
 @functools.cache
 def broken_here(rule: Rule) -> dict[str, list[str]]:
-    """Of the farm's own files."""
+    """Return the violations of `rule` in the repository's own files."""
     return broken(rule, ROOT)
 
 
 @pytest.mark.parametrize("rule", RULES, ids=lambda rule: rule.__name__)
 def test_every_file_keeps_the_rule(rule: Rule) -> None:
-    """The farm's own files keep each rule, but for the listed exceptions."""
+    """The listed exceptions are exempt."""
     against = {
         path: said
         for path, said in broken_here(rule).items()
@@ -281,7 +284,7 @@ def test_every_file_keeps_the_rule(rule: Rule) -> None:
 
 
 def test_what_is_no_text_is_an_input() -> None:
-    """A core file or another thing that a program left is not committed by accident."""
+    """This keeps a core dump or other program output from being committed by accident."""
     texts = {file.path for file in own_files()}
     others = {path.relative_to(ROOT).as_posix() for path in paths(ROOT)} - texts
     assert [
@@ -290,7 +293,7 @@ def test_what_is_no_text_is_an_input() -> None:
 
 
 def test_exceptions_are_still_needed() -> None:
-    """The list of exceptions only shrinks: who tidies a file must strike it from the list."""
+    """A file that has been tidied must be removed from the list of exceptions."""
     known = {rule.__name__: rule for rule in RULES}
     needed = {(name, path) for name, rule in known.items() for path in broken_here(rule)}
     assert set(EXCEPTIONS) <= needed
@@ -328,7 +331,7 @@ PLANTED: list[tuple[Rule, str, str]] = [
 def test_a_planted_violation_is_caught(
     tmp_path: pathlib.Path, rule: Rule, path: str, text: str
 ) -> None:
-    """Each rule sees a file that breaks it, outside of git as well."""
+    """Each rule detects a file that breaks it, also outside a git checkout."""
     planted = tmp_path / path
     planted.parent.mkdir(parents=True, exist_ok=True)
     planted.write_text(text, encoding="utf-8")
@@ -351,7 +354,7 @@ def test_limits_are_inclusive(tmp_path: pathlib.Path) -> None:
 
 
 def test_what_git_ignores_is_not_judged(tmp_path: pathlib.Path) -> None:
-    """In a checkout, ignored files and deleted ones are passed over; new ones are not."""
+    """In a checkout, ignored and deleted files are skipped, but new files are checked."""
     if shutil.which("git") is None and os.environ.get("FUZZ_REQUIRE") != "all":
         pytest.skip("the program git is missing")
     subprocess.run(["git", "init", "--quiet", tmp_path], check=True)

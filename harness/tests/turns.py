@@ -1,8 +1,7 @@
-"""Tests run beside one another, in one process more than there are cores; those marked `alone` do
-not.
+"""A pytest plugin that runs tests in parallel, except those marked `alone`.
 
-pytest-xdist has no such mark. A pytest plugin, named in pyproject.toml. On a machine that is so
-busy, no test of Hypothesis fails for being slow.
+It uses one process more than there are cores. pytest-xdist has no such marker. Hypothesis tests do
+not fail for being slow under this load. The plugin is named in pyproject.toml.
 """
 
 from __future__ import annotations
@@ -24,21 +23,21 @@ def _locked(path: pathlib.Path, how: int) -> Iterator[None]:
         fcntl.flock(fd, how)
         yield
     finally:
-        fcntl.flock(fd, fcntl.LOCK_UN)  # a process that a test left behind has it, too
+        fcntl.flock(fd, fcntl.LOCK_UN)  # a process that a test left behind shares the lock
         os.close(fd)
 
 
 @pytest.hookimpl(optionalhook=True, tryfirst=True)
 def pytest_xdist_auto_num_workers() -> int:
-    """Many tests wait for processes that they started: one worker more keeps all cores busy."""
+    """Return one worker more than there are cores, because many tests wait for child processes."""
     return len(os.sched_getaffinity(0)) + 1
 
 
 def pytest_configure() -> None:
-    """Before any test module is imported, and its settings are made."""
+    """Configure Hypothesis before any test module is imported and creates its settings."""
     settings.register_profile(
         "busy",
-        # Where CI is set, Hypothesis starts with a profile that refuses `--hypothesis-seed`.
+        # Where CI is set, Hypothesis starts with a profile that rejects `--hypothesis-seed`.
         parent=settings.get_profile("default"),
         deadline=None,
         print_blob=True,
@@ -49,8 +48,10 @@ def pytest_configure() -> None:
 
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_protocol(item: pytest.Item) -> Generator[None, object, object]:
-    """Each test, with what is set up and torn down for it, holds the project's folder: shared with
-    others, or alone. The file of settings is the door, so that nobody overtakes one who waits."""
+    """Lock the project's folder for a test and its fixtures, shared or exclusively.
+
+    A lock on the settings file serves as a turnstile, so that no test overtakes a waiting one.
+    """
     alone = item.get_closest_marker("alone") is not None
     folder, door = item.config.rootpath, item.config.inipath
     with contextlib.ExitStack() as turn:

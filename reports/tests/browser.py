@@ -1,4 +1,4 @@
-"""Headless Chromium of the system, which reaches nothing but files and loopback."""
+"""The system's headless Chromium, restricted to files and loopback."""
 
 import os
 import pathlib
@@ -36,7 +36,7 @@ class Browser(webdriver.Chrome):
         self.set_script_timeout(300)
 
     def open(self, address, width=1280, scheme="light", height=900):
-        """Milliseconds until the page is interactive."""
+        """Open a page, and return the milliseconds until it is interactive."""
         screen = {"width": width, "height": height, "deviceScaleFactor": 1, "mobile": False}
         self.execute_cdp_cmd("Emulation.setDeviceMetricsOverride", screen)
         features = [{"name": "prefers-color-scheme", "value": scheme}]

@@ -1,4 +1,4 @@
-"""Homes of any size for tests of pages, written as runs write them."""
+"""State directories of any size for the tests of pages, in the format that runs write."""
 
 import random
 
@@ -12,7 +12,7 @@ JOB = "resp:parse@redis-py"
 
 
 def crash(home, number, message="", data=b"", text="", check="resp:parse"):
-    """A stored crash with a place of its own, found `number` hours after the first."""
+    """Store a crash with its own location, found `number` hours after the first."""
     line = f"self.rows_{number}[at]"
     frames = (Frame("shop.cart", f"read_{number}", 7, "/srv/shop/cart.py", line, f"x = {line}"),)
     failure = Failure(
@@ -26,7 +26,7 @@ def crash(home, number, message="", data=b"", text="", check="resp:parse"):
 
 
 def measurement(home, selection=JOB, code='if magic == b"RIFF":', crashes=()):
-    """A stored result of `fuzz coverage`, with twelve entries in each list."""
+    """Store a result of `fuzz coverage`, with twelve entries in each list."""
     place = ("shop/cart.py", "/srv/shop/cart.py", 7)
     blocker = results.Blocker(*place, "read", "if", "never true", code, 40, 41, ("Cart.fill",))
     uncalled = results.Uncalled("shop.checkout", *place, 3, 30)
@@ -35,7 +35,7 @@ def measurement(home, selection=JOB, code='if magic == b"RIFF":', crashes=()):
 
 
 def run(home, number, points=20, job=JOB, note="", fixed=()):
-    """The journal of a run `number` days after the first, with a hunt and a suite."""
+    """Write the event log of a run with a fuzz job and a suite, `number` days after the first."""
     name = f"run-{number:03}"
     said = [
         (None, events.RunStarted((job,), (job,), points, 1, 1, "fuzz run")),

@@ -1,4 +1,4 @@
-"""Small projects in each layout that the action supports, all with the same planted bug."""
+"""Small projects in each layout that the action supports, all with the same injected bug."""
 
 from __future__ import annotations
 
@@ -106,7 +106,7 @@ class Layout:
 
     @property
     def workflow(self) -> str:
-        """A workflow with one job, `fuzz`."""
+        """Return a workflow with one job, `fuzz`."""
         inputs = {"select": "tests/test_cents.py --executions 300", **self.inputs}
         steps = [CHECKOUT, *self.steps, {"uses": "OWNER/fuzzfarm@COMMIT", "with": inputs}]
         return yaml.safe_dump({"jobs": {"fuzz": {"steps": steps}}})

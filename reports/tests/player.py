@@ -1,7 +1,7 @@
-"""Plays workflows and composite actions as GitHub does, step by step, on this machine.
+"""Runs workflows and composite actions on this machine, step by step, as GitHub does.
 
-`run` steps really run. The few actions of others that the farm uses have stand-ins that keep files
-in folders: a cache whose entries cannot be changed, and artifacts by run. They follow the source of
+`run` steps really run. The few third-party actions that fuzzfarm uses have stand-ins that keep
+files in folders: a cache with immutable entries, and artifacts by run. They follow the source of
 the versions that `action.yml` pins.
 """
 
@@ -30,11 +30,11 @@ OWN = (
     *("VIRTUAL_ENV", "PYTHON", "PYTEST", "GITHUB", "FUZZ", "XDG_STATE_HOME", "UV_PROJECT"),
     *("UV_PYTHON", "CONDA", "RUNNER"),
 )
-"""Beginnings of variables that a machine of its own would not have."""
+"""The prefixes of variables that a fresh runner would not have."""
 
 
 def value(expression: str, context: dict):
-    """What an expression of GitHub's gives: names, texts, comparisons, `&&`, `||`, `!`."""
+    """Evaluate a GitHub expression with names, strings, comparisons, `&&`, `||` and `!`."""
     words, names = [], []
     for token in TOKEN.findall(expression):
         if token in WORDS:
@@ -54,7 +54,7 @@ def value(expression: str, context: dict):
 
 
 def filled(text, context: dict) -> str:
-    """A text of a workflow with its expressions replaced by their values."""
+    """Return workflow text with its expressions replaced by their values."""
     if isinstance(text, bool):
         return str(text).lower()
 
@@ -69,7 +69,7 @@ def filled(text, context: dict) -> str:
 
 @dataclasses.dataclass
 class Github:
-    """What outlives a machine: caches, artifacts by run, and the number of the last run."""
+    """The state that outlives a runner: caches, artifacts by run, and the last run number."""
 
     folder: pathlib.Path
     api: str
@@ -101,8 +101,10 @@ class Github:
         return place
 
     def play(self, project: pathlib.Path, workflow: str, event: str = "schedule") -> dict:
-        """Each job of a workflow in a checkout and a machine of its own, one for each line of its
-        matrix; how each ended."""
+        """Run each job of a workflow, once per matrix entry, and return the results.
+
+        Each job gets its own checkout and machine.
+        """
         self.run += 1
         done: dict[str, Machine] = {}
         needs: dict = {}
@@ -157,7 +159,7 @@ class Machine:
     def steps(
         self, steps: list, inputs: dict, action: pathlib.Path | None, around: dict | None = None
     ) -> dict:
-        """Play steps in order; returns what each with an id has put out."""
+        """Run steps in order, and return the outputs of those that have an ID."""
         outputs: dict = {}
         for number, step in enumerate(steps):
             context = {
@@ -225,7 +227,7 @@ class Machine:
         self.variables["PATH"] = f"{folder}{os.pathsep}{self.variables['PATH']}"
 
     def _use(self, uses: str, given: dict):
-        """A step that is somebody's action; the farm's own is played, too."""
+        """Run a `uses` step: fuzzfarm's own action, or a stand-in for another."""
         name = uses.partition("@")[0]
         if name.endswith("/fuzzfarm") or name == "./":
             root = self.workspace if name == "./" else ROOT

@@ -1,4 +1,4 @@
-"""Another repository's workflow of ten lines, played night by night."""
+"""Another repository's ten-line workflow, over several nightly runs."""
 
 from __future__ import annotations
 
@@ -98,8 +98,7 @@ def project(tmp_path: pathlib.Path) -> pathlib.Path:
 
 @pytest.mark.nightly
 def test_ten_lines_of_workflow_are_a_nightly(project, tmp_path) -> None:
-    """The bug is found and filed once; its issue is closed by the fix, and opened again when the
-    bug is back."""
+    """The bug is found and filed once. Its issue closes with the fix and reopens on regression."""
     assert len(WORKFLOW.splitlines()) == 10
     count = "{issues: true, select: price tests/test_prices.py --executions 2000}"
     workflow = WORKFLOW.replace("{issues: true}", count)
@@ -125,7 +124,7 @@ def test_ten_lines_of_workflow_are_a_nightly(project, tmp_path) -> None:
 
 @pytest.mark.nightly
 def test_a_pull_request_is_gated(project, tmp_path) -> None:
-    """A planted bug fails it, and an innocent change passes; nothing is kept of either."""
+    """An injected bug fails the gate, and a harmless change passes. Neither stores anything."""
     commit(project, RIGHT)
     subprocess.run(["git", "-C", project, "checkout", "-qb", "change"], check=True)
     with serving(repo="me/prices") as server:
@@ -281,8 +280,10 @@ pages = [{path = "/", title = "Lemonade"}]
 
 @pytest.mark.nightly
 def test_the_nightly_of_the_farm_itself(tmp_path: pathlib.Path) -> None:
-    """A new target appears by itself; planted faults are red, told and filed; so is a machine that
-    did not report."""
+    """A new target is picked up automatically.
+
+    Injected bugs fail the run, and are reported and filed. So is a machine that sent no results.
+    """
     folder = tmp_path / "farm"
     subprocess.run(["git", "clone", "-q", str(ROOT), str(folder)], check=True)
     (folder / "targets" / "lemon").mkdir()

@@ -1,4 +1,4 @@
-"""The manual's nightly of a Rust server, played night by night."""
+"""The manual's nightly workflow for a Rust server, over several runs."""
 
 from __future__ import annotations
 

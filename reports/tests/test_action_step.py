@@ -1,4 +1,4 @@
-"""A run of the action whose corpus has no place to go."""
+"""A run of the action that cannot store its corpus."""
 
 from fuzzfarm.harness.home import open_home
 from fuzzfarm.reports.action.action_inputs import ActionInputs

@@ -1,4 +1,4 @@
-"""`fuzz bench`: the comparisons really run both sides; the goals belong to longer runs."""
+"""`fuzz bench` really runs both sides of each comparison. Its goals need longer runs."""
 
 from __future__ import annotations
 
@@ -16,11 +16,11 @@ from fuzzfarm.reports.bench.planted.parser import BUGS
 
 @pytest.mark.nightly
 def test_going_on_finds_more_than_restarting(tmp_path: pathlib.Path) -> None:
-    """With the same seconds and seed; every planted bug that showed became a crash of its own."""
+    """Both get the same time and seed. Each injected bug that is hit becomes a separate crash."""
     ((seed, ours, usual),) = keepgoing.compare(1, 8.0, tmp_path)
     assert seed == 1
     assert usual.bugs < ours.bugs <= BUGS
-    assert ours.crashes >= ours.bugs - 1  # the last one may show in the last moment
+    assert ours.crashes >= ours.bugs - 1  # the last bug may be hit at the very end
     assert usual.restarts > 1
     assert f"{ours.bugs:>3}/{BUGS}" in "\n".join(keepgoing.table([(seed, ours, usual)]))
 
@@ -35,9 +35,9 @@ def test_the_sandboxed_worker_logs_the_bugs_that_it_triggers(tmp_path: pathlib.P
 
 @pytest.mark.nightly
 def test_both_sides_of_the_overhead_are_measured(tmp_path: pathlib.Path) -> None:
-    """Executions per CPU second are positive on both sides, and the ratio is that of them.
+    """Both sides have a positive rate of executions per CPU second, and the ratio matches.
 
-    That holds also when who measures has more memory than a side may take.
+    This holds even if the measuring process uses more memory than a side may.
     """
     case = next(case for case in overhead.CASES if case.check == "nothing")
     large = bytearray(1400 << 20)
@@ -74,7 +74,7 @@ def test_the_overhead_table_states_which_ratio_has_grammars_on() -> None:
 
 @pytest.mark.nightly
 def test_all_starts_are_measured(tmp_path: pathlib.Path) -> None:
-    """Seconds to the first execution: of plain atheris, and of a run in each kind of home."""
+    """The time to the first execution is measured for atheris, and each kind of state directory."""
     measured = start.measure(start.chosen("canary:sing"), 1, tmp_path)
     (plain,), (known,) = measured.plain, measured.known
     assert min(plain, known, *measured.new, *measured.first) > 0
@@ -83,7 +83,7 @@ def test_all_starts_are_measured(tmp_path: pathlib.Path) -> None:
 
 
 def test_the_usual_starts_can_be_measured() -> None:
-    """Each names one check that exists, of bytes."""
+    """Each names one existing check that takes bytes."""
     assert [start.chosen(name).version for name in USUAL] == [None] * len(USUAL)
 
 
@@ -99,7 +99,7 @@ def test_the_usual_starts_can_be_measured() -> None:
 def test_a_start_that_cannot_be_measured_is_refused(
     tmp_path: pathlib.Path, selection: str, said: str
 ) -> None:
-    """In one line, before anything else is measured."""
+    """The one-line error comes before any measurement."""
     farm = Farm(tmp_path / "home", tmp_path)
     done = farm.fuzz("bench", "start", "canary:sing", selection)
     assert done.code == 2
@@ -108,7 +108,7 @@ def test_a_start_that_cannot_be_measured_is_refused(
 
 @pytest.mark.nightly
 def test_dialogs_per_second_are_measured(tmp_path: pathlib.Path) -> None:
-    """Dialogs per second of our engine, and of boofuzz as it is, each above 0."""
+    """The rates of our engine and of plain boofuzz are both positive."""
     measured = wire.measure(1, 1.0, tmp_path)
     (ours,), (usual,) = measured.ours, measured.usual
     assert min(ours, usual) > 0

@@ -1,4 +1,4 @@
-"""The historic bugs are well described, and what finds one is told from what does not."""
+"""The historic bugs are described correctly, and only a real find is counted as one."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ def test_ids_are_unique_and_versions_rise() -> None:
 
 @pytest.mark.parametrize("bug", BUGS, ids=lambda bug: str(bug.id))
 def test_a_bug_is_hunted_by_what_a_user_types(bug: object) -> None:
-    """Each selection means something, as soon as its target is there."""
+    """Each selection resolves, provided that its target exists."""
     known = next(one for one in BUGS if one == bug)
     if known.target in KNOWN.found:
         assert select([known.selection], KNOWN)
@@ -109,7 +109,7 @@ def test_no_tool_is_credited_with_a_crash_that_lacks_the_symptom(tmp_path: pathl
 
 
 def test_unknown_rivals_and_bugs_are_told(tmp_path: pathlib.Path) -> None:
-    """One line says what is possible."""
+    """One line lists the valid choices."""
     farm = Farm(home=tmp_path / "home", project=tmp_path)
     done = farm.fuzz("bench", "bugs", "--against", "afl")
     assert (done.code, "atheris" in done.line) == (2, True)
@@ -119,7 +119,7 @@ def test_unknown_rivals_and_bugs_are_told(tmp_path: pathlib.Path) -> None:
 
 @pytest.mark.nightly
 def test_only_what_the_fixed_version_passes_shows_a_bug(tmp_path: pathlib.Path) -> None:
-    """An input that fails on both versions, or on none, shows nothing."""
+    """An input that fails on both versions, or on neither, does not count."""
     home = open_home(tmp_path / "home")
     (item,) = select(["resp:parse@hiredis"], KNOWN)
     (strict,) = select(["resp:differential@hiredis"], KNOWN)
@@ -131,7 +131,7 @@ def test_only_what_the_fixed_version_passes_shows_a_bug(tmp_path: pathlib.Path) 
 
 @pytest.mark.nightly
 def test_the_farm_and_its_rivals_find_an_easy_bug(tmp_path: pathlib.Path) -> None:
-    """All sides really run: a crash of hiredis that each of them can find in time."""
+    """All tools really run, on a hiredis crash that each of them can find in time."""
     farm = Farm(home=tmp_path / "home", project=tmp_path, variables=download_settings())
     output = tmp_path / "results.json"
     done = farm.fuzz(

@@ -1,4 +1,4 @@
-"""`fuzz bench choices`: bugs are what the cases say, and the statistics are what they should be."""
+"""`fuzz bench choices`: its cases have the bugs they describe, and its statistics are right."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ OWN = [case for case in CASES if not case.package]
 
 
 def example_fails(case: Case, python: pathlib.Path) -> bool:
-    """Whether the case's example shows its bug there; nothing else may fail."""
+    """Return whether the example triggers the case's bug. No other failure is allowed."""
     command = [str(python), "-P", "-m", "fuzzfarm.reports.bench.choices.examples", case.name]
     done = subprocess.run(
         command, env=surroundings(python), capture_output=True, text=True, timeout=60, check=False
@@ -64,7 +64,7 @@ def test_a_bug_planted_in_a_target_is_a_case_when_it_is_named(tmp_path: pathlib.
 
 @pytest.mark.parametrize("case", OWN, ids=lambda case: case.name)
 def test_the_example_of_our_own_code_fails(case: Case) -> None:
-    """With the very error that counts as the bug."""
+    """The error must be exactly the one that counts as the bug."""
     with pytest.raises(Exception, match=re.escape(case.message)) as caught:
         show(case)
     assert case.is_bug(caught.value)
@@ -73,7 +73,7 @@ def test_the_example_of_our_own_code_fails(case: Case) -> None:
 @pytest.mark.parametrize("case", OF_PACKAGES, ids=lambda case: case.name)
 @pytest.mark.nightly
 def test_the_example_fails_in_the_named_release_only(case: Case, envs: pathlib.Path) -> None:
-    """Not in the release that has the bug fixed, or where nothing was planted."""
+    """The example passes in the fixed release, and without the injected bug."""
     assert example_fails(case, environment_of(case, OURS, envs))
     assert not example_fails(case, environment_of(case, OURS, envs, case.fixed or case.package))
 
@@ -92,7 +92,7 @@ def test_a_plant_leaves_other_links_to_the_file_alone(tmp_path: pathlib.Path) ->
 
 
 def test_a_plant_that_finds_no_place_is_refused(tmp_path: pathlib.Path) -> None:
-    """A release that looks otherwise would have no bug."""
+    """If the source does not match, the release would be left without a bug."""
     case = case_named("intervaltree_tree")
     assert case.plant is not None
     path = tmp_path / case.plant.file
@@ -113,13 +113,13 @@ def test_a_plant_that_finds_no_place_is_refused(tmp_path: pathlib.Path) -> None:
         ([1, 2, 3, 4, 8], [5, 6, 7, 9, 10], 14 / 252),  # U = 3
         ([5], [5], 1.0),
         ([7, 7, 7], [7, 7, 7, 7], 1.0),
-        ([1, 2, 60, 60], [60, 60, 60, 60], 30 / 70),  # ties: as if dealt out anew
+        ([1, 2, 60, 60], [60, 60, 60, 60], 30 / 70),  # ties are permuted too
     ],
 )
 def test_chances_are_those_of_the_tables(
     one: list[float], other: list[float], expected: float
 ) -> None:
-    """Exact two-sided chances; both samples are worth the same."""
+    """The p-values are exact, two-sided and symmetric in the samples."""
     assert ranks.chance(one, other) == pytest.approx(expected)
     assert ranks.chance(other, one) == pytest.approx(expected)
 
@@ -130,7 +130,7 @@ def test_chances_are_those_of_the_tables(
 def test_critical_values_are_those_of_the_table_for_five_percent(
     sizes: tuple[int, int], critical: int
 ) -> None:
-    """The largest U that is significant, two-sided, as printed in every table."""
+    """The critical value is the largest U that is significant in a two-sided test."""
     for u in (critical, critical + 1):
         one, other = samples_with(u, *sizes)
         assert ranks.u_of(one, other) == u
@@ -138,21 +138,21 @@ def test_critical_values_are_those_of_the_table_for_five_percent(
 
 
 def samples_with(u: int, few: int, many: int) -> tuple[list[float], list[float]]:
-    """Two samples of these sizes; in `u` pairs the value of the first is the larger."""
+    """Return two samples of these sizes, where the first has the larger value in `u` pairs."""
     passed = [min(many, max(0, u - many * number)) for number in range(few)]
     one = [float(count) + 0.5 - number / 100 for number, count in enumerate(passed)]
     return one, [float(number + 1) for number in range(many)]
 
 
 def row(ours: list[float | None], theirs: list[float | None]) -> Row:
-    """A case with these times."""
+    """Return a row with these times."""
     sides = {OURS: ours, "hypothesis": theirs}
     results = {side: tuple(Result(one, 100) for one in all_) for side, all_ in sides.items()}
     return Row("door", "", 60.0, results)
 
 
 def test_ahead_and_behind_need_more_than_noise() -> None:
-    """And the goal needs both, and a ratio."""
+    """The goal needs enough cases ahead, none behind, and a minimum ratio."""
     fast = row([1, 2, 3, 4, 5], [None, None, None, 40, 50])
     slow = row([None, 50, 51, 52, 53], [1, 2, 3, 4, 5])
     alike = row([1, 3, 5, 7, 9], [2, 4, 6, 8, 10])
@@ -173,18 +173,18 @@ def test_ahead_and_behind_need_more_than_noise() -> None:
     [
         ([1.0, 2.0, 3.0], 20.0),  # ten times the median
         ([0.1, 0.1, 0.2], 5.0),
-        ([1.0, 1.0, 40.0], 40.0),  # no rival is ended before the last of ours was there
+        ([1.0, 1.0, 40.0], 40.0),  # no baseline stops before our slowest find
         ([1.0, 8.0, 9.0], 60.0),
         ([1.0, 1.0, None], 60.0),
     ],
 )
 def test_a_rival_is_ended_when_it_is_decided(ours: list[float | None], enough_s: float) -> None:
-    """Of 60 s that there are at most."""
+    """The time limit is 60 s."""
     assert verdicts.enough_s([Result(one, 100) for one in ours], 60.0) == enough_s
 
 
 def test_speed_is_the_number_of_test_cases_in_the_time_that_was_used() -> None:
-    """A seed that finds nothing used all of it; a rival that ran none is left out."""
+    """A seed that finds nothing used all its time. A baseline without test cases is omitted."""
     sides: dict[str, tuple[Result, ...]] = {
         OURS: (Result(2.0, 600), Result(None, 1400)),
         "hypothesis": (Result(None, 1000), Result(None, 1000)),
@@ -200,7 +200,7 @@ def test_speed_is_the_number_of_test_cases_in_the_time_that_was_used() -> None:
 )
 @pytest.mark.nightly
 def test_the_command_runs_both_sides_of_a_case(rival: str, tmp_path: pathlib.Path) -> None:
-    """One small case with little time; each side really ran the test."""
+    """One small case gets a short budget, and each side really runs the test."""
     path = tmp_path / "results.json"
     arguments = ["--seconds", "2", "--seeds", "1", "--only", "script", "--against", rival]
     arguments += ["--output", str(path), "--home", str(tmp_path / "home")]
@@ -215,7 +215,7 @@ def test_the_command_runs_both_sides_of_a_case(rival: str, tmp_path: pathlib.Pat
 
 
 def test_names_that_mean_nothing_are_refused() -> None:
-    """With what there is."""
+    """The error lists the valid names."""
     for arguments, said in (
         (["--only", "nothing"], "matches no case"),
         (["--against", "afl"], "choose from hypothesis"),

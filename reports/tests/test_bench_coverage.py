@@ -12,7 +12,7 @@ from fuzzfarm.harness.tests.farm import Farm
 
 @pytest.mark.nightly
 def test_each_side_has_its_branches_and_its_ratio(tmp_path: pathlib.Path) -> None:
-    """What is printed are branches of the one file, and ours by theirs; the exit code says both."""
+    """The output has the file's branch counts and their ratio, and the exit code reflects both."""
     pytest.importorskip("pymysql")
     farm = Farm(home=tmp_path / "home", project=tmp_path)
     done = farm.fuzz("bench", "coverage", "--seconds", "4", "--only", "pymysql")
@@ -26,7 +26,7 @@ def test_each_side_has_its_branches_and_its_ratio(tmp_path: pathlib.Path) -> Non
 
 
 def test_unknown_cases_are_told(tmp_path: pathlib.Path) -> None:
-    """One line says what there is."""
+    """One line lists the valid choices."""
     farm = Farm(home=tmp_path / "home", project=tmp_path)
     done = farm.fuzz("bench", "coverage", "--only", "nothing")
     assert (done.code, "sql@sqlparse" in done.line) == (2, True)

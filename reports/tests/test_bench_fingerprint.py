@@ -78,7 +78,7 @@ inputs = ["«w»"]
 
 @pytest.fixture
 def package(tmp_path: pathlib.Path) -> planted.Package:
-    """The small package, described and installed as if it had been fetched."""
+    """Return the small package, described and installed as if it had been downloaded."""
     (tmp_path / "tiny.toml").write_text(PACKAGE, encoding="utf-8")
     installed = tmp_path / "cache" / "installed"
     for name, requirements in (("tiny", ("tiny==1",)), ("_tools", build.TOOLS)):
@@ -90,18 +90,21 @@ def package(tmp_path: pathlib.Path) -> planted.Package:
 
 
 def test_scores_of_a_perfect_grouping() -> None:
-    """Names of groups do not matter, only who is with whom."""
+    """Only the membership of groups matters, not their names."""
     row = scores.score(BUGS, ["x", "x", "x", "y", "y", "z"])
     assert (row.f1, row.precision, row.recall, row.groups) == (1, 1, 1, 3)
     assert row.v_measure == pytest.approx(1)
 
 
 def test_scores_worked_out_by_hand() -> None:
-    """Pairs: 4 in one bug, 4 in one group, 2 in both; entropies from their definition."""
+    """There are 4 pairs in one bug, 4 in one group and 2 in both.
+
+    Entropies follow their definition.
+    """
     row = scores.score(BUGS, ["x", "x", "y", "y", "y", "z"])
     assert (row.precision, row.recall, row.f1) == (0.5, 0.5, 0.5)
     bugs = -(3 / 6 * math.log(3 / 6) + 2 / 6 * math.log(2 / 6) + 1 / 6 * math.log(1 / 6))
-    # of the bugs given the groups: y holds one of a and two of b, all others are pure
+    # The entropy of the bugs given the groups: y has one of a and two of b, the rest are pure.
     left = -(1 / 6 * math.log(1 / 3) + 2 / 6 * math.log(2 / 3))
     assert row.homogeneity == pytest.approx(1 - left / bugs)
     assert row.completeness == pytest.approx(1 - left / bugs)  # the two sides are alike here
@@ -109,7 +112,7 @@ def test_scores_worked_out_by_hand() -> None:
 
 
 def test_scores_of_bad_fingerprints() -> None:
-    """One group for all: everything recalled; a group for each: nothing recalled."""
+    """One group for all crashes has full recall. One group for each has none."""
     one = scores.score(BUGS, ["x"] * 6)
     assert (one.precision, one.recall, one.homogeneity, one.completeness) == (4 / 15, 1, 0, 1)
     assert one.f1 == pytest.approx(8 / 19)
@@ -121,7 +124,7 @@ def test_scores_of_bad_fingerprints() -> None:
 
 
 def test_mistakes_are_listed_costliest_first() -> None:
-    """A merge costs the product of its parts, a split the pairs that it takes apart."""
+    """A merge costs the product of its parts' sizes, and a split the pairs that it separates."""
     keys = ["x", "x", "y", "y", "y", "y"]
     merged = [(item.bugs, item.pairs, item.keys) for item in scores.merged(BUGS, keys)]
     assert merged == [
@@ -133,7 +136,7 @@ def test_mistakes_are_listed_costliest_first() -> None:
 
 
 def test_simple_rules() -> None:
-    """Each looks at what its name says, in the outermost exception or in the root of its chain."""
+    """Each rule uses the field in its name, from the outermost exception or the root cause."""
     inner = (Frame("p.read", "f", 3, "/v/p/read.py"), Frame("json", "loads", 9, "/l/json.py"))
     root = Failure("exception", "KeyError", frames=inner)
     outer = (Frame("app", "main", 1, "/a/app.py"),)
@@ -148,7 +151,7 @@ def test_simple_rules() -> None:
 
 @pytest.mark.parametrize("commit", build.COMMITS)
 def test_commits_keep_the_bug(package: planted.Package, commit: str) -> None:
-    """Whatever a commit does around it, the planted error is raised, or behind what is raised."""
+    """After any commit, the injected error is raised or is in the chain of the raised one."""
     plan = next(
         plan
         for seed in range(999)
@@ -164,7 +167,7 @@ def test_commits_keep_the_bug(package: planted.Package, commit: str) -> None:
 
 
 def test_an_edit_must_fit(package: planted.Package) -> None:
-    """An edit whose place is missing or ambiguous is refused, not half-applied."""
+    """An edit whose location is missing or ambiguous is rejected, not partly applied."""
     with pytest.raises(ValueError, match="0 matches"):
         planted.planted(package.bugs[0], {"tiny.py": "x = 1\n"}.__getitem__)
 
@@ -178,7 +181,7 @@ def test_shifting_moves_lines_only() -> None:
 
 @pytest.mark.nightly
 def test_every_route_is_really_run(package: planted.Package, tmp_path: pathlib.Path) -> None:
-    """One sighting for each route that needs no other package; each shows its bug and its paths."""
+    """Each route that needs no other package gives one occurrence, with its bug and paths."""
     python = (pathlib.Path(sys.executable), "3.11")
     chosen: dict[str, scene.Plan] = {}
     routes = {name: item for name, item in scene.read_routes().items() if not item.get("pytest")}
@@ -204,7 +207,7 @@ def test_every_route_is_really_run(package: planted.Package, tmp_path: pathlib.P
 
 
 def test_the_same_seed_draws_the_same_set() -> None:
-    """All is drawn beforehand; another seed draws others. The shipped data are well-formed."""
+    """The set is drawn in advance and depends on the seed. The shipped data are well-formed."""
     packages, python = planted.packages(), (pathlib.Path(sys.executable), "3.11")
     plans = build.plans(packages, 1, [python])
     assert plans == build.plans(packages, 1, [python])
@@ -215,20 +218,20 @@ def test_the_same_seed_draws_the_same_set() -> None:
 
 
 def test_a_set_that_another_seed_would_make_is_another() -> None:
-    """It is built once for the same bugs, seed, interpreters and code."""
+    """A set is built once for the same bugs, seed, interpreters and code."""
     chosen = [(pathlib.Path("python"), "3.11")]
     stamps = [build.stamp(planted.packages(), seed, chosen) for seed in (1, 1, 2)]
     assert stamps[0] == stamps[1] != stamps[2]
 
 
 def test_wrong_use_is_said() -> None:
-    """A negative number of mistakes is refused in one line."""
+    """A negative number of mistakes is rejected in one line."""
     result = CliRunner().invoke(fingerprint.command, ["--worst", "-1"], standalone_mode=False)
     assert isinstance(result.exception, FarmError)
 
 
 def test_labels_survive_their_file(tmp_path: pathlib.Path) -> None:
-    """What is saved is loaded again, one part at a time."""
+    """The saved labels are loaded again, one part at a time."""
     from fuzzfarm.reports.bench.fingerprints.labelled import save
 
     one = Occurrence("0", "p:b", "p", "dev", "E", ("p", "q"), "base", "r", "e", "l", "3.11", True)

@@ -1,4 +1,4 @@
-"""The bench of minimizing: its planted crashes are what they say, and its sides really run."""
+"""The minimization benchmark: its injected bugs are as described, and its sides really run."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from fuzzfarm.targets.support.errors import FarmError
 
 @pytest.mark.parametrize("name", NAMES)
 def test_every_start_shows_its_planted_bug(name: str) -> None:
-    """4 KiB, the same every time, and the bug that is named shows."""
+    """Each starting input is deterministic, has 4 KiB, and triggers the named bug."""
     data = start(name)
     assert len(data) == SIZE_BYTES
     assert data == start(name)
@@ -42,12 +42,12 @@ def test_every_start_shows_its_planted_bug(name: str) -> None:
 def test_an_input_that_lost_a_part_shows_another_bug(
     name: str, data: bytes, bug: str | None
 ) -> None:
-    """There is something to slip to, and the truth tells it apart."""
+    """A minimizer can slip to another bug, and the ground truth distinguishes the two."""
     assert shows(name, data) == bug
 
 
 def test_ours_and_ddmin_reach_the_smallest_input(tmp_path: pathlib.Path) -> None:
-    """On a crash beside another bug, both keep the bug; ours in a process of its own."""
+    """Both keep the bug although another is nearby. Our minimizer runs in its own process."""
     data = start("guard")
     ours = minimize("guard", data, tmp_path, 30.0)
     other = run(ddmin, "guard", data, 20.0)
@@ -60,14 +60,14 @@ def test_ours_and_ddmin_reach_the_smallest_input(tmp_path: pathlib.Path) -> None
 
 @pytest.mark.nightly
 def test_hypothesis_reaches_it_too() -> None:
-    """The second reference really shrinks, and ends by itself after some hundred tests."""
+    """The second baseline really shrinks, and stops after a few hundred tests."""
     result = run(hypothesis, "number", start("number"), math.inf)
     assert result.data == b"size=70000"
     assert result.tests < 1000
 
 
 def test_the_usual_way_is_run_and_its_slips_are_seen(tmp_path: pathlib.Path) -> None:
-    """libFuzzer takes any crash; what it kept until then counts, and the slip is counted."""
+    """libFuzzer accepts any crash. Its result before the slip counts, and so does the slip."""
     usual = Running("tokens", start("tokens"), tmp_path, 60.0).end(enough=3)
     assert usual.steps >= 3
     assert usual.final_bytes < SIZE_BYTES
@@ -85,7 +85,7 @@ def _row(name: str, data: bytes, reference: bytes) -> Row:
 
 
 def test_a_row_is_good_only_with_the_same_bug_and_no_larger() -> None:
-    """A slip of ours and a larger result are failures; what a reference slipped to is none."""
+    """Our slips and larger results are failures. A baseline's slip is not."""
     right = _row("tokens", b"BEGIN#7, COMMIT!", b"BEGIN#7 and COMMIT!")
     assert right.good
     assert not _row("tokens", b"COMMIT!", b"BEGIN#7COMMIT!").good
@@ -103,6 +103,6 @@ def test_a_row_is_good_only_with_the_same_bug_and_no_larger() -> None:
     "arguments", [["--only", "nothing"], ["--seconds", "0"], ["--rounds", "0"]]
 )
 def test_wrong_options_are_one_line(arguments: list[str]) -> None:
-    """What was given and what is possible, before anything runs."""
+    """The error names the bad value and the valid ones, before anything runs."""
     result = CliRunner().invoke(command, arguments)
     assert isinstance(result.exception, FarmError)

@@ -1,4 +1,4 @@
-"""`fuzz bench suites`: changes are what the cases say, and CPU time is taken of all that runs."""
+"""`fuzz bench suites`: the changes match their cases, and all processes' CPU time counts."""
 
 from __future__ import annotations
 
@@ -20,12 +20,12 @@ BURN = "import time\nwhile time.process_time() < 0.4: pass\n"
 
 
 def place(folder: pathlib.Path) -> race.UnpackedSuite:
-    """This interpreter, in a folder of its own."""
+    """Return a suite that runs with this interpreter in its own folder."""
     return race.UnpackedSuite(folder, pathlib.Path(sys.executable))
 
 
 def test_five_changes_in_three_packages() -> None:
-    """At least; each is of a suite that also runs unchanged."""
+    """These are minimums. Each changed suite also runs unchanged."""
     assert len(SUITES) >= 3
     assert len(CASES) >= 5
     assert {case.suite for case in CASES} == set(SUITES)
@@ -33,7 +33,7 @@ def test_five_changes_in_three_packages() -> None:
 
 
 def test_cpu_time_of_descendants_counts(tmp_path: pathlib.Path) -> None:
-    """Of one that is waited for as of one that is left running."""
+    """A child counts whether it is waited for or left running."""
     (tmp_path / "burn.py").write_text(BURN, encoding="utf-8")
     script = (
         "import subprocess, sys\n"
@@ -47,7 +47,7 @@ def test_cpu_time_of_descendants_counts(tmp_path: pathlib.Path) -> None:
 
 
 def test_what_uses_too_much_is_ended(tmp_path: pathlib.Path) -> None:
-    """And nothing of it is left behind."""
+    """None of its processes survives."""
     suite = Suite("none==1", "")
     with race.Session([sys.executable, "-c", "while True: pass"], suite, place(tmp_path)) as run:
         pid = run._child.pid
@@ -90,7 +90,7 @@ def test_pytest_is_run_again_until_it_fails(
     ],
 )
 def test_bad_options_are_named(arguments: list[str], said: str) -> None:
-    """In one line that says what is possible."""
+    """One line lists the valid choices."""
     done = CliRunner().invoke(command, arguments)
     assert isinstance(done.exception, FarmError)
     assert said in str(done.exception)
@@ -98,7 +98,7 @@ def test_bad_options_are_named(arguments: list[str], said: str) -> None:
 
 @pytest.mark.nightly
 def test_every_change_can_be_planted(tmp_path: pathlib.Path) -> None:
-    """Each is made where the released package has what it replaces."""
+    """The released package contains the text that each change replaces."""
     for case in CASES:
         kept = race.prepare(case.suite, case, tmp_path)
         assert (kept.sources / case.suite.tests).exists()
@@ -109,7 +109,7 @@ def test_every_change_can_be_planted(tmp_path: pathlib.Path) -> None:
 
 @pytest.mark.nightly
 def test_a_suite_has_no_settings_of_the_project_around_it(tmp_path: pathlib.Path) -> None:
-    """Environments are kept within a project, whose options of pytest are not the suite's."""
+    """Environments lie inside a project, whose pytest options must not apply to the suite."""
     settings = '[tool.pytest.ini_options]\naddopts = "--unknown-here"\n'
     (tmp_path / "pyproject.toml").write_text(settings, encoding="utf-8")
     kept = race.prepare(PYRSISTENT, None, tmp_path / "envs")

@@ -1,4 +1,4 @@
-"""Results of the benchmark of historic bugs become a page, and nothing else does."""
+"""Only valid results of the historic-bug benchmark become a page."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ RECORD = {
 
 
 def test_the_page_tells_who_found_what() -> None:
-    """Medians of the seeds that found it; a side that mostly did not, did not."""
+    """The page shows the median of successful seeds. A tool that mostly missed counts as a miss."""
     lines = benchmark.markdown(RECORD).splitlines()
     assert "- fuzzfarm: 1 of 2 found, median 2.0 s" in lines
     assert "- atheris: 0 of 2 found" in lines
@@ -57,7 +57,7 @@ def test_what_is_no_result_is_told(tmp_path: pathlib.Path, text: str) -> None:
 
 
 def test_a_file_that_the_benchmark_wrote_is_read(tmp_path: pathlib.Path) -> None:
-    """As JSON, unchanged; a file that is not there is told."""
+    """The JSON is read unchanged, and a missing file is reported."""
     path = tmp_path / "results.json"
     path.write_text(json.dumps(RECORD), encoding="utf-8")
     assert benchmark.read(path) == RECORD
@@ -66,7 +66,7 @@ def test_a_file_that_the_benchmark_wrote_is_read(tmp_path: pathlib.Path) -> None
 
 
 def test_a_race_of_engines_becomes_a_page(tmp_path: pathlib.Path) -> None:
-    """With what was found, how soon, and how we stand; the limit stands for what was not found."""
+    """The page shows finds, their times and our standing. A miss counts as the time limit."""
     times: dict[str, list[float | None]] = {
         "ours": [1.0, 2.0, 3.0],
         "hypothesis": [8.0, None, None],

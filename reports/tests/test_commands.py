@@ -1,4 +1,4 @@
-"""The `reports` command on real homes."""
+"""The `reports` command on real state directories."""
 
 import json
 from pathlib import Path
@@ -14,20 +14,20 @@ from fuzzfarm.reports.cli import reports
 
 @pytest.fixture
 def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Home:
-    """An empty home that commands find."""
+    """Return an empty state directory that commands use by default."""
     monkeypatch.setenv("FUZZ_HOME", str(tmp_path / "home"))
     return open_home(tmp_path / "home")
 
 
 def ran(capsys: pytest.CaptureFixture[str], *args: str) -> tuple[int, str, str]:
-    """Exit code, stdout and stderr of `reports ARGS`."""
+    """Run `reports`, and return its exit code, stdout and stderr."""
     code = exit_status.run(reports, args)
     shown = capsys.readouterr()
     return code, shown.out, shown.err
 
 
 def journaled(home: Home, name: str, time_s: float) -> None:
-    """A run of that name with a journal."""
+    """Create a run with this name and an event log."""
     with Journal(home.run(name)) as journal:
         started = RunStarted(("resp",), ("resp:parse@redis-py",), 1.0, 1, 1, f"fuzz run {name}")
         journal.receive(Envelope(name, time_s, None, started))
@@ -35,7 +35,7 @@ def journaled(home: Home, name: str, time_s: float) -> None:
 
 
 def test_the_latest_run_is_meant(home: Home, capsys: pytest.CaptureFixture[str]) -> None:
-    """By when it began, not by name; others by any unique beginning of theirs."""
+    """Runs are ordered by start time, not by name. Any unique prefix selects another run."""
     for name, time_s in (("zeta", 1.0), ("alpha-1", 3.0), ("alpha-2", 2.0)):
         journaled(home, name, time_s)
     assert ran(capsys, "build")[1].startswith("# Run alpha-1\n")
@@ -47,7 +47,7 @@ def test_the_latest_run_is_meant(home: Home, capsys: pytest.CaptureFixture[str])
 
 
 def test_json_and_files(home: Home, capsys: pytest.CaptureFixture[str], tmp_path: Path) -> None:
-    """For programs, and into a file; the file is the page."""
+    """The report can be printed as JSON or written to a file."""
     journaled(home, "one", 1.0)
     record = json.loads(ran(capsys, "build", "--format", "json")[1])
     assert record["name"] == "one"
@@ -62,7 +62,7 @@ def test_json_and_files(home: Home, capsys: pytest.CaptureFixture[str], tmp_path
 
 
 def test_damage_is_in_the_report(home: Home, capsys: pytest.CaptureFixture[str]) -> None:
-    """Of the journal and of the store; also when the first line is damaged."""
+    """Damage to the event log or the store is reported, even in the log's first line."""
     folder = home.run("broken")
     folder.mkdir()
     (folder / "events.jsonl").write_bytes(b"\xff\n{")
@@ -75,7 +75,7 @@ def test_damage_is_in_the_report(home: Home, capsys: pytest.CaptureFixture[str])
 
 
 def test_without_a_run_it_says_what_to_do(home: Home, capsys: pytest.CaptureFixture[str]) -> None:
-    """A mistake of the user: one line, exit 2; nothing is made."""
+    """One line is printed, the exit code is 2, and nothing is created."""
     code, _, err = ran(capsys, "build")
     assert code == 2
     assert "start one with `fuzz run`" in err

@@ -1,4 +1,4 @@
-"""A journal folded to what a report says, and the page made of it."""
+"""An event log is folded into a run's report, which is rendered as a page."""
 
 import json
 
@@ -84,7 +84,7 @@ EVENTS: list[tuple[str | None, Event]] = [
 
 
 def journal(events: list[tuple[str | None, Event]]) -> list[bytes]:
-    """The lines that these events are on disk."""
+    """Return these events as the lines of an event log."""
     return [
         to_json(Envelope("r", 1_700_000_000.0 + at, job, event)).encode() + b"\n"
         for at, (job, event) in enumerate(events)
@@ -92,12 +92,12 @@ def journal(events: list[tuple[str | None, Event]]) -> list[bytes]:
 
 
 def page(run: Run, stored: dict[str, Crash] | None = None, option: str = "") -> str:
-    """The run as Markdown."""
+    """Return the run's report as Markdown."""
     return markdown(run, stored if stored is not None else {CRASH.id: CRASH}, option)
 
 
 def test_a_whole_run() -> None:
-    """What ran, how time was given, what was reached, found, and how to see it again."""
+    """The report shows jobs, time shares, coverage, crashes and replay commands."""
     run = fold("r", journal(EVENTS))
     assert not run.problems
     assert (run.jobs[A].starts, run.jobs[A].kept) == (2, 1)
@@ -127,7 +127,7 @@ def test_a_whole_run() -> None:
 
 
 def test_a_run_that_did_not_finish() -> None:
-    """It is a report all the same, and says so."""
+    """The report is still made, and states that the run is unfinished."""
     run = fold("r", journal(EVENTS[:7]))
     assert run.problems == ["no RunFinished event: the run is still active or was killed"]
     text = page(run)
@@ -138,7 +138,7 @@ def test_a_run_that_did_not_finish() -> None:
 
 
 def test_damaged_lines_are_named() -> None:
-    """The others still count."""
+    """The other lines still count."""
     lines = journal(EVENTS)
     lines[3] = b"\xff\n"
     lines[4] = b"{}\n"
@@ -157,7 +157,7 @@ def test_damaged_lines_are_named() -> None:
 
 
 def test_an_empty_journal_and_one_without_beginning() -> None:
-    """Both are reports of what is missing."""
+    """Both give a report that states what is missing."""
     assert fold("r", []).problems[0] == "the event log is empty"
     late = fold("r", journal(EVENTS[1:]))
     assert late.problems == ["the start of the event log is missing: no RunStarted event"]
@@ -188,13 +188,13 @@ values = st.none() | st.booleans() | st.integers() | st.floats() | st.text() | s
     st.none() | st.text(max_size=5),
 )
 def test_whatever_a_journal_says_there_is_a_page(events: list[Event], job: str | None) -> None:
-    """Any values, also wrong and huge ones: a page of printable lines, never an exception."""
+    """Even wrong or huge values give a page of printable lines, never an exception."""
     text = page(fold("r", [line.encode("utf-8", "replace") for line in map_json(events, job)]))
     assert all(line.isprintable() for line in text.split("\n"))
 
 
 def map_json(events: list[Event], job: str | None) -> list[str]:
-    """The events as lines of a journal."""
+    """Return the events as the lines of an event log."""
     return [to_json(Envelope("r", 1.0, job, event)) + "\n" for event in events]
 
 

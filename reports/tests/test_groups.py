@@ -28,7 +28,7 @@ def home(tmp_path):
 
 @pytest.fixture
 def ids(home):
-    """The IDs of an exception, and of a less severe group of three, the simplest first."""
+    """Return the IDs of an exception and of a less severe group of three, the simplest first."""
     group = [member(home, name).id for name in ("get", "hget", "zscore")]
     return [homes.crash(home, 1).id, *group]
 

@@ -60,7 +60,7 @@ Command = Callable[..., tuple[int, str]]
 
 @pytest.fixture(scope="module")
 def project(tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
-    """Return a project after one run, with what that printed in the file `console`."""
+    """Return a project after one run, whose output is in the file `console`."""
     folder = write_project(tmp_path_factory.mktemp("leaky"), {"leaky": Example(SUBJECT, SEEDS)})
     (folder / "examples").rename(folder / "leaky_examples")  # other tests import `examples`
     for path in (folder / "pyproject.toml", folder / "leaky_examples/leaky/__init__.py"):

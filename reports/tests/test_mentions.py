@@ -1,4 +1,4 @@
-"""No Markdown that fuzzfarm writes mentions a user, whatever a title, a job or a message says."""
+"""No Markdown that fuzzfarm writes mentions a user, whatever a title, job or message contains."""
 
 from __future__ import annotations
 

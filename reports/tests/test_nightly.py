@@ -1,4 +1,4 @@
-"""The jobs of a night follow from the targets; its table tells what each was to reach."""
+"""The nightly jobs follow from the targets, and their table shows each job's goal."""
 
 from __future__ import annotations
 
@@ -106,7 +106,7 @@ def project(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> pathlib.
 
 
 def test_a_night_has_all_that_the_project_offers(project: pathlib.Path) -> None:
-    """Asked in a process of its own: who looks for targets imports the packages that have them."""
+    """The test uses a separate process, because discovery imports the targets' packages."""
     told = json.loads(Farm(project, project).fuzz("matrix", "--json").stdout)["include"]
     assert [job["select"] for job in told] == ["quiet", "tests/test_x.py"]
     assert all(job["timeout_minutes"] > job["minutes"] for job in told)

@@ -1,4 +1,4 @@
-"""The HTML page in a real browser: of ordinary, hostile, damaged and large homes, and live."""
+"""The HTML page in a real browser: ordinary, hostile, damaged and large state, and live mode."""
 
 import dataclasses
 import http.client
@@ -50,7 +50,7 @@ def built(home, *options):
 
 @pytest.fixture(scope="module")
 def usual(tmp_path_factory):
-    """The address of a page, and the ids of its crashes, the oldest first."""
+    """Return a page's address, and the IDs of its crashes, oldest first."""
     home = open_home(tmp_path_factory.mktemp("usual") / "home")
     crashes = [homes.crash(home, number) for number in range(30)]
     crashes.append(homes.crash(home, 30, text=CLUSTER, check="gossip:machine"))

@@ -126,14 +126,14 @@ def project(tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
 
 @pytest.fixture(scope="module")
 def night(project: pathlib.Path, tmp_path_factory: pytest.TempPathFactory) -> Step:
-    """A first nightly run with a key, in a repository of unknown visibility."""
+    """Return a first nightly run with a key, in a repository of unknown visibility."""
     folder = tmp_path_factory.mktemp("night")
     return start(project, folder, select=SELECT, public_key=KEY, coverage="true").wait()
 
 
 @pytest.fixture(scope="module")
 def readable(project: pathlib.Path, tmp_path_factory: pytest.TempPathFactory) -> Step:
-    """A run in a private repository, whose cache is like that of an older version."""
+    """Return a run in a private repository, whose cache is like that of an older version."""
     folder = tmp_path_factory.mktemp("readable")
     step = start(project, folder, select=SELECT, repository_private="true").wait()
     home = Home(step.farm / "home")

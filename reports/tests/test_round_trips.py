@@ -1,4 +1,7 @@
-"""Whatever the farm writes, each of its readers reads. The values are generated from the types."""
+"""Everything that fuzzfarm writes can be read by each of its readers.
+
+The values are generated from the types.
+"""
 
 import dataclasses
 import json

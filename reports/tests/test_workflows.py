@@ -1,4 +1,4 @@
-"""Workflows and the action fit GitHub's schemas, are safe, and their scripts are sound."""
+"""The workflows and the action match GitHub's schemas, are safe, and have sound scripts."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ def test_they_fit_the_schemas() -> None:
 
 
 def test_they_are_safe(tmp_path: pathlib.Path) -> None:
-    """Also the workflow that the manual shows."""
+    """This includes the workflow in the manual."""
     shown = re.search(r"```yaml\n(.*?)```", (ROOT / "docs/ci.md").read_text("utf-8"), re.DOTALL)[1]
     readme = tmp_path / ".github" / "workflows" / "readme.yml"
     readme.parent.mkdir(parents=True)
@@ -57,7 +57,7 @@ def test_their_scripts_are_sound(path: pathlib.Path) -> None:
     parts = told["jobs"].values() if "jobs" in told else [told["runs"]]
     scripts = [step["run"] for part in parts for step in part["steps"] if "run" in step]
     assert scripts
-    # Expressions are no shell; those in `run` would be a hole, which the test above finds.
+    # Expressions are not shell code. The test above rejects any in `run` as an injection.
     run("shellcheck", "--shell", "bash", "-", text="\n".join(f"(\n{one}\n)" for one in scripts))
 
 

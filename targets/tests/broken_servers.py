@@ -1,4 +1,4 @@
-"""Small servers on loopback that die, hang, or reject requests, as the test tells them to."""
+"""Small servers on loopback that die, hang or reject requests, as a test chooses."""
 
 from __future__ import annotations
 

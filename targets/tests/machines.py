@@ -1,4 +1,4 @@
-"""Runs of state machines in tests: the sequences that a seed names, and no others."""
+"""Runs state machines deterministically in tests."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from hypothesis.stateful import run_state_machine_as_test
 
 
 def run(machine: object, examples: int, start: int) -> None:
-    """Run as many sequences of steps as `examples` says, those that the seed `start` names."""
+    """Run `examples` sequences of steps, which the seed `start` determines."""
     rules = settings(
         max_examples=examples,
         stateful_step_count=30,

@@ -1,4 +1,4 @@
-"""Inputs in a text format are read as people save them, or refused with the line."""
+"""Inputs in a text format are read as people save them, or rejected with the line number."""
 
 from __future__ import annotations
 

@@ -15,7 +15,7 @@ SERVE = "from fuzzfarm.targets.support import old_names; old_names.serve()\n"
 
 
 def run(folder: pathlib.Path, code: str, *before: pathlib.Path, setup: str = SERVE) -> str:
-    """What a program prints that runs in this folder, which is on its path behind others."""
+    """Return the output of a program that has this folder last on its import path."""
     path = os.pathsep.join(map(str, (*before, folder)))
     done = subprocess.run(
         [sys.executable, "-P", "-c", setup + code],
@@ -32,7 +32,7 @@ def run(folder: pathlib.Path, code: str, *before: pathlib.Path, setup: str = SER
 
 @pytest.fixture(params=["installed", "checkout"])
 def farm(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
-    """Where the farm is imported from: alone, or with the rooms beside it, as in its repository."""
+    """Return fuzzfarm's import folder: alone, or next to its subpackages as in the repository."""
     if request.param == "checkout":
         return ROOT
     folder = tmp_path_factory.mktemp("installed")
@@ -41,7 +41,7 @@ def farm(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactor
 
 
 def test_a_module_has_both_names(farm: pathlib.Path, tmp_path: pathlib.Path) -> None:
-    """It is one and the same, whichever is imported first, and keeps its name of today."""
+    """Both names give one module with its current name, whichever is imported first."""
     code = """
 from targets.kinds import Target
 import targets.errors, targets.oracles
@@ -62,7 +62,7 @@ print(kinds.__name__, kinds.__spec__.name)
 def test_somebody_elses_package_wins(
     farm: pathlib.Path, tmp_path: pathlib.Path, room: str, file: str
 ) -> None:
-    """Also a plain folder, and also behind the farm's; what it does not have is the farm's."""
+    """This holds for a plain folder too, and later on the path. Modules that it lacks are ours."""
     (tmp_path / room).mkdir()
     (tmp_path / room / file).write_text("", encoding="utf-8")
     (tmp_path / room / "own.py").write_text("WHOSE = 'mine'\n", encoding="utf-8")
@@ -75,7 +75,7 @@ def test_somebody_elses_package_wins(
 
 
 def test_what_nobody_has_is_missing(farm: pathlib.Path, tmp_path: pathlib.Path) -> None:
-    """With the name that was asked for."""
+    """The error has the name that was imported."""
     code = """
 try:
     import targets.nothing

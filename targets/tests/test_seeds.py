@@ -1,4 +1,4 @@
-"""Every seed of the farm is named by its content and has a line that says what it shows."""
+"""Every built-in seed is named by its content and has a line that describes it."""
 
 from __future__ import annotations
 
@@ -12,11 +12,11 @@ CORPUS = pathlib.Path(__file__).parents[2] / "corpus"
 TARGETS = sorted(path.name for path in CORPUS.iterdir() if path.is_dir() and path.name[0] != "_")
 NAME = re.compile(r"\b[0-9a-f]{16}\b")
 KEPT = "regressions"
-"""What failed once is named by its crash."""
+"""The folder of regression inputs, which are named after their crashes."""
 
 
 def seeds(target: str) -> dict[str, bytes]:
-    """The seeds by their names below the target's folder."""
+    """Return the seeds by their paths below the target's folder."""
     return {
         path.relative_to(CORPUS / target).as_posix(): path.read_bytes()
         for path in (CORPUS / target).glob("*/**/*")
@@ -26,7 +26,7 @@ def seeds(target: str) -> dict[str, bytes]:
 
 @pytest.mark.parametrize("target", TARGETS)
 def test_a_seed_is_named_by_its_content(target: str) -> None:
-    """The first 16 hex digits of the SHA-256, so no two are the same."""
+    """The name is the first 16 hex digits of the SHA-256, which rules out duplicates."""
     found = seeds(target)
     assert found
     for name, data in found.items():
@@ -35,7 +35,7 @@ def test_a_seed_is_named_by_its_content(target: str) -> None:
 
 @pytest.mark.parametrize("target", TARGETS)
 def test_a_seed_has_its_line_and_each_line_its_seed(target: str) -> None:
-    """`ORIGINS.md` lists all of them and nothing else, with a few words."""
+    """`ORIGINS.md` briefly describes every seed and nothing else."""
     text = (CORPUS / target / "ORIGINS.md").read_text(encoding="utf-8")
     rows = [line.split("|") for line in text.splitlines() if line.count("|") > 2]
     listed = {found[0]: row[2].strip() for row in rows if (found := NAME.findall(row[1]))}

@@ -1,4 +1,4 @@
-"""Command lines for every verb of `triage`, also those of tomorrow, and how they end."""
+"""Command lines for every `triage` subcommand, including future ones, and their results."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from fuzzfarm.triage.cli import triage
 
 Key = TypeVar("Key")
 NOWHERE = "http://127.0.0.1:9"
-"""Where nobody listens."""
+"""An address with no listener."""
 
 NEEDED: dict[str, list[str]] = {
     "accept": ["--reason", "known"],
@@ -24,19 +24,19 @@ NEEDED: dict[str, list[str]] = {
     "minimize": ["--seconds", "1"],
     "split": ["--where", "bad"],
 }
-"""What a verb needs besides what it is about, where its parameters do not say so."""
+"""The extra arguments that a subcommand needs but does not declare as required."""
 
 
 @functools.cache
 def verbs() -> dict[str, click.Command]:
-    """Every verb of `triage`, also those of tomorrow."""
+    """Return every subcommand of `triage`."""
     context = click.Context(triage)
     found = {name: triage.get_command(context, name) for name in triage.list_commands(context)}
     return {name: verb for name, verb in found.items() if verb is not None}
 
 
 def of_crash(name: str, crash: str, other: str, home: pathlib.Path) -> list[list[str]]:
-    """The command lines of a verb for a crash (and another one); none when it is about none."""
+    """Return a subcommand's command lines for one or two crashes, if it takes any."""
     about = [item for item in _arguments(name) if _is_crash(item)]
     if not about:
         return []
@@ -47,7 +47,7 @@ def of_crash(name: str, crash: str, other: str, home: pathlib.Path) -> list[list
 
 
 def of_file(name: str, path: str) -> list[list[str]]:
-    """The command lines of a verb for a file; none when it takes none."""
+    """Return a subcommand's command lines for a file, if it takes one."""
     shown = [_shown(item) for item in _arguments(name)]
     if shown == ["A", "B"]:
         return [[name, path, path]]
@@ -55,7 +55,7 @@ def of_file(name: str, path: str) -> list[list[str]]:
 
 
 def of_home(name: str, home: pathlib.Path) -> list[list[str]]:
-    """The command lines of a verb for all crashes of a home; none when it wants some named."""
+    """Return a subcommand's command lines for all stored crashes, unless it needs IDs."""
     if name == "import":
         return [[name, str(home), "--home", f"{home}-2"]]
     if any(item.required for item in _arguments(name)) or name == "verify":
@@ -65,7 +65,7 @@ def of_home(name: str, home: pathlib.Path) -> list[list[str]]:
 
 
 def _arguments(name: str) -> list[click.Argument]:
-    """What a verb is about; nothing for one that there is not."""
+    """Return a subcommand's positional arguments. An unknown subcommand has none."""
     params = verbs()[name].params if name in verbs() else []
     return [item for item in params if isinstance(item, click.Argument)]
 
@@ -79,7 +79,7 @@ def _shown(item: click.Argument) -> str:
 
 
 def _options(name: str) -> list[str]:
-    """What the verb needs, and the first of the possible values for other required options."""
+    """Return a subcommand's required options, using the first choice as the default value."""
     given = [*NEEDED.get(name, ())]
     for item in verbs()[name].params:
         if isinstance(item, click.Option) and item.required and item.opts[0] not in given:
@@ -89,13 +89,13 @@ def _options(name: str) -> list[str]:
 
 
 def fire(project: pathlib.Path, commands: Sequence[Sequence[str]]) -> list[Ended]:
-    """Run commands of `triage`, one after the other, in a project."""
+    """Run `triage` commands in a project, one after another."""
     return run_all("triage", project, commands)
 
 
 def fire_each(
     project: pathlib.Path, commands: Mapping[Key, Sequence[list[str]]]
 ) -> dict[Key, list[tuple[list[str], Ended]]]:
-    """Commands of each key, with how they ended; all of them run in one process."""
+    """Run each key's commands in one shared process, and return them with their results."""
     ended = iter(fire(project, [one for several in commands.values() for one in several]))
     return {key: [(one, next(ended)) for one in several] for key, several in commands.items()}

@@ -1,4 +1,4 @@
-"""Homes with crashes to file, and `triage file` in this process or in real ones."""
+"""State directories with crashes to file, and `triage file` in this process or in a child."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ LIMIT_S = 120.0
 
 
 def occurrence(bug: int = 0, **changes: object) -> Occurrence:
-    """A sighting of the bug with that number, which failed again when tried."""
+    """Return a confirmed occurrence of the bug with this number."""
     failure = Failure(
         kind="exception",
         type="ValueError",
@@ -58,7 +58,7 @@ def occurrence(bug: int = 0, **changes: object) -> Occurrence:
 
 
 def noted_trial(home: Home, crash: Crash, version: str, failed: int, **more: float) -> Crash:
-    """The crash after three (or `tries`) replays in clean processes of a version."""
+    """Record a trial of a version, three replays by default, and return the crash."""
     tries = int(more.get("tries", 3))
     trial = Trial(version, more.get("time_s", time.time()), failed, tries)
     return change(home, crash.id, lambda now: tried(now, trial))
@@ -66,18 +66,21 @@ def noted_trial(home: Home, crash: Crash, version: str, failed: int, **more: flo
 
 @dataclasses.dataclass(slots=True)
 class Desk:
-    """A home, a server, and `triage file` between them."""
+    """A state directory and a GitHub test server, for running `triage file`."""
 
     hub: GitHub
     home: Home
     capsys: pytest.CaptureFixture[str]
 
     def seen(self, bug: int = 0, **changes: object) -> Crash:
-        """A stored crash."""
+        """Store a crash, and return it."""
         return record(self.home, occurrence(bug, **changes))[0]
 
     def file(self, *args: str, yes: bool = True) -> tuple[int, str, str]:
-        """Exit code, stdout and stderr of `triage file`, by default of all crashes and for real."""
+        """Run `triage file`, and return its exit code, stdout and stderr.
+
+        By default it files all crashes, and is not a dry run.
+        """
         names = [arg for arg in args if arg.startswith("crash-")]
         default = [] if names or "--all-new" in args else ["--all-new"]
         code = exit_status.run(command, [*arguments(self.hub, self.home, yes), *default, *args])
@@ -87,38 +90,38 @@ class Desk:
 
     @property
     def ours(self) -> list[tuple[int, str]]:
-        """Number and state of each issue."""
+        """Return the number and state of each issue."""
         return [(number, issue["state"]) for number, issue in self.hub.issues.items()]
 
     def label(self, number: int, *names: str) -> None:
-        """A person sets labels."""
+        """Set labels as a user."""
         with self.hub.lock:
             labels = [self.hub.label(name) for name in names]
             issue = self.hub.issues[number]
             self.hub.issues[number] = {**issue, "labels": [*issue["labels"], *labels]}
 
     def close(self, number: int, reason: str = "completed") -> None:
-        """A person closes an issue."""
+        """Close an issue as a user."""
         self.hub.update(self.hub.issues[number], {"state": "closed", "state_reason": reason})
 
     def repeats(self, number: int, original: int) -> None:
-        """A person closes an issue as a duplicate of another one, in the interface."""
+        """Close an issue as a duplicate, as a user does in the web interface."""
         self.close(number, "duplicate")
         self.hub.originals[number] = original
 
     def reopen(self, number: int) -> None:
-        """A person opens it again."""
+        """Reopen an issue as a user."""
         self.hub.update(self.hub.issues[number], {"state": "open"})
 
 
 def arguments(hub: GitHub, home: Home, yes: bool) -> list[str]:
-    """What every call has: short waits, no pause between writes."""
+    """Return the common arguments, with short waits and no pause between writes."""
     fixed = ["--repo", REPO, "--api", hub.url, "--home", str(home.root)]
     return [*fixed, "--timeout", "1", "--pace", "0", *(["--yes"] if yes else [])]
 
 
 def start(hub: GitHub, home: Home, locks: pathlib.Path, *args: str) -> subprocess.Popen[str]:
-    """A real process that files all crashes of a home; `locks` is what one machine shares."""
+    """Start a process that files all crashes. Processes of one machine share `locks`."""
     return subprocess.Popen(
         [sys.executable, "-c", RUN, *arguments(hub, home, True), "--all-new", *args],
         cwd=ROOT,
@@ -130,13 +133,13 @@ def start(hub: GitHub, home: Home, locks: pathlib.Path, *args: str) -> subproces
 
 
 def environment(locks: pathlib.Path) -> dict[str, str]:
-    """Of a process: the token, and where locks are."""
+    """Return a process's environment, with the token and the lock folder."""
     more = {"GITHUB_TOKEN": TOKEN, "XDG_STATE_HOME": str(locks), "NO_PROXY": "*"}
     return {**os.environ, **more, "PYTHONPATH": str(ROOT)}
 
 
 def ended(processes: list[subprocess.Popen[str]]) -> list[tuple[int, str, str]]:
-    """Exit code and output of each, within a limit; none is left behind."""
+    """Wait for the processes within a limit, and return their exit codes and output."""
     deadline = time.monotonic() + LIMIT_S
     try:
         results = []
@@ -154,12 +157,12 @@ def ended(processes: list[subprocess.Popen[str]]) -> list[tuple[int, str, str]]:
 
 @contextlib.contextmanager
 def no_token_in(folder: pathlib.Path) -> Iterator[None]:
-    """Afterwards no file below the folder holds the token."""
+    """Check afterwards that no file below the folder contains the token."""
     yield
     for path in folder.rglob("*"):
         assert not path.is_file() or TOKEN.encode() not in path.read_bytes(), path
 
 
 def homes(folder: pathlib.Path, number: int) -> list[Home]:
-    """So many homes."""
+    """Create `number` state directories."""
     return [open_home(folder / f"home-{at}") for at in range(number)]

@@ -1,4 +1,4 @@
-"""A small package `fizz` with a history of a bug: as wheels on an index, and as commits."""
+"""A small package `fizz` with the history of a bug, as wheels on an index and as commits."""
 
 from __future__ import annotations
 
@@ -106,7 +106,7 @@ def check(data, subject):
 
 
 def write_project(folder: pathlib.Path, package: str = "fizz_targets") -> pathlib.Path:
-    """A user's project with the target `fizzing`; one process imports a `package` only once."""
+    """Write a project with the target `fizzing`. A process imports each `package` only once."""
     target = folder / package / "fizzing"
     (target / "corpus" / "seeds").mkdir(parents=True)
     (target / "corpus" / "seeds" / "word").write_bytes(b"word")
@@ -119,7 +119,7 @@ def write_project(folder: pathlib.Path, package: str = "fizz_targets") -> pathli
 
 
 def write_wheel(folder: pathlib.Path, version: str, code: str, needs: str = "") -> pathlib.Path:
-    """The wheel of one release; `needs` is what it requires."""
+    """Write the wheel of one release, which requires `needs`."""
     info = f"fizz-{version}.dist-info"
     requires = f"Requires-Dist: {needs}\n" if needs else ""
     files = {
@@ -148,7 +148,7 @@ YANKED = ' data-yanked=""'
 
 
 def write_index(folder: pathlib.Path, yanked: tuple[str, ...] = ()) -> None:
-    """A page that lists the wheels in `folder/fizz`, as package indexes do."""
+    """Write an index page that lists the wheels in `folder/fizz`."""
     links = [
         f'<a href="{path.name}"{YANKED if path.name.split("-")[1] in yanked else ""}>'
         f"{path.name}</a>"
@@ -160,7 +160,7 @@ def write_index(folder: pathlib.Path, yanked: tuple[str, ...] = ()) -> None:
 
 @contextlib.contextmanager
 def served(folder: pathlib.Path) -> Iterator[str]:
-    """The address at which the files of `folder` can be had, on this machine."""
+    """Serve the files of `folder` on this machine, and yield the address."""
 
     class Quiet(http.server.SimpleHTTPRequestHandler):
         def __init__(self, *arguments: object) -> None:
@@ -181,7 +181,7 @@ def served(folder: pathlib.Path) -> Iterator[str]:
 
 
 def git(folder: pathlib.Path, *arguments: str) -> str:
-    """What git prints; no configuration but the repository's own counts."""
+    """Run git with only the repository's configuration, and return its output."""
     who = {
         f"GIT_{role}_{what}": value
         for role in ("AUTHOR", "COMMITTER")
@@ -199,9 +199,9 @@ def git(folder: pathlib.Path, *arguments: str) -> str:
 
 
 def write_history(folder: pathlib.Path, codes: list[str], built: bool = True) -> list[str]:
-    """A checkout with one commit for each state of the package; their hashes, oldest first.
+    """Commit each state of the package, and return the hashes, oldest first.
 
-    `built`: with a build backend of its own, so that no index is asked.
+    With `built`, the package has its own build backend, so that no index is needed.
     """
     (folder / "fizz").mkdir(parents=True)
     git(folder, "init", "--quiet", "--initial-branch=main")

@@ -1,6 +1,4 @@
-"""A package in two versions, broken and mended, a user's project that tests it, and what a run
-would have kept of each of its bugs.
-"""
+"""A package in a broken and a fixed version, a project that tests it, and its bugs' occurrences."""
 
 from __future__ import annotations
 
@@ -150,7 +148,7 @@ KINDS = {
 
 
 def write_files(folder: pathlib.Path, files: dict[str, str]) -> pathlib.Path:
-    """Write `files`, indented as in a test, below `folder`; returns the folder."""
+    """Write the dedented `files` below `folder`, and return the folder."""
     for name, text in files.items():
         path = folder / name
         path.parent.mkdir(parents=True, exist_ok=True)
@@ -159,7 +157,7 @@ def write_files(folder: pathlib.Path, files: dict[str, str]) -> pathlib.Path:
 
 
 def write_project(folder: pathlib.Path) -> pathlib.Path:
-    """The project, and beside it `broken/`, `mended/` and `bare/`; returns the folder."""
+    """Write the project, and `broken/`, `mended/` and `bare/` next to it. Return the folder."""
     return write_files(
         folder,
         {
@@ -177,7 +175,7 @@ def write_project(folder: pathlib.Path) -> pathlib.Path:
 
 
 def occurrence(kind: str) -> Occurrence:
-    """What a run keeps of the bug called `kind`."""
+    """Return the occurrence that a run would store for the bug `kind`."""
     failure = dataclasses.replace(
         KINDS[kind],
         frames=(Frame("probes.frail.read", "check", 7), Frame("frail", kind, 11, "frail.py")),
@@ -200,7 +198,7 @@ def occurrence(kind: str) -> Occurrence:
 def run_pytest(
     tests: list[pathlib.Path], version: pathlib.Path, bare: pathlib.Path | None
 ) -> dict[str, str]:
-    """Name of each test → `PASSED`, `FAILED` or `SKIPPED`; see `pytest_output`."""
+    """Return `PASSED`, `FAILED` or `SKIPPED` for each test. See `pytest_output`."""
     output = pytest_output(tests, version, bare)
     words = ("PASSED", "FAILED", "ERROR", "SKIPPED")
     lines = [line.split() for line in output.splitlines() if line.startswith(words)]
@@ -212,7 +210,7 @@ def run_pytest(
 def pytest_output(
     tests: list[pathlib.Path], version: pathlib.Path, bare: pathlib.Path | None
 ) -> str:
-    """What pytest prints with one version of the package; without the farm, if `bare` is given."""
+    """Return pytest's output for one version of the package, without fuzzfarm if `bare` is set."""
     places = [version] if bare is None else [bare, version]
     done = subprocess.run(
         [sys.executable, "-P", "-m", "pytest", "-rA", "-q", "-p", "no:cacheprovider", *tests],

@@ -1,4 +1,4 @@
-"""Crashes and issues made up for tests of what is decided about them."""
+"""Synthetic crashes and issues for the tests of filing decisions."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ OLD = "crash-0123456789ab"
 
 
 def crash(bug: int = 0, *trials: tuple[str, int, float], **changes: object) -> Crash:
-    """A confirmed crash, then trials as (version, failures of three, time)."""
+    """Return a confirmed crash with trials given as (version, failures of three, time)."""
     made = of(occurrence(bug, time_s=1_900_000_000.0))
     for version, failed, time_s in trials:
         made = tried(made, Trial(version, time_s, failed, 3))
@@ -33,7 +33,7 @@ BACK = (*FIXED, ("5.0.3", 3, 1_990_000_000.0))
 
 
 def thread(number: int, *owners: str, **changes: object) -> Thread:
-    """An issue of ours that says what the first sighting of bug 0 was."""
+    """Return one of our issues, which records the first occurrence of bug 0."""
     text = body.issue(crash(), Told())
     if owners != (crash().id,):
         text = "\n".join(map(markers.owner, owners)) + "\n\ntext"
@@ -53,14 +53,14 @@ def thread(number: int, *owners: str, **changes: object) -> Thread:
 
 
 def said(*texts: str, author: str = BOT, association: str = "NONE") -> tuple[Comment, ...]:
-    """Comments, in order."""
+    """Return comments, in order."""
     return tuple(
         Comment(at, text, author, association, 1_960_000_000.0) for at, text in enumerate(texts)
     )
 
 
 def view(*threads: Thread) -> View:
-    """A repository with these issues."""
+    """Return a repository with these issues."""
     return View(REPO, {one.number: one for one in threads})
 
 

@@ -1,4 +1,4 @@
-"""GitHub's published description of its REST API: checks requests and answers, makes examples."""
+"""GitHub's published REST API description, used to validate messages and to make examples."""
 
 from __future__ import annotations
 
@@ -18,14 +18,17 @@ PAGE = 256
 
 
 def _null_as_meant(schema: dict[str, Any]) -> dict[str, Any]:
-    """GitHub sends null for `state_reason`, whose enumeration is nullable but does not list it."""
+    """Allow null in nullable enumerations.
+
+    GitHub sends it for `state_reason` without listing it.
+    """
     if schema.get("nullable") is True and "enum" in schema:
         return {**schema, "enum": [*schema["enum"], None]}
     return schema
 
 
 class Description:
-    """The operations of the description; `violations` collects what broke it."""
+    """The operations of the API description. `violations` collects the mismatches."""
 
     def __init__(self) -> None:
         self._document: dict[str, Any] = json.loads(FILE.read_bytes(), object_hook=_null_as_meant)
@@ -37,7 +40,7 @@ class Description:
         ]
 
     def route(self, method: str, path: str) -> tuple[str, tuple[str, ...]] | None:
-        """The operation's id and the path's parameters, decoded; None when there is none."""
+        """Return the operation's ID and the decoded path parameters, or None if none matches."""
         for pattern, template in sorted(self._routes, key=lambda route: route[1].count("{")):
             found = pattern.fullmatch(path)
             operation = self._document["paths"][template].get(method.lower())
@@ -47,7 +50,7 @@ class Description:
         return None
 
     def check_request(self, operation: str, query: Mapping[str, str], body: object) -> list[str]:
-        """What is wrong with a request; also noted in `violations`."""
+        """Return the problems of a request, and add them to `violations`."""
         described = self._operation(operation)
         wrong = []
         known = {}
@@ -66,7 +69,7 @@ class Description:
         if content:
             wrong += [f"body: {error}" for error in self._errors(content["schema"], body)]
             names = set(content["schema"].get("properties", {}))
-            if isinstance(body, dict):  # GitHub ignores others silently: surely a mistake of ours
+            if isinstance(body, dict):  # GitHub silently ignores unknown fields
                 wrong += [f"body: {name} is not described" for name in set(body) - names]
         elif body is not None:
             wrong.append("a body that is not described")
@@ -74,9 +77,9 @@ class Description:
         return wrong
 
     def check_answer(self, operation: str, status: int, body: object) -> None:
-        """Notes in `violations` what is wrong with one of our own answers."""
+        """Add the problems of one of our own responses to `violations`."""
         answer = self._operation(operation)["responses"].get(str(status))
-        if answer is None:  # limits and wrong tokens are described nowhere, but look like this
+        if answer is None:  # rate limits and bad tokens are undocumented, but look like this
             schema: dict[str, Any] = {"$ref": "#/components/schemas/basic-error"}
         else:
             content = self._resolved(answer)["content"]
@@ -94,7 +97,7 @@ class Description:
             ]
 
     def example(self, name: str) -> dict[str, Any]:
-        """A value of a schema with everything that is required and nothing else."""
+        """Return a value of a schema that has only the required fields."""
         made = self._example({"$ref": f"#/components/schemas/{name}"})
         assert isinstance(made, dict)
         return made

@@ -1,7 +1,7 @@
-"""A stand-in for GitHub on loopback: a real HTTP server that keeps issues, labels and comments.
+"""A stand-in for GitHub: a real HTTP server on loopback that keeps issues, labels and comments.
 
-Every request and every answer is checked against GitHub's published description; faults can be
-planned: failures before and after the work, silence, cut connections, rate limits, wrong tokens.
+Every request and response is validated against GitHub's published description. Tests can inject
+faults: errors before or after the work, silence, dropped connections, rate limits and bad tokens.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ __all__ = ["FAULTS", "REPO", "TOKEN", "GitHub", "planned", "serving", "sometimes
 
 
 class _Handler(http.server.BaseHTTPRequestHandler):
-    """Reads a request, shows the planned fault or the answer."""
+    """A handler that responds to each request, or injects the planned fault."""
 
     protocol_version = "HTTP/1.1"
     disable_nagle_algorithm = True
@@ -150,7 +150,7 @@ class _Handler(http.server.BaseHTTPRequestHandler):
             super().finish()
 
     def log_message(self, format: str, *args: Any) -> None:
-        """Nothing on stderr."""
+        """Suppress the request log."""
 
 
 class _Server(http.server.ThreadingHTTPServer):
@@ -160,7 +160,7 @@ class _Server(http.server.ThreadingHTTPServer):
 
 @contextlib.contextmanager
 def serving(**state: Any) -> Iterator[GitHub]:
-    """A server with that state while the block lasts; fails when the description was broken."""
+    """Serve this state inside the block, and fail if a message violated the API description."""
     hub = GitHub(**state)
     handler = type("Handler", (_Handler,), {"hub": hub})
     server = _Server(("127.0.0.1", 0), handler)

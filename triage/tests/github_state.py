@@ -1,4 +1,4 @@
-"""What a stand-in for GitHub keeps: issues, labels, comments of one repository, and its faults."""
+"""The state of the GitHub stand-in: one repository's issues, labels and comments, and faults."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from typing import Any
 from fuzzfarm.triage.tests.github_description import Description
 
 TOKEN = "ghp_secretOfTheTests0123456789abcdefXY"
-"""What must never be seen anywhere."""
+"""A token that must never appear in any output."""
 REPO = "octo/hello"
 DOCUMENTED = {"documentation_url": "https://docs.github.com/rest"}
 FAULTS = ("502", "502 after", "silence", "reset", "reset after", "primary", "secondary", "503")
@@ -25,16 +25,16 @@ SECONDARY = (
 
 Answer = tuple[int, Any, dict[str, str]]
 Faults = Callable[[str, str], str]
-"""Given method and path, the fault to show (one of `FAULTS`) or an empty text."""
+"""A function from method and path to the fault to inject (one of `FAULTS`), or to ""."""
 
 
 def never(method: str, path: str) -> str:
-    """No faults."""
+    """Inject no fault."""
     return ""
 
 
 def sometimes(seed: int, rate: float, faults: tuple[str, ...] = FAULTS) -> Faults:
-    """A share of all requests fails, in a way that the seed decides."""
+    """Return faults that hit a share of all requests, as the seed determines."""
     rng, lock = random.Random(seed), threading.Lock()
 
     def choose(method: str, path: str) -> str:
@@ -45,7 +45,10 @@ def sometimes(seed: int, rate: float, faults: tuple[str, ...] = FAULTS) -> Fault
 
 
 def planned(*faults: tuple[str, str]) -> Faults:
-    """(`POST issues`, fault) pairs in order: each shows once, at the next request of its kind."""
+    """Return faults from ordered pairs such as (`POST issues`, fault).
+
+    Each is injected once, at the next request of its kind.
+    """
     left, lock = list(faults), threading.Lock()
 
     def choose(method: str, path: str) -> str:
@@ -61,7 +64,7 @@ def planned(*faults: tuple[str, str]) -> Faults:
 
 @dataclasses.dataclass(slots=True)
 class GitHub:
-    """The state: one repository, `tokens` with the login of each, and what happened."""
+    """One repository, the login of each token, and a record of the requests."""
 
     tokens: dict[str, str] = dataclasses.field(default_factory=lambda: {TOKEN: "farm-bot"})
     repo: str = REPO
@@ -71,26 +74,26 @@ class GitHub:
     may_label: bool = True
     faults: Faults = never
     ahead_s: float = 0.0
-    """Seconds that its clock is ahead."""
+    """How many seconds the server's clock is ahead."""
     limit_s: float = 1.0
     issues: dict[int, dict[str, Any]] = dataclasses.field(default_factory=dict)
     comments: dict[int, dict[str, Any]] = dataclasses.field(default_factory=dict)
     labels: dict[str, dict[str, Any]] = dataclasses.field(default_factory=dict)
     requests: list[str] = dataclasses.field(default_factory=list)
     shown: list[str] = dataclasses.field(default_factory=list)
-    """Faults that were shown."""
+    """The faults that have been injected."""
     originals: dict[int, int] = dataclasses.field(default_factory=dict)
-    """Links that people made in the interface: from a duplicate to the issue that it repeats."""
+    """The original of each issue that a user marked as a duplicate in the web interface."""
     apps: frozenset[str] = frozenset()
-    """Accounts that are robots of a GitHub App: `/user` is closed to them."""
+    """The bot accounts of GitHub Apps, which may not read `/user`."""
     associations: dict[str, str] = dataclasses.field(default_factory=dict)
-    """Roles by login, where it is another one than that of the owner or of a stranger."""
+    """The roles of logins that are neither the owner nor a stranger."""
     is_old: bool = False
-    """Whether GraphQL knows no field `duplicateOf`, as on older GitHub Enterprise Servers."""
+    """Whether GraphQL lacks `duplicateOf`, as on older GitHub Enterprise Servers."""
     actions: dict[str, list[dict[str, Any]]] = dataclasses.field(default_factory=dict)
-    """What `actions/…` lists, by the rest of its path: of those the description says nothing."""
+    """The listings of `actions/…` by the rest of the path, which the description omits."""
     alerts: list[dict[str, Any]] = dataclasses.field(default_factory=list)
-    """What code scanning was given, as SARIF."""
+    """The SARIF documents uploaded to code scanning."""
     sarif_errors: tuple[str, ...] = ()
     """The errors with which the processing of a SARIF upload fails."""
     url: str = ""
@@ -102,12 +105,12 @@ class GitHub:
 
     @property
     def writes(self) -> list[str]:
-        """Requests that change something."""
+        """Return the requests that change something."""
         reading = ("GET", "POST /graphql")
         return [request for request in self.requests if not request.startswith(reading)]
 
     def answer(self, operation: str, names: tuple[str, ...], asked: Asked) -> Answer:
-        """One operation, done."""
+        """Perform one operation, and return its response."""
         with self.lock:
             if f"{names[0]}/{names[1]}".casefold() != self.repo.casefold():
                 return self.error(404, "Not Found")
@@ -139,13 +142,13 @@ class GitHub:
             raise AssertionError(f"{operation} is not built")
 
     def who(self, login: str) -> Answer:
-        """What an account hears of itself."""
+        """Return the response in which an account gets its own details."""
         if login in self.apps:
             return self.error(403, "Resource not accessible by integration")
         return 200, {**self.description.example("public-user"), "login": login}, {}
 
     def graph(self, asked: Asked) -> Answer:
-        """What GraphQL answers to the questions of `triage file`, and to no other one."""
+        """Answer the GraphQL queries of `triage file`, and no others."""
         query, about = asked.body["query"], asked.body["variables"]
         if "viewer { login }" in query:
             return 200, {"data": {"viewer": {"login": asked.login}}}, {}
@@ -164,25 +167,25 @@ class GitHub:
         return 200, {"data": {"repository": {"issue": found}}}, {}
 
     def error(self, status: int, message: str, **more: Any) -> Answer:
-        """An answer as GitHub says no."""
+        """Return an error response in GitHub's format."""
         return status, {"message": message, "status": str(status), **DOCUMENTED, **more}, {}
 
     def moment(self) -> str:
-        """Now, as in GitHub's answers."""
+        """Return the current time in GitHub's format."""
         now = datetime.datetime.fromtimestamp(time.time() + self.ahead_s, datetime.UTC)
         return f"{now:%Y-%m-%dT%H:%M:%SZ}"
 
     def comments_of(self, number: int) -> list[dict[str, Any]]:
-        """The comments of an issue."""
+        """Return the comments of an issue."""
         return [one for one in self.comments.values() if one["issue_url"].endswith(f"/{number}")]
 
     def says(self, number: int, body: str, login: str = "octo") -> None:
-        """A person comments."""
+        """Add a comment as a user."""
         with self.lock:
             self._comment(self.issues[number], Asked({}, {"body": body}, login))
 
     def create(self, title: str, login: str) -> int:
-        """A person files an issue; returns its number."""
+        """File an issue as a user, and return its number."""
         with self.lock:
             _, issue, _ = self._create(Asked({}, {"title": title, "body": title}, login))
         number: int = issue["number"]
@@ -343,7 +346,7 @@ class GitHub:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Asked:
-    """One request: its query, its JSON body, who asks, for which path."""
+    """One request: its query, JSON body, login and path."""
 
     query: Mapping[str, str]
     body: Any

@@ -1,4 +1,4 @@
-"""Bugs of past releases that are known today, and crashes of them as a run would store them."""
+"""Known bugs of past releases, and their crashes as a run would store them."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ BUGS = {
 
 
 def store(home: Home, selection: str, data: bytes, project: pathlib.Path = PROJECT) -> Crash:
-    """Run `data` on `selection` in a clean process and keep the crash that it is."""
+    """Run `data` on `selection` in a fresh process, and store the resulting crash."""
     case = Case(data, selection)
     with _inside(project):
         job = replay_cases.job_of(case, discover(), home)
@@ -64,7 +64,7 @@ def store(home: Home, selection: str, data: bytes, project: pathlib.Path = PROJE
 
 @contextlib.contextmanager
 def _inside(folder: pathlib.Path) -> Iterator[None]:
-    """The working directory says which project's targets there are."""
+    """Work in this folder, which determines the project whose targets are found."""
     before = pathlib.Path.cwd()
     os.chdir(folder)
     try:

@@ -1,4 +1,4 @@
-"""A home whose crashes are to be damaged, and how every command has to end on it."""
+"""A state directory whose crashes the tests damage, and how commands must end on it."""
 
 from __future__ import annotations
 
@@ -11,15 +11,15 @@ from fuzzfarm.harness.home import Home, open_home
 from fuzzfarm.triage.tests.barrage import Ended
 
 MEMORY_MIB = 400
-"""What no command needs more of, whatever it reads."""
+"""The memory limit of any command, whatever it reads."""
 TIME_S = 20.0
-"""What no command takes longer for, on a machine that is busy."""
+"""The time limit of any command, even on a busy machine."""
 PRINTED = "\n\t"
-"""All that is not printable and still may be printed."""
+"""The only unprintable characters that output may contain."""
 
 
 def occurrence(data: bytes, function: str, message: str = "bad", text: str = "") -> Occurrence:
-    """A KeyError in the subject of the target `once`."""
+    """Return an occurrence of a KeyError in the subject of the target `once`."""
     frame = Frame("examples.once.subject", function, 5, "examples/once/subject.py")
     failure = Failure("exception", "KeyError", message, frames=(frame,), text=text or message)
     own = ("examples.once.subject",)
@@ -27,7 +27,7 @@ def occurrence(data: bytes, function: str, message: str = "bad", text: str = "")
 
 
 def new_home(root: Path) -> Home:
-    """A home with three crashes, of which one is to be damaged."""
+    """Create a state directory with three crashes, one of which the tests damage."""
     home = open_home(root)
     for data, function in ((b"once", "subject"), (b"twice", "second"), (b"thrice", "third")):
         record(home, occurrence(data, function))
@@ -35,13 +35,13 @@ def new_home(root: Path) -> Home:
 
 
 def ids(home: Home) -> list[str]:
-    """The crashes of `new_home`, the one to be damaged last."""
+    """Return the IDs of the crashes of `new_home`, with the one to damage last."""
     found = [crash for crash in crashes(home) if isinstance(crash, Crash)]
     return [crash.id for crash in sorted(found, key=lambda crash: len(crash.data))]
 
 
 def check(ended: Ended, told: str) -> None:
-    """However a command ended, it ended in order."""
+    """Check that a command ended cleanly, whatever its result."""
     assert ended.code in (0, 1, 2, 3), f"{told}: {ended.code}\n{ended.stderr}"
     assert "Traceback (most recent call last)" not in ended.stderr, told
     assert ended.wall_s < TIME_S, told

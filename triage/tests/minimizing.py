@@ -1,4 +1,4 @@
-"""Subjects that fail in one way each, for reductions in real processes."""
+"""Subjects that each fail in one way, for minimization in real processes."""
 
 from __future__ import annotations
 
@@ -216,7 +216,7 @@ EXAMPLES = {
 
 
 def job_of(selection: str, home: pathlib.Path) -> Job:
-    """The one job of a selection, on what is installed."""
+    """Return the only job of a selection, on the installed packages."""
     (job,), _ = make_jobs([selection], discover(), open_home(home), [], 1)
     return job
 
@@ -228,20 +228,22 @@ def minimized(
     mark: str = "",
     tell: Tell = lambda _: None,
 ) -> Result:
-    """The reduction of `data`; nothing of it is left behind."""
+    """Minimize `data`, and clean up afterwards."""
     with tempfile.TemporaryDirectory() as name:
         folder = pathlib.Path(name, "work")
         return minimize_job(job, data, folder, mark or None, options or Options(seconds=30), tell)
 
 
 def clock_until(reached: Callable[[], object], then_s: float) -> Callable[[], float]:
-    """A clock that stands at 0 until something is reached, and at `then_s` from then on: a limit of
-    time that passes at the same point of the work on any machine."""
+    """Return a clock that reads 0 until `reached` holds, and `then_s` afterwards.
+
+    A time limit then expires at the same point of the work on any machine.
+    """
     return lambda: then_s if reached() else 0.0
 
 
 def project_of(tmp_path_factory: pytest.TempPathFactory) -> Iterator[pathlib.Path]:
-    """A user's project whose targets are the examples; this process forgets it afterwards."""
+    """Yield a project whose targets are the examples, and unload it afterwards."""
     path = list(sys.path)
     yield write_project(tmp_path_factory.mktemp("minimizing"), EXAMPLES)
     sys.path[:] = path

@@ -9,8 +9,10 @@ import textwrap
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Split:
-    """The modules of one target; `PKG` in them stands for its package. Its check always raises
-    AssertionError, and `told` is its message."""
+    """The modules of one target, in which `PKG` stands for its package.
+
+    The check always raises AssertionError, with the message `told`.
+    """
 
     told: str
     check: str
@@ -289,7 +291,7 @@ SPLITS = {
         """,
     ),
 }
-"""Name of the target → its code."""
+"""The code of each target, by its name."""
 TARGET = """
 from fuzzfarm.targets.toolkit.kinds import Fuzz, Subject, Target
 
@@ -303,7 +305,7 @@ TARGET = Target(
 def write_splits(
     folder: pathlib.Path, splits: dict[str, Split], package: str = "probes_split"
 ) -> pathlib.Path:
-    """A project in `folder` whose targets, in `package`, are the splits; returns the folder."""
+    """Write a project whose targets in `package` are the splits, and return its folder."""
     folder.mkdir(parents=True, exist_ok=True)
     top = folder / package
     (folder / "pyproject.toml").write_text(

@@ -1,4 +1,4 @@
-"""Homes with crashes in them and the `triage` command in this process, for tests."""
+"""Helpers that store crashes and run `triage` in the test's process."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from fuzzfarm.triage.cli import triage
 
 
 def seen(data: bytes = b"abc", function: str = "parse", run: str = "run-1") -> Occurrence:
-    """A sighting of a ValueError in that function of the subject."""
+    """Return an occurrence of a ValueError in this function of the subject."""
     failure = Failure(
         "exception",
         "ValueError",
@@ -38,12 +38,12 @@ def seen(data: bytes = b"abc", function: str = "parse", run: str = "run-1") -> O
 
 
 def stored(home: Home, data: bytes = b"abc", function: str = "parse", run: str = "run-1") -> Crash:
-    """Such a sighting, recorded."""
+    """Record such an occurrence, and return its crash."""
     return record(home, seen(data, function, run))[0]
 
 
 def content(home: Home) -> dict[str, bytes]:
-    """Every file of a home by its name, but for marks of the store itself."""
+    """Return the files of a state directory by name, except the store's bookkeeping files."""
     return {
         path.relative_to(home.root).as_posix(): path.read_bytes()
         for path in sorted(home.root.rglob("*"))
@@ -52,7 +52,7 @@ def content(home: Home) -> dict[str, bytes]:
 
 
 def ran(capsys: pytest.CaptureFixture[str], *args: str | pathlib.Path) -> tuple[int, str, str]:
-    """Exit code, stdout and stderr of `triage ARGS`."""
+    """Run `triage`, and return its exit code, stdout and stderr."""
     code = exit_status.run(triage, [str(arg) for arg in args])
     shown = capsys.readouterr()
     return code, shown.out, shown.err

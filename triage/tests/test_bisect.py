@@ -36,13 +36,13 @@ YANKED = "1.1"
 
 @pytest.fixture(scope="module")
 def project(tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
-    """A user's project with a target for `fizz`."""
+    """Create a project with a target for `fizz`."""
     return fizz.write_project(tmp_path_factory.mktemp("user"))
 
 
 @pytest.fixture(scope="module")
 def index(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
-    """The address of a package index that has releases of `fizz`."""
+    """Yield the address of a package index that has releases of `fizz`."""
     folder = tmp_path_factory.mktemp("index")
     (folder / "fizz").mkdir()
     for version, code in RELEASES.items():
@@ -55,7 +55,7 @@ def index(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
 
 @pytest.fixture(scope="module")
 def kept(tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
-    """What need not be made again for every test: environments, and what uv remembers."""
+    """Return a folder for the environments and the uv cache, which all tests share."""
     return tmp_path_factory.mktemp("kept")
 
 
@@ -67,7 +67,7 @@ def home(
     kept: pathlib.Path,
     monkeypatch: pytest.MonkeyPatch,
 ) -> Home:
-    """A home without crashes, in the project, where uv only knows that index."""
+    """Return an empty state directory in the project, with uv limited to the test index."""
     for name in ("UV_INDEX_URL", "UV_EXTRA_INDEX_URL", "UV_INDEX", "UV_NO_INDEX", "UV_FIND_LINKS"):
         monkeypatch.delenv(name, raising=False)
     monkeypatch.setenv("UV_DEFAULT_INDEX", index)
@@ -81,7 +81,7 @@ def home(
 
 
 def found(home: Home, project: pathlib.Path, version: str = "2.0") -> Crash:
-    """The crash as a run on that release finds it; it runs for the first test that asks."""
+    """Return the crash that a run finds on that release. The run happens only once."""
     kept = home.envs.resolve().parent / f"found-{version}"
     if kept.exists():
         shutil.copytree(kept, home.crashes, dirs_exist_ok=True)
@@ -94,7 +94,7 @@ def found(home: Home, project: pathlib.Path, version: str = "2.0") -> Crash:
 
 
 def ran(capsys: pytest.CaptureFixture[str], *args: str) -> tuple[int, str, str]:
-    """Exit code, stdout and stderr of `triage bisect ARGS`."""
+    """Run `triage bisect`, and return its exit code, stdout and stderr."""
     code = exit_status.run(command, args)
     shown = capsys.readouterr()
     return code, shown.out, shown.err
@@ -103,8 +103,10 @@ def ran(capsys: pytest.CaptureFixture[str], *args: str) -> tuple[int, str, str]:
 def test_names_the_release_that_brought_a_bug_and_the_one_that_fixed_it(
     home: Home, project: pathlib.Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """Yanked and pre-releases are left out, 1.10 comes after 1.3, the same error in a renamed
-    function is the same bug and another error at the same input is not."""
+    """Yanked releases and pre-releases are skipped, and 1.10 sorts after 1.3.
+
+    The same error in a renamed function is the same bug. Another error on the same input is not.
+    """
     crash = found(home, project)
     code, out, err = ran(capsys, crash.id)
     lines = out.splitlines()
@@ -124,7 +126,7 @@ def test_names_the_release_that_brought_a_bug_and_the_one_that_fixed_it(
 def test_a_release_that_does_not_install_is_skipped(
     home: Home, project: pathlib.Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """Its neighbour is tried instead, and the answer says why."""
+    """Its neighbor is tried instead, and the result gives the reason."""
     crash = found(home, project, "1.10")
     code, out, _ = ran(capsys, crash.id, "--json")
     record = json.loads(out)
@@ -139,7 +141,7 @@ def test_a_release_that_does_not_install_is_skipped(
 def test_a_search_goes_on_where_it_ended(
     home: Home, project: pathlib.Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """What versions showed is kept: the second time no environment is needed."""
+    """Verdicts are stored, so the second search needs no environment."""
     crash = found(home, project)
     _, first, _ = ran(capsys, crash.id)
     home.envs.unlink()
@@ -152,7 +154,7 @@ def test_a_search_goes_on_where_it_ended(
 def test_pre_releases_are_tried_on_request(
     home: Home, project: pathlib.Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """With `--pre` one that was good before the next was bad is seen."""
+    """With `--pre`, the search finds a good pre-release before the first bad release."""
     crash = found(home, project)
     _, out, _ = ran(capsys, crash.id, "--pre", "--json")
     record = json.loads(out)
@@ -162,7 +164,7 @@ def test_pre_releases_are_tried_on_request(
 def test_the_search_can_be_bounded(
     home: Home, project: pathlib.Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """`--bad` is where it begins, `--good` where it ends."""
+    """The search starts at `--bad` and ends at `--good`."""
     crash = found(home, project)
     _, out, err = ran(capsys, crash.id, "--bad", "1.10", "--good", "1.0")
     assert "first bad 1.2 (last good 1.0)" in out
@@ -190,7 +192,7 @@ def test_what_cannot_be_is_said_in_one_line(
     arguments: list[str],
     said: str,
 ) -> None:
-    """Exit 2 and what is possible; nothing is kept."""
+    """The exit code is 2, the line gives the valid choices, and nothing is stored."""
     crash = found(home, project)
     code, out, err = ran(capsys, crash.id, *arguments)
     assert code == 2
@@ -205,7 +207,7 @@ def test_an_index_that_is_away_is_said_in_one_line(
     capsys: pytest.CaptureFixture[str],
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    """Exit 3, and what the address may carry is not shown."""
+    """The exit code is 3, and credentials in the address are not shown."""
     crash = found(home, project)
     monkeypatch.setenv("UV_DEFAULT_INDEX", "http://who:secret@127.0.0.1:9/simple")
     code, _, err = ran(capsys, crash.id)
@@ -221,7 +223,7 @@ def test_releases_in_a_folder_count_as_well(
     capsys: pytest.CaptureFixture[str],
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    """Where uv is set up without an index, its folders of files are searched."""
+    """If uv is configured without an index, its local folders are searched."""
     (tmp_path / "links").mkdir()
     for version, code in {"1.0": fizz.GOOD, "1.1": fizz.BAD, "1.2": fizz.BAD}.items():
         fizz.write_wheel(tmp_path / "links", version, code)
@@ -235,7 +237,7 @@ def test_releases_in_a_folder_count_as_well(
 
 
 def test_uvs_own_settings_are_read(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Indexes and folders, as uv writes them into a requirements file."""
+    """Indexes and folders are read as uv writes them into a requirements file."""
     monkeypatch.delenv("UV_NO_INDEX", raising=False)
     words = ("--index-url", "http://a/simple"), ("--extra-index-url", "http://b/")
     lines = "".join(f"{' '.join(pair)}\n" for pair in (*words, ("--find-links", "/c")))
@@ -245,7 +247,7 @@ def test_uvs_own_settings_are_read(monkeypatch: pytest.MonkeyPatch) -> None:
 def test_the_farms_own_subjects_have_no_versions(
     home: Home, project: pathlib.Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """The canary is not searched for, and the line says so."""
+    """The canary cannot be bisected, and the message explains that."""
     crash = store(home, "canary:sing@reference", b"EX", project)
     code, _, err = ran(capsys, crash.id)
     assert (code, len(err.splitlines())) == (2, 1)

@@ -1,4 +1,4 @@
-"""A search from start to end, and what is said of it."""
+"""A whole bisection, and how its result is reported."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ NAMES = tuple(f"1.{number}" for number in range(12))
 def course(
     verdicts: str, bad: str | None, good: str | None = None, time: int = 100
 ) -> tuple[Course, list[str]]:
-    """Search versions whose verdicts are letters (`g`, `b`, `s`); also what was looked at."""
+    """Search versions with verdicts `g`, `b` or `s`. Return the result and the versions tried."""
     letters = {"g": Verdict.GOOD, "b": Verdict.BAD, "s": Verdict.SKIP}
     looked: list[str] = []
 
@@ -59,14 +59,14 @@ def course(
     ],
 )
 def test_the_answer_is_told_in_one_line(verdicts: str, bad: str, line: str) -> None:
-    """Known on both sides, on neither, and as ranges where versions cannot be tried."""
+    """The cases have both ends known, neither, and ranges of versions that cannot be tried."""
     found, _ = course(verdicts, bad)
     assert found.finished
     assert Answer(found, "versions of it").line() == line
 
 
 def test_without_a_bad_version_the_search_goes_back_until_one_is() -> None:
-    """A bug that is fixed in the newest revision is found all the same."""
+    """A bug is found even if it is fixed in the newest revision."""
     found, looked = course("ggggbbbbgggg", bad=None)
     assert looked[0] == "1.11"
     line = Answer(found, "revisions of it").line()
@@ -74,7 +74,7 @@ def test_without_a_bad_version_the_search_goes_back_until_one_is() -> None:
 
 
 def test_a_version_that_is_said_to_be_good_is_tried_early() -> None:
-    """It is believed after it was seen, and it bounds what is searched."""
+    """The version is verified first, and then bounds the search."""
     found, looked = course("ggbbbbbbbbbb", bad="1.11", good="1.1")
     assert looked[:2] == ["1.11", "1.1"]
     assert Answer(found, "versions of it").fact(0.0).first_bad == "1.2"
@@ -82,7 +82,7 @@ def test_a_version_that_is_said_to_be_good_is_tried_early() -> None:
 
 
 def test_when_time_is_up_the_range_so_far_is_told() -> None:
-    """It says between which versions the change is, and does not look finished."""
+    """The result gives the remaining range, and is marked as unfinished."""
     found, _ = course("ggbbbbbbgggg", bad="1.5", good="1.0", time=3)
     assert not found.finished
     assert Answer(found, "versions of it").line() == (
@@ -91,13 +91,13 @@ def test_when_time_is_up_the_range_so_far_is_told() -> None:
 
 
 def test_what_was_really_tried_is_told() -> None:
-    """Whoever doubts that the bug came only once sees what the answer rests on."""
+    """This lets a user check the assumption that the bug was introduced only once."""
     lines = [*Answer(course("ggggbbbb", "1.6")[0], "versions of it").lines()]
     assert lines == ["6 of 8 versions of it tried", "bad: 1.4, 1.5, 1.6, 1.7", "good: 1.2, 1.3"]
 
 
 def test_the_fact_says_only_what_is_known() -> None:
-    """`first_bad` is kept only with a good version before it, or when nothing is older."""
+    """`first_bad` is stored only if a good version precedes it, or no version is older."""
     fact = Answer(course("ssssbbbbbbbs", "1.8")[0], "versions of it").fact(5.0)
     assert (fact.last_good, fact.first_bad, fact.last_bad, fact.first_fixed) == (
         (None, None, "1.10", None)
@@ -106,14 +106,14 @@ def test_the_fact_says_only_what_is_known() -> None:
 
 
 def test_skipped_versions_are_told_with_their_reason() -> None:
-    """Reasons that differ only in the version are told once."""
+    """Reasons that differ only in the version are reported once."""
     lines = [*Answer(course("ggssbbb", "1.5")[0], "versions of it").lines()]
     assert lines[0] == "7 of 7 versions of it tried, 2 of them skipped"
     assert lines[-1] == "skipped 1.2, 1.3: 1.3 does not install"
 
 
 def test_a_flaky_crash_is_tried_more_often() -> None:
-    """Enough to miss it once in a hundred versions, ten times at most."""
+    """The tries, at most ten, are enough to miss the crash once in a hundred versions."""
     assert [tries_of(*counts) for counts in ((0, 0), (3, 3), (1, 2), (1, 10), (0, 3))] == (
         [1, 1, 7, 10, 10]
     )

@@ -20,13 +20,13 @@ from fuzzfarm.triage.tests.history import store
 
 @pytest.fixture(scope="module")
 def project(tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
-    """A user's project with a target for `fizz`."""
+    """Create a project with a target for `fizz`."""
     return fizz.write_project(tmp_path_factory.mktemp("user"), "fizz_git_targets")
 
 
 @pytest.fixture
 def home(tmp_path: pathlib.Path, project: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> Home:
-    """An empty home, in the project, where uv knows one release only."""
+    """Return an empty state directory in the project, where uv knows only one release."""
     (tmp_path / "links").mkdir()
     fizz.write_wheel(tmp_path / "links", "2.0", fizz.BAD)
     monkeypatch.setenv("UV_NO_INDEX", "1")
@@ -38,19 +38,19 @@ def home(tmp_path: pathlib.Path, project: pathlib.Path, monkeypatch: pytest.Monk
 
 
 def found(home: Home, project: pathlib.Path) -> Crash:
-    """The crash as a run on the release finds it."""
+    """Return the crash that a run finds on the release."""
     return store(home, "fizzing:read@fizz==2.0", fizz.INPUT, project)
 
 
 def ran(capsys: pytest.CaptureFixture[str], *args: str) -> tuple[int, str, str]:
-    """Exit code, stdout and stderr of `triage bisect ARGS`."""
+    """Run `triage bisect`, and return its exit code, stdout and stderr."""
     code = exit_status.run(command, args)
     shown = capsys.readouterr()
     return code, shown.out, shown.err
 
 
 def own(home: Home, project: pathlib.Path, source: pathlib.Path) -> Crash:
-    """The crash of a subject without a package, from the source as it is now."""
+    """Return the crash of a subject without a package, from its current source."""
     link = project / "fizz"
     link.symlink_to(source / "fizz")
     try:
@@ -65,7 +65,7 @@ HISTORY = [fizz.GOOD] * 6 + [fizz.UNFIT] + [fizz.BAD] * 10 + [fizz.GOOD] * 3
 def test_names_the_commit_that_brought_a_bug_and_the_one_that_fixed_it(
     home: Home, project: pathlib.Path, tmp_path: pathlib.Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """Twenty commits, built and installed each; the user's folder is as it was, and no hook ran."""
+    """Twenty commits are searched by building them. The checkout is unchanged, and no hook runs."""
     checkout = tmp_path / "fizz-checkout"
     commits = fizz.write_history(checkout, HISTORY)
     for hook in ("post-checkout", "reference-transaction", "post-index-change"):
@@ -93,7 +93,7 @@ def test_names_the_commit_that_brought_a_bug_and_the_one_that_fixed_it(
 def test_a_tag_says_where_the_search_begins(
     home: Home, project: pathlib.Path, tmp_path: pathlib.Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """The release that the crash was found on, when the checkout has a tag of it."""
+    """The search starts at the tag of the release on which the crash was found."""
     checkout = tmp_path / "fizz"
     commits = fizz.write_history(checkout, [fizz.GOOD, fizz.GOOD, fizz.BAD, fizz.GOOD, fizz.GOOD])
     fizz.git(checkout, "tag", "v2.0", commits[2])
@@ -107,7 +107,7 @@ def test_a_tag_says_where_the_search_begins(
 def test_source_that_is_not_built_is_searched_as_it_is(
     home: Home, project: pathlib.Path, tmp_path: pathlib.Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """A subject without a package has no releases, but a checkout; bounds are revisions."""
+    """A subject without a package has no releases, so its bounds are git revisions."""
     checkout = tmp_path / "plain"
     commits = fizz.write_history(checkout, [fizz.GOOD] * 3 + [fizz.BAD] * 5, built=False)
     crash = own(home, project, checkout)
@@ -125,7 +125,10 @@ def test_source_that_is_not_built_is_searched_as_it_is(
 def test_the_time_limit_ends_a_build(
     home: Home, project: pathlib.Path, tmp_path: pathlib.Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """Exit 1 with the range so far; the build is not left behind, and nothing is kept as final."""
+    """The command prints the range so far and exits with code 1.
+
+    No build is left running, and no result is stored as final.
+    """
     checkout = tmp_path / "slow"
     commits = fizz.write_history(checkout, [fizz.GOOD, fizz.SLOW, fizz.BAD])
     began_s = time.monotonic()

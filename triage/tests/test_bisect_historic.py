@@ -1,4 +1,4 @@
-"""`triage bisect` on bugs of real packages whose history is known; asks the package index."""
+"""`triage bisect` on real packages with known bugs. These tests use the package index."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ CHANGES = {
     "tomlkit": (None, "0.8.0"),
     "orjson": (None, "3.9.15"),
 }
-"""First bad version (None: it depends on which old ones this Python can build), first fixed."""
+"""The first bad and first fixed versions. None means that it depends on what this Python builds."""
 
 
 @pytest.mark.nightly
@@ -31,7 +31,7 @@ def test_names_the_version_that_fixed_a_historic_bug(
     capsys: pytest.CaptureFixture[str],
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    """From the version that the bug is documented for, over all that were released."""
+    """The search starts at the documented vulnerable version, and covers all releases."""
     monkeypatch.chdir(PROJECT)
     home = open_home(tmp_path / "home")
     bug = BUGS[name]

@@ -1,4 +1,4 @@
-"""`triage bisect` reads package indexes as uv does, and one that asks for a login as well."""
+"""`triage bisect` reads package indexes as uv does, including those that need a login."""
 
 from __future__ import annotations
 
@@ -34,13 +34,13 @@ class Shelf:
         (folder / "empty").mkdir()
 
     def url(self, name: str, login: str = "") -> str:
-        """The address of one of the indexes."""
+        """Return the address of one of the indexes."""
         return f"http://{login}{self.address}/{name}"
 
 
 @pytest.fixture
 def shelf(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Shelf]:
-    """The server; the working directory is a project without settings, and nobody may be asked."""
+    """Yield the server, in a project without settings and with prompts disabled."""
     made = Shelf(tmp_path / "files")
     login = base64.b64encode(f"{USER}:{PASSWORD}".encode()).decode()
 
@@ -61,7 +61,7 @@ def shelf(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[S
         do_HEAD = do_GET
 
         def log_message(self, format: str, *arguments: object) -> None:
-            """Nothing on stderr."""
+            """Suppress the request log."""
 
     for name in (
         "INDEX_URL",
@@ -125,7 +125,7 @@ WAYS = {
 def test_releases_are_listed_and_installed_from_where_uv_takes_them(
     shelf: Shelf, way: str, monkeypatch: pytest.MonkeyPatch, tmp_path: pathlib.Path
 ) -> None:
-    """Both must look at the same place, or what is listed cannot be installed."""
+    """Listing and installing must use the same source, or a listed release may not install."""
     project, variables, versions = WAYS[way]
 
     def filled(text: str) -> str:
@@ -149,7 +149,7 @@ def test_releases_are_listed_and_installed_from_where_uv_takes_them(
 def test_a_login_that_is_missing_or_wrong_is_one_line(
     shelf: Shelf, monkeypatch: pytest.MonkeyPatch, login: str
 ) -> None:
-    """Nobody is asked, nothing of the login is shown, and no other index is taken in its place."""
+    """There is no prompt, the login is not shown, and no other index is used instead."""
     monkeypatch.setenv("UV_INDEX", shelf.url("closed", login))
     monkeypatch.setenv("UV_DEFAULT_INDEX", shelf.url("open"))
     with pytest.raises(MissingError) as refused:
@@ -165,7 +165,7 @@ def test_a_login_that_is_missing_or_wrong_is_one_line(
 def test_settings_that_uv_would_not_read_do_not_count(
     shelf: Shelf, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """`uv.toml` wins over `pyproject.toml`, a file that is named over both."""
+    """An explicitly named file overrides `uv.toml`, which overrides `pyproject.toml`."""
     here = pathlib.Path.cwd()
     (here / "pyproject.toml").write_text('[tool.uv]\nindex-url = "http://a"\n', encoding="utf-8")
     assert indexes.variables(here)["UV_DEFAULT_INDEX"] == "http://a"

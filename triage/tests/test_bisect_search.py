@@ -1,4 +1,4 @@
-"""The pure search: right answers, tight ranges, few tries, whatever cannot be tried."""
+"""The bisection algorithm finds tight, correct ranges in few tries, despite skipped versions."""
 
 from __future__ import annotations
 
@@ -47,13 +47,13 @@ def histories(draw: st.DrawFn, skips: bool = True) -> History:
     skipped: set[int] = set()
     if skips:
         skipped = draw(st.sets(st.integers(0, count - 1), max_size=20))
-        low = draw(st.integers(0, count - 1))  # old releases that do not install come in a row
+        low = draw(st.integers(0, count - 1))  # old releases that do not install are consecutive
         skipped |= set(range(low, min(count, low + draw(st.integers(0, 30)))))
     return History(count, first, last, start, frozenset(skipped - {start}))
 
 
 def tightest(history: History, side: Side) -> Edge:
-    """The edge that anybody could find who tried every version that can be tried."""
+    """Return the boundary that trying every usable version would find."""
     beyond = range(history.start + side, history.count if side > 0 else -1, side)
     bad, good = history.start, None
     for at in beyond:
@@ -69,7 +69,7 @@ def tightest(history: History, side: Side) -> Edge:
 
 @given(histories())
 def test_finds_the_tightest_range_there_is(history: History) -> None:
-    """With enough patience the answer is that of trying everything, for any skips."""
+    """With enough patience, the result equals that of an exhaustive search for any skips."""
     search, tries = searched(history, patience=history.count)
     for side in SIDES:
         edge = search.edge(tries, side)
@@ -82,7 +82,7 @@ def test_finds_the_tightest_range_there_is(history: History) -> None:
 
 @given(histories())
 def test_never_claims_more_than_was_seen(history: History) -> None:
-    """Also with little patience the true change lies inside of the range that is named."""
+    """Even with little patience, the true change lies inside the reported range."""
     search, tries = searched(history, patience=3)
     for side in SIDES:
         edge = search.edge(tries, side)
@@ -93,21 +93,21 @@ def test_never_claims_more_than_was_seen(history: History) -> None:
 
 @given(histories(skips=False))
 def test_tries_few_versions(history: History) -> None:
-    """Without skips each side takes at most two logarithms of how far the change is."""
+    """Without skips, each side takes at most twice the logarithm of the distance to the change."""
     _, tries = searched(history, patience=8)
     assert len(tries) <= 4 * math.ceil(math.log2(history.count + 1)) + 3
 
 
 @given(histories())
 def test_skips_cost_little(history: History) -> None:
-    """Skipped versions cost themselves and a few more tries."""
+    """A skipped version costs its own try and a few more."""
     _, tries = searched(history, patience=history.count)
     skips = sum(verdict is Verdict.SKIP for _, verdict in tries)
     assert len(tries) <= 4 * math.ceil(math.log2(history.count + 1)) + 3 + 3 * skips
 
 
 def test_a_change_nearby_is_found_at_once() -> None:
-    """Of a thousand versions a handful is tried when the bug came just before it was found."""
+    """If the bug is recent, only a handful of a thousand versions are tried."""
     _, tries = searched(History(1000, 498, 999, 500), patience=8)
     assert len(tries) <= 6
 

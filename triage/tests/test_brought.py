@@ -1,4 +1,4 @@
-"""What people bring: edited code, scripts that do not compile, renamed files, saved rulings."""
+"""Triage of files that users bring: edited code, broken scripts, renamed files and rulings."""
 
 import dataclasses
 import gzip

@@ -36,31 +36,31 @@ SEEN = Occurrence(
 
 @pytest.fixture
 def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Home:
-    """An empty home that commands find."""
+    """Return an empty state directory that commands use by default."""
     monkeypatch.setenv("FUZZ_HOME", str(tmp_path / "home"))
     return open_home(tmp_path / "home")
 
 
 def ran(capsys: pytest.CaptureFixture[str], *args: str) -> tuple[int, str, str]:
-    """Exit code, stdout and stderr of `triage ARGS`."""
+    """Run `triage`, and return its exit code, stdout and stderr."""
     code = exit_status.run(triage, args)
     shown = capsys.readouterr()
     return code, shown.out, shown.err
 
 
 def stored(home: Home, target: str = "resp", time_s: float = 0.0) -> Crash:
-    """A crash of that target."""
+    """Store a crash of that target, and return it."""
     crash, _ = record(home, dataclasses.replace(SEEN, target=target, time_s=time_s))
     return crash
 
 
 def confirm(home: Home, crash: Crash) -> None:
-    """Note that it failed three times of three."""
+    """Record that the crash failed in three replays of three."""
     change(home, crash.id, lambda known: tried(known, Trial("8.1.0", 1.0, 3, 3)))
 
 
 def test_list_is_one_line_a_crash(home: Home, capsys: pytest.CaptureFixture[str]) -> None:
-    """The latest last; every line ends with the command that replays it."""
+    """The latest crash comes last, and every line ends with its replay command."""
     later, earlier = stored(home, time_s=2e9), stored(home, "sql", time_s=1e9)
     code, out, err = ran(capsys, "list")
     assert (code, err) == (0, "")
@@ -75,7 +75,7 @@ def test_list_is_one_line_a_crash(home: Home, capsys: pytest.CaptureFixture[str]
 
 
 def test_list_chooses(home: Home, capsys: pytest.CaptureFixture[str]) -> None:
-    """By target and by state; nothing chosen is said."""
+    """An empty result is reported."""
     resp, sql = stored(home), stored(home, "sql")
     confirm(home, sql)
     for args, chosen in (
@@ -91,7 +91,7 @@ def test_list_chooses(home: Home, capsys: pytest.CaptureFixture[str]) -> None:
 
 
 def test_list_for_programs(home: Home, capsys: pytest.CaptureFixture[str]) -> None:
-    """One JSON object; what is broken is in it and on stderr, the rest is still listed."""
+    """The output is one JSON object. Damaged crashes appear in it and on stderr, with the rest."""
     good, bad = stored(home), stored(home, "sql")
     (home.crash(bad.id) / "crash.json").write_bytes(b"{")
     code, out, err = ran(capsys, "list", "--json")
@@ -104,7 +104,7 @@ def test_list_for_programs(home: Home, capsys: pytest.CaptureFixture[str]) -> No
 
 
 def test_show_tells_all(home: Home, capsys: pytest.CaptureFixture[str]) -> None:
-    """Facts, stack, bytes, and the way to see it again; harmless on a terminal."""
+    """The output has the facts, stack, input and replay command, and is safe for a terminal."""
     crash = stored(home)
     confirm(home, crash)
     code, out, err = ran(capsys, "show", crash.id[6:10])
@@ -125,7 +125,7 @@ def test_show_tells_all(home: Home, capsys: pytest.CaptureFixture[str]) -> None:
 
 
 def test_show_for_programs(home: Home, capsys: pytest.CaptureFixture[str]) -> None:
-    """All facts as JSON, the input as hex."""
+    """All facts are given as JSON, with the input in hex."""
     crash = stored(home)
     shown = json.loads(ran(capsys, "show", crash.id, "--json")[1])
     assert shown["id"] == crash.id
@@ -136,7 +136,7 @@ def test_show_for_programs(home: Home, capsys: pytest.CaptureFixture[str]) -> No
 def test_a_given_home_is_part_of_the_replay_command(
     home: Home, capsys: pytest.CaptureFixture[str], tmp_path: Path
 ) -> None:
-    """What is printed works when it is pasted."""
+    """The printed command works when it is pasted."""
     other = open_home(tmp_path / "other home")
     crash = stored(other)
     code, out, _ = ran(capsys, "list", "--home", str(other.root))
@@ -145,7 +145,7 @@ def test_a_given_home_is_part_of_the_replay_command(
 
 
 def test_big_inputs_and_silent_deaths(home: Home, capsys: pytest.CaptureFixture[str]) -> None:
-    """What is left out is said."""
+    """Omissions are noted in the output."""
     death = dataclasses.replace(
         SEEN, failure=Failure("death", "SIGKILL"), data=bytes(5000), subject_version=None
     )
@@ -166,7 +166,7 @@ def test_big_inputs_and_silent_deaths(home: Home, capsys: pytest.CaptureFixture[
 def test_mistakes_are_one_line(
     home: Home, capsys: pytest.CaptureFixture[str], args: list[str], told: str
 ) -> None:
-    """Exit 2, what was wrong, what to do next."""
+    """The exit code is 2, and the line gives the problem and the next step."""
     code, out, err = ran(capsys, *args)
     assert (code, out) == (2, "")
     assert told in err

@@ -56,31 +56,31 @@ MOODY = Example(
 
 
 RUN = ("run", "fragile", "--executions", "300")
-"""Every seed, and mutations of them: enough to see each crash again."""
+"""A run of every seed and some mutations, which is enough to hit each crash again."""
 
 
 def make(folder: Path) -> Farm:
-    """A project of two targets, where commands run, with a home of its own."""
+    """Create a project of two targets, and return a farm with its own state directory."""
     project = write_project(folder / "project", {"fragile": FRAGILE, "moody": MOODY})
     return Farm(folder / "home", project)
 
 
 @pytest.fixture
 def farm(tmp_path: Path) -> Farm:
-    """A home without anything."""
+    """Return a farm with an empty state directory."""
     return make(tmp_path)
 
 
 @pytest.fixture(scope="module")
 def hunted(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """A home after one run of the fragile target."""
+    """Return a state directory after one run of the fragile target."""
     farm = make(tmp_path_factory.mktemp("hunted"))
     assert farm.fuzz(*RUN).code == 1
     return farm.home
 
 
 def found(farm: Farm, hunted: Path) -> tuple[Home, Crash, Crash]:
-    """The home of that run is the farm's, too; and the crashes of `number` and of `key`."""
+    """Give the farm that run's state. Return it with the crashes of `number` and `key`."""
     shutil.copytree(hunted, farm.home)
     home = open_home(farm.home)
     known = {
@@ -91,7 +91,7 @@ def found(farm: Farm, hunted: Path) -> tuple[Home, Crash, Crash]:
 
 
 def test_the_life_of_a_crash(farm: Farm, hunted: Path) -> None:
-    """Confirmed, fixed when it stops failing, regressed when it fails again."""
+    """A crash is confirmed, then fixed when it stops failing, and regressed when it fails again."""
     home, number, _ = found(farm, hunted)
     done = farm.triage("verify", number.id, "--times", "4")
     code, out = done.code, done.stdout
@@ -119,12 +119,12 @@ def test_the_life_of_a_crash(farm: Farm, hunted: Path) -> None:
 def test_a_moody_crash_is_flaky_and_the_reason_is_suspected(
     farm: Farm, data: bytes, reason: str
 ) -> None:
-    """What differs between processes is told from what differs within one."""
+    """Variation between processes is distinguished from variation within one."""
     home = open_home(farm.home)
     import_one(home, farm, data)
     (made_up,) = crashes(home)
     told = ""
-    for _ in range(30):  # until some of the replays failed: what decides is drawn each time
+    for _ in range(30):  # repeat until some replays fail, which is random
         for crash in [item for item in crashes(home) if item.id != made_up.id] or [made_up]:
             told = farm.triage("verify", crash.id, "--times", "6").stdout
         if f"flaky (the result {reason}" in told:
@@ -133,7 +133,7 @@ def test_a_moody_crash_is_flaky_and_the_reason_is_suspected(
 
 
 def import_one(home: Home, farm: Farm, data: bytes) -> None:
-    """Store a sighting of the moody target."""
+    """Store an occurrence of a crash of the moody target."""
     from fuzzfarm.harness.crashes.crash import Occurrence
     from fuzzfarm.harness.crashes.store import record
     from fuzzfarm.harness.failures.failure import Failure, Frame
@@ -146,7 +146,7 @@ def import_one(home: Home, farm: Farm, data: bytes) -> None:
 
 
 def broken_promises(farm: Farm) -> str:
-    """What the contract test of the fragile target says; a process forgets what it imported."""
+    """Return the fragile target's contract violations, without reusing earlier imports."""
     code = "from fuzzfarm.targets.discovery import contract, registry;" + (
         "print(contract.problems(registry.discover().found['fragile']))"
     )
@@ -158,7 +158,7 @@ def broken_promises(farm: Farm) -> str:
 
 
 def test_a_kept_input_is_replayed_first(farm: Farm, hunted: Path) -> None:
-    """In every later run, in a home that never saw it; the contract test replays it, too."""
+    """Every later run replays it, even with a new state directory. So does the contract test."""
     _, number, _ = found(farm, hunted)
     done = farm.triage("keep", number.id)
     code, out = done.code, done.stdout
@@ -176,7 +176,7 @@ def test_a_kept_input_is_replayed_first(farm: Farm, hunted: Path) -> None:
 
 
 def test_a_tolerated_crash_ends_no_run_with_1(farm: Farm, hunted: Path) -> None:
-    """It is still counted; when it stops happening, a run says so."""
+    """The crash is still counted, and a run reports when it stops occurring."""
     home, number, key = found(farm, hunted)
     for crash in (number, key):
         assert farm.triage("accept", crash.id, "--reason", "known for years").code == 0
@@ -203,7 +203,7 @@ def test_a_tolerated_crash_ends_no_run_with_1(farm: Farm, hunted: Path) -> None:
 
 
 def test_a_person_overrules(farm: Farm, hunted: Path) -> None:
-    """What was merged is one crash from then on, also in runs; so is what was split two."""
+    """Merges and splits apply from then on, also in runs."""
     home, number, key = found(farm, hunted)
     assert farm.triage("merge", number.id, key.id, "--reason", "same cause").code == 0
     assert load(home, key.id) == load(home, number.id)
@@ -212,13 +212,13 @@ def test_a_person_overrules(farm: Farm, hunted: Path) -> None:
     assert fresh.fuzz(*RUN).code == 1
     assert list(fresh.crashes) == [number.id]
     assert f"{key.id} is restored" in farm.triage("merge", number.id, "--undo").stdout
-    for before in (number, key):  # with its own input and sightings
+    for before in (number, key):  # with its own input and occurrences
         after = load(home, before.id)
         assert (after.data, after.fingerprint) == (before.data, before.fingerprint)
         assert after.count >= before.count
         assert after.aliases == before.aliases
     part = farm.triage("split", number.id, "--where", "subject.number").stdout
-    assert load(home, number.id).id in part  # the id of before still names it
+    assert load(home, number.id).id in part  # the old ID still refers to it
     assert load(home, number.id).id != number.id
     assert farm.triage("split", number.id, "--undo").code == 0
     assert load(home, number.id).id == number.id
@@ -243,12 +243,12 @@ MISTAKES = [
     (["split", "X", "--undo"], "nothing to undo"),
     (["keep", "crash-fff"], "no crash"),
 ]
-"""Arguments, X for the one crash of a home, and what the line says."""
+"""The arguments, with X for the only stored crash, and the expected message."""
 
 
 @pytest.fixture(scope="module")
 def mistaken(tmp_path_factory: pytest.TempPathFactory) -> list[tuple[Ended, bool]]:
-    """How each mistake ended, all in one process, and whether its home stayed as it was."""
+    """Run all mistakes in one process. Return each result, and whether the state is unchanged."""
     farm = make(tmp_path_factory.mktemp("mistaken"))
     commands, homes = [], []
     for number, (arguments, _) in enumerate(MISTAKES):
@@ -265,7 +265,7 @@ def mistaken(tmp_path_factory: pytest.TempPathFactory) -> list[tuple[Ended, bool
 
 @pytest.mark.parametrize("number", range(len(MISTAKES)), ids=lambda at: " ".join(MISTAKES[at][0]))
 def test_bad_input_is_one_line(mistaken: list[tuple[Ended, bool]], number: int) -> None:
-    """What was given, what is possible; exit 2, and nothing was changed."""
+    """The line names the bad value and the valid ones. The exit code is 2, and nothing changes."""
     ended, kept = mistaken[number]
     assert (ended.code, ended.stdout) == (2, "")
     assert MISTAKES[number][1] in ended.stderr
@@ -274,7 +274,7 @@ def test_bad_input_is_one_line(mistaken: list[tuple[Ended, bool]], number: int) 
 
 
 def test_a_crash_of_an_unknown_target_is_told(farm: Farm, tmp_path: Path) -> None:
-    """Elsewhere the target is not known: the command says where to go."""
+    """Outside its project the target is unknown, so the message explains where to run."""
     home = open_home(farm.home)
     import_one(home, farm, b"x")
     (crash,) = crashes(home)

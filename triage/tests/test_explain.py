@@ -54,13 +54,13 @@ IndexError: no
 
 @pytest.fixture
 def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Home:
-    """An empty home that commands find."""
+    """Return an empty state directory that commands use by default."""
     monkeypatch.setenv("FUZZ_HOME", str(tmp_path / "home"))
     return open_home(tmp_path / "home")
 
 
 def ran(capsys: pytest.CaptureFixture[str], *args: str) -> tuple[int, str, str]:
-    """Exit code, stdout and stderr of the command."""
+    """Run the command, and return its exit code, stdout and stderr."""
     assert isinstance(command, click.Command)
     code = exit_status.run(command, args)
     shown = capsys.readouterr()
@@ -78,7 +78,7 @@ failures = st.builds(
 
 @given(failures, failures)
 def test_the_answer_is_that_of_the_fingerprint(one: Failure, other: Failure) -> None:
-    """What it says to be the same has the same fingerprint, and the other way round."""
+    """Two failures are reported as the same exactly if their fingerprints are equal."""
     told = explain(Side("a", one), Side("b", other))
     assert told.same == (fingerprint(one, ()) == fingerprint(other, ()))
     assert all(line.isprintable() for line in lines(told))
@@ -86,7 +86,7 @@ def test_the_answer_is_that_of_the_fingerprint(one: Failure, other: Failure) -> 
 
 
 def test_it_says_which_parts_differ_and_what_did_not_count() -> None:
-    """Side by side, then each side's errors and calls with the reason why they do not name it."""
+    """The parts are shown side by side, followed by the ignored errors and calls with reasons."""
     told = "\n".join(lines(explain(Side("one", WRAPPED, ("rows",)), Side("other", OTHER))))
     for part in (
         "different crashes: type differs",
@@ -106,7 +106,7 @@ def test_it_says_which_parts_differ_and_what_did_not_count() -> None:
 def test_crashes_and_files_are_compared(
     home: Home, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """An id with a file, by what failed; two ids also by target and package."""
+    """An ID and a file are compared by failure. Two IDs are also compared by target and package."""
     crash, _ = record(home, SEEN)
     elsewhere, _ = record(home, dataclasses.replace(SEEN, target="other"))
     file = tmp_path / "trace.txt"
@@ -140,7 +140,7 @@ def test_programs_get_everything(
 def test_mistakes_are_one_line(
     home: Home, tmp_path: Path, capsys: pytest.CaptureFixture[str], name: str, told: str
 ) -> None:
-    """Exit 2, and what was wrong."""
+    """The exit code is 2, and the line gives the problem."""
     (tmp_path / "empty.txt").write_bytes(b"")
     given_name = str(tmp_path / name) if name.endswith(".txt") else name
     code, out, err = ran(capsys, given_name, given_name)

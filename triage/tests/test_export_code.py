@@ -1,4 +1,4 @@
-"""Bytes and names as Python source: what is written means what it should."""
+"""Bytes and names are written as Python source that has the intended meaning."""
 
 import ast
 import base64
@@ -24,7 +24,7 @@ PARTS = st.lists(
 @example(bytes(range(256)) * 3)
 @example(b"x\n" * 3 + b"\\x41\n" * 30)
 def test_bytes_come_back(data: bytes) -> None:
-    """Any bytes, in lines that fit, packed only when they are long."""
+    """Any bytes survive, within the line limit. Only long data is compressed."""
     source = of_bytes(data)
     assert eval(source, {"base64": base64, "zlib": zlib}) == data
     assert all(len(line) <= 100 for line in f"DATA = {source}".splitlines())
@@ -32,7 +32,6 @@ def test_bytes_come_back(data: bytes) -> None:
 
 
 def test_repetition_is_readable() -> None:
-    """As a person would write it."""
     assert of_bytes(b"[" * 5000 + b"]" * 5000) == 'b"[" * 5000 + b"]" * 5000'
     assert of_bytes(b"a[1," * 3000 + b"\x00") == 'b"a[1," * 3000 + b"\\x00"'
     assert of_bytes(b"") == 'b""'
@@ -40,7 +39,7 @@ def test_repetition_is_readable() -> None:
 
 @given(st.text(), st.sampled_from(["", '"', "\\", '"""']))
 def test_a_docstring_holds_any_text(text: str, end: str) -> None:
-    """It ends where it should, and nothing that is not printable is in it."""
+    """The docstring is terminated correctly, and contains only printable characters."""
     inside = in_docstring(text + end)
     (statement,) = ast.parse(f'"""{inside}"""').body
     assert isinstance(statement, ast.Expr)
@@ -72,7 +71,7 @@ def test_a_docstring_holds_any_text(text: str, end: str) -> None:
     ],
 )  # fmt: skip
 def test_reads(code: str, names: "str | dict[str, str | None]") -> None:
-    """Names that are looked up outside, whatever binds others inside."""
+    """These are the names read from the outer scope, whatever inner scopes bind."""
     (statement,) = ast.parse(code).body
     found = dict(reads(statement))
     if isinstance(names, dict):
@@ -84,7 +83,7 @@ def test_reads(code: str, names: "str | dict[str, str | None]") -> None:
 
 
 def test_binds() -> None:
-    """Names that a module has once the statements ran."""
+    """These are the names that a module has after the statements have run."""
     code = """
 import a.b, c as d
 from e import f as g, h

@@ -1,4 +1,4 @@
-"""`triage export` on real homes: what is written where, and what is said."""
+"""`triage export` on real state directories: its files and its messages."""
 
 import dataclasses
 import json
@@ -21,7 +21,7 @@ Export = Callable[..., tuple[int, str, str]]
 
 @pytest.fixture
 def home(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> Home:
-    """An empty home that the command finds, in a folder of its own."""
+    """Return an empty state directory in its own folder, which the command uses by default."""
     monkeypatch.setenv("FUZZ_HOME", str(tmp_path / "home"))
     monkeypatch.chdir(tmp_path)
     return open_home(tmp_path / "home")
@@ -29,7 +29,7 @@ def home(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> Home:
 
 @pytest.fixture
 def export(capsys: pytest.CaptureFixture[str]) -> Export:
-    """Exit code, stdout and stderr of `triage export ARGS`."""
+    """Return a function that runs `triage export` and returns its exit code, stdout and stderr."""
 
     def ran(*args: str) -> tuple[int, str, str]:
         code = exit_status.run(command, args)
@@ -40,7 +40,7 @@ def export(capsys: pytest.CaptureFixture[str]) -> Export:
 
 
 def stored(home: Home, kind: str = "error", tries: int = 0) -> Crash:
-    """A crash of the canary, which every farm has."""
+    """Store a crash of the built-in canary target, and return it."""
     seen = dataclasses.replace(
         occurrence(kind),
         target="canary",
@@ -55,7 +55,7 @@ def stored(home: Home, kind: str = "error", tries: int = 0) -> Crash:
 
 
 def test_all_crashes_or_those_that_were_named(home: Home, export: Export) -> None:
-    """On stdout, by id; states choose among them."""
+    """Crashes go to stdout in ID order, and can be filtered by state."""
     one, two = stored(home), stored(home, "odd", tries=3)
     both = sorted([one.id, two.id])
     for args, chosen in (
@@ -73,7 +73,7 @@ def test_all_crashes_or_those_that_were_named(home: Home, export: Export) -> Non
 
 
 def test_what_is_fixed_is_no_alert(home: Home, export: Export) -> None:
-    """GitHub shows each result as an open alert; whoever asks for a fixed crash gets it."""
+    """GitHub shows each result as an open alert. A fixed crash is exported only on request."""
     good, fixed = stored(home, tries=3), stored(home, "odd", tries=3)
     noted_trial(home, fixed, "9.9", 0)
     for args, chosen in (
@@ -91,7 +91,10 @@ def test_what_is_fixed_is_no_alert(home: Home, export: Export) -> None:
 
 @pytest.mark.parametrize("form", ["json", "sarif", "junit", "markdown", "pytest"])
 def test_a_file_is_replaced_as_a_whole(home: Home, export: Export, form: str) -> None:
-    """The same bytes as on stdout; nothing is left beside it; links and devices stay."""
+    """The file has the same bytes as stdout.
+
+    No temporary file remains, and links and devices stay.
+    """
     crash = stored(home)
     code, out, err = export(crash.id, "--format", form)
     assert (code, err) == (0, "")
@@ -108,7 +111,7 @@ def test_a_file_is_replaced_as_a_whole(home: Home, export: Export, form: str) ->
 
 
 def test_several_tests_go_into_a_folder(home: Home, export: Export) -> None:
-    """Named one a line; a crash that cannot be exported as a test is told and stops no other."""
+    """Each file is listed. A crash that cannot be exported is reported and stops no other."""
     one, two = stored(home), stored(home, "odd")
     gone, _ = record(home, dataclasses.replace(occurrence("error"), target="gone"))
     code, out, err = export("--format", "pytest", "-o", "tests/fuzz")
@@ -134,7 +137,7 @@ def test_what_is_damaged_is_named(home: Home, export: Export) -> None:
 
 
 def test_mistakes_are_one_line(home: Home, export: Export) -> None:
-    """What was given, and what to do."""
+    """The line names the bad value and the fix."""
     stored(home)
     stored(home, "odd")
     for args, told in (

@@ -1,4 +1,4 @@
-"""Exports for other programs: each keeps the rules of its format, for any crash whatsoever."""
+"""Each export format is valid for any crash."""
 
 import dataclasses
 import json
@@ -43,7 +43,7 @@ FRAMES = (
 
 
 def entries() -> list[Entry]:
-    """Crashes of all kinds, in all states, with and without everything that one can have."""
+    """Return crashes of all kinds and states, with and without each optional field."""
     made: list[Crash] = []
     for kind, failure in KINDS.items():
         made.append(of(occurrence(kind)))
@@ -75,7 +75,7 @@ def entries() -> list[Entry]:
 
 
 def test_sarif_keeps_its_schema() -> None:
-    """SARIF 2.1.0, every crash once, with what GitHub's code scanning asks for."""
+    """The output is SARIF 2.1.0, with each crash once and the fields that code scanning needs."""
     schema = json.loads((DATA / "sarif-2.1.0.json").read_text(encoding="utf-8"))
     checker = jsonschema.Draft4Validator.FORMAT_CHECKER
     validator = jsonschema.Draft4Validator(schema, format_checker=checker)
@@ -107,7 +107,7 @@ def _check_for_github(result: dict[str, Any], run: dict[str, Any]) -> None:
 
 
 def test_sarif_says_where_and_what_became_of_it() -> None:
-    """The innermost frame of the subject, as a path that is the same on every machine."""
+    """The location is the subject's innermost frame, with a machine-independent path."""
     chosen = entries()
     log = json.loads(sarif.document(chosen, pathlib.Path("/project")))
     results = log["runs"][0]["results"]
@@ -133,7 +133,7 @@ def test_sarif_says_where_and_what_became_of_it() -> None:
 
 
 def test_sarif_holds_more_than_github_takes_in_one_run(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Further runs, each a category of its own; nothing is left out."""
+    """Excess results go into further SARIF runs, each with its own category."""
     monkeypatch.setattr(sarif, "MAX_RESULTS", 4)
     chosen = entries()
     log = json.loads(sarif.document(chosen, pathlib.Path("/project")))
@@ -145,7 +145,7 @@ def test_sarif_holds_more_than_github_takes_in_one_run(monkeypatch: pytest.Monke
 
 
 def _validate(text: str) -> None:
-    """In a process of its own: xmlschema trips over what other packages do to abstract classes."""
+    """Validate in a separate process, because other packages' patches to ABCs break xmlschema."""
     code = "import sys, xmlschema; xmlschema.XMLSchema(sys.argv[1]).validate(sys.stdin.read())"
     command = [sys.executable, "-c", code, str(DATA / "junit-10.xsd")]
     done = subprocess.run(command, input=text.encode(), capture_output=True, check=False)
@@ -153,7 +153,7 @@ def _validate(text: str) -> None:
 
 
 def test_junit_keeps_its_schema() -> None:
-    """The schema of Jenkins; totals are right; what XML cannot hold is written as escapes."""
+    """The output fits Jenkins's schema with correct totals. Invalid XML characters are escaped."""
     chosen = entries()
     for some in (chosen, []):
         text = junit.document(some)
@@ -172,7 +172,7 @@ def test_junit_keeps_its_schema() -> None:
 
 
 def test_markdown_shows_text_as_text() -> None:
-    """Rendered as GitHub would: a row and a section for each, and nothing in it is live."""
+    """Rendered as on GitHub, each crash has a row and a section without active markup."""
     chosen = entries()
     page = markdown.document(chosen)
     html = MarkdownIt("gfm-like", {"html": True, "linkify": False}).render(page)
@@ -190,7 +190,7 @@ def test_markdown_shows_text_as_text() -> None:
 def test_json_is_read_back_without_loss(
     tmp_path: pathlib.Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """Into an empty home: the same crashes; into the home that it came from: no change."""
+    """An empty state directory gets the same crashes, and the original one is unchanged."""
     home, other = open_home(tmp_path / "home"), open_home(tmp_path / "other")
     for kind in KINDS:
         record(home, occurrence(kind))

@@ -1,5 +1,6 @@
-"""Exported tests of bugs that real packages had: each fails on the release that had it and passes
-on the one that had not, where only that release and pytest are installed.
+"""Exported tests of real bugs fail on the vulnerable release and pass on the fixed one.
+
+Only that release and pytest are installed.
 """
 
 import json
@@ -17,11 +18,11 @@ from fuzzfarm.triage.tests.history import BUGS, PROJECT, store
 
 LIMIT_S = 300.0
 SLOW = {"sqlparse"}
-"""Takes ten CPU seconds to fail: a busy farm may take it for one that sleeps."""
+"""These take ten CPU seconds to fail, which a busy machine may mistake for sleeping."""
 
 
 def run_in_bare_environment(folder: pathlib.Path, requirement: str, test: pathlib.Path) -> int:
-    """Exit code of pytest in a new environment of `requirement` and pytest; made once."""
+    """Return pytest's exit code in a cached environment of only `requirement` and pytest."""
     python = folder / requirement / "bin" / "python"
     if not python.exists():
         uv = find_uv()
@@ -40,7 +41,7 @@ def run_in_bare_environment(folder: pathlib.Path, requirement: str, test: pathli
 
 
 def run(*command: str | pathlib.Path) -> subprocess.CompletedProcess[str]:
-    """A command that has to succeed."""
+    """Run a command that must succeed."""
     return subprocess.run(
         command,
         stdin=subprocess.DEVNULL,
@@ -53,7 +54,7 @@ def run(*command: str | pathlib.Path) -> subprocess.CompletedProcess[str]:
 
 @pytest.fixture(scope="module")
 def bare(tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
-    """Folder of the environments."""
+    """Return the folder of the environments."""
     return tmp_path_factory.mktemp("bare")
 
 
@@ -62,7 +63,7 @@ def bare(tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
 def test_a_historic_bug(
     name: str, bare: pathlib.Path, tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Found by replay, exported by the command, run as a maintainer would run it."""
+    """The bug is replayed, exported by the command, and run as a maintainer would run it."""
     bug = BUGS[name]
     monkeypatch.chdir(PROJECT)
     home = open_home(tmp_path / "home")

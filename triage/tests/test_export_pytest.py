@@ -1,4 +1,4 @@
-"""Exported tests: they fail before the fix and pass after it, with nothing of the farm."""
+"""Exported tests fail before the fix and pass after it, without fuzzfarm."""
 
 import ast
 import dataclasses
@@ -24,7 +24,7 @@ from fuzzfarm.triage.tests.splits import SPLITS, Split, write_splits
 
 @pytest.fixture(scope="module")
 def project(tmp_path_factory: pytest.TempPathFactory) -> Iterator[pathlib.Path]:
-    """The project of the frail package; afterwards its code is forgotten."""
+    """Yield the project of the frail package, and unload its code afterwards."""
     path = list(sys.path)
     yield write_project(tmp_path_factory.mktemp("frail"))
     sys.path[:] = path
@@ -34,12 +34,12 @@ def project(tmp_path_factory: pytest.TempPathFactory) -> Iterator[pathlib.Path]:
 
 @pytest.fixture(scope="module")
 def registry(project: pathlib.Path) -> Registry:
-    """The farm's targets and the project's."""
+    """Return the built-in targets and those of the project."""
     return discover(project)
 
 
 def write_test(folder: pathlib.Path, crash: Crash, registry: Registry) -> pathlib.Path:
-    """Export `crash` into `folder`; returns the file."""
+    """Export `crash` into `folder`, and return the file."""
     path = folder / file_name(crash)
     path.write_text(pytest_file(crash, registry), encoding="utf-8")
     return path
@@ -48,7 +48,7 @@ def write_test(folder: pathlib.Path, crash: Crash, registry: Registry) -> pathli
 def test_it_fails_before_the_fix_and_passes_after_it(
     project: pathlib.Path, registry: Registry, tmp_path: pathlib.Path
 ) -> None:
-    """A bug of every kind, also when another bug took its place; all in one run of pytest."""
+    """One pytest run covers every kind of bug, even one that another bug has replaced."""
     crashes = {kind: of(occurrence(kind)) for kind in KINDS}
     tests = [write_test(tmp_path, crash, registry) for crash in crashes.values()]
     names = {path.stem for path in tests}
@@ -62,7 +62,7 @@ def test_it_fails_before_the_fix_and_passes_after_it(
 def test_an_installed_farm_changes_nothing(
     project: pathlib.Path, registry: Registry, tmp_path: pathlib.Path
 ) -> None:
-    """Modules of the same names, also those of another exported test, are not mixed up."""
+    """Modules with equal names are not confused, even those of another exported test."""
     tests = [write_test(tmp_path, of(occurrence("cost")), registry)]
     other = dataclasses.replace(
         occurrence("cost"), target="resp", check="parse", subject="reference", package="reference"
@@ -75,7 +75,7 @@ def test_an_installed_farm_changes_nothing(
 def test_the_farms_own_subjects_are_copied(
     project: pathlib.Path, registry: Registry, tmp_path: pathlib.Path
 ) -> None:
-    """The canary dies in a file that needs pytest only."""
+    """The canary's crash is reproduced by a file that needs only pytest."""
     tests = []
     for kind, data in (("exception", b"EX"), ("hang", b"HA"), ("memory", b"ME")):
         seen = dataclasses.replace(
@@ -97,7 +97,7 @@ def test_the_farms_own_subjects_are_copied(
 
 
 def test_a_plain_target_makes_a_plain_test(registry: Registry) -> None:
-    """No machinery where none is needed: the file reads as if a person wrote it."""
+    """The file has no unneeded scaffolding, and reads like a handwritten test."""
     text = pytest_file(of(occurrence("error")), registry)
     assert len(text.splitlines()) < 100
     for told in ("frail==1.0", "Seen in frail 1.0", "fuzz replay crash-", 'DATA = b"E"'):
@@ -128,7 +128,7 @@ def test_untrusted_text_stays_text(registry: Registry) -> None:
 def test_however_the_code_is_split(
     tmp_path: pathlib.Path, project: pathlib.Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """The exported test does what the check does, whatever imports what in which way."""
+    """The exported test behaves like the check, however its modules import each other."""
     # pytest imports the checkout's folder under this name, which hides the old name.
     monkeypatch.delitem(sys.modules, "targets", raising=False)
     registry = discover(write_splits(tmp_path / "project", SPLITS))
@@ -147,7 +147,7 @@ def test_however_the_code_is_split(
 def test_what_cannot_become_a_test_is_told(
     registry: Registry, project: pathlib.Path, tmp_path: pathlib.Path
 ) -> None:
-    """One line that names the crash, or the module that is in the way."""
+    """One line names the crash, or the module that prevents the export."""
     for part, told in (
         ("target", "target 'gone' was not found"),
         ("check", "no longer has the check or subject of frail:gone@frail==1.0"),
@@ -169,7 +169,7 @@ def test_what_cannot_become_a_test_is_told(
 
 
 def test_nothing_is_missed_in_silence(registry: Registry) -> None:
-    """A test that compares with another package is skipped, and says so, where that is missing."""
+    """A test that compares with a missing package is skipped with a reason."""
     version = importlib.metadata.version("redis")
     seen = dataclasses.replace(
         occurrence("odd"), target="resp", check="differential", subject="redis-py", package="redis"
@@ -183,7 +183,7 @@ def test_nothing_is_missed_in_silence(registry: Registry) -> None:
 
 
 def test_an_entry_knows_what_persons_decided(registry: Registry) -> None:
-    """The acceptance in the project, and the words of the check."""
+    """The entry has the project's acceptance and the check's description."""
     crash, other = of(occurrence("error")), of(occurrence("cost"))
     accepted = Accepted(crash.id, "frail", crash.title, "as its author wants it")
     folder = place(registry.found["frail"])

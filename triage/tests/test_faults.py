@@ -1,4 +1,4 @@
-"""`fuzz faults` finds planted bugs, and says so of none that a check cannot see."""
+"""`fuzz faults` finds injected bugs, and never claims one that no check can detect."""
 
 from __future__ import annotations
 
@@ -57,7 +57,7 @@ def check(data, subject):
 
 @pytest.fixture
 def farm(tmp_path: pathlib.Path) -> Farm:
-    """A project whose reference has two faults."""
+    """Create a project whose reference has two injectable bugs."""
     package = tmp_path / "project" / "examples"
     target = package / "lengths"
     (target / "corpus" / "seeds").mkdir(parents=True)
@@ -71,13 +71,13 @@ def farm(tmp_path: pathlib.Path) -> Farm:
 
 
 def rows(done: Done) -> dict[str, dict[str, object]]:
-    """What was said of each fault."""
+    """Return the reported row of each injected bug."""
     records = [json.loads(line) for line in done.stdout.splitlines()]
     return {record["fault"]: record for record in records}
 
 
 def test_a_fault_is_found_or_called_missed(farm: Farm) -> None:
-    """The one that shows is found, small; the one that no check can see ends with exit 1."""
+    """The detectable bug is found with a small input. The undetectable one causes exit code 1."""
     done = farm.fuzz("faults", "lengths", "--executions", "20000", "--json")
     assert done.code == 1
     said = rows(done)
@@ -89,7 +89,7 @@ def test_a_fault_is_found_or_called_missed(farm: Farm) -> None:
 
 
 def test_a_run_with_a_fault_keeps_it_apart(farm: Farm) -> None:
-    """The crash replays with its fault, the plain reference passes, and nothing is exported."""
+    """The crash replays with its injected bug, the reference passes, and nothing is exported."""
     assert farm.fuzz("run", "lengths", "--fault", "greedy", "--executions", "20000").code == 1
     ((crash, record),) = farm.crashes.items()
     assert record["example"]["selection"] == "lengths:read@reference+greedy"
@@ -115,14 +115,14 @@ def test_a_run_with_a_fault_keeps_it_apart(farm: Farm) -> None:
     ],
 )
 def test_what_cannot_be_planted_is_told(farm: Farm, arguments: list[str], said: str) -> None:
-    """One line: what was given, and what is possible."""
+    """One line names the bad value and the valid ones."""
     done = farm.fuzz(*arguments)
     assert done.code == 2
     assert said in done.stderr.splitlines()[-1]
 
 
 def test_a_fault_is_planted_for_a_while_only() -> None:
-    """After the context the process is as before."""
+    """The process is restored when the context exits."""
     with faults.planted("one"):
         assert faults.on("one")
         with faults.planted("two"):

@@ -1,4 +1,4 @@
-"""`triage file` against a stand-in for GitHub that keeps what it is told and checks every word."""
+"""`triage file` against a GitHub stand-in that stores and validates every request."""
 
 import json
 import stat
@@ -19,7 +19,7 @@ from fuzzfarm.triage.tests.github_server import TOKEN, GitHub, serving
 
 @pytest.fixture
 def hub(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[GitHub]:
-    """A server, the token in the environment, and locks of this test's own."""
+    """Yield a server, with the token in the environment and a private lock folder."""
     monkeypatch.setenv("GITHUB_TOKEN", TOKEN)
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
     monkeypatch.setenv("NO_PROXY", "*")
@@ -30,12 +30,15 @@ def hub(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[GitHub]:
 
 @pytest.fixture
 def desk(hub: GitHub, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> Desk:
-    """An empty home and the server."""
+    """Return an empty state directory with the server."""
     return Desk(hub, open_home(tmp_path / "home"), capsys)
 
 
 def test_a_crash_becomes_an_issue_that_says_everything(desk: Desk) -> None:
-    """Title, labels, invariant, input in three forms, replay, stack, versions, figures, test."""
+    """The issue has a title, labels, invariant, input in three forms, and replay command.
+
+    It also has the stack, versions, figures and a test.
+    """
     crash = desk.seen()
     code, out, err = desk.file()
     assert (code, desk.ours, err) == (0, [(1, "open")], "1 create\n")
@@ -66,7 +69,7 @@ def test_a_crash_becomes_an_issue_that_says_everything(desk: Desk) -> None:
 
 
 def test_a_dry_run_changes_nothing_anywhere(desk: Desk, monkeypatch: pytest.MonkeyPatch) -> None:
-    """It reads, and says line by line what --yes would do; without a token it reads nothing."""
+    """A dry run lists what --yes would do. Without a token, it does not even read."""
     one, two = desk.seen(1), desk.seen(2)
     desk.file(one.id)
     desk.seen(1, run="night-2")
@@ -120,7 +123,7 @@ def _files(desk: Desk) -> list[Path]:
 
 
 def test_the_life_of_an_issue(desk: Desk) -> None:
-    """Seen again: one comment edited. Fixed: closed, once. Back: opened again, once."""
+    """A repeat edits one comment. A fix closes the issue once, and a regression reopens it once."""
     crash = desk.seen()
     desk.file()
     for night in ("2", "3"):
@@ -149,7 +152,7 @@ def test_the_life_of_an_issue(desk: Desk) -> None:
 
 
 def test_an_interrupted_close_is_finished_by_the_next_run(desk: Desk) -> None:
-    """Closed, but the word was not said: it is said; nothing is said twice."""
+    """The issue was closed without its comment. The next run adds that comment, once."""
     crash = desk.seen()
     desk.file()
     noted_trial(desk.home, crash, "5.0.2", 0)
@@ -163,7 +166,7 @@ def test_an_interrupted_close_is_finished_by_the_next_run(desk: Desk) -> None:
 
 @pytest.mark.parametrize("label", ["wontfix", "fuzz-ignore"])
 def test_what_a_person_labelled_is_never_touched(desk: Desk, label: str) -> None:
-    """Not even when it was closed and comes back."""
+    """This holds even if the issue is closed and the crash returns."""
     crash = desk.seen()
     desk.file()
     desk.label(1, label)
@@ -177,7 +180,7 @@ def test_what_a_person_labelled_is_never_touched(desk: Desk, label: str) -> None
 
 
 def test_news_of_a_duplicate_go_to_its_target(desk: Desk) -> None:
-    """Which may be a person's issue; the duplicate stays closed."""
+    """The original may be a user's issue. The duplicate stays closed."""
     desk.seen(1)
     desk.file()
     target = desk.hub.create("It hurts", "octo")
@@ -193,7 +196,7 @@ def test_news_of_a_duplicate_go_to_its_target(desk: Desk) -> None:
 
 
 def test_the_cap_leaves_the_rest_for_another_day(desk: Desk) -> None:
-    """It says which; the next day they follow, and none is filed twice."""
+    """The deferred crashes are listed and filed the next day, and none is filed twice."""
     for bug in range(5):
         desk.seen(bug, time_s=1e9 - bug)
     code, out, err = desk.file("--cap", "2")
@@ -212,7 +215,7 @@ def test_the_cap_leaves_the_rest_for_another_day(desk: Desk) -> None:
 
 
 def test_what_is_not_sure_is_not_filed_unless_it_is_named(desk: Desk) -> None:
-    """New and flaky crashes, and targets that fail on purpose."""
+    """This covers new and flaky crashes, and targets that fail on purpose."""
     new = desk.seen(1, tries=0, failed=0)
     flaky = desk.seen(2, tries=3, failed=1)
     canary = desk.seen(3, target="canary", check="sing")
@@ -244,7 +247,7 @@ BORDERS = [
 def test_a_security_bug_is_told_to_a_file_only(
     desk: Desk, changes: dict[str, Any], why: str
 ) -> None:
-    """A report for this user's eyes; in a private repository an issue, when that is wanted."""
+    """Only the user can read the file. A private repository gets an issue on request."""
     crash = desk.seen(**changes)
     code, out, _ = desk.file("--private-ok")
     assert (code, desk.ours) == (0, [])
@@ -263,7 +266,7 @@ def test_a_security_bug_is_told_to_a_file_only(
 
 
 def test_a_harmless_end_of_the_process_is_no_secret(desk: Desk) -> None:
-    """Killed from outside, or left with an exit code of its own."""
+    """The process was killed from outside, or exited with its own code."""
     for bug, cause in enumerate(("SIGKILL", "exit 3")):
         failure = Failure("death", cause, frames=(Frame("redis.native", f"read_{bug}", 3),))
         desk.seen(bug, failure=failure)
@@ -276,7 +279,7 @@ def test_a_token_in_a_trace_is_not_repeated(desk: Desk) -> None:
     failure = occurrence().failure
     leaky = Failure("exception", "E", f"m {TOKEN}", "", failure.frames, (), f"env: {TOKEN}")
     desk.seen(failure=leaky, data=b"x", run="r")
-    for path in desk.home.root.rglob("*"):  # the home has what the subject said: not our doing
+    for path in desk.home.root.rglob("*"):  # the stored crash has the subject's own output
         if path.is_file() and TOKEN.encode() in path.read_bytes():
             path.write_bytes(path.read_bytes().replace(TOKEN.encode(), b"replaced"))
     desk.file()
@@ -284,7 +287,7 @@ def test_a_token_in_a_trace_is_not_repeated(desk: Desk) -> None:
 
 
 def test_json_says_the_same(desk: Desk) -> None:
-    """One object: the repository, whether it was done, and each action."""
+    """One JSON object has the repository, whether changes were made, and each action."""
     crash = desk.seen()
     code, out, _ = desk.file("--json")
     record = json.loads(out)
@@ -295,7 +298,7 @@ def test_json_says_the_same(desk: Desk) -> None:
 
 
 def test_many_issues_are_read_page_by_page(desk: Desk) -> None:
-    """Ours is found behind hundreds of others."""
+    """Our issue is found after hundreds of others."""
     crash = desk.seen()
     desk.file()
     issue = desk.hub.issues.pop(1)

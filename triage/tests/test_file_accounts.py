@@ -1,4 +1,4 @@
-"""Several accounts file the same crashes: each edits its own comment, and says only what is new."""
+"""Several accounts file the same crashes. Each edits its own comment and posts only news."""
 
 from collections import Counter
 from pathlib import Path
@@ -18,7 +18,7 @@ NIGHTS, MACHINES, BUGS, SIGHTINGS = 3, 8, 17, 1000
 
 
 class Farm:
-    """Machines with a home each, which use the accounts in turn."""
+    """Machines with separate state directories, which take turns using the accounts."""
 
     def __init__(
         self,
@@ -33,14 +33,14 @@ class Farm:
         self.desks = [Desk(hub, home, capsys) for home in homes(folder, number)]
 
     def file(self, machine: int) -> Counter[str]:
-        """What `triage file` of one machine did, by the first word of its lines."""
+        """Run `triage file` on one machine, and count its lines by their first word."""
         self._monkeypatch.setenv("GITHUB_TOKEN", (TOKEN, OTHER)[machine % 2])
         code, out, err = self.desks[machine].file("--cap", "100")
         assert code == 0, (out, err)
         return Counter(line.split()[0] for line in out.splitlines())
 
     def comments(self) -> Counter[tuple[int, str]]:
-        """How many comments each account has in each issue."""
+        """Return how many comments each account has in each issue."""
         return Counter(
             (int(comment["issue_url"].rpartition("/")[2]), comment["user"]["login"])
             for comment in self.hub.comments.values()
@@ -51,8 +51,10 @@ class Farm:
 def test_two_accounts_and_eight_machines_file_each_bug_once(
     hub: GitHub, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """Over three nights: an issue for each bug, in each a comment of each account, and no write
-    without news."""
+    """Over three nights, each bug has one issue with one comment per account.
+
+    Nothing is written unless there is news.
+    """
     hub.associations = {"other-bot": "COLLABORATOR"}
     farm = Farm(hub, tmp_path, MACHINES, monkeypatch, capsys)
     seen = Counter(at % (NIGHTS * MACHINES * BUGS) for at in range(SIGHTINGS))
@@ -88,7 +90,7 @@ def test_the_role_of_another_account_makes_nothing_ours(
     capsys: pytest.CaptureFixture[str],
     role: str,
 ) -> None:
-    """Nor does it make us repeat ourselves: counted once, closed once, opened again once."""
+    """Nothing is repeated either: the crash is counted, closed and reopened once each."""
     hub.associations = {"other-bot": role, "farm-bot": role}
     hub.apps = frozenset({"other-bot"})  # its token may not read /user
     farm = Farm(hub, tmp_path, 2, monkeypatch, capsys)
@@ -114,7 +116,7 @@ def test_the_role_of_another_account_makes_nothing_ours(
 def test_what_another_account_said_is_not_repeated(
     hub: GitHub, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """Two accounts take turns with one home: whoever comes second has no news."""
+    """Two accounts share one state directory, so the second has nothing to add."""
     farm = Farm(hub, tmp_path, 2, monkeypatch, capsys)
     farm.desks[1] = farm.desks[0]
     farm.desks[0].seen()
@@ -131,7 +133,7 @@ def test_what_another_account_said_is_not_repeated(
 def test_a_comment_of_a_stranger_is_neither_believed_nor_edited(
     hub: GitHub, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """Somebody copies our comment with all its marks: ours goes on as before."""
+    """A stranger copies our comment with its markers, and ours is still updated as before."""
     farm = Farm(hub, tmp_path, 1, monkeypatch, capsys)
     (desk,) = farm.desks
     assert occurrence().run == "night-1"

@@ -1,4 +1,4 @@
-"""Many processes file the same bugs at once, while the server fails in all ways that it can."""
+"""Many processes file the same bugs at once, while the server fails in every way it can."""
 
 import contextlib
 import dataclasses
@@ -29,7 +29,7 @@ FAULTS = ("502", "502 after", "503", "reset", "reset after", "silence", "primary
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Case:
-    """`apart`: each process is a machine of its own, without a lock in common."""
+    """A scenario. With `apart`, each process is a separate machine without a shared lock."""
 
     bugs: int
     occurrences: int
@@ -40,7 +40,7 @@ class Case:
 
 
 class Night:
-    """Homes, a server, and processes that file all at once."""
+    """State directories, a server, and processes that all file at once."""
 
     def __init__(self, case: Case, hub: GitHub, folder: pathlib.Path) -> None:
         self.case, self.hub, self.folder = case, hub, folder
@@ -48,7 +48,7 @@ class Night:
         self.recorded = 0
 
     def seen(self, number: int, run: str) -> None:
-        """So many sightings, spread over bugs and homes."""
+        """Record `number` occurrences, spread over the bugs and state directories."""
         for at in range(number):
             bug, place = at % self.case.bugs, at // self.case.bugs % len(self.homes)
             name = f"{run}-{place}"
@@ -56,13 +56,13 @@ class Night:
         self.recorded += number
 
     def tried(self, version: str, failed: int) -> None:
-        """Every home replays every crash in a version."""
+        """Record a trial of this version for every crash in every state directory."""
         for home in self.homes:
             for crash in known(home):
                 noted_trial(home, crash, version, failed)
 
     def filed(self, processes: int) -> Counter[str]:
-        """What all processes did; each must succeed."""
+        """Return the actions of all processes, each of which must succeed."""
         count = range(processes)
         locks = [self.folder / f"locks-{at if self.case.apart else 0}" for at in count]
         started = [
@@ -74,14 +74,14 @@ class Night:
         return Counter(line.split()[0] for _, out, _ in results for line in out.splitlines())
 
     def said_again(self) -> None:
-        """Machines that raced say once more what they know, one after the other."""
+        """Let the machines that raced file again, one after another."""
         if self.case.apart:
             for home in self.homes:
                 results = ended([start(self.hub, home, self.folder / "locks")])
                 assert [code for code, _, _ in results] == [0], results
 
     def owned(self) -> dict[str, list[dict[str, object]]]:
-        """The issues of each crash, by mark."""
+        """Return the issues of each crash, by its marker."""
         found: dict[str, list[dict[str, object]]] = {}
         for issue in self.hub.issues.values():
             for crash in markers.owners(issue["body"]):
@@ -89,14 +89,14 @@ class Night:
         return found
 
     def states(self) -> Counter[str]:
-        """How many issues that own a crash are open and closed; each crash must have one."""
+        """Count the open and closed issues that own a crash. Each crash must have one."""
         owned = self.owned()
         assert {len(issues) for issues in owned.values()} == {1}
         assert len(owned) == self.case.bugs
         return Counter(str(issues[0]["state"]) for issues in owned.values())
 
     def counted(self) -> int:
-        """Sightings that the issues tell of; each has one comment that counts, or none yet."""
+        """Return the occurrences that the issues report. Each has at most one counting comment."""
         total = 0
         for crash, (issue,) in self.owned().items():
             number = issue["number"]
@@ -113,19 +113,19 @@ class Night:
         return total
 
     def steps(self) -> Counter[str]:
-        """How often closing and reopening was said."""
+        """Count the comments that announce closing and reopening."""
         bodies = (comment["body"] for comment in self.hub.comments.values())
         steps = (markers.read_step(body) for body in bodies)
         return Counter(step.what for step in steps if step is not None)
 
 
 def known(home: Home) -> list[Crash]:
-    """The crashes of a home."""
+    """Return the crashes of a state directory."""
     return [crash for crash in crashes(home) if isinstance(crash, Crash)]
 
 
 def first_night(night: Night) -> Counter[str]:
-    """All file at once: each crash has one open issue that tells of all sightings."""
+    """File concurrently, and check that each crash has one open issue with all occurrences."""
     case, hub = night.case, night.hub
     night.seen(case.occurrences, "night-1")
     done = night.filed(case.processes)
@@ -134,14 +134,14 @@ def first_night(night: Night) -> Counter[str]:
     assert {issue["state"] for issue in healed} <= {"closed"}
     assert len(hub.issues) == case.bugs + len(healed)
     assert case.apart or not healed
-    assert night.counted() <= night.recorded  # in a race the later word hides the earlier one
+    assert night.counted() <= night.recorded  # in a race, the later edit overwrites the earlier
     night.said_again()
     assert night.counted() == night.recorded
     return done
 
 
 def second_night(night: Night) -> Counter[str]:
-    """The same bugs again: nothing new, every count is brought up to date."""
+    """File the same bugs again, and check that only the counts are updated."""
     bugs = night.case.bugs
     night.seen(bugs * len(night.homes), "night-2")
     done = night.filed(night.case.processes)
@@ -153,7 +153,7 @@ def second_night(night: Night) -> Counter[str]:
 
 
 def fixed_and_back(night: Night) -> None:
-    """All are closed, then opened again, each with one word of it; then all is quiet."""
+    """Check that all issues are closed and then reopened, with one comment each time."""
     bugs, processes, hub = night.case.bugs, night.case.processes, night.hub
     night.tried("5.0.2", 0)
     night.filed(processes)
@@ -169,25 +169,28 @@ def fixed_and_back(night: Night) -> None:
 
 @contextlib.contextmanager
 def nights(case: Case, folder: pathlib.Path) -> Iterator[Night]:
-    """A server with faults, and homes."""
+    """Yield a server that injects faults, with the state directories."""
     with no_token_in(folder), serving(faults=sometimes(1, case.rate, FAULTS)) as hub:
         yield Night(case, hub, folder)
 
 
 def test_processes_of_one_machine_file_each_bug_once(tmp_path: pathlib.Path) -> None:
-    """With one home and one lock no issue is ever filed twice, whatever the server does."""
+    """With one state directory and one lock, no server fault causes a duplicate issue."""
     with nights(Case(3, 30, processes=3, homes=1, apart=False), tmp_path) as night:
         first_night(night)
 
 
 def test_machines_that_race_leave_one_issue_a_bug(tmp_path: pathlib.Path) -> None:
-    """Without a lock in common the lowest number wins, and the others are closed as duplicates."""
+    """Without a shared lock, the lowest number wins and the others are closed as duplicates."""
     with nights(Case(3, 30, processes=3, homes=2, apart=True), tmp_path) as night:
         first_night(night)
 
 
 def test_a_killed_process_leaves_nothing_half_filed(tmp_path: pathlib.Path) -> None:
-    """Killed between the issue's creation and its answer: the next run finds it, and the lock."""
+    """The process dies before GitHub confirms the new issue.
+
+    The next run finds it and gets the lock.
+    """
     case = Case(2, 4, processes=1, homes=1, apart=False)
     with nights(case, tmp_path) as night:
         night.hub.faults = planned(("POST issues", "silence"))
@@ -209,8 +212,10 @@ def test_a_killed_process_leaves_nothing_half_filed(tmp_path: pathlib.Path) -> N
 def test_a_thousand_sightings_of_seventeen_bugs(
     tmp_path: pathlib.Path, number: int, apart: bool
 ) -> None:
-    """1,000 sightings, 17 bugs, 8 processes, one home or eight: 17 issues, updated the second
-    night, closed after a fix and opened again after a regression."""
+    """Eight processes file 1,000 occurrences of 17 bugs, from one state directory or eight.
+
+    The 17 issues are updated the second night, closed after a fix, and reopened after a regression.
+    """
     began = time.monotonic()
     case = Case(17, 1000, processes=8, homes=number, apart=apart, rate=0.06)
     with nights(case, tmp_path) as night:

@@ -14,8 +14,10 @@ __all__ = ["desk", "hub"]
 
 @pytest.mark.parametrize("is_old", [False, True])
 def test_a_link_of_the_interface_is_followed(desk: Desk, is_old: bool) -> None:
-    """Nobody wrote a word: only GitHub knows of what it is a duplicate. Neither issue is opened or
-    closed, whatever becomes of the crash, and none is filed."""
+    """No comment names the original, so only GitHub's link does.
+
+    No issue is opened, closed or filed, whatever happens to the crash.
+    """
     desk.hub.is_old = is_old
     crash = desk.seen()
     desk.file()
@@ -37,7 +39,7 @@ def test_a_link_of_the_interface_is_followed(desk: Desk, is_old: bool) -> None:
 
 
 def test_the_link_counts_more_than_a_guess_in_a_comment(desk: Desk) -> None:
-    """A robot supposed another one before the person decided."""
+    """A bot suggested a different original before the user decided."""
     desk.seen()
     desk.file()
     guess, original = (desk.hub.create(title, "octo") for title in ("a", "b"))
@@ -49,7 +51,7 @@ def test_the_link_counts_more_than_a_guess_in_a_comment(desk: Desk) -> None:
 
 
 def test_a_duplicate_is_named_in_the_issue_too(desk: Desk) -> None:
-    """A person wrote it into the body; what the crash itself said there does not count."""
+    """A user named the original in the body. Text from the crash itself does not count."""
     desk.seen()
     desk.file()
     original = desk.hub.create("It hurts", "octo")
@@ -64,7 +66,7 @@ def test_a_duplicate_is_named_in_the_issue_too(desk: Desk) -> None:
 
 
 def test_the_later_one_of_two_may_be_kept(desk: Desk) -> None:
-    """Two machines filed the crash; a person closed the first as a duplicate of the second."""
+    """Two machines filed the crash, and a user closed the first issue as a duplicate."""
     desk.seen()
     desk.file()
     second = desk.hub.create("late", "farm-bot")
@@ -79,7 +81,7 @@ def test_the_later_one_of_two_may_be_kept(desk: Desk) -> None:
 
 @pytest.mark.parametrize("where", ["elsewhere", "nowhere"])
 def test_a_duplicate_that_cannot_be_followed_is_left_alone(desk: Desk, where: str) -> None:
-    """Of an issue in another repository, or of none that GitHub tells."""
+    """The original is in another repository, or GitHub does not report one."""
     desk.seen()
     desk.file()
     other = desk.hub.create("It hurts", "octo")
@@ -98,7 +100,7 @@ def test_a_duplicate_that_cannot_be_followed_is_left_alone(desk: Desk, where: st
     ["EMU_octo/hello", "octo/pull", "octo/issues", "octo/.github", "octo/octo.github", "a/_b.-c_"],
 )
 def test_any_name_that_github_allows_is_one(hub: GitHub, desk: Desk, repo: str) -> None:
-    """Filed once, found again, counted in one comment; its duplicates are followed."""
+    """The crash is filed once, found again and counted in one comment. Duplicates are followed."""
     hub.repo = repo
     desk.seen()
     for night in range(3):

@@ -1,4 +1,4 @@
-"""`triage file` when GitHub fails, refuses or is silent: in time, one line, nothing twice."""
+"""When GitHub fails or is silent, `triage file` ends in time with one line and no duplicates."""
 
 import fcntl
 import json
@@ -25,7 +25,7 @@ REQUESTS = ("GET hello", "POST labels", "POST issues", "POST comments", "PATCH 1
 
 @pytest.mark.parametrize("fault", FAULTS)
 def test_a_failed_write_is_done_once(desk: Desk, fault: str) -> None:
-    """Creating, commenting and editing: repeated when it was not done, found when it was."""
+    """A create, comment or edit is retried if it had no effect, and found if it had."""
     desk.seen()
     desk.hub.limit_s = 0.0
     desk.hub.faults = planned(*((request, fault) for request in REQUESTS))
@@ -43,7 +43,7 @@ def test_a_failed_write_is_done_once(desk: Desk, fault: str) -> None:
 
 
 def test_a_limit_is_waited_for(desk: Desk) -> None:
-    """The primary one, until its reset by GitHub's clock, which may be hours from ours."""
+    """The primary rate limit resets by GitHub's clock, which may differ from ours by hours."""
     desk.seen()
     desk.hub.ahead_s = 7200.0
     desk.hub.limit_s = 0.0
@@ -54,7 +54,7 @@ def test_a_limit_is_waited_for(desk: Desk) -> None:
 
 
 def test_silence_after_the_work_is_not_work_twice(desk: Desk) -> None:
-    """The issue was made, the answer never came: it is found, not made again."""
+    """The issue was created but no response came. It is found instead of being created again."""
     desk.seen()
     desk.hub.faults = planned(("POST issues", "silence"))
     code, out, err = desk.file()
@@ -76,7 +76,7 @@ def test_silence_after_the_work_is_not_work_twice(desk: Desk) -> None:
 def test_a_refusal_is_one_line_and_leaves_nothing_half_filed(
     desk: Desk, where: str, fault: str, code: int, words: str
 ) -> None:
-    """What was filed before is said; the same command later does the rest."""
+    """The issues filed so far are listed, and repeating the command files the rest."""
     for bug in range(2):
         desk.seen(bug)
     desk.hub.faults = planned((where, fault))
@@ -90,7 +90,7 @@ def test_a_refusal_is_one_line_and_leaves_nothing_half_filed(
 
 
 def test_content_that_is_refused_stops_no_other(desk: Desk) -> None:
-    """The reason is said in its line, without the token that GitHub repeated; exit code 2."""
+    """The line gives the reason without the token that GitHub echoed. The exit code is 2."""
     for bug in range(2):
         desk.seen(bug)
     desk.hub.faults = planned(("POST issues", "422"))
@@ -101,7 +101,7 @@ def test_content_that_is_refused_stops_no_other(desk: Desk) -> None:
 
 
 def test_a_repository_that_takes_no_issues_says_so(desk: Desk) -> None:
-    """Archived, without issues, unknown."""
+    """The repository is archived, has issues disabled, or does not exist."""
     desk.seen()
     desk.hub.archived = True
     assert "octo/hello is archived" in desk.file()[2]
@@ -112,7 +112,7 @@ def test_a_repository_that_takes_no_issues_says_so(desk: Desk) -> None:
 
 
 def test_labels_that_are_dropped_stop_it_at_the_first(desk: Desk) -> None:
-    """GitHub drops labels of who may not set them; no machine would find those issues again."""
+    """GitHub drops labels that an account may not set, and such issues could not be found again."""
     crash, _ = desk.seen(1), desk.seen(2)
     desk.hub.may_label = False
     code, _, err = desk.file()
@@ -124,7 +124,7 @@ def test_labels_that_are_dropped_stop_it_at_the_first(desk: Desk) -> None:
 
 
 def test_an_issue_that_was_deleted_meanwhile_stops_no_other(desk: Desk) -> None:
-    """Its own line says so."""
+    """The deleted issue is reported on its own line."""
     for bug in range(2):
         desk.seen(bug)
     desk.file()
@@ -137,7 +137,7 @@ def test_an_issue_that_was_deleted_meanwhile_stops_no_other(desk: Desk) -> None:
 
 
 def test_an_issue_of_a_lost_race_is_healed_when_it_is_found(desk: Desk) -> None:
-    """Closed as a duplicate, once; it owns nothing any more."""
+    """The issue is closed as a duplicate once, and then owns no crash."""
     crash = desk.seen()
     desk.file()
     other = desk.hub.create("late", "farm-bot")
@@ -153,7 +153,7 @@ def test_an_issue_of_a_lost_race_is_healed_when_it_is_found(desk: Desk) -> None:
 
 
 def test_another_process_at_work_is_waited_for_in_vain(desk: Desk) -> None:
-    """Within --seconds; then one line, and exit code 3."""
+    """After --seconds, the command prints one line and exits with code 3."""
     desk.seen()
     with alone(f"{desk.hub.url} octo/hello".casefold(), 1.0):
         began = time.monotonic()
@@ -164,7 +164,7 @@ def test_another_process_at_work_is_waited_for_in_vain(desk: Desk) -> None:
 
 
 def test_locks_are_in_a_place_of_ones_own(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """A folder that others can write is not used; nor is a file in its place."""
+    """A folder that others can write is not used, nor is a file at that path."""
     state = tmp_path / "state"
     monkeypatch.setenv("XDG_STATE_HOME", str(state))
     monkeypatch.setattr("tempfile.gettempdir", lambda: str(tmp_path / "temporary"))
@@ -190,7 +190,7 @@ def test_locks_are_in_a_place_of_ones_own(tmp_path: Path, monkeypatch: pytest.Mo
     ],
 )
 def test_wrong_use_is_one_line(desk: Desk, args: list[str], words: str) -> None:
-    """Exit code 2, before anything is asked."""
+    """The exit code is 2, and no request is made."""
     desk.seen()
     code, out, err = desk.file(*args)
     assert (code, out) == (2, "")
@@ -201,7 +201,10 @@ def test_wrong_use_is_one_line(desk: Desk, args: list[str], words: str) -> None:
 def test_the_token_comes_from_the_environment_and_goes_nowhere(
     desk: Desk, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
-    """GITHUB_TOKEN before GH_TOKEN; none is exit code 3; one that cannot be is not shown."""
+    """GITHUB_TOKEN overrides GH_TOKEN.
+
+    No token means exit code 3, and a malformed one is not shown.
+    """
     desk.seen()
     monkeypatch.delenv("GITHUB_TOKEN")
     code, _, err = desk.file()
@@ -226,7 +229,7 @@ def test_the_token_comes_from_the_environment_and_goes_nowhere(
 
 
 def test_the_stand_in_refuses_what_github_refuses(hub: GitHub) -> None:
-    """The description is really looked at: bodies, queries and our own answers."""
+    """Bodies, queries and our own responses are really validated against the description."""
     check = hub.description.check_request
     assert check("issues/create", {}, {"title": "t", "labels": ["a"]}) == []
     assert check("issues/create", {}, {"body": "no title"})

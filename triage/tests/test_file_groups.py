@@ -20,7 +20,7 @@ hub, desk = test_file.hub, test_file.desk
 
 @pytest.fixture
 def other(desk, tmp_path):
-    """A second state directory that files in the same repository."""
+    """Return a second state directory that files in the same repository."""
     return dataclasses.replace(desk, home=open_home(tmp_path / "other"))
 
 

@@ -41,7 +41,7 @@ TRACEBACK = "Traceback (most recent call last):\n  …\nValueError: bad"
 
 @pytest.fixture(scope="module")
 def farm(tmp_path_factory: pytest.TempPathFactory) -> Farm:
-    """A project in which a real run has found one violation."""
+    """Create a project in which a real run has found one violation."""
     folder = tmp_path_factory.mktemp("finding")
     example = Example(SUBJECT, seeds=(b"ab",), read=CHECK)
     made = Farm(folder / "home", write_project(folder / "project", {"double": example}))

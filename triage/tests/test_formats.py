@@ -1,4 +1,4 @@
-"""The formats that inputs are reduced through: what they keep, refuse, and make possible."""
+"""The formats through which inputs are minimized: what they preserve, reject and simplify."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ PROGRAM = st.lists(
 
 
 def reduced(data: bytes, shows: Callable[[bytes], bool], hints: Hints | None = None) -> bytes:
-    """What the structural passes alone make of `data`."""
+    """Return `data` as minimized by the structural passes alone."""
     result, complete = reduce_by(shows, data, structural(hints or Hints()), 20.0)
     assert complete
     return result
@@ -52,7 +52,7 @@ def test_pieces_join_to_the_input(split: Callable[[bytes], list[bytes]], data: b
 )
 @settings(max_examples=200, deadline=None)
 def test_a_document_means_the_same_in_its_shortest_text(value: Any) -> None:
-    """JSON read and written again is the same value, also between other bytes, and never longer."""
+    """Rewritten JSON has the same value and is never longer, even if other bytes surround it."""
     text = json.dumps([value], indent=1).encode()
     document = JSON.parse(b"POST\xff " + text + b"\xfe]")
     written = JSON.dumps(document)
@@ -63,14 +63,14 @@ def test_a_document_means_the_same_in_its_shortest_text(value: Any) -> None:
 
 
 def test_a_document_keeps_what_a_dictionary_would_lose() -> None:
-    """Names that are there twice, numbers as written, constants, and a lone surrogate stay."""
+    """Duplicate keys, the spelling of numbers, constants and a lone surrogate are preserved."""
     text = b'{"a":1,"a":1.50,"b":[NaN,1e999,"\\ud800"]}'
     assert JSON.dumps(JSON.parse(text)) == text
 
 
 @pytest.mark.parametrize("data", [b"", b"{", b"[1,", b"a{b}c", b"[" * 500 + b"]" * 500])
 def test_what_is_no_document_is_refused(data: bytes) -> None:
-    """A ValueError, which compose takes for `not this format`; also for what nests too deep."""
+    """compose treats the ValueError as "not this format". Excessive nesting is rejected too."""
     with pytest.raises(ValueError, match=r"."):
         JSON.parse(data)
 
@@ -78,7 +78,7 @@ def test_what_is_no_document_is_refused(data: bytes) -> None:
 @given(PROGRAM)
 @settings(max_examples=200, deadline=None)
 def test_brackets_that_match_are_kept_as_they_are(data: bytes) -> None:
-    """The tree of an input writes the same bytes; without matching brackets there is none."""
+    """An input's tree is written as the same bytes. Unbalanced input has no tree."""
     try:
         tree = BRACKETS.parse(data)
     except ValueError:
@@ -92,7 +92,7 @@ def test_brackets_that_match_are_kept_as_they_are(data: bytes) -> None:
 @given(payload=st.binary(min_size=4, max_size=40))
 @settings(max_examples=20, deadline=None)
 def test_a_right_checksum_is_made_anew(checksum: Any, payload: bytes) -> None:
-    """What a checksum format writes it also reads; with another checksum it refuses."""
+    """A checksum format reads what it writes, and rejects a wrong checksum."""
     case = checksum.dumps(payload)
     assert checksum.parse(case) == payload
     broken = (
@@ -103,7 +103,7 @@ def test_a_right_checksum_is_made_anew(checksum: Any, payload: bytes) -> None:
 
 
 def test_a_wrong_member_is_all_that_is_left_of_a_document() -> None:
-    """Members and items go, levels above it go, its own value becomes the simplest that fails."""
+    """Other members and outer levels are removed, and the value becomes the simplest that fails."""
     document = {"page": 1, "rows": [{"id": n, "cell": {"width": n * 7}} for n in range(50)]}
     data = b"POST /rows\n\n" + json.dumps(document, indent=2).encode()
 
@@ -143,7 +143,7 @@ def test_brackets_go_in_pairs() -> None:
 
 
 def test_a_name_is_shortened_with_its_uses() -> None:
-    """Where definition and use must agree, both change at once."""
+    """If a definition and its use must agree, both change at once."""
     data = b"let counter_total = 1;\nlet other = 2;\nprint other;\nprint counter_total;\n"
 
     def shows(case: bytes) -> bool:
@@ -158,7 +158,7 @@ def test_a_name_is_shortened_with_its_uses() -> None:
 
 @pytest.mark.parametrize("width", [1, 4])
 def test_a_checksum_does_not_hold_a_payload_together(width: int) -> None:
-    """Bytes guarded by a checksum, which no other pass could leave out, go."""
+    """Bytes guarded by a checksum are removed, which no other pass could do."""
 
     def sealed(payload: bytes) -> bytes:
         number = zlib.crc32(payload) if width == 4 else sum(payload) % 256
@@ -172,7 +172,7 @@ def test_a_checksum_does_not_hold_a_payload_together(width: int) -> None:
 
 
 def test_the_targets_own_pieces_keep_frames_whole() -> None:
-    """With a splitter of RESP, counts and their parts go together, and a payload goes as one."""
+    """With a RESP splitter, a count is removed with its parts, and a payload as a whole."""
     words = [b"*4\r\n", b"$3\r\nSET\r\n", b"$1\r\nk\r\n", b"$4\r\n\r\n\r\n\r\n", b"$2\r\nPX\r\n"]
     data = b"".join(words) + b"*1\r\n$4\r\nPING\r\n"
 
@@ -188,5 +188,5 @@ def test_the_targets_own_pieces_keep_frames_whole() -> None:
 
 @pytest.mark.parametrize("data", [b"", b"\x00", b"\xff" * 300, b"(" * 400, b"{" * 400, b"'" * 99])
 def test_no_pass_breaks_on_what_has_no_structure(data: bytes) -> None:
-    """Any bytes go through all passes; what always fails ends as nothing or nearly nothing."""
+    """Any bytes survive all passes. An input that always fails ends up empty or nearly so."""
     assert len(reduced(data, lambda _: True)) <= 4

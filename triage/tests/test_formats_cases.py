@@ -1,4 +1,4 @@
-"""Test cases of Hypothesis become those that its own shrinker would leave."""
+"""Hypothesis test cases are minimized as far as its own shrinker would."""
 
 from __future__ import annotations
 
@@ -37,11 +37,11 @@ SIMPLE: list[tuple[Choices, Callable[..., bool], Choices]] = [
     ((float("nan"),), lambda f=0.0: math.isnan(f), (float("nan"),)),
     ((True, True, 9), lambda *row: 9 in row, (9,)),
 ]
-"""Choices, when they fail, and what is left of them."""
+"""The choices, the failure condition, and the expected result."""
 
 
 def smallest(choices: Choices, fails: Callable[..., bool]) -> Choices:
-    """What the passes make of a test case of a suite, if `fails` says what fails."""
+    """Return a suite's test case as minimized by the passes, with `fails` as the oracle."""
     cases = Cases(HEAD)
 
     def shows(data: bytes) -> bool:
@@ -54,12 +54,12 @@ def smallest(choices: Choices, fails: Callable[..., bool]) -> Choices:
 
 @pytest.mark.parametrize(("choices", "fails", "left"), SIMPLE)
 def test_choices_become_simple(choices: Choices, fails: Callable[..., bool], left: Choices) -> None:
-    """Fewer first, then nearer to 0; numbers that depend on each other go together."""
+    """Choices are first removed, then moved toward 0. Dependent numbers shrink together."""
     assert repr(smallest(choices, fails)) == repr(left)
 
 
 def test_what_is_no_test_case_is_not_smaller() -> None:
-    """Nor is one of another test."""
+    """Neither is a test case of another test."""
     order = Cases(HEAD).order
     assert order(HEAD + b"\xff\xff") is None
     assert order(b"tests/test_y.py::test_it\0" + choices_to_bytes((1,))) is None
@@ -110,7 +110,7 @@ def counter(subject: tuple[int, bool]) -> type[RuleBasedStateMachine]:
     ],
 )
 def test_one_step_takes_the_place_of_several(total, must_open, rules, left) -> None:
-    """None of them can be left out."""
+    """No single one of the steps can be removed."""
     check = Machine(machine=f"{__name__}:counter", summary="counts")
     case = case_of(check, (total, must_open), "counter")
 
@@ -134,7 +134,7 @@ def test_one_step_takes_the_place_of_several(total, must_open, rules, left) -> N
 
 
 def test_items_of_lists_are_left_out_in_few_tries() -> None:
-    """A test that waits for a server has time for a few dozen."""
+    """A test that waits for a server has time for only a few dozen tries."""
     drawn: list[Any] = []
 
     @given(st.lists(st.lists(st.tuples(st.integers(), st.integers()), min_size=1), min_size=1))

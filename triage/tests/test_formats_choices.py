@@ -1,4 +1,4 @@
-"""Hypothesis choices made small: the values of real strategies, by Hypothesis's own shrinker."""
+"""The choices of real strategies are minimized with Hypothesis's own shrinker."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ def test_a_list_of_numbers_becomes_the_one_that_matters() -> None:
 
 @st.composite
 def words_with_length(draw: st.DrawFn) -> tuple[int, str]:
-    """A length, and a text exactly as long: bytes could not be changed one by one."""
+    """Draw a length and a text of that length, which byte-wise changes could not shrink."""
     size = draw(st.integers(0, 50))
     return size, draw(st.text("abcxyz", min_size=size, max_size=size))
 
@@ -45,7 +45,7 @@ def test_parts_that_depend_on_each_other_shrink_together() -> None:
 
 
 def test_choices_go_through_bytes() -> None:
-    """What a result was drawn from can be stored, and is a seed of its own that stays the same."""
+    """A result's choices can be stored, and shrinking them again changes nothing."""
     strategy = st.dictionaries(st.text(max_size=5), st.binary(max_size=300), max_size=4)
     first = minimize_choices(
         strategy, lambda drawn: b"\xca\xfe" in b"".join(drawn.values()), _of(strategy)
@@ -58,13 +58,13 @@ def test_choices_go_through_bytes() -> None:
 
 
 def _of(strategy: st.SearchStrategy[Any]) -> tuple[Any, ...]:
-    """Choices that draw something with the two bytes in it."""
+    """Return choices that draw a value containing the two bytes."""
     del strategy
     return (True, "name", b"12" * 20 + b"\xca\xfe" + b"34" * 20, True, "other", b"zz", False)
 
 
 def test_hypothesis_itself_finds_nothing_smaller() -> None:
-    """What `hypothesis.find` ends with from its own examples is no smaller than our result."""
+    """The result of `hypothesis.find` is no smaller than ours."""
     strategy = st.recursive(st.integers(), lambda inside: st.lists(inside, max_size=3))
 
     def deep(drawn: Any, level: int = 0) -> bool:
@@ -80,13 +80,13 @@ def test_hypothesis_itself_finds_nothing_smaller() -> None:
 
 @pytest.mark.parametrize("seed", [b"\xff\xff\xff\xff", b"", (), (1, "x")])
 def test_a_seed_that_does_not_fail_is_refused(seed: Any) -> None:
-    """One line says so, instead of a result that shows nothing."""
+    """A one-line error replaces a meaningless result."""
     with pytest.raises(ValueError, match="seed"):
         minimize_choices(st.lists(st.integers()), lambda _: False, seed)
 
 
 def test_time_that_is_over_leaves_the_best_so_far() -> None:
-    """A limit of no time at all still answers with what the seed draws."""
+    """Even a time limit of zero returns the seed's value."""
     result = minimize_choices(
         st.binary(max_size=4096), lambda drawn: b"k" in drawn, (b"k" * 4000,), seconds=0.0
     )

@@ -1,4 +1,4 @@
-"""Dialogs made small against a real server on loopback that dies of two of thirty messages."""
+"""Message sequences are minimized against a real server that two of thirty messages crash."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from fuzzfarm.triage.tests.reducing import reduce_by
 
 
 class Handler(socketserver.StreamRequestHandler):
-    """Lines: `login NAME` once, `quota N`; a quota below zero after a login breaks the server."""
+    """A handler of `login NAME` and `quota N`. A negative quota after a login triggers the bug."""
 
     def handle(self) -> None:
         """Answer every line; the bug closes the connection without an answer."""
@@ -32,7 +32,7 @@ class Handler(socketserver.StreamRequestHandler):
 
 
 class Server(socketserver.ThreadingTCPServer):
-    """On any free port of loopback."""
+    """A server on a free loopback port."""
 
     allow_reuse_address = True
     daemon_threads = True
@@ -40,7 +40,7 @@ class Server(socketserver.ThreadingTCPServer):
 
 @pytest.fixture
 def address() -> Iterator[tuple[str, int]]:
-    """A running server's address."""
+    """Yield the address of a running server."""
     with Server(("127.0.0.1", 0), Handler) as server:
         thread = threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.01})
         thread.start()
@@ -51,7 +51,7 @@ def address() -> Iterator[tuple[str, int]]:
 
 
 def breaks(dialog: Dialog, address: tuple[str, int]) -> bool:
-    """Whether the server hangs up before it answered all lines that were sent."""
+    """Return whether the server disconnects before it has answered every line."""
     sent = b"".join(one.data for one in dialog if one.direction == "send")
     lines = sent.count(b"\n")
     with socket.create_connection(address, timeout=5) as connection:
@@ -66,7 +66,7 @@ def breaks(dialog: Dialog, address: tuple[str, int]) -> bool:
 
 
 def thirty() -> list[Message]:
-    """Thirty messages and what was received for each; the 9th and the 24th make the crash."""
+    """Return thirty messages with their replies. The 9th and the 24th cause the crash."""
     rng = random.Random(3)
     dialog = []
     for number in range(30):
@@ -83,7 +83,7 @@ def thirty() -> list[Message]:
 
 
 def minimized(dialog: list[Message], address: tuple[str, int]) -> tuple[Dialog, bool]:
-    """The smallest dialog that still breaks the server, and whether nothing smaller is left."""
+    """Return the smallest sequence that crashes the server, and whether minimization finished."""
     form = Dialogs()
     data, complete = reduce_by(
         lambda case: breaks(read(case), address), write(dialog), form.passes(), 60, form.order
@@ -101,13 +101,13 @@ def test_two_messages_of_thirty_are_left(address: tuple[str, int]) -> None:
 
 
 def test_a_dialog_that_breaks_nothing_is_refused(address: tuple[str, int]) -> None:
-    """Nothing is reduced to nothing in silence."""
+    """Such a sequence must not silently be minimized to nothing."""
     with pytest.raises(ValueError, match="does not fail"):
         minimized([Message("send", b"get 1\n")], address)
 
 
 def test_one_client_does_what_two_did() -> None:
-    """Connections are given up where they do not matter, and kept where they do."""
+    """Connections are merged if they do not matter, and kept if they do."""
     dialog = [Message("send", b"a", 5), Message("close", b"", 5), Message("send", b"b", 7)]
     form = Dialogs()
 

@@ -1,4 +1,4 @@
-"""After everything was done there is nothing left to do: from any beginning."""
+"""Filing is idempotent from any initial state."""
 
 import dataclasses
 import itertools
@@ -31,7 +31,7 @@ BOT = "farm-bot"
 
 
 def done(actions: Sequence[Action], known: View, clock: Iterator[int]) -> View:
-    """The repository after all that was done, at the edge's hands."""
+    """Return the repository after the actions have been applied."""
     for action in actions:
         at = next(clock)
         match action:
@@ -114,8 +114,10 @@ def test_doing_it_leaves_nothing_to_do(
     known: list[Thread],
     cap: int,
 ) -> None:
-    """After a plan was done a second plan changes nothing; no crash ever has two issues; what a
-    person labelled is as it was; the cap holds."""
+    """A second plan changes nothing, and no crash ever has two issues.
+
+    Issues that a user labelled are unchanged, and the cap holds.
+    """
     candidates = [
         Candidate(crash(bug, *story, aliases=aliases), hold=hold)
         for bug, story, aliases, hold in chosen

@@ -1,4 +1,4 @@
-"""What is decided, as pure functions of crashes, issues and the time."""
+"""Filing decisions, as pure functions of the crashes, the issues and the time."""
 
 import dataclasses
 import json
@@ -37,19 +37,19 @@ from fuzzfarm.triage.tests.github_cases import (
 
 
 def decided(one: Crash, *threads: Thread, rules: Rules = RULES) -> list[str]:
-    """The kinds of actions."""
+    """Return the kinds of the planned actions."""
     return [type(action).__name__ for action in plan([Candidate(one)], view(*threads), rules)]
 
 
 def why(one: Crash, *threads: Thread, rules: Rules = RULES) -> str:
-    """The reason of the one action that is none."""
+    """Return the reason of the only action, which must be a `Skip`."""
     (action,) = plan([Candidate(one)], view(*threads), rules)
     assert isinstance(action, Skip)
     return action.reason
 
 
 def test_a_crash_gets_one_issue_and_then_none() -> None:
-    """Without a mark anywhere it is created; with one it is found, also under an older id."""
+    """The issue is created if no marker exists. Otherwise it is found, even under an older ID."""
     one = crash()
     assert decided(one) == ["Create"]
     assert decided(one, thread(7, one.id)) == ["Skip"]
@@ -93,7 +93,7 @@ def test_a_finer_fingerprint_makes_two_issues_of_one() -> None:
 
 
 def test_a_strangers_mark_is_no_mark() -> None:
-    """Anybody can copy a mark into an issue or comment, but only people who triage set labels."""
+    """Anyone can copy a marker into an issue or comment, but only triagers can set labels."""
     one = crash()
     assert decided(one, thread(7, one.id, labels=frozenset())) == ["Create"]
     forged = said(markers.step("closed", one.id, "5.0.3"), "Duplicate of #3", author="mallory")
@@ -115,7 +115,7 @@ def test_of_several_the_lowest_number_wins() -> None:
 
 
 def test_new_sightings_edit_one_comment() -> None:
-    """What another home said stays in it; nothing new is nothing to do."""
+    """Facts from other state directories stay in the comment. Without news, nothing is done."""
     one = crash()
     runs = {"night-2": Seen(5, 1_950_000_000.0, 1_950_000_000.0, ("5.0.1",))}
     later = dataclasses.replace(one, runs={**one.runs, **runs})
@@ -133,7 +133,10 @@ def test_new_sightings_edit_one_comment() -> None:
 
 
 def test_fixed_is_closed_after_enough_replays() -> None:
-    """Not before; once; and what a person opened again stays open until a newer version passes."""
+    """The issue is closed once.
+
+    If a user reopens it, it stays open until a newer version passes.
+    """
     one = crash(0, *FIXED)
     assert decided(one, thread(7, one.id)) == ["Close"]
     more = dataclasses.replace(RULES, close_after=4)
@@ -151,7 +154,7 @@ def test_fixed_is_closed_after_enough_replays() -> None:
 
 
 def test_a_regression_opens_it_again() -> None:
-    """Once for a version: when a person closes it again, that stands until a newer one fails."""
+    """This happens once per version. If a user closes it again, only a newer failure reopens it."""
     one = crash(0, *BACK)
     closing = body.closed(one, Trial("5.0.2", 1.0, 0, 3))
     closed = thread(7, one.id, comments=said(closing), **CLOSED)
@@ -165,7 +168,7 @@ def test_a_regression_opens_it_again() -> None:
 
 
 def test_a_home_that_never_saw_the_fix_sees_the_regression() -> None:
-    """Another home closed it as fixed in 5.0.2; this one sees a newer version fail."""
+    """Another machine closed the issue as fixed in 5.0.2. This one sees a newer version fail."""
     closing = said(body.closed(crash(), Trial("5.0.2", 1.0, 0, 3)))
     older = crash(0, ("5.0.0", 3, 1_990_000_000.0))
     newer = crash(0, ("5.0.3", 3, 1_990_000_000.0))
@@ -174,7 +177,7 @@ def test_a_home_that_never_saw_the_fix_sees_the_regression() -> None:
 
 
 def test_a_failure_from_before_the_closing_is_no_regression() -> None:
-    """The person who closed it knew of it."""
+    """The user who closed the issue knew of that failure."""
     one = crash(0, *BACK)
     assert decided(one, thread(7, one.id, **(CLOSED | {"closed_s": 1_995_000_000.0}))) == ["Skip"]
     assert decided(one, thread(7, one.id, **CLOSED)) == ["Reopen"]
@@ -183,7 +186,7 @@ def test_a_failure_from_before_the_closing_is_no_regression() -> None:
 @pytest.mark.parametrize("label", ["wontfix", "fuzz-ignore", "WontFix"])
 @pytest.mark.parametrize("is_open", [True, False])
 def test_a_label_of_a_person_stops_everything(label: str, is_open: bool) -> None:
-    """Never edited, closed or opened again, whatever became of the crash."""
+    """The issue is never edited, closed or reopened, whatever happens to the crash."""
     for trials in ((), FIXED, BACK):
         one = crash(0, *trials, runs={"new": Seen(9, 1.0, 2e9, ("5.0.3",))})
         labels = frozenset({LABEL, label})
@@ -192,7 +195,7 @@ def test_a_label_of_a_person_stops_everything(label: str, is_open: bool) -> None
 
 
 def test_not_planned_stays_closed() -> None:
-    """Also when it comes back, and nothing more is said there."""
+    """This holds even if the crash returns, and no further comment is added."""
     one = crash(0, *BACK, runs={"new": Seen(9, 1.0, 2e9, ("5.0.3",))})
     closed = thread(7, one.id, **(CLOSED | {"reason": "not_planned"}))
     assert why(one, closed) == "#7 was closed as not planned"
@@ -207,7 +210,7 @@ def test_not_planned_stays_closed() -> None:
     ],
 )
 def test_news_of_a_duplicate_go_to_its_target(word: str) -> None:
-    """Which is neither opened nor closed; nor is the duplicate opened again."""
+    """The original is neither opened nor closed, and the duplicate is not reopened."""
     one = crash(0, *BACK, runs={"new": Seen(9, 1.0, 2e9, ("5.0.3",))})
     comments = said(word, author="octo", association="OWNER")
     duplicate = thread(7, one.id, comments=comments, **(CLOSED | {"reason": "duplicate"}))
@@ -223,7 +226,7 @@ def test_news_of_a_duplicate_go_to_its_target(word: str) -> None:
 
 
 def test_a_duplicate_that_leads_nowhere_is_left_alone() -> None:
-    """A circle, a missing issue, another repository, or nothing said at all."""
+    """The cases are a cycle, a missing issue, another repository, and no original at all."""
     one = crash()
     labels = frozenset({LABEL, "duplicate"})
 
@@ -241,7 +244,7 @@ def test_a_duplicate_that_leads_nowhere_is_left_alone() -> None:
 
 
 def test_an_issue_that_lost_its_label_is_known_by_the_homes_note() -> None:
-    """And one that was deleted is not filed again."""
+    """A deleted issue is not filed again either."""
     one = crash(issues={REPO: Issue(7, "u", 1.0)})
     assert place(one, view()).unread == 7
     assert decided(one, thread(7, one.id, labels=frozenset())) == ["Skip"]
@@ -254,7 +257,7 @@ def test_an_issue_that_lost_its_label_is_known_by_the_homes_note() -> None:
 
 
 def test_the_cap_takes_the_worst_and_the_oldest_first() -> None:
-    """It counts what was filed in the last 24 hours, by anybody; the rest is named for later."""
+    """The cap counts everyone's issues of the last 24 hours. The rest are listed as deferred."""
     kinds = ("exception", "hang", "exception", "death")
     several = [
         dataclasses.replace(crash(bug), kind=kind, runs={"r": Seen(1, 100.0 - bug, 1e9)})
@@ -271,7 +274,7 @@ def test_the_cap_takes_the_worst_and_the_oldest_first() -> None:
 
 
 def test_what_must_stay_out_stays_out() -> None:
-    """Private, to be left alone, on hold: the last only without an issue."""
+    """Private, ignored and held crashes are excluded. A hold applies only without an issue."""
     one = crash()
     later = dataclasses.replace(one, runs={"new": Seen(9, 1.0, 2e9)})
     there = view(thread(7, one.id))

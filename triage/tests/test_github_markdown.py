@@ -52,7 +52,7 @@ OWN_HTML = re.compile(
 
 
 def outside(text: str) -> str:
-    """All that a parser finds that is not code, as text."""
+    """Return all the text that a parser finds outside code."""
     found: list[str] = []
 
     def walk(tokens: list[Token]) -> None:
@@ -71,7 +71,7 @@ def outside(text: str) -> str:
 @given(untrusted)
 @example(EVIL)
 def test_code_holds_whatever_it_is_given(text: str) -> None:
-    """Neither a span nor a block can be left, and a hidden mark in it is none."""
+    """Content cannot escape a span or a block, and a hidden marker inside one is ignored."""
     for made in (f"before {code(text)} after", f"before\n\n{fence(text)}\n\nafter"):
         assert re.sub(r"\s+", "", outside(made).replace("(nothing)", "")) == "beforeafter"
         assert not markers.owners(made)
@@ -81,7 +81,7 @@ def test_code_holds_whatever_it_is_given(text: str) -> None:
 @given(untrusted)
 @example(EVIL)
 def test_a_title_is_one_short_line_that_calls_nobody(text: str) -> None:
-    """No line end, no mention, no reference, at most so many characters."""
+    """The title has no line break, mention or reference, and its length is limited."""
     made = heading(text, 60)
     assert len(made) <= 60
     assert made.isprintable() or "\N{WORD JOINER}" in made
@@ -93,7 +93,7 @@ def test_a_title_is_one_short_line_that_calls_nobody(text: str) -> None:
 def test_nothing_of_a_crash_gets_out_of_code(
     message: str, trace: str, test: str, data: bytes
 ) -> None:
-    """Of a body's text outside of code every word is ours: no mention, reference, link or HTML."""
+    """All text outside code is ours, so there is no mention, reference, link or HTML."""
     failure = occurrence().failure
     failure = type(failure)("oracle", message, message, message, failure.frames, (), trace)
     seen = occurrence(failure=failure, data=data, subject_version=message or None, package=message)
@@ -108,7 +108,10 @@ def test_nothing_of_a_crash_gets_out_of_code(
 
 @pytest.mark.parametrize("size", [0, 1, 511, 1025, 12 * 1024, 12 * 1024 + 1, 1_000_000])
 def test_a_body_fits_whatever_the_input(size: int) -> None:
-    """Also with a long stack and test; what is left out is said, with where to find it."""
+    """This holds with a long stack and test too.
+
+    The body names what it omits, and where that is.
+    """
     failure = occurrence().failure
     long = type(failure)("exception", "E", "m" * 5000, "", failure.frames, (), "`🙂" * 100_000)
     crash = of(occurrence(failure=long, data=b"\xff" * size))

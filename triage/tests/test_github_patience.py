@@ -1,4 +1,4 @@
-"""How long GitHub is waited for, on a clock of the test's own."""
+"""How long requests to GitHub wait and retry, on a simulated clock."""
 
 import contextlib
 import random
@@ -18,7 +18,7 @@ SECONDARY = "You have exceeded a secondary rate limit. Please wait."
 
 
 class Clock:
-    """Time passes by sleeping only."""
+    """A clock that advances only by sleeping."""
 
     def __init__(self) -> None:
         self.now_s = 1000.0
@@ -47,7 +47,7 @@ def refusal(status: int, message: str = "no", **headers: str) -> github.GithubEx
 
 
 def after(errors: list[Exception], result: str = "done") -> Any:
-    """An action that fails so often before it succeeds."""
+    """Return an action that raises these errors before it succeeds."""
     left = list(errors)
 
     def act() -> str:
@@ -59,7 +59,10 @@ def after(errors: list[Exception], result: str = "done") -> Any:
 
 
 def test_a_limit_is_waited_for_as_long_as_github_says() -> None:
-    """Retry-After; the reset by GitHub's clock, not ours; a minute that doubles without a word."""
+    """The wait follows Retry-After, or the reset by GitHub's clock.
+
+    Without either, it starts at a minute and doubles.
+    """
     clock = Clock()
     asked = refusal(429, "slow down", **{"Retry-After": "17"})
     assert patience(clock).attempt("x", after([asked])) == "done"
@@ -97,7 +100,7 @@ def test_a_limit_is_waited_for_as_long_as_github_says() -> None:
 def test_no_sleep_goes_past_the_deadline(
     errors: list[Exception], seconds: float, seed: int
 ) -> None:
-    """It ends in time, with the result or with one line that says what to wait for."""
+    """The call returns in time, or fails with one line that explains what to wait for."""
     clock = Clock()
     with contextlib.suppress(MissingError):
         assert patience(clock, seconds, seed).attempt("x", after(errors)) == "done"
@@ -106,7 +109,7 @@ def test_no_sleep_goes_past_the_deadline(
 
 
 def test_what_may_have_been_done_is_looked_up_before_it_is_repeated() -> None:
-    """After a time-out or a 502, not after a refusal because of a limit."""
+    """The lookup follows a timeout or a 502, but not a rate limit."""
     for error, looks in ((requests.ReadTimeout("late"), 1), (refusal(502), 1), (ValueError(), 1)):
         looked: list[str] = []
         clock = Clock()
@@ -134,7 +137,7 @@ def test_what_may_have_been_done_is_looked_up_before_it_is_repeated() -> None:
     ],
 )
 def test_a_refusal_is_one_clear_line_without_the_token(status: int, words: str) -> None:
-    """Not tried again; the user's mistake, so exit code 2."""
+    """The request is not retried. It is the user's mistake, so the exit code is 2."""
     data = {
         "message": f"No {TOKEN}",
         "errors": [{"field": "title", "code": "custom", "message": "title is too long"}, "odd"],

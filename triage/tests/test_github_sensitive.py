@@ -1,4 +1,4 @@
-"""Which crashes may be told in public."""
+"""Which crashes may be reported publicly."""
 
 import dataclasses
 import types
@@ -15,12 +15,12 @@ KNOWN = discover()
 
 
 def crash(kind: str, type_: str = "x.Violation", about: str = "", text: str = "") -> Crash:
-    """A crash of a known check."""
+    """Return a crash of a known check."""
     return of(occurrence(failure=Failure(kind, type_, about=about, text=text)))
 
 
 def declared(value: bool) -> Registry:
-    """The farm's targets, one check of which says so of itself."""
+    """Return the built-in targets, with one check that declares this sensitivity."""
     found: Found = KNOWN.found["resp"]
     checks = dict(found.target.checks)
     checks["parse"] = dataclasses.replace(checks["parse"], sensitive=value)
@@ -49,7 +49,7 @@ def declared(value: bool) -> Registry:
     ids=lambda made: made.title,
 )
 def test_what_may_be_a_way_in_is_kept_private(made: Crash) -> None:
-    """Memory errors of native code, escapes, injections, reads across tenants."""
+    """The cases are native memory errors, escapes, injections and reads across tenants."""
     assert sensitive.reason(made, KNOWN)
 
 
@@ -72,12 +72,12 @@ def test_what_may_be_a_way_in_is_kept_private(made: Crash) -> None:
     ids=lambda made: made.title,
 )
 def test_everything_else_may_be_told(made: Crash) -> None:
-    """Wrong answers, slow ones, deaths from outside."""
+    """The cases are wrong answers, slow answers and kills from outside."""
     assert sensitive.reason(made, KNOWN) == ""
 
 
 def test_a_check_can_declare_itself() -> None:
-    """Whatever its oracles are called."""
+    """The names of its oracles do not matter."""
     made = crash("oracle", about="plain")
     assert sensitive.reason(made, declared(False)) == ""
     assert "declared sensitive" in sensitive.reason(made, declared(True))

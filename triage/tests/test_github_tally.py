@@ -1,4 +1,4 @@
-"""Facts in a comment: a union, within a comment's size."""
+"""The facts in a comment merge as a union, and fit within the size limit."""
 
 import dataclasses
 import json
@@ -26,7 +26,7 @@ tallies = st.builds(
 
 @given(tallies, tallies, tallies)
 def test_joining_is_a_union(a: Tally, b: Tally, c: Tally) -> None:
-    """In any order and any number of times the same: machines need not agree on who comes first."""
+    """Joining is commutative and idempotent, so machines need not agree on an order."""
     assert occurrences.joined(a, a) == a
     assert occurrences.joined(a, b) == occurrences.joined(b, a)
     assert occurrences.joined(occurrences.joined(a, b), c) == occurrences.joined(
@@ -37,7 +37,7 @@ def test_joining_is_a_union(a: Tally, b: Tally, c: Tally) -> None:
 
 @given(tallies)
 def test_facts_survive_a_comment(one: Tally) -> None:
-    """Written into a hidden mark and read back they are the same, whatever is in them."""
+    """Any facts survive a round trip through a hidden marker."""
     said = markers.facts("crash-0123456789ab", occurrences.to_record(one))
     assert said.count("-->") == 1
     assert "\n" not in said
@@ -51,7 +51,7 @@ def test_facts_survive_a_comment(one: Tally) -> None:
     )
 )
 def test_what_a_person_broke_counts_as_not_said(value: object) -> None:
-    """Any JSON in the place of facts is read without an error."""
+    """Any JSON in place of the facts is read without an error."""
     for name in ("runs", "older", "versions", "smallest", "bisections"):
         record = {**occurrences.to_record(Tally()), name: value}
         occurrences.from_record(record)
@@ -60,7 +60,7 @@ def test_what_a_person_broke_counts_as_not_said(value: object) -> None:
 
 
 def test_a_thousand_nights_fit_into_a_comment() -> None:
-    """Older runs are added up once; the total stays exact for who says it in order."""
+    """Older runs are summed once. The total stays exact if runs are reported in order."""
     total = Tally()
     crash = of(occurrence())
     for night in range(1000):
@@ -73,7 +73,7 @@ def test_a_thousand_nights_fit_into_a_comment() -> None:
 
 
 def test_the_worst_comment_fits() -> None:
-    """As many and as long facts as there may be stay below GitHub's limit."""
+    """The largest possible set of facts stays below GitHub's limit."""
     long = "<" * 500
     runs = {f"{at}{long}": Seen(10**9, 1e9, 2e9 + at, (f"{at}{long}",)) for at in range(999)}
     found = {f"{at}{long}": Bisection(1e9, long, long, long, long) for at in range(99)}

@@ -1,4 +1,4 @@
-"""Homes of many machines become one: in any order, any number of times, of any age."""
+"""State directories of any age can be merged in any order, any number of times."""
 
 from __future__ import annotations
 
@@ -21,12 +21,12 @@ from fuzzfarm.triage.cli import triage
 from fuzzfarm.triage.tests.stores import content, seen
 
 EXAMPLES = 30
-"""Sets of homes; each is some dozens of files on disk."""
+"""The number of generated examples, each of which writes dozens of files."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Machine:
-    """What happened in one home, and whether its farm is an older one."""
+    """The history of one state directory, and whether an older version wrote it."""
 
     occurrences: tuple[Occurrence, ...]
     trials: tuple[Trial, ...]
@@ -36,7 +36,7 @@ class Machine:
 
 
 def _of_kind(occurrence: Occurrence, hangs: bool) -> Occurrence:
-    """The sighting, or one of a hang there: its crash had another id in an older farm."""
+    """Return the occurrence, or a hang at its location, which had another ID in older versions."""
     failure = occurrence.failure
     if hangs:
         failure = dataclasses.replace(failure, kind="hang", type="Hang")
@@ -75,7 +75,7 @@ machines = st.builds(
 
 
 def make(root: Path, machine: Machine) -> Home:
-    """The home of a machine."""
+    """Create the state directory of a machine."""
     home = open_home(root)
     for occurrence in machine.occurrences:
         crash, _ = record(home, occurrence)
@@ -97,7 +97,7 @@ def _with_facts(crash: Crash, machine: Machine) -> Crash:
 
 
 def known_crashes(home: Home) -> list[Crash]:
-    """All crashes of a home; none may be unreadable."""
+    """Return all stored crashes, and check that none is unreadable."""
     found = list(crashes(home))
     readable = [crash for crash in found if isinstance(crash, Crash)]
     assert readable == found
@@ -105,7 +105,7 @@ def known_crashes(home: Home) -> list[Crash]:
 
 
 def imported(root: Path, sources: Iterable[Home]) -> Home:
-    """A home into which these were imported, in this order."""
+    """Return a state directory into which the sources were imported in this order."""
     home, told = open_home(root), io.StringIO()
     args = ["import", *(str(source.root) for source in sources), "--home", str(home.root)]
     with contextlib.redirect_stdout(told), contextlib.redirect_stderr(told):
@@ -115,8 +115,8 @@ def imported(root: Path, sources: Iterable[Home]) -> Home:
 
 @contextlib.contextmanager
 def made(several: Sequence[Machine]) -> Iterator[tuple[Path, list[Home]]]:
-    """Homes of these machines, and a folder for more."""
-    memory = "/dev/shm"  # else most of the time is waited for the disk
+    """Yield a folder for further state directories, and those of these machines."""
+    memory = "/dev/shm"  # otherwise the disk takes most of the time
     with tempfile.TemporaryDirectory(dir=memory if Path(memory).is_dir() else None) as name:
         folder = Path(name)
         yield folder, [make(folder / f"{at}", machine) for at, machine in enumerate(several)]
@@ -131,7 +131,7 @@ def made(several: Sequence[Machine]) -> Iterator[tuple[Path, list[Home]]]:
 def test_any_order_any_number_of_times(
     several: list[Machine], order: list[int], again: list[int]
 ) -> None:
-    """Every file of the result is the same to the last byte."""
+    """The resulting files are identical byte for byte."""
     with made(several) as (folder, homes):
         straight = imported(folder / "straight", homes)
         for at in (*again, *order):
@@ -143,7 +143,7 @@ def test_any_order_any_number_of_times(
 @settings(max_examples=EXAMPLES, deadline=None)
 @given(st.lists(machines, min_size=3, max_size=3))
 def test_by_any_way(several: list[Machine]) -> None:
-    """Machine to machine, or all to one: what was merged before merges as its parts would."""
+    """Importing from machine to machine gives the same result as importing all into one."""
     with made(several) as (folder, homes):
         straight = imported(folder / "straight", homes)
         first = imported(folder / "first", homes[:2])
@@ -154,7 +154,7 @@ def test_by_any_way(several: list[Machine]) -> None:
 @settings(max_examples=EXAMPLES, deadline=None)
 @given(st.lists(machines, min_size=2, max_size=2))
 def test_nothing_is_forgotten(several: list[Machine]) -> None:
-    """Every run, subject, fact and name of each home is in the result, and its sources stay."""
+    """The result has every run, subject, fact and ID, and the sources are unchanged."""
     with made(several) as (folder, homes):
         before = [content(home) for home in homes]
         result = imported(folder / "result", homes)
@@ -172,7 +172,7 @@ def test_nothing_is_forgotten(several: list[Machine]) -> None:
 
 
 def test_an_older_home_and_one_of_today_are_one(tmp_path: Path) -> None:
-    """The same crash under its id of then and of today: one crash, which both ids name."""
+    """A crash stored under its old and its current ID becomes one crash with both IDs."""
     todays = make(
         tmp_path / "today", Machine((_of_kind(seen(b"b", run="run-2"), True),), (), (), (), False)
     )

@@ -1,4 +1,4 @@
-"""Damaged homes and hostile files: every verb says one clear line, and nothing is lost."""
+"""On damaged state and hostile files, every subcommand prints one clear line and loses nothing."""
 
 from __future__ import annotations
 
@@ -20,12 +20,12 @@ from fuzzfarm.triage.tests.hostile import check, ids, new_home
 
 @pytest.fixture(scope="module")
 def project(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """A user's project with the target of the crashes."""
+    """Create a project with the target of the crashes."""
     return write_project(tmp_path_factory.mktemp("project"), {"once": EXAMPLES["once"]})
 
 
 def edited(**changes: object) -> Callable[[Path], object]:
-    """Damage by which fields of `crash.json` are others."""
+    """Return a function that changes fields of `crash.json`."""
 
     def edit(folder: Path) -> None:
         facts = json.loads((folder / "crash.json").read_text())
@@ -35,7 +35,7 @@ def edited(**changes: object) -> Callable[[Path], object]:
 
 
 def replaced(data: bytes, name: str = "crash.json") -> Callable[[Path], object]:
-    """Damage by which a file has another content."""
+    """Return a function that replaces the content of a file."""
     return lambda folder: (folder / name).write_bytes(data)
 
 
@@ -90,14 +90,14 @@ DAMAGE: dict[str, Callable[[Path], object]] = {
 
 
 def content(folder: Path) -> dict[str, tuple[int, int]]:
-    """Size and time of each file: what is only read keeps both."""
+    """Return the size and time of each file, neither of which reading changes."""
     status = ((path.name, path.lstat()) for path in folder.iterdir())
     return {name: (one.st_size, one.st_mtime_ns) for name, one in status}
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Damaged:
-    """What was said about a damaged crash: by verbs that were given it, by those about all."""
+    """The results of subcommands that got the damaged crash, and of those that read all crashes."""
 
     ids: list[str]
     named: list[tuple[list[str], Ended]]
@@ -107,7 +107,7 @@ class Damaged:
 
 @pytest.fixture(scope="module")
 def damaged(project: Path, tmp_path_factory: pytest.TempPathFactory) -> dict[str, Damaged]:
-    """Every verb on every damage, in one process: starting one takes longer than all of that."""
+    """Run every subcommand on every kind of damage, in one process to save start-up time."""
     homes = {how: new_home(tmp_path_factory.mktemp("homes") / "home") for how in DAMAGE}
     known = {how: ids(home) for how, home in homes.items()}
     before: dict[str, object] = {}
@@ -134,11 +134,13 @@ def damaged(project: Path, tmp_path_factory: pytest.TempPathFactory) -> dict[str
 
 @pytest.mark.parametrize("how", DAMAGE)
 def test_a_damaged_crash_is_one_line(damaged: dict[str, Damaged], how: str) -> None:
-    """Every verb that is given it says what is wrong with it, does nothing, and exits with 2;
-    those that are about all crashes name it and go on with the others."""
+    """A subcommand that is given the crash reports the damage, does nothing and exits with code 2.
+
+    One that reads all crashes names it, and continues with the others.
+    """
     result = damaged[how]
     first, second, bad = result.ids
-    is_newer = how in ("another format", "newer")  # which has the whole home refused
+    is_newer = how in ("another format", "newer")  # the whole state directory is then rejected
     assert result.named
     for command, ended in (*result.named, *result.over_all):
         told = f"{' '.join(command)}\n{ended.stdout}{ended.stderr}"
@@ -179,7 +181,7 @@ def _real(path: Path) -> None:
 def test_a_trace_of_half_a_gigabyte(
     project: Path, tmp_path: Path, fill: Callable[[Path], None]
 ) -> None:
-    """No verb reads it all; the crash is as good as any. Nor is a log of that size read whole."""
+    """No subcommand reads the whole trace, or a log of that size. The crash is still usable."""
     home = new_home(tmp_path / "home")
     first, _, big = ids(home)
     trace, log = home.crash(big) / "trace.txt", tmp_path / "log.txt"
@@ -226,7 +228,7 @@ GARBAGE: dict[str, Callable[[Path], object]] = {
 def refused(
     project: Path, tmp_path_factory: pytest.TempPathFactory
 ) -> dict[str, list[tuple[list[str], Ended]]]:
-    """Every verb that reads files on each kind of garbage, in one process."""
+    """Run every subcommand that reads files on each kind of garbage, in one process."""
     commands: dict[str, list[list[str]]] = {}
     for kind, make in GARBAGE.items():
         path = tmp_path_factory.mktemp("garbage") / "garbage \x1b[31m\u202e"
@@ -239,7 +241,7 @@ def refused(
 def test_files_that_are_nothing(
     refused: dict[str, list[tuple[list[str], Ended]]], kind: str
 ) -> None:
-    """Every verb that reads files names it, on one line, and exits with 2."""
+    """Every subcommand that reads files names the file in one line, and exits with code 2."""
     assert {"fingerprint", "import"} <= {command[0] for command, _ in refused[kind]}
     for command, ended in refused[kind]:
         told = f"{command}\n{ended.stdout}{ended.stderr}"

@@ -1,4 +1,4 @@
-"""Texts of a subject and of logs, in any language and with any marks: shown or escaped."""
+"""Text from subjects and logs is shown or escaped, whatever its language and characters."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from fuzzfarm.triage.tests.hostile import check, ids, new_home, occurrence
 
 @pytest.fixture(scope="module")
 def project(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """A user's project with the target of the crashes."""
+    """Create a project with the target of the crashes."""
     return write_project(tmp_path_factory.mktemp("project"), {"once": EXAMPLES["once"]})
 
 
@@ -47,7 +47,7 @@ ALL = "all of them"
 
 
 def told_in(text: str) -> Occurrence:
-    """A crash with that text wherever a subject can put one."""
+    """Return an occurrence with this text in every field that a subject controls."""
     frames = (
         Frame("examples.once.subject", text, 5, f"/{text}/{text}.py"),
         Frame(f"examples.once.subject.{text}", "read", 6, text),
@@ -63,14 +63,14 @@ def told_in(text: str) -> Occurrence:
 
 
 RUNNING = ("verify", "minimize", "bisect", "keep")
-"""Verbs that take seconds: they get all texts at once."""
+"""The slow subcommands, which get all texts at once."""
 
 
 @pytest.fixture(scope="module")
 def shown(
     project: Path, tmp_path_factory: pytest.TempPathFactory
 ) -> dict[str, list[tuple[list[str], Ended]]]:
-    """Every verb on a crash with each text, in one process."""
+    """Run every subcommand on a crash with each text, in one process."""
     commands: dict[str, list[list[str]]] = {}
     for language in (*QUOTES, ALL):
         home = new_home(tmp_path_factory.mktemp("homes") / "home")
@@ -98,7 +98,7 @@ def shown(
 def test_texts_of_a_subject_are_harmless(
     shown: dict[str, list[tuple[list[str], Ended]]], language: str
 ) -> None:
-    """In any language, with any marks: shown or escaped, never raw; JSON is JSON."""
+    """Any text is shown or escaped, never raw, and JSON output stays valid."""
     for command, ended in shown[language]:
         told = f"{' '.join(command)}\n{ended.stdout}{ended.stderr}"
         check(ended, told)
@@ -126,7 +126,7 @@ LOGS = {
 
 
 def logged(folder: Path, language: str) -> list[str]:
-    """The command that reads a traceback with a message in that language: plain, and in a log."""
+    """Return the command that reads a traceback in this language, both plain and in a log."""
     message = QUOTES[language]
     lines = [
         "Traceback (most recent call last):",
@@ -143,14 +143,14 @@ def logged(folder: Path, language: str) -> list[str]:
 
 @pytest.fixture(scope="module")
 def named(project: Path, tmp_path_factory: pytest.TempPathFactory) -> dict[str, Ended]:
-    """What was said about the traceback in each language, by one process."""
+    """Return the result for the traceback in each language, from one process."""
     commands = [logged(tmp_path_factory.mktemp("logs"), language) for language in LOGS]
     return dict(zip(LOGS, fire(project, commands), strict=True))
 
 
 @pytest.mark.parametrize("language", LOGS)
 def test_a_traceback_in_any_language(named: dict[str, Ended], language: str) -> None:
-    """Whatever a log puts before its lines and a message says, the place that failed is found."""
+    """The failing location is found with any log prefix and any message."""
     ended = named[language]
     check(ended, ended.stdout)
     assert (ended.code, ended.stderr) == (0, ""), ended.stdout

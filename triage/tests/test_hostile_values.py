@@ -1,4 +1,4 @@
-"""Any value of a crash's facts replaced by any other: read as it is, or named as unreadable."""
+"""A crash record with any value replaced is either read or reported as unreadable."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from fuzzfarm.triage.tests.stores import seen
 VARIANTS = 80
 SEED = 11
 RUNNING = ("verify", "minimize", "bisect", "keep", "file")
-"""Verbs that take seconds; what they read is what the others read."""
+"""The slow subcommands, which read the same data as the others."""
 VALUES: tuple[Any, ...] = (
     *(None, True, False, 0, -1, 3.5, 10**400, -(10**4000), 1e308),
     *(float("nan"), float("inf"), float("-inf")),
@@ -33,7 +33,7 @@ VALUES: tuple[Any, ...] = (
 
 
 def stored(home: Home) -> tuple[Crash, Crash]:
-    """A crash with every kind of fact, and another one."""
+    """Store a crash with every kind of fact, and a second crash."""
     frame = Frame("subject", "read", 3, "subject.py", "return int(text)")
     cause = Failure("exception", "KeyError", "k", frames=(frame,), via="cause")
     failure = dataclasses.replace(seen().failure, frames=(frame, frame), chain=(cause,))
@@ -53,7 +53,7 @@ def _with_facts(crash: Crash) -> Crash:
 
 
 def places(value: object, at: tuple[Any, ...] = ()) -> Iterator[tuple[Any, ...]]:
-    """The way to every value in a JSON document."""
+    """Yield the path to every value in a JSON document."""
     yield at
     if isinstance(value, dict | list):
         for key in value if isinstance(value, dict) else range(len(value)):
@@ -61,7 +61,7 @@ def places(value: object, at: tuple[Any, ...] = ()) -> Iterator[tuple[Any, ...]]
 
 
 def variants(record: dict[str, Any]) -> Iterator[str]:
-    """JSON documents that differ from a good one in one place or two; each place in turn."""
+    """Yield JSON documents that differ from a valid one in one or two values, each in turn."""
     rng = random.Random(SEED)
     ways = [way for way in places(record) if way]
     rng.shuffle(ways)
@@ -81,13 +81,13 @@ def _put(record: Any, way: tuple[Any, ...], rng: random.Random) -> None:
         if rng.random() < 0.2:
             del record[last]
         else:
-            record[last] = copy.deepcopy(rng.choice(VALUES))  # another place may be within it
+            record[last] = copy.deepcopy(rng.choice(VALUES))  # the other path may lead into it
     except (KeyError, IndexError, TypeError):
-        return  # the other change took this place away
+        return  # the other change removed this path
 
 
 def test_no_value_breaks_a_verb(tmp_path: Path) -> None:
-    """Whatever stands in `crash.json`: no verb breaks, all JSON is JSON, no text is raw."""
+    """For any `crash.json`, no subcommand crashes, prints invalid JSON or prints raw text."""
     project = write_project(tmp_path / "project", {"once": EXAMPLES["once"]})
     good = open_home(tmp_path / "good")
     crash, other = stored(good)

@@ -1,4 +1,4 @@
-"""`triage import`: from homes, artifacts of CI and exports into a home."""
+"""`triage import` from state directories, CI artifacts and exports."""
 
 from __future__ import annotations
 
@@ -26,14 +26,14 @@ RUN = "20260102-030405-abcdef"
 
 @pytest.fixture
 def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Home:
-    """The empty home that is imported into."""
+    """Return the empty state directory to import into."""
     monkeypatch.setenv("FUZZ_HOME", str(tmp_path / "home"))
     return open_home(tmp_path / "home")
 
 
 @pytest.fixture
 def other(tmp_path: Path) -> Home:
-    """Another machine's home: two crashes, a run, an input of the corpus."""
+    """Return another machine's state directory, with two crashes, a run and a corpus input."""
     other = open_home(tmp_path / "artifact" / ".fuzz")
     stored(other, b"one", "first")
     stored(other, b"two", "second")
@@ -45,7 +45,7 @@ def other(tmp_path: Path) -> Home:
 
 
 def zipped(folder: Path, path: Path) -> Path:
-    """A zip of what is in a folder, as CI makes it."""
+    """Zip the content of a folder, as CI does."""
     with zipfile.ZipFile(path, "w", zipfile.ZIP_DEFLATED) as archive:
         for file in sorted(folder.rglob("*")):
             if file.is_file():
@@ -60,7 +60,7 @@ def tarred(folder: Path, path: Path) -> Path:
 
 
 def nested(folder: Path, path: Path) -> Path:
-    """An artifact around a tar."""
+    """Write an artifact that contains a tar."""
     inside = path.parent / "inside"
     inside.mkdir()
     tarred(folder, inside / "fuzz.tar.gz")
@@ -68,7 +68,7 @@ def nested(folder: Path, path: Path) -> Path:
 
 
 def downloaded(folder: Path, path: Path) -> Path:
-    """A folder with an artifact in it, below others."""
+    """Write a folder with an artifact in a nested subfolder."""
     place = path.parent / "night" / "1"
     place.mkdir(parents=True)
     zipped(folder, place / "fuzz.zip")
@@ -89,7 +89,7 @@ FORMS: dict[str, Callable[[Path, Path], Path]] = {
 def test_a_home_comes_whole(
     home: Home, other: Home, form: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """Crashes, runs and corpus, to the last byte, whatever it was packed in; once."""
+    """Crashes, runs and corpus are imported once, byte for byte, from any kind of archive."""
     source = FORMS[form](other.root.parent, tmp_path / "artifact.zip")
     code, out, err = ran(capsys, "import", source)
     assert (code, err) == (0, "")
@@ -108,7 +108,7 @@ def test_a_home_comes_whole(
 def test_lines_are_those_of_list(
     home: Home, other: Home, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """New ones first, then those that changed."""
+    """New crashes come first, and then changed ones."""
     _, out, _ = ran(capsys, "import", other.root)
     assert out.splitlines()[:-1] == ran(capsys, "list", "--all")[1].splitlines()
     again, added = stored(other, b"1", "first", "run-2"), stored(other, b"three", "third")
@@ -120,7 +120,7 @@ def test_lines_are_those_of_list(
 def test_one_crash_folder_also_under_another_name(
     home: Home, other: Home, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """What was copied out of a home, or packed by itself."""
+    """The folder was copied out of a state directory, or archived by itself."""
     first, second = (crash for crash in crashes(other) if isinstance(crash, Crash))
     assert ran(capsys, "import", other.crash(first.id))[0] == 0
     shutil.copytree(other.crash(second.id), tmp_path / "for-you")
@@ -133,7 +133,7 @@ def test_one_crash_folder_also_under_another_name(
 def test_no_deeper_than_an_artifact_needs(
     home: Home, other: Home, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """A zip in a zip is opened, one in that is named and left."""
+    """A zip inside a zip is opened. A third level is reported and skipped."""
     two = nested(other.root.parent, tmp_path / "two.zip")
     shutil.rmtree(tmp_path / "inside")
     (tmp_path / "outer").mkdir()
@@ -199,7 +199,7 @@ BAD_EXPORTS = {
 def test_a_bad_export_is_one_line(
     home: Home, how: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """What was wrong, and where."""
+    """The line gives the problem and its location."""
     text, reason = BAD_EXPORTS[how]
     path = tmp_path / "export.json"
     path.write_text(text)
@@ -213,7 +213,7 @@ def test_a_bad_export_is_one_line(
 def test_what_is_broken_is_named_and_the_rest_comes(
     home: Home, other: Home, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """A crash folder with broken JSON, a corpus file that is another: a line each."""
+    """A crash with broken JSON and a corpus file with the wrong content each get one line."""
     first, second = (crash for crash in crashes(other) if isinstance(crash, Crash))
     (other.crash(first.id) / "crash.json").write_bytes(b"{")
     wrong = other.corpus("resp", "parse") / ("0" * 64)
@@ -232,7 +232,7 @@ def test_what_is_broken_is_named_and_the_rest_comes(
 def test_links_are_not_followed(
     home: Home, other: Home, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """A folder may link to anything; none of it is read, all of it is told."""
+    """No link in a folder is read, and each is reported."""
     secret = tmp_path / "secret"
     secret.write_bytes(b"one")
     first = next(iter(crashes(other)))
@@ -251,14 +251,13 @@ def test_links_are_not_followed(
 def test_a_link_that_a_person_names_is_followed(
     home: Home, other: Home, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """It is what they meant."""
     (tmp_path / "latest").symlink_to(other.root)
     assert ran(capsys, "import", tmp_path / "latest")[0] == 0
     assert len(list(crashes(home))) == 2
 
 
 def test_damage_at_home_stays(home: Home, other: Home, capsys: pytest.CaptureFixture[str]) -> None:
-    """A crash that cannot be read here is told, and what comes of it is set aside."""
+    """An unreadable local crash is reported, and its imported counterpart is set aside."""
     assert ran(capsys, "import", other.root)[0] == 0
     first = next(iter(crashes(other)))
     (home.crash(first.id) / "crash.json").write_bytes(b"{")
@@ -269,7 +268,6 @@ def test_damage_at_home_stays(home: Home, other: Home, capsys: pytest.CaptureFix
 
 
 def test_ones_own_home_is_known(home: Home, capsys: pytest.CaptureFixture[str]) -> None:
-    """Nothing happens to it."""
     stored(home)
     before = content(home)
     code, out, err = ran(capsys, "import", home.root)
@@ -280,7 +278,7 @@ def test_ones_own_home_is_known(home: Home, capsys: pytest.CaptureFixture[str]) 
 def test_an_empty_home_is_no_mistake(
     home: Home, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """A night without crashes is one; a folder without anything is."""
+    """A run without crashes is valid, but a completely empty folder is a mistake."""
     assert ran(capsys, "import", open_home(tmp_path / "quiet").root)[0] == 0
     (tmp_path / "nothing").mkdir()
     code, _, err = ran(capsys, "import", tmp_path / "nothing")
@@ -291,7 +289,7 @@ def test_an_empty_home_is_no_mistake(
 def test_a_journal_that_grew_is_replaced(
     home: Home, other: Home, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """One that was imported while its run went on; another one of that name is not taken."""
+    """The log was imported during its run. A different log with the same name is not imported."""
     assert ran(capsys, "import", other.root)[0] == 0
     theirs, ours = (place.run(RUN) / "events.jsonl" for place in (other, home))
     whole = theirs.read_bytes() + b'{"event": "RunFinished"}\n'
@@ -308,7 +306,7 @@ def test_a_journal_that_grew_is_replaced(
 
 
 def test_for_programs(home: Home, other: Home, capsys: pytest.CaptureFixture[str]) -> None:
-    """One JSON object with all that came, and all that did not."""
+    """One JSON object lists everything that was and was not imported."""
     first, second = (crash for crash in crashes(other) if isinstance(crash, Crash))
     (other.crash(first.id) / "input").write_bytes(b"other")
     code, out, err = ran(capsys, "import", other.root, "--json")
@@ -325,7 +323,7 @@ def test_for_programs(home: Home, other: Home, capsys: pytest.CaptureFixture[str
 def test_many_lines_are_cut_short(
     home: Home, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """A thousand refused entries are counted, not listed; names of any length fit on a line."""
+    """A thousand rejected entries are counted, not listed. Long names are cut to fit a line."""
     path = tmp_path / "evil.zip"
     with zipfile.ZipFile(path, "w") as archive:
         for number in range(1000):
@@ -341,7 +339,7 @@ def test_many_lines_are_cut_short(
 def test_what_killed_imports_left_is_removed(
     home: Home, other: Home, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """Scratch of a day ago; that of another import at work is left alone."""
+    """Day-old scratch files are removed. Those of a running import stay."""
     old, young = home.root / ".import-old", home.root / ".import-young"
     for folder in (old, young):
         folder.mkdir()
@@ -372,7 +370,7 @@ def test_mistakes_are_one_line(
     args: list[str],
     told: str,
 ) -> None:
-    """Exit 2, what was wrong, what to do next."""
+    """The exit code is 2, and the line gives the problem and the next step."""
     (tmp_path / "here").mkdir()
     monkeypatch.chdir(tmp_path / "here")
     Path("note.txt").write_text("a note")
@@ -385,7 +383,6 @@ def test_mistakes_are_one_line(
 def test_a_prefix_still_names_what_came(
     home: Home, other: Home, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """What was imported is a crash as any other."""
     assert ran(capsys, "import", other.root)[0] == 0
     for crash in crashes(other):
         assert load(home, crash.id[:10]) == crash

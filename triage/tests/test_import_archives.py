@@ -1,4 +1,4 @@
-"""Archives of strangers: what is in them is taken out, and nothing else happens."""
+"""Untrusted archives are extracted safely, with no other effect."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ OTHER = "crashes/crash-ba9876543210/input"
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Taken:
-    """What came out of an archive."""
+    """The result of extracting an archive."""
 
     files: dict[str, bytes]
     refused: list[str]
@@ -37,7 +37,7 @@ class Taken:
 
 @pytest.fixture
 def take(tmp_path: Path) -> Callable[..., Taken]:
-    """Unpack an archive with this content; nothing may be written but numbered files."""
+    """Return a function that extracts an archive, and checks that it writes only numbered files."""
     folder = tmp_path / "scratch" / "below"
     folder.mkdir(parents=True)
 
@@ -64,7 +64,7 @@ def take(tmp_path: Path) -> Callable[..., Taken]:
 def zipped(
     *files: tuple[str | zipfile.ZipInfo, bytes], method: int = zipfile.ZIP_DEFLATED
 ) -> bytes:
-    """A zip of these files, in this order."""
+    """Return a zip of these files, in this order."""
     stream = io.BytesIO()
     with zipfile.ZipFile(stream, "w", method) as archive:
         for name, data in files:
@@ -73,7 +73,7 @@ def zipped(
 
 
 def tarred(*members: tuple[str, bytes] | tarfile.TarInfo) -> bytes:
-    """A tar of these files, in this order."""
+    """Return a tar of these files, in this order."""
     stream = io.BytesIO()
     with tarfile.open(fileobj=stream, mode="w") as archive:
         for member in members:
@@ -87,7 +87,7 @@ def tarred(*members: tuple[str, bytes] | tarfile.TarInfo) -> bytes:
 
 
 def gzipped(*members: tuple[str, bytes] | tarfile.TarInfo) -> bytes:
-    """As `tarred`, packed."""
+    """Return a gzipped tar of these files, in this order."""
     return gzip.compress(tarred(*members))
 
 
@@ -109,13 +109,13 @@ PACKERS: dict[str, Callable[[bytes], bytes]] = {
 
 @pytest.mark.parametrize("packer", PACKERS)
 def test_tars_of_every_packing(take: Callable[..., Taken], packer: str) -> None:
-    """What went in comes out; what means nothing stays inside."""
+    """Recognized files are extracted unchanged, and other files are skipped."""
     data = tarred((NAME, b"abc"), (OTHER, b""), ("README", b"no"), (f"./{NAME}2", b"no"))
     assert take(PACKERS[packer](data)) == Taken({NAME: b"abc", OTHER: b""}, [])
 
 
 def test_zips(take: Callable[..., Taken]) -> None:
-    """Stored and deflated, with folders, behind `./`."""
+    """The entries are stored or deflated, in folders, or prefixed with `./`."""
     data = zipped(("crashes/", b""), (NAME, b"abc" * 999), (f"./{OTHER}", b""), ("README", b"no"))
     assert take(data) == Taken({NAME: b"abc" * 999, OTHER: b""}, [])
     stored = zipped((NAME, b"abc"), method=zipfile.ZIP_STORED)
@@ -128,7 +128,7 @@ EVIL = ["../../../evil/input", "/tmp/evil/input", "C:/evil/input", "a\\..\\input
 @pytest.mark.parametrize("name", EVIL)
 @pytest.mark.parametrize("pack", [zipped, tarred])
 def test_no_path_escapes(take: Callable[..., Taken], pack: Callable[..., bytes], name: str) -> None:
-    """Each such entry is one line; those beside it are taken."""
+    """Each escaping entry gets one line, and the other entries are extracted."""
     taken = take(pack((name, b"evil"), (NAME, b"good")))
     assert taken.files == {NAME: b"good"}
     assert len(taken.refused) == 1
@@ -155,7 +155,7 @@ def encrypted() -> bytes:
 
 
 def renamed_inside() -> bytes:
-    """The local header and the directory of a zip disagree about a name."""
+    """Return a zip whose local header and central directory disagree about a name."""
     data = bytearray(zipped((NAME, b"bad"), (OTHER, b"good")))
     data[30:33] = b"../"
     return bytes(data)
@@ -168,7 +168,7 @@ def broken_checksum() -> bytes:
 
 
 def sparse() -> bytes:
-    """GNU's old form: a header that says that the file has holes."""
+    """Return a tar with a sparse file in GNU's old format."""
     info = special(tarfile.GNUTYPE_SPARSE)
     return tarred(info, (OTHER, b"good"))
 
@@ -194,7 +194,10 @@ ONE_REFUSED: dict[str, tuple[bytes, str]] = {
 
 @pytest.mark.parametrize("how", ONE_REFUSED)
 def test_what_is_no_plain_file_is_refused_alone(take: Callable[..., Taken], how: str) -> None:
-    """Links, devices, encrypted, doubled, contradictory entries: one line, the others are taken."""
+    """Links, devices, and encrypted, duplicate or inconsistent entries each get one line.
+
+    The other entries are extracted.
+    """
     data, reason = ONE_REFUSED[how]
     taken = take(data)
     assert taken.files == {OTHER: b"good"}
@@ -204,26 +207,26 @@ def test_what_is_no_plain_file_is_refused_alone(take: Callable[..., Taken], how:
 
 @pytest.mark.filterwarnings("ignore:Duplicate name")
 def test_a_name_twice_in_a_zip(take: Callable[..., Taken]) -> None:
-    """The first counts, as some programs have it; the others say the last, so it is told."""
+    """The first entry is used. Other programs use the last, so the duplicate is reported."""
     taken = take(zipped((NAME, b"first"), (NAME, b"second")))
     assert taken.files == {NAME: b"first"}
     assert taken.refused == [f"archive:{NAME}: the archive has two entries with this name"]
 
 
 def test_rare_packings_in_zips_are_refused(take: Callable[..., Taken]) -> None:
-    """No artifact of CI has them, and their unpackers can be made to take any memory."""
+    """No CI artifact uses these methods, and their decompressors can use unbounded memory."""
     for method in (zipfile.ZIP_BZIP2, zipfile.ZIP_LZMA):
         (line,) = take(zipped((NAME, b"x"), method=method)).refused
         assert f"unsupported zip method {method}" in line
 
 
 def peak_mib() -> int:
-    """The most memory that this process ever had."""
+    """Return the peak memory of this process."""
     return resource.getrusage(resource.RUSAGE_SELF).ru_maxrss >> 10
 
 
 def bomb_of_files(size_bytes: int) -> bytes:
-    """A gzipped tar of one file of zeros."""
+    """Return a gzipped tar with one file of zeros."""
     info = tarfile.TarInfo(NAME)
     info.size = size_bytes
     stream = io.BytesIO()
@@ -235,7 +238,7 @@ def bomb_of_files(size_bytes: int) -> bytes:
 
 
 def test_one_file_has_a_cap(take: Callable[..., Taken]) -> None:
-    """In a zip by what it is, not by what it says it is."""
+    """In a zip, the real size counts and not the declared one."""
     big = bytes(FILE_BYTES + 1)
     assert take(zipped((NAME, big), (OTHER, b"good"))) == Taken(
         {OTHER: b"good"}, [f"archive:{NAME}: more than 64 MiB in one file"]
@@ -250,7 +253,7 @@ def test_one_file_has_a_cap(take: Callable[..., Taken]) -> None:
 
 
 def test_all_files_have_a_cap(take: Callable[..., Taken]) -> None:
-    """Also what is passed over counts in a tar, for it must be unpacked to be passed over."""
+    """In a tar, skipped files count too, because skipping them requires decompression."""
     files = [(f"crashes/crash-{number:012x}/input", bytes(1 << 20)) for number in range(8)]
     for pack in (zipped, tarred, gzipped):
         taken = take(pack(*files), total_bytes=4 << 20)
@@ -265,7 +268,7 @@ def test_all_files_have_a_cap(take: Callable[..., Taken]) -> None:
 
 
 def test_entries_are_counted(take: Callable[..., Taken]) -> None:
-    """A hundred thousand empty files are no bytes, but work."""
+    """A hundred thousand empty files have no bytes, but still cost time."""
     files = [(f"crashes/crash-{number:012x}/input", b"") for number in range(30)]
     for pack in (zipped, tarred):
         taken = take(pack(*files), entries=20)
@@ -274,7 +277,7 @@ def test_entries_are_counted(take: Callable[..., Taken]) -> None:
 
 
 def test_bombs_take_little_memory_and_time(take: Callable[..., Taken]) -> None:
-    """Gigabytes of zeros, endless headers, a dictionary of gigabytes: each ends with one line."""
+    """Gigabytes of zeros, endless headers and a huge dictionary each end with one line."""
     header = special(tarfile.GNUTYPE_LONGNAME)
     header.size = 1 << 30
     pax = special(tarfile.XHDTYPE)
@@ -304,7 +307,7 @@ def test_bombs_take_little_memory_and_time(take: Callable[..., Taken]) -> None:
 
 
 def _long_names(count: int) -> bytes:
-    """A tar in which every header only says that the next one has a long name."""
+    """Return a tar in which every header only announces a long name for the next."""
     info = special(tarfile.GNUTYPE_LONGNAME)
     info.size = 2
     return (info.tobuf(tarfile.GNU_FORMAT) + b"x\0".ljust(512, b"\0")) * count
@@ -326,7 +329,7 @@ def test_negative_sizes_do_not_turn_in_circles(take: Callable[..., Taken]) -> No
 
 @pytest.mark.parametrize("pack", [zipped, tarred, gzipped])
 def test_what_is_cut_off_is_told(take: Callable[..., Taken], pack: Callable[..., bytes]) -> None:
-    """Wherever an archive ends too soon: a line, and what was before it is taken."""
+    """Truncation at any point gives one line, and the entries before it are extracted."""
     data = pack((NAME, b"abc" * 300), (OTHER, b"defg" * 300))
     whole = take(data)
     assert len(whole.files) == 2
@@ -341,7 +344,7 @@ def test_what_is_cut_off_is_told(take: Callable[..., Taken], pack: Callable[...,
 def test_damage_never_breaks_the_farm(
     take: Callable[..., Taken], pack: Callable[..., bytes]
 ) -> None:
-    """Whatever bytes are changed: what is taken has names that lie below, and no error escapes."""
+    """For any changed bytes, extracted names stay inside the folder and no exception escapes."""
     data = pack((NAME, b"abc" * 99), ("crashes/crash-ba9876543210/trace.txt", b"x" * 600))
     rng = random.Random(7)
     for _ in range(150):
@@ -353,7 +356,7 @@ def test_damage_never_breaks_the_farm(
 
 
 def test_archives_are_known_by_their_content(tmp_path: Path) -> None:
-    """Whatever they are called; a damaged one is still one."""
+    """The file name does not matter, and a damaged archive is still recognized."""
     path = tmp_path / "artifact"
     for data, packed in (
         (zipped((NAME, b"")), True),
@@ -370,13 +373,13 @@ def test_archives_are_known_by_their_content(tmp_path: Path) -> None:
 
 
 def test_a_tar_whose_last_file_is_a_zip_is_a_tar(take: Callable[..., Taken]) -> None:
-    """Zips are found from their end; this one's beginning is a tar's."""
+    """A zip is recognized by its end, but this file begins like a tar."""
     inner = zipped((OTHER, b"inner"), method=zipfile.ZIP_STORED)
     assert set(take(tarred((NAME, b"abc"), ("inner.zip", inner))).files) == {NAME, "inner.zip"}
 
 
 def test_times_come_from_the_archive(tmp_path: Path) -> None:
-    """A zip without dates has that of the archive itself."""
+    """A zip without dates gets the time of the archive file."""
     path = tmp_path / "archive"
     dated = zipfile.ZipInfo(OTHER, (2026, 1, 2, 3, 4, 6))
     path.write_bytes(zipped((zipfile.ZipInfo(NAME), b""), (dated, b"")))
@@ -385,6 +388,6 @@ def test_times_come_from_the_archive(tmp_path: Path) -> None:
 
 
 def test_every_error_of_the_libraries_is_foreseen() -> None:
-    """Those that are raised for damage are caught by name, none by `Exception`."""
+    """The errors for damaged data are caught by name, not as `Exception`."""
     assert Exception not in archives.DAMAGED
     assert issubclass(RecursionError, archives.DAMAGED)

@@ -1,4 +1,4 @@
-"""Crash files of other fuzzers: run again in clean processes, and stored if they fail."""
+"""Crash files of other fuzzers are replayed in fresh processes, and stored if they fail."""
 
 from __future__ import annotations
 
@@ -24,20 +24,21 @@ from fuzzfarm.harness.tests.farm import ROOT, Farm, write_project
 from fuzzfarm.triage.tests.stores import content, ran
 
 FUZZED_S = 60.0
-"""Plain atheris on one seed that fails ends in a second."""
+"""The time limit for plain atheris, which needs about a second for a failing seed."""
 
 
 @pytest.fixture
 def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Home:
-    """The empty home that is imported into."""
+    """Return the empty state directory to import into."""
     monkeypatch.setenv("FUZZ_HOME", str(tmp_path / "home"))
     return open_home(tmp_path / "home")
 
 
 def fuzzed(folder: Path, seed: bytes) -> list[Path]:
-    """The crash files that plain atheris leaves when it starts with this seed on the canary.
+    """Run plain atheris on the canary with this seed, and return its crash files.
 
-    Its clock is the wall's: what only takes memory may take long on a busy machine.
+    Its timeout uses wall-clock time, so an input that only uses memory may time out on a busy
+    machine.
     """
     corpus = folder / "corpus"
     corpus.mkdir(parents=True)
@@ -52,8 +53,8 @@ def fuzzed(folder: Path, seed: bytes) -> list[Path]:
         executions=1000,
     )
     spec.write(folder / "spec.json")
-    # What a process begins with as its peak memory is what its parent has, and libFuzzer believes
-    # that; the shell in between has next to nothing.
+    # A process inherits its parent's peak memory, and libFuzzer counts that against its limit.
+    # The shell in between uses almost no memory.
     shell = ["sh", "-c", '"$@"; exit $?', "sh"]
     patience = [] if seed.startswith(b"HA") else [f"-timeout={int(FUZZED_S)}"]
     subprocess.run(
@@ -74,14 +75,14 @@ def fuzzed(folder: Path, seed: bytes) -> list[Path]:
 
 
 def kinds(home: Home) -> dict[str, Crash]:
-    """The stored crashes by their kind."""
+    """Return the stored crashes by their kind."""
     found = [crash for crash in crashes(home) if isinstance(crash, Crash)]
     assert len({crash.kind for crash in found}) == len(found)
     return {crash.kind: crash for crash in found}
 
 
 def test_what_atheris_left(home: Home, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    """Real crash, timeout and out-of-memory files become crashes of their kinds; once."""
+    """Real crash, timeout and out-of-memory files each become one crash of that kind."""
     names = [
         path.name.partition("-")[0]
         for seed in (b"EX12", b"HA12", b"ME12")
@@ -105,7 +106,7 @@ def test_what_atheris_left(home: Home, tmp_path: Path, capsys: pytest.CaptureFix
 
 
 def afl(folder: Path) -> dict[str, bytes]:
-    """What two instances of AFL++ leave; the inputs by the names of their files."""
+    """Write the output of two AFL++ instances, and return the inputs by file name."""
     files = {
         "main/crashes/id:000000,sig:06,src:000003,time:42,execs:99,op:havoc,rep:2": b"EXb",
         "main/crashes/id:000001,sig:06,src:000004,time:43,execs:99,op:havoc,rep:2": b"tune",
@@ -129,7 +130,7 @@ def afl(folder: Path) -> dict[str, bytes]:
 
 
 def test_what_afl_left(home: Home, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    """All instances; not the queue, which is no crash. What does not fail is named and kept."""
+    """All instances are read, but not their queues. Inputs that pass are named and kept."""
     files = afl(tmp_path / "out")
     code, out, err = ran(capsys, "import", tmp_path / "out", "--on", "canary:sing@reference")
     assert (code, err) == (0, ""), err
@@ -147,7 +148,7 @@ def test_what_afl_left(home: Home, tmp_path: Path, capsys: pytest.CaptureFixture
 def test_the_same_by_any_way(
     home: Home, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """As a folder, file by file, backwards, from a zip whose names have no colons: one home."""
+    """The ways are a folder, single files, reverse order, and a zip without colons in its names."""
     afl(tmp_path / "out")
     assert ran(capsys, "import", tmp_path / "out", "--on", "canary")[0] == 0
     files = [
@@ -171,7 +172,7 @@ def test_the_same_by_any_way(
 def test_without_a_selection(
     home: Home, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """One line says what is missing, with an example; what needs none is imported."""
+    """One line asks for a selection, with an example. Files that need none are imported."""
     afl(tmp_path / "out dir")
     code, _, err = ran(capsys, "import", tmp_path / "out dir")
     assert code == 2
@@ -184,7 +185,7 @@ def test_without_a_selection(
 def test_a_file_that_a_person_calls_an_input(
     home: Home, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """Its name says nothing, the selection that it was given does."""
+    """The file's name is not recognized, but the given selection marks it as an input."""
     (tmp_path / "poc.bin").write_bytes(b"EX")
     assert ran(capsys, "import", tmp_path / "poc.bin")[0] == 2
     assert ran(capsys, "import", tmp_path / "poc.bin", "--on", "canary")[0] == 0
@@ -194,7 +195,7 @@ def test_a_file_that_a_person_calls_an_input(
 def test_an_empty_and_a_huge_input(
     home: Home, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """Both may be crash files; what is above the cap is refused, on a line."""
+    """Both can be crash files. One above the size cap is rejected in one line."""
     (tmp_path / f"crash-{hashlib.sha1(b'').hexdigest()}").touch()
     with (tmp_path / ("oom-" + "0" * 40)).open("wb") as sparse:
         sparse.truncate(500 << 20)
@@ -206,7 +207,7 @@ def test_an_empty_and_a_huge_input(
 
 
 def test_what_persons_decided_holds(tmp_path: Path) -> None:
-    """A crash that is another one by a ruling in the repository is counted there."""
+    """A crash that a decision merged into another is counted under that one."""
     farm = Farm(tmp_path / "home", write_project(tmp_path / "project", {"once": EXAMPLES["once"]}))
     (tmp_path / "poc").write_bytes(b"once")
     assert farm.triage("import", f"{tmp_path}/poc", "--on", "once").code == 0

@@ -1,4 +1,4 @@
-"""What a file is, by its name and place."""
+"""Imported files are classified by their name and path."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from fuzzfarm.triage.importing.names import alike, cleaned, is_archive, is_input
 SHA1, SHA256 = "0123456789" * 4, "0123456789abcdef" * 4
 CRASH = "crash-0123456789ab"
 KINDS = {
-    # libFuzzer and atheris, also with -artifact_prefix; what they make smaller
+    # libFuzzer and atheris, also with -artifact_prefix, and their minimized inputs
     f"out/crash-{SHA1}": "input",
     f"out/oom-{SHA1}": "input",
     f"out/timeout-{SHA1}": "input",
@@ -36,7 +36,7 @@ KINDS = {
     "out/main/queue/id:000000,orig:seed": "other",
     "out/main/queue/.state/crashes.log": "other",
     "out/main/fuzzer_stats": "other",
-    # homes
+    # state directories
     f".fuzz/crashes/{CRASH}/crash.json": "crash",
     f".fuzz/crashes/{CRASH}/input": "crash",
     f".fuzz/crashes/{CRASH}/input.next": "crash",
@@ -57,7 +57,7 @@ KINDS = {
     "report.html": "other",
 }
 BESIDE = ["home/runs/r1/events.jsonl"]
-"""Shows that `home` is one."""
+"""A file that identifies `home` as a state directory."""
 
 
 def entry(name: str) -> Entry:
@@ -66,7 +66,7 @@ def entry(name: str) -> Entry:
 
 @pytest.mark.parametrize(("name", "kind"), KINDS.items())
 def test_kinds(name: str, kind: str) -> None:
-    """Every file is what its fuzzer or home meant by it, and nothing else."""
+    """Each file is classified as the fuzzer or state directory that wrote it intended."""
     found = sort([entry(name), *map(entry, BESIDE)])
     kinds = {
         "crash": [item.name for files in found.crashes.values() for item in files.values()],
@@ -81,7 +81,7 @@ def test_kinds(name: str, kind: str) -> None:
 
 
 def test_a_renamed_crash_folder_is_one_by_what_it_holds() -> None:
-    """`crash.json` makes the files beside it a crash."""
+    """`crash.json` identifies the files next to it as a crash."""
     found = sort(map(entry, ("mine/crash.json", "mine/input", "other/input")))
     assert {label: sorted(files) for label, files in found.crashes.items()} == {
         "mine": ["crash.json", "input"]
@@ -89,14 +89,14 @@ def test_a_renamed_crash_folder_is_one_by_what_it_holds() -> None:
 
 
 def test_a_single_file_of_afl_is_known_without_its_folder() -> None:
-    """When it was named by a person, that is."""
+    """This applies only if the user names the file."""
     name = "id:000000,sig:11,src:000003"
     assert is_input(name, alone=True)
     assert not is_input(name)
 
 
 def test_a_crash_file_may_end_like_an_archive() -> None:
-    """Who fuzzes archives has such files; they are inputs, not artifacts."""
+    """Fuzzing an archive parser produces such files. They are inputs, not artifacts."""
     assert is_archive("artifact.ZIP")
     assert is_archive("out/night.tar.gz")
     assert not is_archive("clusterfuzz-testcase-1234.zip")
@@ -110,14 +110,14 @@ def test_a_crash_file_may_end_like_an_archive() -> None:
     ],
 )
 def test_names_that_lead_elsewhere_are_refused(name: str) -> None:
-    """Up, absolute, with a drive, with backslashes, cut by a NUL, endless."""
+    """The names have `..`, a leading slash, a drive, backslashes, a NUL, or excessive length."""
     with pytest.raises(RefusedError):
         cleaned(name)
 
 
 @given(st.text(st.sampled_from("ab./\\:\0C"), max_size=12))
 def test_what_is_not_refused_stays_below(name: str) -> None:
-    """Whatever the name: it is refused, or it is below where it begins."""
+    """Any name is either rejected or stays inside the destination."""
     try:
         clean = cleaned(name)
     except RefusedError:
@@ -128,7 +128,7 @@ def test_what_is_not_refused_stays_below(name: str) -> None:
 
 
 def test_names_that_are_one_file_somewhere_are_alike() -> None:
-    """Letter case, and letters that are composed or not."""
+    """The names differ in letter case or in Unicode normalization."""
     assert alike("Crash.JSON") == alike("crash.json")
     assert alike("\u00e9") == alike("e\u0301")
     assert alike("a") != alike("b")

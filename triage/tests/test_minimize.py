@@ -1,4 +1,4 @@
-"""Reductions in real processes: every kind of crash, and nothing but the one that was meant."""
+"""Minimization in real processes works for every kind of crash, and never slips to another."""
 
 from __future__ import annotations
 
@@ -12,12 +12,12 @@ from fuzzfarm.triage.minimize.jobs import Options, Progress, Result
 from fuzzfarm.triage.tests.minimizing import clock_until, job_of, minimized, project_of
 
 NOISE = bytes(range(48, 65)) * 60
-"""What no example minds."""
+"""Bytes that no example reacts to."""
 
 
 @pytest.fixture(scope="module")
 def project(tmp_path_factory: pytest.TempPathFactory) -> Iterator[pathlib.Path]:
-    """A user's project whose targets are the examples."""
+    """Yield a project whose targets are the examples."""
     yield from project_of(tmp_path_factory)
 
 
@@ -25,7 +25,7 @@ def project(tmp_path_factory: pytest.TempPathFactory) -> Iterator[pathlib.Path]:
 def home(
     tmp_path: pathlib.Path, project: pathlib.Path, monkeypatch: pytest.MonkeyPatch
 ) -> pathlib.Path:
-    """An empty home; the working directory is the project."""
+    """Return an empty state directory, with the project as the working directory."""
     monkeypatch.chdir(project)
     return tmp_path / "home"
 
@@ -48,7 +48,7 @@ def home(
 def test_every_kind_is_made_minimal(
     home: pathlib.Path, name: str, data: bytes, left: bytes, kind: str
 ) -> None:
-    """And the result fails in every one of the clean replays."""
+    """The result fails in every replay in a fresh process."""
     options = Options(seconds=30, replays=2 if kind == "hang" else 10)
     job = job_of(f"{name}:read", home)
     result = minimized(job, data.replace(b"%b", NOISE), options)
@@ -61,7 +61,7 @@ def test_every_kind_is_made_minimal(
 
 @pytest.mark.nightly
 def test_a_sleeping_hang_is_made_minimal(home: pathlib.Path) -> None:
-    """It uses no CPU time, so that only a signal ends it."""
+    """The hang uses no CPU time, so only a signal ends it."""
     result = minimized(job_of("asleep:read", home), b"__A__", Options(seconds=12, replays=1))
     assert result.data == b"A"
     assert result.failure is not None
@@ -85,7 +85,7 @@ def test_another_symptom_will_do_where_there_is_one_bug(home: pathlib.Path) -> N
 
 
 def test_bugs_of_one_function_are_told_apart_by_what_they_say(home: pathlib.Path) -> None:
-    """One statement raises both: neither is taken for the other, nor hides it."""
+    """One statement raises both errors. Neither is mistaken for the other, or hides it."""
     result = minimized(job_of("says:read", home), b"BBBB" + NOISE + b"A" + NOISE + b"B")
     assert result.data == b"A"
     assert [other.data for other in result.others] == [b"B"]
@@ -93,7 +93,7 @@ def test_bugs_of_one_function_are_told_apart_by_what_they_say(home: pathlib.Path
 
 
 def test_parts_that_persons_split_off_are_other_crashes(home: pathlib.Path) -> None:
-    """The text that tells them apart has to stay, or must not appear."""
+    """The text that defines the split must stay present, or stay absent."""
     job = job_of("two:read", home)
     data = b"AB" + NOISE
     apart = minimized(job, data, Options(seconds=30, splits=("89",)))
@@ -105,7 +105,7 @@ def test_parts_that_persons_split_off_are_other_crashes(home: pathlib.Path) -> N
 
 @pytest.mark.nightly
 def test_a_hang_must_exceed_the_real_limit(home: pathlib.Path) -> None:
-    """Inputs that only take longer than the limit of the search are not enough."""
+    """An input that exceeds only the search's shorter limit is not enough."""
     result = minimized(
         job_of("slow:read", home), b"A" * 64 + b"B" * 200, Options(seconds=60, replays=3)
     )
@@ -116,13 +116,13 @@ def test_a_hang_must_exceed_the_real_limit(home: pathlib.Path) -> None:
 
 
 def test_state_between_candidates_does_not_deceive(home: pathlib.Path) -> None:
-    """What only fails because of what ran before is dropped."""
+    """A candidate that fails only because of earlier ones is dropped."""
     result = minimized(job_of("leaky:read", home), NOISE + b"A" + NOISE)
     assert (result.data, result.failed, result.tries) == (b"A", 10, 10)
 
 
 def test_the_result_is_the_same_every_time(home: pathlib.Path) -> None:
-    """Twice, and however many processes work on it."""
+    """The result does not depend on the run or on the number of processes."""
     job = job_of("exact:read", home)
     results = [
         minimized(job, NOISE, Options(seconds=30, parallel=parallel, replays=1))
@@ -134,7 +134,10 @@ def test_the_result_is_the_same_every_time(home: pathlib.Path) -> None:
 
 
 def test_time_is_kept_and_what_was_reached_is_used(home: pathlib.Path) -> None:
-    """A call whose time is up tries nothing more and says so; the next one goes on where it was."""
+    """A call that runs out of time stops and reports that.
+
+    The next call resumes from its result.
+    """
     job = job_of("tardy:read", home)
 
     def limited(resume: bytes | None) -> tuple[Result, list[Progress]]:
@@ -158,7 +161,7 @@ def test_time_is_kept_and_what_was_reached_is_used(home: pathlib.Path) -> None:
 
 
 def test_what_does_not_fail_is_left_alone(home: pathlib.Path) -> None:
-    """Neither an input that passes, nor one that fails in another way than is meant."""
+    """This includes an input that fails with a different crash."""
     job = job_of("never:read", home)
     passes = minimized(job, b"nothing")
     assert (passes.reproducible, passes.failure, passes.tries) == (False, None, 3)
@@ -169,6 +172,6 @@ def test_what_does_not_fail_is_left_alone(home: pathlib.Path) -> None:
 
 
 def test_an_input_that_is_too_large_is_refused(home: pathlib.Path) -> None:
-    """In one line."""
+    """The error is one line."""
     with pytest.raises(FarmError, match="at most 4194304 can be minimized"):
         minimized(job_of("never:read", home), bytes(5 << 20))

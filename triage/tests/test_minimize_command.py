@@ -1,4 +1,4 @@
-"""`triage minimize` on stored crashes: what it stores, says and returns."""
+"""`triage minimize` on stored crashes: what it stores, prints and returns."""
 
 from __future__ import annotations
 
@@ -34,20 +34,20 @@ NOISE = bytes(range(48, 65)) * 60
 
 @pytest.fixture(scope="module")
 def project(tmp_path_factory: pytest.TempPathFactory) -> Iterator[pathlib.Path]:
-    """A user's project whose targets are the examples."""
+    """Yield a project whose targets are the examples."""
     yield from project_of(tmp_path_factory)
 
 
 @pytest.fixture
 def home(tmp_path: pathlib.Path, project: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> Home:
-    """An empty home that commands find; the working directory is the project."""
+    """Return an empty state directory, with the project as the working directory."""
     monkeypatch.chdir(project)
     monkeypatch.setenv("FUZZ_HOME", str(tmp_path / "home"))
     return open_home(tmp_path / "home")
 
 
 def stored(home: Home, name: str, data: bytes, decided: Rulings = rulings.NONE) -> Crash:
-    """The crash that `data` shows, as a run would have stored it."""
+    """Store the crash that `data` triggers, as a run would."""
     job = job_of(f"{name}:read", home.root)
     with replay_cases.replaying(home, job) as replays:
         failure = replays.run(data).failure
@@ -60,7 +60,7 @@ def stored(home: Home, name: str, data: bytes, decided: Rulings = rulings.NONE) 
 
 
 def ran(capsys: pytest.CaptureFixture[str], *arguments: str) -> tuple[int, str, str]:
-    """Exit code, stdout and stderr of `triage minimize ARGUMENTS`."""
+    """Run `triage minimize`, and return its exit code, stdout and stderr."""
     code = exit_status.run(command, arguments)
     shown = capsys.readouterr()
     return code, shown.out, shown.err
@@ -69,7 +69,10 @@ def ran(capsys: pytest.CaptureFixture[str], *arguments: str) -> tuple[int, str, 
 def test_the_small_input_takes_the_place_of_the_first(
     home: Home, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """With its size before, its replays and its own stack; the first one stays as a file."""
+    """The crash records the original size, the replays and the new stack.
+
+    The first input stays as a file.
+    """
     data = NOISE + b"CAB" + NOISE
     crash = stored(home, "two", data)
     code, out, err = ran(capsys, crash.id)
@@ -87,14 +90,14 @@ def test_the_small_input_takes_the_place_of_the_first(
     assert len(others) == 3
     assert b"A" in [item.data for item in others]
     assert all(item.state == "confirmed" for item in others if item.id != crash.id)
-    # Progress is told as well, where the reduction takes longer than a second.
+    # Progress is printed too if minimization takes longer than a second.
     rest = [line for line in err.splitlines() if not line.startswith(f"{len(data)} → ")]
     said = {line.removeprefix("also found while minimizing: ") for line in rest}
     assert said == {item.id for item in others} - {crash.id}
 
 
 def test_a_second_time_changes_nothing(home: Home, capsys: pytest.CaptureFixture[str]) -> None:
-    """The size before is still that of the first input."""
+    """The recorded original size is still that of the first input."""
     crash = stored(home, "two", b"AB" + NOISE)
     assert ran(capsys, crash.id)[0] == 0
     before = crashes.load(home, crash.id)
@@ -110,7 +113,7 @@ def test_a_second_time_changes_nothing(home: Home, capsys: pytest.CaptureFixture
 def test_time_is_kept_and_the_next_call_goes_on(
     home: Home, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """What was reached is the crash's input already, but it is not called minimized."""
+    """The partial result becomes the crash's input, but is not marked as minimized."""
     crash = stored(home, "tardy", NOISE)
     unfinished = home.crash(crash.id) / UNFINISHED
 
@@ -118,7 +121,7 @@ def test_time_is_kept_and_the_next_call_goes_on(
         return lambda: unfinished.exists() and unfinished.stat().st_size < size
 
     def limit(size: int) -> None:
-        """Time runs out once the input that is kept is smaller than that."""
+        """Make time run out once the stored input is smaller than `size`."""
         options = functools.partial(Options, clock=clock_until(is_below(size), 2.1))
         monkeypatch.setattr("fuzzfarm.triage.commands.minimize.Options", options)
 
@@ -139,7 +142,7 @@ def test_time_is_kept_and_the_next_call_goes_on(
 
 
 def test_ctrl_c_keeps_what_was_reached(home: Home, project: pathlib.Path) -> None:
-    """It ends at once, with its own exit code, and leaves no process behind."""
+    """The command exits at once with its own code, and leaves no process behind."""
     crash = stored(home, "tardy", NOISE)
     environment = {**os.environ, "PYTHONPATH": str(ROOT)}
     process = subprocess.Popen(
@@ -174,7 +177,7 @@ def test_ctrl_c_keeps_what_was_reached(home: Home, project: pathlib.Path) -> Non
 def test_a_crash_that_does_not_fail_any_more_is_noted(
     home: Home, project: pathlib.Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """Exit 1, one line; its input stays what it was."""
+    """The command prints one line and exits with code 1. The input is unchanged."""
     crash = stored(home, "never", b"never")
     source = project / "examples" / "never" / "subject.py"
     text = source.read_text(encoding="utf-8")
@@ -193,7 +196,7 @@ def test_a_crash_that_does_not_fail_any_more_is_noted(
 def test_a_part_that_was_split_off_stays_a_part(
     home: Home, project: pathlib.Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """Its smallest input still has the text by which a person told it from the rest."""
+    """The minimized input still produces the text that defines the split."""
     whole = stored(home, "two", b"AB")
     folder = project / "examples" / "two" / "corpus"
     decided = Rulings(split=(SplitRuling(whole.id, "b'89"),))
@@ -220,7 +223,7 @@ def test_a_part_that_was_split_off_stays_a_part(
 def test_mistakes_are_one_line(
     home: Home, capsys: pytest.CaptureFixture[str], arguments: list[str], said: str
 ) -> None:
-    """Exit 2: what was given, and what is possible."""
+    """The exit code is 2, and the line names the bad value and the valid ones."""
     code, out, err = ran(capsys, "crash-12", *arguments)
     assert (code, out, len(err.splitlines())) == (2, "", 1)
     assert said in err

@@ -40,12 +40,12 @@ EXAMPLES = {
 
 @pytest.fixture(scope="module")
 def project(tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
-    """A user's project with the subjects of these tests."""
+    """Create a project with the subjects of these tests."""
     return write_project(tmp_path_factory.mktemp("pool"), EXAMPLES)
 
 
 def pool_of(folder: pathlib.Path, project: pathlib.Path, name: str, parallel: int) -> Pool:
-    """Children for one example."""
+    """Return a pool of children for one example."""
     spec = Spec(name, f"examples.{name}", "read", "own", str(folder), sys_path=(str(project),))
     return Pool(
         lambda: PythonProgram(minimize.__name__, pathlib.Path(sys.executable)), spec, parallel
@@ -54,7 +54,7 @@ def pool_of(folder: pathlib.Path, project: pathlib.Path, name: str, parallel: in
 
 @pytest.fixture
 def pool(tmp_path: pathlib.Path, project: pathlib.Path) -> Iterator[Pool]:
-    """Three children that look for the `ValueError`."""
+    """Yield a pool of three children that look for the `ValueError`."""
     pool = pool_of(tmp_path, project, "late", 3)
     for _ in range(3):
         pool.start()
@@ -67,7 +67,7 @@ def pool(tmp_path: pathlib.Path, project: pathlib.Path) -> Iterator[Pool]:
 
 
 def test_the_first_in_order_counts_not_the_fastest(pool: Pool) -> None:
-    """A quick child may find a later one long before."""
+    """A fast child may find a later candidate much sooner."""
     for first in (0, 3, 11, 40):
         cases = [b"slow"] * first + [b"slow fail"] + [b"x"] * 20 + [b"fail"] * 50
         assert pool.find(iter(cases), True) == first
@@ -78,7 +78,7 @@ def test_the_first_in_order_counts_not_the_fastest(pool: Pool) -> None:
 
 
 def test_it_does_not_look_far_beyond_the_answer(pool: Pool) -> None:
-    """Candidates are taken when they are needed."""
+    """Candidates are consumed lazily."""
     taken = 0
 
     def cases() -> Iterator[bytes]:
@@ -92,7 +92,7 @@ def test_it_does_not_look_far_beyond_the_answer(pool: Pool) -> None:
 
 
 def test_others_are_remembered_with_their_smallest_input(pool: Pool) -> None:
-    """Under the fingerprint that they have."""
+    """Each other crash is stored under its own fingerprint."""
     assert pool.find(iter([b"a long other one", b"other"]), True) is None
     assert list(pool.others.values()) == [b"other"]
     assert "KeyError" in next(iter(pool.others))
@@ -100,7 +100,7 @@ def test_others_are_remembered_with_their_smallest_input(pool: Pool) -> None:
 
 @pytest.mark.parametrize("apart", [False, True])
 def test_a_child_that_is_killed_is_replaced(pool: Pool, apart: bool) -> None:
-    """Its candidates are tried again, and the answer stays what it was."""
+    """Its candidates are retried, and the result is unchanged."""
     pool.way = Way(pool.way.want, apart)
 
     def cases() -> Iterator[bytes]:
@@ -113,7 +113,7 @@ def test_a_child_that_is_killed_is_replaced(pool: Pool, apart: bool) -> None:
 
 
 def test_children_that_end_again_and_again_are_a_mistake(pool: Pool) -> None:
-    """Something outside kills them: it is said, once it happened often enough."""
+    """Something outside kills the children, which is reported after enough repetitions."""
 
     def cases() -> Iterator[bytes]:
         for _ in range(MAX_DEATHS + 2):
@@ -126,7 +126,7 @@ def test_children_that_end_again_and_again_are_a_mistake(pool: Pool) -> None:
 
 
 def test_time_ends_a_search(pool: Pool) -> None:
-    """Also while a candidate runs; the children can be used again."""
+    """This holds even while a candidate runs, and the children stay usable."""
     pool.until_s = time.monotonic() + 0.2
     with pytest.raises(TimeIsUp):
         pool.find(iter([b"slow"] * 1_000_000), True)
@@ -135,7 +135,7 @@ def test_time_ends_a_search(pool: Pool) -> None:
 
 
 def test_a_subject_that_is_missing_is_said(tmp_path: pathlib.Path, project: pathlib.Path) -> None:
-    """With the exit code of what is missing."""
+    """The exit code is the one for a missing requirement."""
     pool = pool_of(tmp_path, project, "absent", 1)
     try:
         with pytest.raises(MissingError, match="absent_package_q"):

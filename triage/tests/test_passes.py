@@ -1,4 +1,4 @@
-"""Passes on problems that a function judges: what they leave cannot be made smaller."""
+"""Minimization passes, with a function as the oracle, leave nothing that can be removed."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ Shows = Callable[[bytes], bool]
 
 
 def after(pass_: Pass[bytes], data: bytes, shows: Shows) -> bytes:
-    """What one run of the pass leaves."""
+    """Return `data` after one run of the pass."""
     search = Search(Calling(shows), data)
     pass_(search)
     assert shows(search.current)
@@ -42,12 +42,12 @@ def after(pass_: Pass[bytes], data: bytes, shows: Shows) -> bytes:
 
 
 def reduced(data: bytes, shows: Shows) -> bytes:
-    """What all passes leave."""
+    """Return `data` after all passes."""
     return reduce(Search(Calling(shows), data), passes(Hints()))
 
 
 def in_order(needle: bytes) -> Shows:
-    """Shows when the bytes of `needle` occur in this order, with anything between them."""
+    """Return a predicate that holds if `needle` is a subsequence of the input."""
 
     def shows(case: bytes) -> bool:
         rest = iter(case)
@@ -57,7 +57,7 @@ def in_order(needle: bytes) -> Shows:
 
 
 def is_balanced(case: bytes) -> bool:
-    """As many brackets open as close."""
+    """Return whether the input has equal numbers of opening and closing brackets."""
     return case.count(b"(") == case.count(b")") and case.count(b"{") == case.count(b"}")
 
 
@@ -80,12 +80,12 @@ def is_balanced(case: bytes) -> bool:
 def test_a_pass_goes_as_far_as_it_can(
     pass_: Pass[bytes], data: bytes, shows: Shows, left: bytes
 ) -> None:
-    """Each of the simple passes on what it is for."""
+    """Each simple pass is tested on the kind of input that it is for."""
     assert left == after(pass_, data, shows)
 
 
 def is_frame(case: bytes) -> bool:
-    """`$N` and a line end, then exactly N bytes and a line end."""
+    """Return whether the input is a line `$N` followed by a line of exactly N bytes."""
     head, _, rest = case.partition(b"\r\n")
     digits = head[1:]
     return (
@@ -97,7 +97,7 @@ def is_frame(case: bytes) -> bool:
 
 
 def is_counted(case: bytes) -> bool:
-    """`*N` and N lines, one of which is `:7`."""
+    """Return whether the input is `*N` followed by N lines, one of which is `:7`."""
     head, *lines = case.split(b"\n")
     return (
         head[:1] == b"*"
@@ -109,7 +109,7 @@ def is_counted(case: bytes) -> bool:
 
 
 def is_binary(width: int, order: Any) -> Shows:
-    """A length field, so many bytes, and `!`."""
+    """Return a predicate for a length field, a payload of that length, and `!`."""
 
     def shows(case: bytes) -> bool:
         size = int.from_bytes(case[:width], order)
@@ -119,7 +119,7 @@ def is_binary(width: int, order: Any) -> Shows:
 
 
 def test_a_length_and_what_it_measures_shrink_together() -> None:
-    """In decimal, before a line end."""
+    """The length is a decimal number before a line ending."""
     assert after(ascii_lengths, b"$123\r\n%s\r\n" % (b"y" * 123), is_frame) == b"$0\r\n\r\n"
 
 
@@ -132,14 +132,14 @@ def test_a_count_and_what_it_counts_shrink_together() -> None:
 @pytest.mark.parametrize("order", ["big", "little"])
 @pytest.mark.parametrize("width", [1, 2, 4])
 def test_a_binary_length_shrinks_with_its_payload(width: int, order: Any) -> None:
-    """In one, two and four bytes, of either order."""
+    """The length has one, two or four bytes, in either byte order."""
     data = (200).to_bytes(width, order) + b"y" * 200 + b"!"
     assert after(binary_lengths, data, is_binary(width, order)) == bytes(width) + b"!"
 
 
 @given(st.integers(0, 3000), st.integers(0, 3000))
 def test_lowest_finds_the_least_number(least: int, more: int) -> None:
-    """Whatever it is, in few steps."""
+    """The search takes few steps for any number."""
     search = Search(Calling(lambda case: len(case) >= least), b"x" * (least + more))
     judge: Any = search._judge
     assert lowest(search, lambda size: b"x" * size, least + more) == least
@@ -150,7 +150,7 @@ def test_lowest_finds_the_least_number(least: int, more: int) -> None:
 @settings(max_examples=40, deadline=None)
 @given(st.binary(min_size=1, max_size=6), st.integers(0, 2**32))
 def test_what_is_left_is_all_that_was_needed(needle: bytes, seed: int) -> None:
-    """Bytes that have to be there, in this order, scattered over noise."""
+    """The required bytes are scattered in order among noise."""
     rng = random.Random(seed)
     data = b"".join(rng.randbytes(rng.randrange(100)) + bytes((byte,)) for byte in needle)
     assert reduced(data, in_order(needle)) == needle
@@ -159,7 +159,7 @@ def test_what_is_left_is_all_that_was_needed(needle: bytes, seed: int) -> None:
 @settings(max_examples=40, deadline=None)
 @given(st.binary(max_size=60), st.integers(0, 2**32))
 def test_nothing_single_can_be_left_out(data: bytes, salt: int) -> None:
-    """Also where what shows the crash has neither rhyme nor reason; and it is the same twice."""
+    """This holds even for an arbitrary predicate, and the result is deterministic."""
 
     def shows(case: bytes) -> bool:
         return case == data or zlib.crc32(case, salt) % 3 == 0
@@ -172,7 +172,7 @@ def test_nothing_single_can_be_left_out(data: bytes, salt: int) -> None:
 
 
 def test_nothing_is_tried_twice() -> None:
-    """A case that was found not to show the crash is remembered."""
+    """A candidate that does not trigger the crash is remembered."""
     tried: list[bytes] = []
 
     def shows(case: bytes) -> bool:
@@ -185,7 +185,7 @@ def test_nothing_is_tried_twice() -> None:
 
 
 def test_only_smaller_cases_are_adopted() -> None:
-    """By length first, then by how simple their bytes are; a judge never sees another."""
+    """Candidates are ordered by length, then by simplicity. The oracle sees only smaller ones."""
     asked: list[bytes] = []
 
     def shows(case: bytes) -> bool:
@@ -200,25 +200,25 @@ def test_only_smaller_cases_are_adopted() -> None:
 
 
 class Words:
-    """Words joined by blanks; an empty one, and the word `bad`, cannot be written."""
+    """A format of space-separated words that cannot write an empty word or the word `bad`."""
 
     name = "words"
 
     def parse(self, case: bytes) -> list[bytes]:
-        """The words; ValueError when there is only one."""
+        """Return the words. Raise ValueError if there is only one."""
         if b" " not in case:
             raise ValueError("one word")
         return case.split(b" ")
 
     def dumps(self, shape: list[bytes]) -> bytes:
-        """The text."""
+        """Return the words as text."""
         if b"bad" in shape:
             raise ValueError("bad")
         return b" ".join(shape)
 
 
 def test_a_pass_works_through_a_format() -> None:
-    """It proposes shapes, hears indices of shapes, and leaves what no bytes stand for alone."""
+    """The pass proposes shapes and gets back their indices. Unwritable shapes are skipped."""
     heard: list[object] = []
 
     def pass_(problem: Any) -> None:
@@ -243,5 +243,5 @@ def test_a_pass_works_through_a_format() -> None:
 
 
 def test_a_pass_has_a_name() -> None:
-    """Of its format and itself."""
+    """The name combines those of the format and the pass."""
     assert compose(Words(), blocks).__name__ == "words.blocks"

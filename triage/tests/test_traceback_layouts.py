@@ -59,7 +59,7 @@ LAYOUTS = ("auto", "short")
 
 
 def name(text: str) -> str:
-    """The fingerprint of what the text holds."""
+    """Return the fingerprint of the failure in the text."""
     failure = read(text)
     return fingerprint(failure, ()) if failure else "none"
 
@@ -72,12 +72,12 @@ for options in json.load(sys.stdin):
         pytest.main(options)
     print(json.dumps(said.getvalue()))
 """
-"""Answers each list of options with what pytest prints, in one process."""
+"""A program that prints pytest's output for each list of options, in one process."""
 
 
 @pytest.fixture(scope="module")
 def printed(tmp_path_factory: pytest.TempPathFactory) -> dict[tuple[str, str], str]:
-    """What pytest says of each failing test of a package, in each layout."""
+    """Return pytest's output for each failing test of a package, in each layout."""
     folder = tmp_path_factory.mktemp("layouts")
     (folder / "package.py").write_text(PACKAGE, encoding="utf-8")
     (folder / "test_rows.py").write_text(TEST, encoding="utf-8")
@@ -104,7 +104,7 @@ def printed(tmp_path_factory: pytest.TempPathFactory) -> dict[tuple[str, str], s
 def test_layouts_of_pytest_are_read(
     printed: dict[tuple[str, str], str], test: str, layout: str
 ) -> None:
-    """The same failure has the same name in all of them."""
+    """A failure has the same fingerprint in every layout."""
     assert name(printed[test, layout]) == NAMES[test]
 
 
@@ -127,13 +127,13 @@ TEXT = (
     ],
 )
 def test_escaped_texts_are_read(line: str) -> None:
-    """As JSON logs hold them, and as Python shows them."""
+    """The text is escaped as in a JSON log, or as in a Python repr."""
     assert name(f"starting\n{line}\ngoing on\n") == name(TEXT) != "none"
 
 
 @given(st.lists(st.text(alphabet="E>_ :'\"\\n{}defin().py0~^", max_size=30)))
 def test_any_text_is_harmless(lines: list[str]) -> None:
-    """What looks like a layout and is none ends nothing."""
+    """Text that only resembles a layout causes no error."""
     assert isinstance(as_printed(["E   x", *lines]), list)
     mark = r"(most recent call last):\n"
     assert isinstance(unescaped([f"{line}{mark}{line}" for line in lines]), list)
@@ -144,7 +144,7 @@ def test_any_text_is_harmless(lines: list[str]) -> None:
     ['"\\"', "\\\\", "E   x\n", "> x = 1\n", "a.py:1: \n", "    ^^\n", "'", "def f(\n", "{[("],
 )
 def test_hostile_text_costs_little(part: str) -> None:
-    """Megabytes of what looks like the beginning of something are read in a moment."""
+    """Megabytes of text that resembles the start of a traceback are parsed quickly."""
     mark = "(most recent call last):\\n"
     for text in (part * 200_000, f"{mark}{part * 100_000}{mark}", f"E   x\n{part * 100_000}"):
         began = time.process_time()

@@ -1,4 +1,4 @@
-"""Tracebacks read back from text, made by real interpreters that really failed."""
+"""Parsing the tracebacks of real failures in real interpreters."""
 
 import subprocess
 import sys
@@ -152,13 +152,13 @@ SHAPES = (
 
 
 def name(text: str) -> str:
-    """The fingerprint of what the text holds."""
+    """Return the fingerprint of the failure in the text."""
     failure = read(text)
     return fingerprint(failure, ()) if failure else "none"
 
 
 def failed(folder: Path, source: str) -> str:
-    """What a fresh interpreter says when it runs the source."""
+    """Return the traceback that a fresh interpreter prints for the source."""
     script = folder / "bug.py"
     script.write_text(source, encoding="utf-8")
     ended = subprocess.run(
@@ -170,7 +170,7 @@ def failed(folder: Path, source: str) -> str:
 
 @pytest.fixture(scope="module")
 def told(tmp_path_factory: pytest.TempPathFactory) -> dict[str, str]:
-    """Bug → its traceback."""
+    """Return the traceback of each bug."""
     folder = tmp_path_factory.mktemp("bugs")
     return {bug: failed(folder, source) for bug, source in BUGS.items()}
 
@@ -183,19 +183,19 @@ def test_a_real_traceback_is_named(told: dict[str, str], bug: str) -> None:
 
 @pytest.mark.parametrize("bug", ["plain", "chained", "group", "native"])
 def test_shifted_lines_change_nothing(told: dict[str, str], tmp_path: Path, bug: str) -> None:
-    """The same bug further down in its file has the same name."""
+    """A bug that moves down in its file keeps its fingerprint."""
     assert name(failed(tmp_path, "# a comment\n" * 30 + BUGS[bug])) == name(told[bug])
 
 
 def test_different_bugs_differ(told: dict[str, str]) -> None:
-    """No two of the planted bugs share a name."""
+    """No two injected bugs share a fingerprint."""
     assert len({name(text) for text in told.values()}) == len(BUGS)
 
 
 @pytest.mark.parametrize("shape", SHAPES)
 @pytest.mark.parametrize("bug", BUGS)
 def test_marks_of_a_log_change_nothing(told: dict[str, str], bug: str, shape: str) -> None:
-    """What a log puts before each line, and other entries around, are not part of the failure."""
+    """Line prefixes and surrounding log entries are not part of the failure."""
     lines = ["starting", "", *told[bug].splitlines(), "going on", "Done: all"]
     logged = "\n".join(shape.format(at=at % 60, text=text) for at, text in enumerate(lines))
     assert name(logged) == NAMES[bug]
@@ -209,7 +209,7 @@ def test_the_last_complete_one_counts(told: dict[str, str], bug: str) -> None:
 
 
 def test_a_mark_on_the_first_line_only(told: dict[str, str]) -> None:
-    """A message of a log call may share its line with the traceback's first line."""
+    """A log message may share a line with the start of the traceback."""
     assert name("ERROR: boom " + told["plain"]) == NAMES["plain"]
 
 
@@ -263,7 +263,7 @@ Current thread's C stack trace (most recent call first):
     ],
 )
 def test_native_stacks_are_read(text: str, line: str) -> None:
-    """The thread that works, and native frames where there are no others."""
+    """The active thread is used, with native frames only if there are no others."""
     assert name(text) == line
 
 
@@ -285,7 +285,7 @@ TICK = """  File "/app/drive.py", line 9, in tick
 
 @pytest.mark.parametrize("error", ["TimeoutError", "Hang", "TimedOut", "drive.AlarmError"])
 def test_a_timer_of_the_driver_tells_of_a_hang(error: str) -> None:
-    """Where it hit is luck; a time-out that the subject itself raises is an error as any other."""
+    """Where the timer fires is chance. A timeout that the subject raises is an ordinary error."""
     line = "v2|hang|Hang|reader"
     assert name(LATE.format(last=TICK.format(error=error))) == line
     assert name(LATE.format(last="KeyboardInterrupt\n")) == line
@@ -294,7 +294,7 @@ def test_a_timer_of_the_driver_tells_of_a_hang(error: str) -> None:
 
 
 def test_a_child_that_died_names_what_its_parent_says(told: dict[str, str]) -> None:
-    """A driver's own traceback after a native death only tells of it."""
+    """The driver's traceback after a native crash only reports that crash."""
     parent = """Traceback (most recent call last):
   File "/app/drive.py", line 9, in <module>
     pool.submit(work).result()
@@ -307,7 +307,7 @@ concurrent.futures.process.BrokenProcessPool: terminated abruptly
 
 
 def test_folders_may_be_named_like_our_rooms() -> None:
-    """In a text, what lies below a folder `reports` is not the farm."""
+    """A user's folder named `reports` is not taken for fuzzfarm's package."""
     text = """Traceback (most recent call last):
   File "/app/reports/rows/reader.py", line 5, in read
     return self.rows[at]
@@ -317,7 +317,7 @@ IndexError: no
 
 
 def test_repeats_are_bounded() -> None:
-    """A count that no stack can have costs nothing."""
+    """An impossibly large repeat count costs nothing."""
     frame = '  File "bug.py", line 1, in f\n'
     text = f"{frame}  [Previous line repeated {'9' * 5000} more times]\nRecursionError: deep\n"
     found = read(f"Traceback (most recent call last):\n{text}")
@@ -327,7 +327,7 @@ def test_repeats_are_bounded() -> None:
 
 @pytest.mark.parametrize("size", [1000, pytest.param(20_000, marks=pytest.mark.nightly)])
 def test_a_long_chain_keeps_both_ends(size: int) -> None:
-    """Of very many causes the nearest and the furthest are kept, in a moment."""
+    """The nearest and furthest of very many causes are kept, and parsing stays fast."""
     header = 'Traceback (most recent call last):\n  File "bug.py", line 1, in f\n'
     between = "\n\nDuring handling of the above exception, another exception occurred:\n\n"
     found = read(between.join(f"{header}E{number}" for number in range(size)))
@@ -339,7 +339,7 @@ def test_a_long_chain_keeps_both_ends(size: int) -> None:
 def test_the_command_names_every_file(
     told: dict[str, str], tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """One line for each file in the order given; a failure at the end of a huge log is found."""
+    """Each file gets one line, in order. A failure at the end of a huge log is found."""
     huge, clean = tmp_path / "huge.log", tmp_path / "clean.txt"
     huge.write_text("INFO nothing\n" * (MAX_BYTES // 12) + told["plain"], encoding="utf-8")
     clean.write_text(told["native"], encoding="utf-8")
@@ -354,7 +354,7 @@ def test_the_command_names_every_file(
 def test_files_without_a_failure_are_named(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """Garbage, prose, nothing and a missing file get `none` and a reason; the exit code is 2."""
+    """Garbage, prose, empty and missing files get `none` and a reason. The exit code is 2."""
     contents = {"garbage": bytes(range(256)) * 50, "prose": b"Error: all is well\n", "empty": b""}
     for file, data in contents.items():
         (tmp_path / file).write_bytes(data)
@@ -368,7 +368,7 @@ def test_files_without_a_failure_are_named(
 def test_the_log_of_a_dead_server_is_named_by_what_it_said_last(
     told: dict[str, str], tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """If there is no failure in it; how it died must make sense."""
+    """This applies if the log has no failure. The given cause of death must be valid."""
     words, failed = tmp_path / "words.log", tmp_path / "failed.log"
     words.write_text("12:00:01 [77] listening\n12:00:02 [77] FATAL: no slot for 'x' left\n")
     failed.write_text(told["plain"], encoding="utf-8")

@@ -1,4 +1,4 @@
-"""One failure has one name, whatever a log or a tool has made of its traceback."""
+"""A failure keeps its fingerprint, however a log or a tool reformats its traceback."""
 
 from __future__ import annotations
 
@@ -131,7 +131,7 @@ def test_any_wrapping_gives_the_name_of_the_plain_traceback(errors, folder, coun
 
 @pytest.mark.parametrize("path", sorted((DATA / "layouts").iterdir()), ids=lambda path: path.stem)
 def test_the_layout_of_a_tool(errors, path) -> None:
-    """Files are named by the tool and the bug."""
+    """Each data file is named after its tool and its bug."""
     assert name(failure_in(path)) == name(read(plain(errors[path.stem.partition("-")[2]])))
 
 

@@ -1,4 +1,4 @@
-"""The work of an export and an import grows with the crashes, and what they share is done once."""
+"""The work of an export or import is linear in the crashes, and shared work is done once."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ FEW, MANY = 3, 12
 
 @pytest.fixture
 def counted(monkeypatch: pytest.MonkeyPatch) -> Callable[[Any, str], collections.Counter[str]]:
-    """Counts calls of a function from then on, by their first argument."""
+    """Return a function that starts counting a function's calls by their first argument."""
 
     def count(place: Any, name: str) -> collections.Counter[str]:
         calls: collections.Counter[str] = collections.Counter()
@@ -65,7 +65,7 @@ def test_an_import_reads_each_crash_a_few_times_however_many_there_are(
     capsys: pytest.CaptureFixture[str],
     counted: Callable[[Any, str], collections.Counter[str]],
 ) -> None:
-    """The same number of reads and syncs for each crash of a small home and of a large one."""
+    """Each crash takes the same number of reads and syncs in a small and a large store."""
     reads, syncs = counted(store, "read"), counted(os, "fsync")
     work = []
     for count in (FEW, MANY):
@@ -86,7 +86,7 @@ def test_an_import_reads_each_crash_a_few_times_however_many_there_are(
 def test_a_crash_is_seen_only_when_all_of_it_is_on_the_disk(
     tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Every file is synced before the folder has the crash's name."""
+    """Every file is synced before the folder is renamed to the crash's ID."""
     home, crash = open_home(tmp_path), of(seen())
     synced: set[int] = set()
     real = os.fsync
@@ -105,7 +105,7 @@ def test_a_crash_is_seen_only_when_all_of_it_is_on_the_disk(
 def test_a_run_reads_only_crashes_of_its_own_jobs(
     tmp_path: pathlib.Path, counted: Callable[[Any, str], collections.Counter[str]]
 ) -> None:
-    """Of any version, and not those of a subject whose name only begins alike."""
+    """Any version of the subject counts, but not a subject whose name has the same prefix."""
     home = open_home(tmp_path)
     wanted = stored(home)
     for number, subject in enumerate(("redis-py-resp3", "redis")):

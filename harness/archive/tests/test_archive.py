@@ -1,5 +1,7 @@
-"""A corpus in a folder between runs: nothing is lost, nothing damaged is taken in, and an alarm
-tells what did not come back."""
+"""Pushing a corpus to a folder and pulling it back.
+
+Nothing is lost, damaged data is rejected, and missing inputs are reported.
+"""
 
 from __future__ import annotations
 
@@ -50,7 +52,7 @@ def packs(place: pathlib.Path) -> list[pathlib.Path]:
 
 
 def test_all_comes_back_with_what_was_measured(home: Home, place: pathlib.Path) -> None:
-    """Inputs, their times and the ledgers of all subjects; an empty input is one as well."""
+    """This covers inputs (even an empty one), their timestamps and every corpus index."""
     names = stock(home, PARSE, [b"", *some(50, 1)], redis=NEEDED, hiredis=IDLE)
     stock(home, TOTAL, some(30, 2), reference=SPENT)
     stock(home, TOTAL, some(3, 3), reference=CLAIMED)
@@ -66,7 +68,7 @@ def test_all_comes_back_with_what_was_measured(home: Home, place: pathlib.Path) 
 
 
 def test_an_older_home_travels_as_well(home: Home, place: pathlib.Path) -> None:
-    """Its ledgers have names alone, which claim an input, and there are counts beside them."""
+    """Old corpus indexes hold only input names, and their counts are stored separately."""
     (name,) = stock(home, PARSE, [b"old"])
     (local_corpus.claims(home, PARSE) / "redis").write_text(f"{name}\n", encoding="ascii")
     (local_corpus.claims(home, PARSE) / "redis.needed").write_text("1", encoding="ascii")
@@ -77,7 +79,10 @@ def test_an_older_home_travels_as_well(home: Home, place: pathlib.Path) -> None:
 
 
 def test_what_is_there_is_not_sent_again(home: Home, place: pathlib.Path) -> None:
-    """A second push writes nothing; a later one only what is new, be it a verdict."""
+    """A second push writes nothing.
+
+    A later push sends only changes, even if that is one verdict.
+    """
     stock(home, PARSE, some(20, 1), redis=CLAIMED)
     pushed(home, place)
     before = sorted(place.iterdir())
@@ -95,7 +100,6 @@ def test_what_is_there_is_not_sent_again(home: Home, place: pathlib.Path) -> Non
 def test_own_verdicts_count_more_and_removed_inputs_stay_away(
     home: Home, place: pathlib.Path
 ) -> None:
-    """What was measured here is not overruled, and what nobody needs here does not come back."""
     names = stock(home, PARSE, some(10, 1), redis=NEEDED)
     pushed(home, place)
     stock(home, PARSE, some(10, 1), redis=IDLE)
@@ -110,7 +114,7 @@ def test_own_verdicts_count_more_and_removed_inputs_stay_away(
 def test_prune_removes_what_this_home_removed_and_nothing_else(
     home: Home, place: pathlib.Path
 ) -> None:
-    """Inputs that another machine brought meanwhile stay; a smaller corpus is no alarm then."""
+    """Inputs that another machine has pushed since stay. The smaller corpus is no error."""
     names = stock(home, PARSE, some(10, 1), redis=NEEDED)
     pushed(home, place)
     other = open_home(place.parent / "other")
@@ -126,7 +130,7 @@ def test_prune_removes_what_this_home_removed_and_nothing_else(
 
 
 def test_many_packs_become_few(home: Home, place: pathlib.Path) -> None:
-    """Each push adds a pack, and reading a place takes a request for each."""
+    """Each push adds a pack, and reading a remote takes one request per pack."""
     for number in range(3 * MOST_SMALL):
         stock(home, PARSE, some(3, number), redis=NEEDED)
         pushed(home, place)
@@ -138,7 +142,7 @@ def test_many_packs_become_few(home: Home, place: pathlib.Path) -> None:
 
 
 def test_two_writers_at_once_lose_nothing(tmp_path: pathlib.Path, place: pathlib.Path) -> None:
-    """Two processes push a hundred times each, and packs are merged under a third that reads."""
+    """Two processes push a hundred times each, and packs are merged while a third process reads."""
     race(str(place), tmp_path, ROUNDS)
 
 
@@ -161,7 +165,7 @@ def damage(path: pathlib.Path, way: str) -> None:
 def test_a_damaged_pack_is_named_and_the_rest_restored(
     home: Home, place: pathlib.Path, capsys: pytest.CaptureFixture[str], way: str
 ) -> None:
-    """One line for it, and exit code 4; the next push makes the place whole with what is left."""
+    """The pull prints one line and exits with code 4. The next push repairs the remote."""
     stock(home, PARSE, some(100, 1), redis=NEEDED)
     pushed(home, place)
     (first,) = packs(place)
@@ -186,7 +190,7 @@ def test_a_damaged_pack_is_named_and_the_rest_restored(
 
 
 def hostile(**changes: object) -> bytes:
-    """A pack of one input, whose index was changed by hand."""
+    """Return a pack of one input whose index has been tampered with."""
     record: dict[str, object] = {
         "target": "resp",
         "check": "parse",
@@ -222,7 +226,7 @@ def hostile(**changes: object) -> bytes:
 def test_nothing_is_written_outside_of_the_corpus(
     home: Home, place: pathlib.Path, changes: dict[str, object]
 ) -> None:
-    """Names, sizes and ledgers of a pack are checked before they mean anything."""
+    """A pack's names, sizes and corpus indexes are validated before they are used."""
     place.mkdir()
     data = hostile(**changes)
     (place / f"{sha256(data)}{PACK}").write_bytes(data)
@@ -234,7 +238,7 @@ def test_nothing_is_written_outside_of_the_corpus(
 
 
 def test_a_sound_pack_made_by_hand_is_taken(home: Home, place: pathlib.Path) -> None:
-    """Only what was changed is what made the others fail; unknown fields are no mistake."""
+    """This is the control for the tampered packs. Unknown fields are allowed."""
     place.mkdir()
     data = hostile(later="field")
     (place / f"{sha256(data)}{PACK}").write_bytes(data)
@@ -243,7 +247,7 @@ def test_a_sound_pack_made_by_hand_is_taken(home: Home, place: pathlib.Path) -> 
 
 
 def test_a_pack_that_grows_when_unpacked_is_refused(home: Home, place: pathlib.Path) -> None:
-    """A small object may stand for gigabytes: no more is unpacked than an index may have."""
+    """A small object can expand to gigabytes, so decompression stops at the index size limit."""
     place.mkdir()
     index = zlib.compress(b" " * (pack.INDEX_BYTES + 1))
     data = pack.HEAD.pack(pack.MARK, 1, len(index)) + index
@@ -255,7 +259,7 @@ def test_a_pack_that_grows_when_unpacked_is_refused(home: Home, place: pathlib.P
 def test_a_corpus_that_did_not_come_back_is_an_alarm(
     home: Home, place: pathlib.Path, capsys: pytest.CaptureFixture[str], loss: str
 ) -> None:
-    """Exit code 4, and one line with the numbers; a spare copy helps, and is named."""
+    """The pull exits with code 4 and prints the counts. A spare copy is used and named."""
     stock(home, PARSE, some(10, 1), redis=NEEDED)
     pushed(home, place)
     spare = place.parent / "spare"
@@ -278,7 +282,7 @@ def test_a_corpus_that_did_not_come_back_is_an_alarm(
 
 
 def test_a_damaged_input_does_not_travel(home: Home, place: pathlib.Path) -> None:
-    """It is counted and left for the next run, which sets it aside."""
+    """The input is counted and left for the next run, which sets it aside."""
     name, *_ = stock(home, PARSE, some(10, 1), redis=NEEDED)
     (local_corpus.folder(home, PARSE) / name).write_bytes(b"other")
     done = pushed(home, place)
@@ -302,7 +306,7 @@ def test_a_pack_is_closed_before_it_is_too_large(
 def test_memory_does_not_grow_with_the_corpus(
     home: Home, place: pathlib.Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Both ways: a few packs' worth of it, for a corpus of forty."""
+    """Both push and pull use a few packs' worth of memory for a corpus of forty packs."""
     monkeypatch.setattr(pack, "PACK_BYTES", 1 << 19)
     rng = random.Random(1)
     stock(home, PARSE, [rng.randbytes(100_000) for _ in range(200)])
@@ -320,7 +324,10 @@ def test_memory_does_not_grow_with_the_corpus(
 def test_a_missing_package_is_named(
     home: Home, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """Only buckets need it: one line says how to get it, and the exit code is 3."""
+    """Only buckets need the package.
+
+    One line explains how to install it, and the exit code is 3.
+    """
     monkeypatch.setitem(sys.modules, "obstore", None)
     for name in ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"):
         monkeypatch.setenv(name, "any")
@@ -349,7 +356,7 @@ def test_a_wrong_place_is_told_in_one_line(
     arguments: list[str],
     said: str,
 ) -> None:
-    """Exit code 2, and nothing is asked of anything."""
+    """The exit code is 2, and no request is made."""
     for name in ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"):
         monkeypatch.delenv(name, raising=False)
     stock(home, PARSE, some(1, 1))
@@ -360,6 +367,6 @@ def test_a_wrong_place_is_told_in_one_line(
 
 
 def test_a_pull_says_all_its_figures() -> None:
-    """What an action hands on."""
+    """The GitHub action passes these figures on."""
     fields = {field.name for field in dataclasses.fields(pull.Pulled)}
     assert {"restored", "new", "lost", "shrunk"} <= fields

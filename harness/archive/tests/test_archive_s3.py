@@ -37,7 +37,7 @@ class Server:
     log: pathlib.Path
 
     def requests(self) -> list[str]:
-        """What it was asked so far, as its log tells it."""
+        """Return the requests in the server's log so far."""
         text = self.log.read_text(encoding="utf-8", errors="replace")
         return re.findall(r"serve s3: ([A-Z]{3,} [A-Z]+)", text)
 
@@ -54,7 +54,7 @@ def _program() -> str | None:
 def server(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Server]:
     program = _program()
     if program is None and os.environ.get("FUZZ_REQUIRE") != "all":
-        # An optional program: where FUZZ_REQUIRE asks for it, its absence fails instead.
+        # The program is optional, but with FUZZ_REQUIRE its absence is a failure.
         pytest.skip(MISSING)
     assert program, MISSING
     (tmp_path / "buckets" / "corpora").mkdir(parents=True)
@@ -89,7 +89,7 @@ def _answers(port: int) -> bool:
 
 @pytest.mark.nightly
 def test_ten_thousand_inputs_take_few_requests(server: Server, tmp_path: pathlib.Path) -> None:
-    """Both ways, counted by the server; and all of them come back."""
+    """The server counts the requests of both push and pull. Every input is restored."""
     home, other = open_home(tmp_path / "home"), open_home(tmp_path / "other")
     stock(home, PARSE, some(INPUTS // 2, 1), redis="+")
     stock(home, TOTAL, some(INPUTS // 2, 2), reference="-")
@@ -103,7 +103,7 @@ def test_ten_thousand_inputs_take_few_requests(server: Server, tmp_path: pathlib
 
 
 def test_packs_are_merged_in_a_bucket(server: Server, tmp_path: pathlib.Path) -> None:
-    """What is replaced is removed there as well, and nothing is lost."""
+    """Replaced packs are deleted from the bucket, and no input is lost."""
     home = open_home(tmp_path / "home")
     for number in range(8):
         stock(home, PARSE, some(2, number), redis="+")
@@ -117,7 +117,7 @@ def test_packs_are_merged_in_a_bucket(server: Server, tmp_path: pathlib.Path) ->
 
 
 def test_two_writers_lose_nothing_in_a_bucket(server: Server, tmp_path: pathlib.Path) -> None:
-    """Objects vanish there between being listed and being read, too."""
+    """In a bucket, too, an object can vanish between being listed and being read."""
     race("s3://corpora/both", tmp_path, ROUNDS)
 
 
@@ -131,8 +131,8 @@ def test_two_writers_lose_nothing_in_a_bucket(server: Server, tmp_path: pathlib.
 def test_a_server_that_refuses_is_told_in_one_line(
     server: Server, capsys: pytest.CaptureFixture[str], place: str, key: str, said: str
 ) -> None:
-    """A push ends with 2; a pull with 4, as the corpus is not back, also the first time."""
-    os.environ["AWS_SECRET_ACCESS_KEY"] = key  # the server's fixture puts it back
+    """A push exits with code 2. A pull exits with code 4, even the first one."""
+    os.environ["AWS_SECRET_ACCESS_KEY"] = key  # the server's fixture restores it
     home = open_home(server.log.with_name("home"))
     stock(home, PARSE, some(1, 1))
     assert exit_status.run(fuzz, ["corpus", "push", place, "--home", str(home.root)]) == 2

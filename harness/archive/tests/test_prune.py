@@ -36,7 +36,7 @@ KEY = Key("many", "read")
 
 @pytest.fixture
 def many(tmp_path: pathlib.Path) -> Farm:
-    """A project with a subject of a few branches, and a home with many inputs for each."""
+    """Create a project with a small subject, and many corpus inputs for each branch."""
     project = write_project(tmp_path / "project", {"many": Example(SUBJECT)})
     farm = Farm(tmp_path / "home", project)
     inputs = [b"%02d%s" % (at, b"x" * size) for at in range(BRANCHES) for size in range(10)]
@@ -56,7 +56,7 @@ def left(farm: Farm) -> set[bytes]:
 
 
 def test_every_feature_is_kept_by_the_smallest_inputs(many: Farm) -> None:
-    """A clean process reaches as much with a tenth of the inputs; once more changes nothing."""
+    """A tenth of the inputs gives the same coverage. Pruning again changes nothing."""
     record = pruned(many)
     assert (record["inputs_before"], record["inputs"]) == (10 * BRANCHES, BRANCHES)
     assert record["bytes_before"] > record["size_bytes"] == 2 * BRANCHES
@@ -67,7 +67,7 @@ def test_every_feature_is_kept_by_the_smallest_inputs(many: Farm) -> None:
 
 
 def test_what_others_need_or_set_aside_stays(many: Farm) -> None:
-    """Another subject's needs, what it has not measured, what failed, and regressions."""
+    """Failing inputs and regressions stay, and so do those another subject needs or has not run."""
     home = open_home(many.home)
     inputs = everything(home)[KEY]
     stock(home, KEY, [*inputs.values()], other=IDLE)
@@ -86,7 +86,7 @@ def test_what_others_need_or_set_aside_stays(many: Farm) -> None:
 
 
 def test_inputs_that_end_the_process_are_set_aside(many: Farm) -> None:
-    """They were never measured: one process dies, the next one passes over them."""
+    """The inputs were never measured. One process dies, and the next one skips them."""
     home = open_home(many.home)
     names = stock(home, KEY, [b"kills", b"fails"])
     pruned(many)
@@ -97,7 +97,7 @@ def test_inputs_that_end_the_process_are_set_aside(many: Farm) -> None:
 def test_merge_brings_all_homes_together(
     tmp_path: pathlib.Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """In any order, and as often as one likes; what is damaged there is counted."""
+    """Order and repetition do not matter. Damaged inputs are counted."""
     homes = [open_home(tmp_path / name) for name in ("a", "b", "all")]
     stock(homes[0], PARSE, some(10, 1), redis=NEEDED)
     stock(homes[1], PARSE, [*some(10, 1), *some(5, 2)], redis=IDLE, hiredis=NEEDED)
@@ -122,7 +122,7 @@ def test_merge_brings_all_homes_together(
 
 
 def test_merge_wants_homes(tmp_path: pathlib.Path, capsys: pytest.CaptureFixture[str]) -> None:
-    """Nothing is taken in from any when one of them is none."""
+    """Nothing is merged if any argument is not a state directory."""
     good, empty = open_home(tmp_path / "good"), tmp_path / "empty"
     stock(good, PARSE, some(1, 1))
     empty.mkdir()
@@ -137,7 +137,7 @@ def test_merge_wants_homes(tmp_path: pathlib.Path, capsys: pytest.CaptureFixture
 def test_stats_say_who_needs_what(
     tmp_path: pathlib.Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """Numbers for programs, a few lines for people."""
+    """The statistics are available as JSON and as text."""
     home: Home = open_home(tmp_path / "home")
     stock(home, PARSE, some(10, 1), redis=NEEDED, hiredis=IDLE)
     stock(home, PARSE, some(3, 2), redis=SPENT)

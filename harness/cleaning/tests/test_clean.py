@@ -54,7 +54,7 @@ def clean(home: Home, capsys: pytest.CaptureFixture[str]):
 
 
 def aged(folder: pathlib.Path, days: float, *files: str) -> pathlib.Path:
-    """Fill a folder with these files, and date all of it back."""
+    """Create these files in a folder, and backdate them all."""
     for name in files:
         (folder / name).parent.mkdir(parents=True, exist_ok=True)
         (folder / name).write_bytes(os.urandom(10_000))

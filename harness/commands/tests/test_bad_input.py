@@ -1,4 +1,4 @@
-"""What a user can get wrong ends with one line: what was given, what is possible, what to do."""
+"""A user's mistake gets one line that names the bad value, the valid ones and the fix."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from fuzzfarm.harness.tests.many import run_all
 
 @pytest.fixture(scope="module")
 def shared(tmp_path_factory: pytest.TempPathFactory, project: pathlib.Path) -> Farm:
-    """A home with the crashes of one short run, which no mistake may touch."""
+    """Create a state directory with the crashes of one short run, which no mistake may change."""
     farm = Farm(tmp_path_factory.mktemp("shared") / "home", project)
     done = farm.fuzz("run", "once", "--executions", "100")
     assert done.code == 1, done.stderr
@@ -60,8 +60,10 @@ MISTAKES: list[tuple[list[str], int, list[str]]] = [
 
 @pytest.fixture(scope="module")
 def told(shared: Farm) -> dict[tuple[str, ...], Done]:
-    """Each of these command lines, and how it ended; nothing of the home is lost, and no run
-    began."""
+    """Run each command line and return its result.
+
+    Check that no run starts and no state is lost.
+    """
     commands = [arguments for arguments, _, _ in MISTAKES]
     before = shared.crashes, shared.journals()
     ended = run_all("fuzz", shared.project, commands, shared.home)
@@ -77,7 +79,7 @@ def told(shared: Farm) -> dict[tuple[str, ...], Done]:
 def test_a_mistake_is_told_in_one_line(
     told: dict[tuple[str, ...], Done], arguments: list[str], code: int, words: list[str]
 ) -> None:
-    """On stderr, with what was given and what to do."""
+    """The line goes to stderr, and names the bad value and the fix."""
     done = told[tuple(arguments)]
     assert done.code == code, done.stderr
     assert done.line.startswith("fuzz: ")
@@ -91,7 +93,7 @@ WRONG_USE = [["replay"], ["ruin"], ["run", "clean", "--minutes", "many"]]
 
 @pytest.mark.parametrize("arguments", WRONG_USE, ids=" ".join)
 def test_wrong_use_shows_how_it_is_used(shared: Farm, arguments: list[str]) -> None:
-    """Exit 2, without a traceback."""
+    """The exit code is 2, and there is no traceback."""
     done = shared.fuzz(*arguments)
     assert done.code == 2
     assert "Usage: fuzz" in done.stderr
@@ -110,7 +112,7 @@ REFUSED = [
 
 
 def check_refusal(farm: Farm, done: Done, name: str, words: list[str]) -> None:
-    """One line on stderr says it, and so does the journal, once."""
+    """Check that the rejection appears once on stderr and once in the event log."""
     (line,) = [line for line in done.stderr.splitlines() if "cannot run" in line]
     assert line.startswith(f"{name}:read@own: cannot run: ")
     (refused,) = farm.said("JobRefused")
@@ -123,7 +125,10 @@ def check_refusal(farm: Farm, done: Done, name: str, words: list[str]) -> None:
 
 @pytest.mark.parametrize(("name", "code", "words"), REFUSED, ids=[item[0] for item in REFUSED])
 def test_a_job_that_cannot_run_says_why(farm: Farm, name: str, code: int, words: list[str]) -> None:
-    """Exit 2 for code that is wrong, 3 for what is missing; alone, it leaves the budget."""
+    """The exit code is 2 for broken code and 3 for a missing requirement.
+
+    If it is the only job, the run ends early.
+    """
     done = farm.fuzz("run", name, "--executions", "9")
     assert done.code == code, done.stderr
     check_refusal(farm, done, name, words)
@@ -133,7 +138,7 @@ def test_a_job_that_cannot_run_says_why(farm: Farm, name: str, code: int, words:
 
 
 def test_a_job_that_cannot_run_stops_no_other(farm: Farm) -> None:
-    """The others work to their end and find what there is; the run ends with 1 for it."""
+    """The other jobs finish and find their crashes, so the run exits with code 1."""
     done = farm.fuzz("run", "import_raises", "once", "--executions", "100", "--jobs", "1")
     assert done.code == 1, done.stdout
     check_refusal(farm, done, "import_raises", ["ValueError"])
@@ -142,7 +147,7 @@ def test_a_job_that_cannot_run_stops_no_other(farm: Farm) -> None:
 
 
 def test_replay_refuses_what_cannot_run(farm: Farm, tmp_path: pathlib.Path) -> None:
-    """In one line, with the exit code of the reason."""
+    """One line gives the reason, which also determines the exit code."""
     file = tmp_path / "input"
     file.write_bytes(b"x")
     for name, code, words in REFUSED[:1] + REFUSED[2:4]:
@@ -154,7 +159,7 @@ def test_replay_refuses_what_cannot_run(farm: Farm, tmp_path: pathlib.Path) -> N
 
 
 def test_a_version_that_does_not_exist_is_missing(farm: Farm) -> None:
-    """Exit 3 and one line that names it; the home stays as it was."""
+    """One line names the version, the exit code is 3, and the state directory is unchanged."""
     done = farm.fuzz("run", "resp:parse@redis-py==0.0.1.dev99", "--seconds", "5")
     assert done.code == 3, done.stderr
     assert "0.0.1.dev99" in done.line
@@ -162,7 +167,7 @@ def test_a_version_that_does_not_exist_is_missing(farm: Farm) -> None:
 
 
 def test_a_home_below_a_file_cannot_be_written(farm: Farm, tmp_path: pathlib.Path) -> None:
-    """Said at once, with another way; the file stays."""
+    """The error comes at once and suggests an alternative. The file is unchanged."""
     file = tmp_path / "file"
     file.write_text("mine", encoding="utf-8")
     done = farm.fuzz("run", "clean", "--home", str(file / "home"))

@@ -48,7 +48,7 @@ def _covered(farm: Farm) -> dict[str, Any]:
 
 
 def test_more_inputs_reach_more_branches(tmp_path: pathlib.Path) -> None:
-    """An input that fails in whatever way counts, and so does one without an end."""
+    """Inputs that fail or hang also count."""
     few = _covered(_farm(tmp_path / "few", b"A"))["total"]
     more = _covered(_farm(tmp_path / "more", b"A", b"B", b"C", b"X", b"L"))["total"]
     assert 0 < few["branches"] < more["branches"] < more["all_branches"]
@@ -57,7 +57,7 @@ def test_more_inputs_reach_more_branches(tmp_path: pathlib.Path) -> None:
 
 
 def test_pages_and_a_table_are_made(tmp_path: pathlib.Path) -> None:
-    """The table names the subject's file; the pages are HTML below the home."""
+    """The table names the subject's file, and the HTML pages are in the state directory."""
     farm = _farm(tmp_path, b"A")
     done = farm.fuzz("coverage", "halves")
     assert done.code == 0, done.stderr
@@ -68,7 +68,7 @@ def test_pages_and_a_table_are_made(tmp_path: pathlib.Path) -> None:
 
 
 def test_what_nothing_reaches_is_told(tmp_path: pathlib.Path) -> None:
-    """A selection that means nothing is a user's mistake."""
+    """A selection that matches nothing is a usage error."""
     done = _farm(tmp_path, b"A").fuzz("coverage", "nothing-like-this")
     assert done.code == 2
     assert "unknown target" in done.stderr

@@ -1,4 +1,4 @@
-"""`fuzz list` shows what can be selected, and what is broken beside it."""
+"""`fuzz list` shows what can be selected, and reports broken targets."""
 
 from __future__ import annotations
 
@@ -14,13 +14,13 @@ from fuzzfarm.targets.support.errors import FarmError
 
 @pytest.fixture(autouse=True)
 def _project(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """A project whose only package cannot be imported."""
+    """Create a project whose only package cannot be imported."""
     (tmp_path / "pyproject.toml").write_text('[tool.fuzzfarm]\ntargets = ["absent_q"]\n', "utf-8")
     monkeypatch.chdir(tmp_path)
 
 
 def test_every_target_is_shown_with_checks_and_subjects() -> None:
-    """On stdout for people; what is broken goes to stderr and stops nothing."""
+    """The list goes to stdout. Broken targets go to stderr and do not stop the listing."""
     result = CliRunner().invoke(command, [])
     assert result.exit_code == 0
     lines = result.stdout.splitlines()
@@ -32,7 +32,7 @@ def test_every_target_is_shown_with_checks_and_subjects() -> None:
 
 
 def test_a_program_reads_the_same() -> None:
-    """One JSON object: names, kinds, packages, versions, what is missing, what is broken."""
+    """The object has names, kinds, packages, versions, missing requirements and broken targets."""
     shown = json.loads(CliRunner().invoke(command, ["--json", "canary"]).stdout)
     (canary,) = shown["targets"]
     assert (canary["name"], canary["on_purpose"]) == ("canary", True)
@@ -44,7 +44,10 @@ def test_a_program_reads_the_same() -> None:
 
 
 def test_a_selection_shows_only_what_it_means() -> None:
-    """All subjects where none is written; what means nothing is a user's mistake."""
+    """Without a subject, all subjects are listed.
+
+    A selection that matches nothing is a usage error.
+    """
     result = CliRunner().invoke(command, ["canary:s*@ref*"])
     assert [line.split()[0] for line in result.stdout.splitlines()] == [
         "canary", ":sing", "@reference",

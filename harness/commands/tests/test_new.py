@@ -25,7 +25,7 @@ ROOT = pathlib.Path(scaffold.__file__).parents[2]
 
 @pytest.fixture(autouse=True)
 def _project(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
-    """An empty project as working directory; its packages are forgotten afterwards."""
+    """Work in an empty project, and unload its packages afterwards."""
     monkeypatch.chdir(tmp_path)
     path, modules = sys.path.copy(), set(sys.modules)
     yield
@@ -46,7 +46,7 @@ def refusal(*arguments: str) -> str:
 
 
 def passes(*tool: str) -> None:
-    """Have a tool look at the package that was written."""
+    """Check that a tool accepts the generated package."""
     done = subprocess.run(
         [sys.executable, "-m", *tool, "fuzz_targets"],
         capture_output=True,
@@ -59,7 +59,7 @@ def passes(*tool: str) -> None:
 
 
 def test_a_new_target_works_at_once(tmp_path: pathlib.Path) -> None:
-    """It is found, keeps its contract, passes the test written with it, and its style is clean."""
+    """The target is found, meets the contract, and passes its own test and the linter."""
     (tmp_path / "pyproject.toml").write_text('[project]\nname = "mine"', encoding="utf-8")
     result = new("cron")
     assert result.exit_code == 0, result.exception
@@ -103,7 +103,7 @@ def test_a_broken_contract_fails_with_its_problems(tmp_path: pathlib.Path) -> No
 
 
 def test_the_sample_finds_a_bug_when_there_is_one(tmp_path: pathlib.Path) -> None:
-    """The check that is written refuses an implementation that reads too much."""
+    """The generated check fails for an implementation that reads too much."""
     new("cron")
     (cron,) = selection.select(["cron"], registry.discover(tmp_path))
     assert isinstance(cron.check, Fuzz)
@@ -116,7 +116,7 @@ def test_the_sample_finds_a_bug_when_there_is_one(tmp_path: pathlib.Path) -> Non
 
 
 def test_a_second_target_joins_the_first(tmp_path: pathlib.Path) -> None:
-    """From a folder deeper down, without touching pyproject.toml again."""
+    """The command runs in a subfolder, and does not edit pyproject.toml again."""
     new("cron")
     before = (tmp_path / "pyproject.toml").read_text(encoding="utf-8")
     deep = tmp_path / "deep"
@@ -129,7 +129,7 @@ def test_a_second_target_joins_the_first(tmp_path: pathlib.Path) -> None:
 
 
 def test_a_table_of_the_users_is_theirs_to_edit(tmp_path: pathlib.Path) -> None:
-    """The exact line to write is told instead, and it is right."""
+    """The command prints the exact line to add instead, and that line works."""
     file = tmp_path / "pyproject.toml"
     text = '[tool.fuzzfarm]\ntargets = ["absent_q"]  # mine\n'
     file.write_text(text, encoding="utf-8")
@@ -142,7 +142,7 @@ def test_a_table_of_the_users_is_theirs_to_edit(tmp_path: pathlib.Path) -> None:
 
 
 def test_a_table_written_inline_is_not_appended_to(tmp_path: pathlib.Path) -> None:
-    """Where appending would break the file, the line is told."""
+    """Appending would break the file, so the command prints the line to add."""
     file = tmp_path / "pyproject.toml"
     file.write_text("tool = {other = 1}\n", encoding="utf-8")
     assert scaffold.register(file, "mine") == 'targets = ["mine"]'
@@ -158,13 +158,13 @@ def test_a_name_that_cannot_be_is_refused(tmp_path: pathlib.Path, name: str) -> 
 
 @pytest.mark.parametrize("package", ["../x", "/x", "a-b", ".", "src", "fuzzfarm", "json", "x/9"])
 def test_a_package_that_cannot_be_is_refused(tmp_path: pathlib.Path, package: str) -> None:
-    """Nothing is written outside of the project, nor over modules that others need."""
+    """Nothing is written outside the project or over existing modules."""
     assert "cannot be used for targets" in refusal("cron", "--package", package)
     assert list(tmp_path.iterdir()) == []
 
 
 def test_nothing_is_overwritten(tmp_path: pathlib.Path) -> None:
-    """Neither a target, nor a folder, nor what stands in the way."""
+    """An existing target, folder or file at the destination is kept."""
     assert "the target 'canary' already exists" in refusal("canary")
     new("cron")
     assert "the target 'cron' already exists" in refusal("cron")

@@ -1,4 +1,4 @@
-"""`fuzz replay`: an input or a crash again, and whether it still fails, and how."""
+"""`fuzz replay` runs an input or a stored crash again, and reports whether and how it fails."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from fuzzfarm.targets.canary.reference import MINIMAL_INPUTS
 
 @pytest.fixture(scope="module")
 def found(tmp_path_factory: pytest.TempPathFactory) -> Farm:
-    """A home with the crash of `once`, in a project of its own."""
+    """Create a project whose state directory has the crash of `once`."""
     place = tmp_path_factory.mktemp("found")
     package = place / "project" / "examples"
     package.mkdir(parents=True)
@@ -34,20 +34,23 @@ def found(tmp_path_factory: pytest.TempPathFactory) -> Farm:
 def test_minimal_inputs_of_the_canary_fail(
     farm: Farm, tmp_path: pathlib.Path, kind: str, data: bytes
 ) -> None:
-    """FILE and SELECTION are enough: exit 1, the kind, and the function."""
+    """FILE and SELECTION are enough.
+
+    The replay exits with code 1 and names the kind and function.
+    """
     file = tmp_path / "input"
     file.write_bytes(data)
     done = farm.fuzz("replay", str(file), "canary:sing@reference")
     assert done.code == 1
     assert f"canary:sing@reference with 2 bytes: {kind}: " in done.stdout
-    # A hang is named after the function that does not come back, whoever called it.
+    # A hang is named after the function that does not return, whatever its caller.
     named = {"hang": "_hold_a_note", "memory": "_take_a_breath"}.get(kind, "sing")
     assert f"targets.canary.reference.Canary.{named}" in done.stdout
     assert done.stderr == ""
 
 
 def test_an_input_that_does_not_fail_exits_with_0(farm: Farm, tmp_path: pathlib.Path) -> None:
-    """Also the empty one, and one that is larger than the check's limit."""
+    """This includes the empty input, and one that exceeds the check's size limit."""
     for number, data in enumerate((b"", b"tune", b"x" * 100_000)):
         file = tmp_path / str(number)
         file.write_bytes(data)
@@ -57,7 +60,7 @@ def test_an_input_that_does_not_fail_exits_with_0(farm: Farm, tmp_path: pathlib.
 
 
 def test_times_counts_how_often_it_fails(found: Farm) -> None:
-    """Every time in a clean process of its own."""
+    """Each repetition runs in a fresh process."""
     (crash,) = found.crashes
     done = found.fuzz("replay", crash, "--times", "3")
     assert done.code == 1
@@ -65,7 +68,7 @@ def test_times_counts_how_often_it_fails(found: Farm) -> None:
 
 
 def test_a_prefix_names_a_crash_and_another_selection_may_be_given(found: Farm) -> None:
-    """As in git; on a subject without the bug it does not fail."""
+    """ID prefixes work as in git. The input passes on a subject without the bug."""
     (crash,) = found.crashes
     done = found.fuzz("replay", crash[:9], "once")
     assert done.code == 1
@@ -77,7 +80,10 @@ def test_a_prefix_names_a_crash_and_another_selection_may_be_given(found: Farm) 
 
 
 def test_a_fixed_or_otherwise_broken_subject_is_told_apart(found: Farm) -> None:
-    """Another failure of the same input is said to be another; fixed is exit 0."""
+    """A different failure of the same input is reported as such.
+
+    A fixed crash exits with code 0.
+    """
     (crash,) = found.crashes
     code = found.project / "examples" / "once" / "subject.py"
     before = code.read_text(encoding="utf-8")
@@ -95,13 +101,13 @@ def test_a_fixed_or_otherwise_broken_subject_is_told_apart(found: Farm) -> None:
 
 
 def used_s() -> float:
-    """Seconds of CPU time that ended children of the tests have used."""
+    """Return the CPU seconds used by the finished children of this process."""
     usage = resource.getrusage(resource.RUSAGE_CHILDREN)
     return usage.ru_utime + usage.ru_stime
 
 
 def test_hangs_of_every_kind_end(farm: Farm, tmp_path: pathlib.Path) -> None:
-    """One that loops inside C code, and one that catches whatever is raised: exit 1, and soon."""
+    """One subject loops in C code and one swallows every exception. Both soon exit with code 1."""
     for name in ("stuck", "swallows"):
         file = tmp_path / name
         file.write_bytes(EXAMPLES[name].seeds[0])
@@ -113,7 +119,7 @@ def test_hangs_of_every_kind_end(farm: Farm, tmp_path: pathlib.Path) -> None:
 
 
 def test_a_state_of_the_process_is_not_shared(farm: Farm, tmp_path: pathlib.Path) -> None:
-    """What fails on its tenth call in one process never fails in clean ones."""
+    """A subject that fails on its tenth call never fails in fresh processes."""
     file = tmp_path / "input"
     file.write_bytes(b"")
     done = farm.fuzz("replay", str(file), "leaks", "--times", "12")
@@ -124,7 +130,7 @@ def test_a_state_of_the_process_is_not_shared(farm: Farm, tmp_path: pathlib.Path
 def test_a_native_death_for_want_of_memory_is_no_bug_of_its_own(
     farm: Farm, tmp_path: pathlib.Path
 ) -> None:
-    """C code that follows the null of a refused allocation dies only within our limit: `memory`."""
+    """C code dereferences an allocation that failed only because of our memory limit."""
     file = tmp_path / "input"
     file.write_bytes(b"A")
     done = farm.fuzz("replay", str(file), "unchecked")
@@ -134,7 +140,7 @@ def test_a_native_death_for_want_of_memory_is_no_bug_of_its_own(
 
 
 def test_a_signal_that_the_subject_handles_is_no_death(farm: Farm, tmp_path: pathlib.Path) -> None:
-    """Engines of WebAssembly make traps of signals; what reports deaths stands behind them."""
+    """WebAssembly engines turn signals into traps, so their handlers must run before ours."""
     file = tmp_path / "input"
     file.write_bytes(b"T")
     done = farm.fuzz("replay", str(file), "handles", "--times", "2")
@@ -143,7 +149,7 @@ def test_a_signal_that_the_subject_handles_is_no_death(farm: Farm, tmp_path: pat
 
 
 def test_code_that_reads_standard_input_meets_its_end(tmp_path: pathlib.Path) -> None:
-    """It takes nothing that is meant for the process that runs it, and does not wait."""
+    """The subject neither blocks nor consumes data that is meant for the worker."""
     farm = Farm(
         tmp_path / "home", write_project(tmp_path / "project", {"reads": EXAMPLES["reads"]})
     )

@@ -1,4 +1,4 @@
-"""What people type: times in any unit, letters of any case, half a word, a path."""
+"""The command line accepts any time unit, any letter case, partial words and paths."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ TIMES = {
 
 @pytest.mark.parametrize(("text", "minutes"), TIMES.items())
 def test_times_are_read_as_they_are_meant(text: str, minutes: float) -> None:
-    """A unit behind the number wins over that of the option."""
+    """A unit after the number overrides the option's unit."""
     assert MINUTES.convert(text, None, None) == minutes
     if text[-1].isalpha():
         assert SECONDS.convert(text, None, None) == 60 * minutes
@@ -35,7 +35,7 @@ def test_times_are_read_as_they_are_meant(text: str, minutes: float) -> None:
 
 @pytest.mark.parametrize("text", ["", "m", "5x", "5m3", "1,5,2", "soon"])
 def test_what_is_no_time_is_refused(text: str) -> None:
-    """With what can be written instead."""
+    """The error shows the valid forms."""
     with pytest.raises(
         click.BadParameter, match=r"give a number of minutes, or e\.g\. 90s, 5m or 1h30m"
     ):
@@ -44,7 +44,7 @@ def test_what_is_no_time_is_refused(text: str) -> None:
 
 @pytest.fixture(scope="module")
 def own(tmp_path_factory: pytest.TempPathFactory) -> Farm:
-    """A project of one target and one Hypothesis test."""
+    """Create a project with one target and one Hypothesis test."""
     place = tmp_path_factory.mktemp("own")
     project = write_project(place / "project", {"clean": EXAMPLES["clean"]})
     (project / "tests").mkdir()
@@ -57,7 +57,7 @@ def own(tmp_path_factory: pytest.TempPathFactory) -> Farm:
 
 
 def test_a_run_without_a_selection_runs_what_the_project_offers(own: Farm) -> None:
-    """Its targets and its Hypothesis tests, and nothing of the farm."""
+    """The project's targets and Hypothesis tests run, but no built-in target does."""
     done = own.fuzz("run", "--executions", "20")
     assert done.code == 0, done.stderr
     (started,) = own.said("RunStarted")
@@ -65,7 +65,7 @@ def test_a_run_without_a_selection_runs_what_the_project_offers(own: Farm) -> No
 
 
 def test_the_path_of_a_file_of_tests_is_a_suite(own: Farm) -> None:
-    """As behind --pytest."""
+    """The path works as it does after --pytest."""
     for text in ("tests/test_add.py", "tests/test_add.py::test_add"):
         done = own.fuzz("run", text, "--executions", "20")
         assert done.code == 0, done.stderr
@@ -73,14 +73,14 @@ def test_the_path_of_a_file_of_tests_is_a_suite(own: Farm) -> None:
 
 
 def test_letters_of_any_case_name_the_same(own: Farm) -> None:
-    """Where only one thing can be meant."""
+    """This applies only if the match is unambiguous."""
     for text in ("CLEAN", "Clean:READ@Own"):
         assert own.fuzz("list", text).stdout.startswith("clean  ")
     assert own.fuzz("list", "clear").code == 2
 
 
 def test_a_verb_that_is_not_there_is_answered_with_those_like_it(own: Farm) -> None:
-    """In both programs; -h shows help, of a verb as well."""
+    """This holds for both programs. `-h` shows help, also for a subcommand."""
     done = own.fuzz("rnu")
     assert done.code == 2
     assert "there is no command 'rnu': did you mean run?" in done.stderr
@@ -90,7 +90,7 @@ def test_a_verb_that_is_not_there_is_answered_with_those_like_it(own: Farm) -> N
 
 
 def test_a_home_without_targets_says_what_to_run(tmp_path: pathlib.Path) -> None:
-    """One line, with examples."""
+    """The message is one line with examples."""
     (tmp_path / "project").mkdir()
     done = Farm(tmp_path / "home", tmp_path / "project").fuzz("run")
     assert done.code == 2

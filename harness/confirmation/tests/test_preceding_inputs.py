@@ -1,4 +1,4 @@
-"""Code with a memory: a crash is kept with the inputs that it needs before it."""
+"""A crash that depends on process state is stored with the earlier inputs that it needs."""
 
 import json
 import pathlib
@@ -37,13 +37,13 @@ print(contract.problems(registry.discover(pathlib.Path.cwd()).found["forgetful"]
 
 
 def python(folder: pathlib.Path, *arguments: str) -> "subprocess.CompletedProcess[str]":
-    """A run of this Python in a folder."""
+    """Run this Python in a folder."""
     command = [sys.executable, *arguments]
     return subprocess.run(command, cwd=folder, capture_output=True, text=True, check=False)
 
 
 def ask(needed: set[bytes], earlier: list[bytes], data: bytes) -> tuple[bytes | None, int]:
-    """What `shortest` comes to when exactly these are needed, and how often it asked."""
+    """Return the result of `shortest` when just these inputs are needed, and its trial count."""
     search, asked = shortest(earlier, data), 0
     try:
         row = next(search)
@@ -55,8 +55,10 @@ def ask(needed: set[bytes], earlier: list[bytes], data: bytes) -> tuple[bytes | 
 
 
 def test_a_row_becomes_as_short_as_it_can_be() -> None:
-    """Inputs that are not needed are dropped. An input that fails alone needs no row, and one
-    that no earlier input makes fail gets none."""
+    """Unneeded inputs are dropped.
+
+    An input that fails alone gets no sequence, nor does one that no earlier input makes fail.
+    """
     many = [b"%d" % number for number in range(1000)]
     found, asked = ask({b"3", b"998"}, many, b"x")
     assert found == input_sequences.joined([b"3", b"998", b"x"])
@@ -67,7 +69,10 @@ def test_a_row_becomes_as_short_as_it_can_be() -> None:
 
 
 def test_a_row_is_text_and_a_damaged_one_a_single_input() -> None:
-    """Any bytes come back; a line that is no literal of bytes makes it an input like others."""
+    """Any bytes survive a round trip.
+
+    A file with a line that is not a bytes literal is an ordinary input.
+    """
     several = (b"", b"\n\r\x00\xff'\"\\", b"x" * 3000)
     assert input_sequences.split(input_sequences.joined(several)) == several
     for line in (b"1\n", b"b'x\n", b"[" * 9999, b"\xff", b"'x'\n", b""):
@@ -75,7 +80,7 @@ def test_a_row_is_text_and_a_damaged_one_a_single_input() -> None:
 
 
 def test_the_newest_inputs_of_a_corpus_come_first(tmp_path: pathlib.Path) -> None:
-    """The latest inputs of the worker follow them; neither place has to exist."""
+    """The worker's latest inputs follow them. Either source may be missing."""
     corpus, recent = tmp_path / "corpus", tmp_path / "recent"
     assert inputs(corpus, recent) == []
     corpus.mkdir()
@@ -85,7 +90,7 @@ def test_the_newest_inputs_of_a_corpus_come_first(tmp_path: pathlib.Path) -> Non
 
 
 def test_a_crash_that_needs_earlier_inputs(tmp_path: pathlib.Path) -> None:
-    """Found, kept with them, shown, replayed, verified and made smaller."""
+    """The crash is found, stored with those inputs, shown, replayed, verified and minimized."""
     farm = Farm(tmp_path / "home", write_project(tmp_path / "project", {"forgetful": FORGETFUL}))
     done = farm.fuzz("run", "forgetful", "--executions", "20000")
     assert (done.code, "new, confirmed (reproduced 1/1)" in done.stdout) == (1, True), done.stdout

@@ -1,4 +1,4 @@
-"""From found to fixed to back again: the state of a crash follows the code that ran."""
+"""A crash's state follows the code under test: found, fixed, then regressed."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ MENDED = BUG.replace("index", "find")
 
 @pytest.fixture
 def rows(tmp_path: pathlib.Path) -> Farm:
-    """A project with a bug, whose crash is known."""
+    """Create a project with a bug whose crash is already stored."""
     project = write_project(tmp_path / "project", {"rows": Example(BUG, seeds=(b"a=1",))})
     farm = Farm(tmp_path / "home", project)
     assert run(farm) == 1
@@ -27,7 +27,7 @@ def rows(tmp_path: pathlib.Path) -> Farm:
 
 
 def run(farm: Farm, *more: str) -> int:
-    """Exit code of a short run."""
+    """Return the exit code of a short run."""
     return farm.fuzz("run", "rows", "--executions", "30", *more).code
 
 
@@ -38,13 +38,13 @@ def write(farm: Farm, code: str) -> None:
 
 
 def state(farm: Farm) -> str:
-    """State of the only crash, as `triage list` tells it."""
+    """Return the state of the only crash, as `triage list` prints it."""
     (line,) = farm.triage("list").stdout.splitlines()
     return line.split()[1]
 
 
 def test_a_run_says_what_is_fixed_and_what_is_back(rows: Farm) -> None:
-    """Without a version, and without a command between the runs."""
+    """This needs neither a version number nor a command between the runs."""
     assert run(rows) == 0
     assert state(rows) == "confirmed"
     write(rows, MENDED)
@@ -62,7 +62,7 @@ def test_a_run_says_what_is_fixed_and_what_is_back(rows: Farm) -> None:
 
 
 def test_verify_tells_a_fix_from_luck(rows: Farm) -> None:
-    """What passes in other code is fixed."""
+    """A crash is fixed if its input passes after the code has changed."""
     (crash,) = rows.crashes
     write(rows, MENDED)
     assert f"{crash}  fixed: 0 of 2 " in rows.triage("verify", crash, "--times", "2").stdout
@@ -73,7 +73,7 @@ def test_verify_tells_a_fix_from_luck(rows: Farm) -> None:
 
 
 def test_a_replay_tells_programs_how_it_ended(rows: Farm) -> None:
-    """One object, with the first failure."""
+    """The output is one JSON object with the first failure."""
     (crash,) = rows.crashes
     told = json.loads(rows.fuzz("replay", crash, "--times", "2", "--json").stdout)
     assert (told["failed"], told["tries"], told["same"]) == (2, 2, True)
@@ -84,7 +84,10 @@ def test_a_replay_tells_programs_how_it_ended(rows: Farm) -> None:
 
 
 def test_which_crashes_fail_a_run_can_be_chosen(rows: Farm) -> None:
-    """A known one only when asked for; what is no kind is refused with those that are."""
+    """A known crash fails a run only on request.
+
+    An invalid value is rejected with the valid ones.
+    """
     assert run(rows, "--fail-on", "new, known") == 1
     assert run(rows, "--fail-on", "nothing") == 0
     done = rows.fuzz("run", "rows", "--executions", "30", "--fail-on", "old")
@@ -93,7 +96,10 @@ def test_which_crashes_fail_a_run_can_be_chosen(rows: Farm) -> None:
 
 
 def test_only_code_without_an_index_has_a_digest(tmp_path: pathlib.Path) -> None:
-    """It is that of the modules' files; a release says by its version what it is."""
+    """The digest covers the module files.
+
+    A released package is identified by its version instead.
+    """
     module = tmp_path / "ledger"
     module.mkdir()
     for name in ("__init__.py", "rows.py", "notes.txt"):

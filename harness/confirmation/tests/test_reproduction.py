@@ -1,4 +1,4 @@
-"""The order in which suspects are tried, and which inputs of one crash are."""
+"""The order in which unconfirmed crashes are replayed, and which of their inputs are used."""
 
 from fuzzfarm.harness.confirmation.findings import Findings
 from fuzzfarm.harness.confirmation.reproduction import Suspect, Trials

@@ -29,7 +29,7 @@ def sha1(data: bytes) -> str:
 
 
 def corpus_at(root: Path, run: str = "run") -> Corpus:
-    """The corpus of a home, as one run has it; inputs have at most 100 bytes."""
+    """Return one run's view of a corpus whose inputs have at most 100 bytes."""
     folder = root / "c" / "check"
     claims, inbox = Claims(root / "c" / ".claims"), Inbox(root / "c" / ".new", run)
     return Corpus(folder, claims, inbox, root / "aside", 100)
@@ -37,7 +37,7 @@ def corpus_at(root: Path, run: str = "run") -> Corpus:
 
 @pytest.fixture
 def store(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Corpus:
-    """An empty corpus, whose folder may be listed at any time, and all of it read at once."""
+    """Return an empty corpus with no limits on listing its folder or reading its files."""
     monkeypatch.setattr(module, "LISTING_SHARE", 1e9)
     monkeypatch.setattr(module, "FOREIGN_S", 60.0)
     made = corpus_at(tmp_path)
@@ -46,7 +46,7 @@ def store(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Corpus:
 
 
 def fill(store: Corpus, inputs: list[bytes], *subjects: str) -> list[str]:
-    """Have the first of these subjects, which all run, find inputs; returns their names."""
+    """Add inputs as finds of the first subject while all the subjects run. Return their names."""
     for data in inputs:
         (store.inbox.box("worker", subjects[0]) / sha1(data)).write_bytes(data)
     store.adopt(subjects)
@@ -58,12 +58,12 @@ def names(store: Corpus) -> set[str]:
 
 
 def aside(store: Corpus) -> Path:
-    """Where damaged files go."""
+    """Return the folder for damaged files."""
     return store.folder.parents[1] / "aside"
 
 
 def everything(store: Corpus) -> list[bytes]:
-    """Contents of all regular files, in the corpus or set aside."""
+    """Return the contents of all regular files, in the corpus or set aside."""
     found = [*store.folder.iterdir()]
     if aside(store).exists():
         found += aside(store).iterdir()
@@ -71,7 +71,10 @@ def everything(store: Corpus) -> list[bytes]:
 
 
 def test_new_files_get_their_sha256_names(store: Corpus) -> None:
-    """libFuzzer's SHA-1 names and a user's own names alike; hidden files are left alone."""
+    """This applies to libFuzzer's SHA-1 names and to a user's own names.
+
+    Hidden files are ignored.
+    """
     (store.folder / sha1(b"fuzzer")).write_bytes(b"fuzzer")
     (store.folder / "from a user.bin").write_bytes(b"user")
     (store.folder / "empty").write_bytes(b"")
@@ -88,7 +91,6 @@ def test_new_files_get_their_sha256_names(store: Corpus) -> None:
 
 
 def test_the_same_content_twice_is_one_input(store: Corpus) -> None:
-    """Content names an input, whatever its files were called."""
     for name in ("a", "b", sha1(b"same")):
         (store.folder / name).write_bytes(b"same")
     store.adopt(["one"])
@@ -96,7 +98,7 @@ def test_the_same_content_twice_is_one_input(store: Corpus) -> None:
 
 
 def test_a_damaged_input_is_set_aside_and_named(store: Corpus) -> None:
-    """A sha256 name with other content: bits rotted; the line names both places."""
+    """The content does not match its SHA-256 name. The message gives the old and the new path."""
     (store.folder / sha256(b"good")).write_bytes(b"good")
     (store.folder / sha256(b"was")).write_bytes(b"is")
     store.judge("mine", {}, damaged=[sha256(b"was")])
@@ -108,7 +110,7 @@ def test_a_damaged_input_is_set_aside_and_named(store: Corpus) -> None:
 
 
 def test_a_file_that_a_worker_read_too_early_is_no_damage(store: Corpus) -> None:
-    """A person was copying it into the folder, under the name of its content."""
+    """A user was still copying the file into the folder, under its SHA-256 name."""
     path = store.folder / sha256(b"whole")
     path.write_bytes(b"who")
     store.judge("mine", {}, damaged=[path.name])
@@ -128,7 +130,7 @@ def test_what_is_set_aside_replaces_nothing(store: Corpus) -> None:
 
 
 def test_a_file_being_written_is_waited_for(store: Corpus) -> None:
-    """A SHA-1 name that does not fit yet is left alone until it is old, or nobody writes."""
+    """A file that does not match its SHA-1 name stays until it is old or has no writer."""
     path = store.folder / sha1(b"whole")
     path.write_bytes(b"who")
     assert store.adopt(["one"]) == Adopted()
@@ -156,7 +158,7 @@ def test_a_truncated_file_is_set_aside_once_settled(store: Corpus, way: str) -> 
 
 
 def test_what_is_no_readable_file_is_set_aside_and_named(store: Corpus) -> None:
-    """Folders, links to nothing or in circles, pipes, sockets, unreadable and huge files."""
+    """The cases are folders, broken links, pipes, sockets, and unreadable or huge files."""
     folder = store.folder
     (folder / "folder").mkdir()
     (folder / "folder" / "inside").write_bytes(b"kept")
@@ -181,11 +183,11 @@ def test_what_is_no_readable_file_is_set_aside_and_named(store: Corpus) -> None:
 
 
 def test_what_cannot_be_set_aside_is_still_told(store: Corpus) -> None:
-    """A place that refuses it is no reason to end the run."""
+    """A failure to move the file does not end the run."""
     aside(store).mkdir()
     (store.folder / "folder").mkdir()
     (store.folder / ("x" * 255)).mkdir()
-    (aside(store) / ("x" * 255)).mkdir()  # the next name would be longer than names may be
+    (aside(store) / ("x" * 255)).mkdir()  # the next name would exceed the length limit
     problems = store.adopt(["one"]).problems
     assert len(problems) == 2
     assert sum("could not be moved aside" in problem for problem in problems) == 1
@@ -194,7 +196,7 @@ def test_what_cannot_be_set_aside_is_still_told(store: Corpus) -> None:
 def test_what_a_worker_found_is_needed_by_its_subject_and_claimed_for_others(
     store: Corpus,
 ) -> None:
-    """Finding it was measuring it; the worker's own folder is empty again."""
+    """Finding an input counts as measuring it. The worker's own folder is emptied."""
     (name,) = fill(store, [b"found"], "finder", "other")
     assert store.claims.verdicts("finder") == {name: NEEDED}
     assert store.claims.verdicts("other") == {name: CLAIMED}
@@ -203,7 +205,7 @@ def test_what_a_worker_found_is_needed_by_its_subject_and_claimed_for_others(
 
 
 def test_only_what_no_subject_wants_is_removed(store: Corpus) -> None:
-    """Another one's need or open claim protects an input, until it too measured it in vain."""
+    """An input stays while another subject needs it or has claimed it but not yet measured it."""
     alone, shared = fill(store, [b"alone"], "mine") + fill(store, [b"shared"], "mine", "other")
     store.judge("mine", {alone: IDLE, shared: IDLE})
     assert names(store) == {shared}
@@ -216,7 +218,7 @@ def test_only_what_no_subject_wants_is_removed(store: Corpus) -> None:
 
 
 def test_what_another_running_subject_has_not_measured_stays(tmp_path: Path) -> None:
-    """It has no claim yet, but it may need the input."""
+    """The subject has no claim yet, but it may need the input."""
     store = corpus_at(tmp_path)
     store.folder.mkdir(parents=True)
     name = sha256(b"early")
@@ -229,7 +231,7 @@ def test_what_another_running_subject_has_not_measured_stays(tmp_path: Path) -> 
 
 
 def test_what_fails_stays(store: Corpus) -> None:
-    """It is neither run again nor removed by whoever sees nothing in it."""
+    """The input is not run again, and subjects that gain no coverage from it do not remove it."""
     (name,) = fill(store, [b"fails"], "mine")
     store.judge("mine", {name: SPENT})
     store.judge("other", {name: IDLE})
@@ -237,7 +239,7 @@ def test_what_fails_stays(store: Corpus) -> None:
 
 
 def test_verdicts_on_what_is_gone_or_strange_do_no_harm(store: Corpus) -> None:
-    """Names that vanished meanwhile, or that are no hashes."""
+    """The names belong to deleted inputs, or are not hashes."""
     (name,) = fill(store, [b"one"], "mine")
     outside = store.folder.parent / "outside"
     outside.write_bytes(b"")
@@ -247,7 +249,7 @@ def test_verdicts_on_what_is_gone_or_strange_do_no_harm(store: Corpus) -> None:
 
 
 def test_claims_of_an_older_home_protect(tmp_path: Path) -> None:
-    """They are names without a verdict, with a count beside them."""
+    """Old claims are names without a verdict, and their count is stored separately."""
     claims = tmp_path / "c" / ".claims"
     claims.mkdir(parents=True)
     (tmp_path / "c" / "check").mkdir()
@@ -264,7 +266,10 @@ def test_claims_of_an_older_home_protect(tmp_path: Path) -> None:
 
 
 def test_what_a_killed_run_left_is_taken_in(store: Corpus, tmp_path: Path) -> None:
-    """Also when it was cut off, which is set aside; copies for libFuzzer go with their folders."""
+    """Truncated inputs are set aside.
+
+    Copies staged for libFuzzer are removed with their folders.
+    """
     box = store.inbox.box("worker", "mine")
     (box / sha1(b"left")).write_bytes(b"left")
     (box / sha1(b"whole")).write_bytes(b"who")
@@ -282,7 +287,7 @@ def test_what_a_killed_run_left_is_taken_in(store: Corpus, tmp_path: Path) -> No
 
 
 def test_inputs_that_come_by_themselves_are_claimed(store: Corpus) -> None:
-    """Another run, or a person, put them there under their names: workers hear of them."""
+    """Another run or a user added correctly named inputs. The workers are notified of them."""
     (store.folder / sha256(b"new")).write_bytes(b"new")
     assert store.adopt(["mine"]) == Adopted()
     assert store.claims.verdicts("mine") == {sha256(b"new"): CLAIMED}
@@ -292,7 +297,7 @@ def test_inputs_that_come_by_themselves_are_claimed(store: Corpus) -> None:
 def test_a_folder_that_did_not_change_is_not_listed(
     store: Corpus, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """And one that takes long to list is listed rarely: no second of a run pays for its size."""
+    """A folder that is slow to list is listed rarely, so that its size does not slow the run."""
     fill(store, [b"one"], "mine")
     listed = 0
 
@@ -318,7 +323,7 @@ def test_a_folder_that_did_not_change_is_not_listed(
 def test_a_ledger_of_outdated_lines_is_written_anew(
     store: Corpus, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """It keeps the last verdict on each input that is there; other runs read on."""
+    """The last verdict on each existing input is kept, and other runs can keep reading."""
     monkeypatch.setattr(claims_module, "FEW_LINES", 10)
     kept, gone = fill(store, [b"kept", b"gone"], "mine")
     for _ in range(10):
@@ -330,7 +335,7 @@ def test_a_ledger_of_outdated_lines_is_written_anew(
 
 
 def test_two_runs_may_adopt_at_once(store: Corpus, tmp_path: Path) -> None:
-    """Each new input goes to one of them; nothing is lost, nothing is a problem."""
+    """Each new input goes to one of the runs. Nothing is lost, and no problem is reported."""
     inputs = [str(number).encode() for number in range(600)]
     for data in inputs:
         (store.folder / sha1(data)).write_bytes(data)

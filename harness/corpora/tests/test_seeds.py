@@ -1,4 +1,4 @@
-"""Seeds of a job: those that are of use are staged, the others are named."""
+"""A job's usable seeds are staged, and the others are reported."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ GB = 1 << 30
 
 
 def test_seeds_are_linked_and_large_ones_returned(tmp_path: Path) -> None:
-    """A large seed would make libFuzzer's inputs as long; it is run once instead."""
+    """A large seed would raise libFuzzer's input length, so it is run once instead."""
     source = tmp_path / "seeds"
     (source / "deep").mkdir(parents=True)
     (source / "small").write_bytes(b"s" * LARGE_BYTES)
@@ -38,7 +38,7 @@ def test_seeds_are_linked_and_large_ones_returned(tmp_path: Path) -> None:
 
 
 def test_seeds_that_are_of_no_use_are_left_out_with_one_line(tmp_path: Path) -> None:
-    """A gigabyte, a named pipe, a link to nothing: each is named and none is read."""
+    """A gigabyte file, a named pipe and a dangling link are each reported without being read."""
     source = tmp_path / "seeds"
     source.mkdir()
     (source / "gigabyte").touch()

@@ -21,7 +21,7 @@ from fuzzfarm.targets.support.errors import FarmError
 
 
 def seen(data: bytes = b"abc", function: str = "parse", **changes: object) -> Occurrence:
-    """A sighting of a ValueError in a function of the subject."""
+    """Return an occurrence of a ValueError in a function of the subject."""
     failure = Failure(
         "exception",
         "ValueError",
@@ -46,12 +46,12 @@ def seen(data: bytes = b"abc", function: str = "parse", **changes: object) -> Oc
 
 @pytest.fixture
 def home(tmp_path: Path) -> Home:
-    """An empty home."""
+    """Return an empty state directory."""
     return open_home(tmp_path)
 
 
 def test_a_sighting_is_stored_and_read_back(home: Home) -> None:
-    """What is read is what was recorded, to the last byte, with the way to replay it."""
+    """The crash is read back byte for byte, with its replay command."""
     crash, is_new = record(home, seen(b"\x00\xff"))
     assert is_new
     assert crash == load(home, crash.id) == of(seen(b"\x00\xff"))
@@ -71,7 +71,7 @@ def test_the_farms_own_subjects_have_no_version() -> None:
 
 
 def test_the_smallest_input_is_kept(home: Home) -> None:
-    """Shorter first, then by bytes; counts add up within a run and over runs."""
+    """Inputs are ordered by length, then by content. Counts add up within and across runs."""
     first, _ = record(home, seen(b"bbbb", count=5))
     record(home, seen(b"aaaaaa", check="stream", time_s=200.0))
     record(home, seen(b"bb", run="run-2", time_s=50.0))
@@ -86,7 +86,7 @@ def test_the_smallest_input_is_kept(home: Home) -> None:
 
 
 def test_a_trial_is_noted(home: Home) -> None:
-    """What failed again stays with its input; a smaller one must be tried first."""
+    """A confirmed input is kept until a smaller one has been replayed too."""
     crash, _ = record(home, seen(b"long"))
     trial = Trial("8.1.0", 101.0, 3, 3)
     confirmed = change(home, crash.id, lambda known: tried(known, trial))
@@ -103,7 +103,7 @@ def test_a_trial_is_noted(home: Home) -> None:
 
 
 def test_a_crash_of_another_home_is_taken_in(home: Home) -> None:
-    """New or known, once or twice: the same as if both had been seen here."""
+    """The result is the same as if all occurrences were local, even when the import is repeated."""
     mine, _ = record(home, seen(b"long", failed=1, tries=1))
     theirs = of(seen(b"s", run="run-2", failed=1, tries=1))
     for new in (False, False):
@@ -113,7 +113,7 @@ def test_a_crash_of_another_home_is_taken_in(home: Home) -> None:
 
 
 def test_a_crash_that_is_named_anew_joins_what_is_known(home: Home) -> None:
-    """One folder is left, with the facts of both; the old id still names it."""
+    """One folder remains, with the facts of both crashes. The old ID still works."""
     a, _ = record(home, seen(b"a"))
     b, _ = record(home, seen(b"b", function="other", run="run-2"))
     into_a = change(home, b.id, lambda known: dataclasses.replace(known, id=a.id, aliases=(b.id,)))
@@ -128,7 +128,7 @@ def test_a_crash_that_is_named_anew_joins_what_is_known(home: Home) -> None:
 
 
 def test_different_bugs_are_different_crashes(home: Home) -> None:
-    """Target, package and fingerprint make the id; subject, check and input do not."""
+    """The ID depends on target, package and fingerprint, but not on subject, check or input."""
     same = {seen().crash, seen(b"x").crash, seen(check="c").crash, seen(subject="s").crash}
     other = {seen(target="sql").crash, seen(package="p").crash, seen(function="f").crash}
     assert len(same) == 1
@@ -136,7 +136,7 @@ def test_different_bugs_are_different_crashes(home: Home) -> None:
 
 
 def test_any_unique_prefix_names_a_crash(home: Home) -> None:
-    """As in git; what is ambiguous or unknown is answered with candidates."""
+    """As in git, an ambiguous or unknown prefix gets a list of candidates."""
     known = [record(home, seen(function=f"f{number}"))[0] for number in range(20)]
     for crash in known:
         assert crash == load(home, crash.id.removeprefix("crash-"))
@@ -154,7 +154,7 @@ def test_any_unique_prefix_names_a_crash(home: Home) -> None:
 
 
 def test_an_empty_store_says_so(home: Home) -> None:
-    """No crash is an answer, with the next step."""
+    """The message suggests the next step."""
     assert list(crashes.crashes(home)) == []
     assert list(crashes.crashes(Home(home.root / "none"))) == []
     with pytest.raises(FarmError, match="find some with `fuzz run`"):
@@ -183,13 +183,13 @@ BREAKS: dict[str, Callable[[Path], object]] = {
 
 
 def edit(folder: Path, **changes: object) -> None:
-    """Change fields of a stored crash behind the store's back."""
+    """Change fields of a stored crash directly on disk."""
     path = folder / "crash.json"
     path.write_text(json.dumps({**json.loads(path.read_text()), **changes}))
 
 
 def contents(folder: Path) -> dict[str, tuple[int, bytes]]:
-    """Size and first bytes of each file."""
+    """Return the size and the first bytes of each file."""
     found = {}
     for path in folder.iterdir():
         with path.open("rb") as stream:
@@ -198,7 +198,7 @@ def contents(folder: Path) -> dict[str, tuple[int, bytes]]:
 
 
 def test_of_a_huge_trace_the_beginning_is_read(home: Home) -> None:
-    """Half a gigabyte that somebody's tool left there is no reason to run out of memory."""
+    """A trace of half a gigabyte must not exhaust memory."""
     crash, _ = record(home, seen())
     os.truncate(home.crash(crash.id) / "trace.txt", 500 << 20)
     text = load(home, crash.id).example.failure.text
@@ -208,7 +208,10 @@ def test_of_a_huge_trace_the_beginning_is_read(home: Home) -> None:
 
 @pytest.mark.parametrize("how", BREAKS)
 def test_what_is_broken_is_named_and_kept(home: Home, how: str) -> None:
-    """Others are still listed; a new sighting is set aside. A newer farm's home is refused."""
+    """Other crashes are still listed, and a new occurrence is set aside.
+
+    A state directory from a newer version is rejected.
+    """
     good, _ = record(home, seen(function="other"))
     bad, _ = record(home, seen())
     folder = home.crash(bad.id)
@@ -234,7 +237,7 @@ def test_what_is_broken_is_named_and_kept(home: Home, how: str) -> None:
 
 
 def test_an_update_that_was_cut_short_loses_nothing(home: Home) -> None:
-    """Between `crash.json` and `input` the new input waits beside: both moments are readable."""
+    """The crash stays readable between the writes of `crash.json` and `input`."""
     old, _ = record(home, seen(b"long"))
     folder = home.crash(old.id)
     (folder / "input.next").write_bytes(b"s")
@@ -246,7 +249,7 @@ def test_an_update_that_was_cut_short_loses_nothing(home: Home) -> None:
 
 
 def test_a_home_that_cannot_be_written_can_be_read(home: Home) -> None:
-    """A store without lock file, as copied from elsewhere, is read without one."""
+    """A copied store has no lock file, and is read without one."""
     crash, _ = record(home, seen())
     (home.crashes / ".lock").unlink()
     assert crash == load(home, crash.id)
@@ -254,13 +257,13 @@ def test_a_home_that_cannot_be_written_can_be_read(home: Home) -> None:
 
 
 def record_many(root: Path, letter: int) -> None:
-    """In another process: many sightings of one crash."""
+    """Record many occurrences of one crash. This runs in another process."""
     for size in range(30, 0, -1):
         record(Home(root), seen(bytes([letter]) * size, subject_version=str(letter)))
 
 
 def test_two_processes_record_at_once(home: Home) -> None:
-    """No sighting is lost and the smallest of all inputs is kept."""
+    """No occurrence is lost, and the smallest input is kept."""
     context = multiprocessing.get_context("spawn")
     writers = [context.Process(target=record_many, args=(home.root, 65 + at)) for at in range(2)]
     for writer in writers:
@@ -323,7 +326,7 @@ known = st.lists(known_once, min_size=1, max_size=3).map(
 
 @given(known, known, known)
 def test_merging_is_a_union(a: Crash, b: Crash, c: Crash) -> None:
-    """In any order, any grouping, any number of times: the same crash."""
+    """Merging is commutative, associative and idempotent."""
     assert merge(a, a) == a
     assert merge(a, b) == merge(b, a)
     assert merge(merge(a, b), c) == merge(a, merge(b, c))
@@ -332,7 +335,7 @@ def test_merging_is_a_union(a: Crash, b: Crash, c: Crash) -> None:
 
 @given(known, known)
 def test_merging_forgets_nothing(a: Crash, b: Crash) -> None:
-    """Runs, subjects and checks of both, and a smallest input of what failed again."""
+    """The result has the runs, subjects and checks of both, and the smallest confirmed input."""
     both = merge(a, b)
     assert set(both.runs) == {*a.runs, *b.runs}
     assert set(both.subjects) == {*a.subjects, *b.subjects}
@@ -353,6 +356,6 @@ def _is_partial(crash: Crash) -> bool:
 
 
 def test_different_crashes_do_not_merge() -> None:
-    """That would be our bug."""
+    """Merging them would be a bug in fuzzfarm."""
     with pytest.raises(ValueError, match="different crashes"):
         merge(of(seen()), of(seen(function="other")))

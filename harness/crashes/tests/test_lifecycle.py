@@ -1,4 +1,4 @@
-"""The state of a crash, as it follows from trials."""
+"""How reproduction attempts determine the state of a crash."""
 
 import itertools
 import random
@@ -16,17 +16,17 @@ def state_of(
     minimized: bool = False,
     filed: bool = False,
 ) -> str:
-    """The state after these trials of a crash first seen at 0 s."""
+    """Return the state, after these trials, of a crash that was first seen at 0 s."""
     return state(trials, seen_s=0.0, seen_in=seen_in, minimized=minimized, filed=filed)
 
 
 def failed(version: str | None, time_s: float, failed: int = 3) -> Trial:
-    """A trial of three."""
+    """Return a failing trial of three replays."""
     return Trial(version, time_s, failed, 3)
 
 
 def passed(version: str | None, time_s: float) -> Trial:
-    """A trial in which nothing failed."""
+    """Return a trial in which no replay failed."""
     return Trial(version, time_s, 0, 3)
 
 
@@ -58,14 +58,14 @@ def passed(version: str | None, time_s: float) -> Trial:
 def test_the_newest_version_decides(
     expected: str, trials: list[Trial], facts: dict[str, bool]
 ) -> None:
-    """Fixed is what fails no more after it failed; regressed is what fails again after that."""
+    """A crash is fixed once it stops failing, and regressed if it fails again after that."""
     for order in itertools.permutations(trials):
         minimized, filed = facts.get("minimized", False), facts.get("filed", False)
         assert expected == state_of(*order, minimized=minimized, filed=filed)
 
 
 def test_a_sighting_alone_says_where_the_bug_was() -> None:
-    """A version that was only seen failing counts like one that was tried."""
+    """A version on which the crash occurred counts like one on which a replay failed."""
     assert state_of(failed("1.2", 1), passed("1.1", 2), seen_in=("1.0",)) == "regressed"
     assert state_of(failed("1.0", 1), passed("1.1", 2), seen_in=("1.1",)) == "flaky"
 
@@ -81,7 +81,7 @@ trials = st.builds(
 
 @given(st.lists(trials, max_size=6), st.randoms())
 def test_the_order_of_the_trials_does_not_matter(several: list[Trial], rng: random.Random) -> None:
-    """There is a state for any trials; only what was tried and failed is ever regressed."""
+    """Any set of trials gives a state. Only a failed trial can make a crash regressed."""
     facts = {trial.key: trial for trial in several}
     known = list(facts.values())
     expected = state_of(*known)

@@ -1,4 +1,4 @@
-"""Crashes that an older farm stored: brought up to date, with nothing lost."""
+"""Crashes that an older version stored are migrated without loss."""
 
 import dataclasses
 import shutil
@@ -16,24 +16,24 @@ from fuzzfarm.harness.tests.farm import Farm
 from fuzzfarm.harness.tests.older import make_older
 
 STORED = Path(__file__).parent / "data" / "stored"
-"""A home, as far as its crashes go, that such a farm wrote in `/srv/farm`."""
+"""The crashes of a state directory that an older version wrote in `/srv/farm`."""
 
 
 @pytest.fixture
 def home(tmp_path: Path) -> Home:
-    """An empty home."""
+    """Return an empty state directory."""
     return open_home(tmp_path)
 
 
 def hang(data: bytes = b"abc", function: str = "parse", run: str = "run-1") -> Occurrence:
-    """A sighting of a hang: the farm's name of its type had a module's name in it."""
+    """Return an occurrence of a hang, whose type name used to include a module name."""
     occurrence = seen(data, function, run=run)
     failure = dataclasses.replace(occurrence.failure, kind="hang", type="Hang")
     return dataclasses.replace(occurrence, failure=failure)
 
 
 def test_what_an_older_farm_wrote_is_understood(home: Home) -> None:
-    """The id of then still names the crash."""
+    """The old ID still identifies the crash."""
     for occurrence in (hang(), seen(function="other")):
         crash, _ = record(home, occurrence)
         then = make_older(home, crash)
@@ -43,7 +43,7 @@ def test_what_an_older_farm_wrote_is_understood(home: Home) -> None:
 
 
 def test_what_an_older_farm_wrote_is_gone_on_with(home: Home) -> None:
-    """The next sighting joins it; there is one folder, under the id of today."""
+    """The next occurrence joins the crash, which then has one folder under the current ID."""
     crash, _ = record(home, hang(b"long"))
     then = make_older(home, crash)
     (home.crash(then) / "original").write_bytes(b"what lies beside it")
@@ -55,7 +55,10 @@ def test_what_an_older_farm_wrote_is_gone_on_with(home: Home) -> None:
 
 
 def test_what_an_older_farm_wrote_and_todays_are_one(home: Home) -> None:
-    """Two folders of one crash, as a copy of an older home leaves them, are told as one."""
+    """Copying an old state directory can leave two folders for one crash.
+
+    They are listed as one.
+    """
     crash, _ = record(home, hang(b"long"))
     then = make_older(home, crash)
     home.crash(then).rename(home.root / then)
@@ -69,8 +72,10 @@ def test_what_an_older_farm_wrote_and_todays_are_one(home: Home) -> None:
 
 
 def test_a_stored_home_is_known_again(tmp_path: Path) -> None:
-    """Four crashes that an older farm really wrote, of one kind each: whole, and known by the ids
-    of then, also to whoever sees them now."""
+    """An older version really wrote these four crashes, one of each kind.
+
+    They load intact, and new occurrences match their old IDs.
+    """
     home = Home(tmp_path / "home")
     shutil.copytree(STORED, home.root)
     then = {path.name for path in home.crashes.glob("crash-*")}
@@ -84,7 +89,7 @@ def test_a_stored_home_is_known_again(tmp_path: Path) -> None:
 
 
 def _ours(crash: Crash) -> list[Frame]:
-    """The farm's frames in it, but for the module that started the process."""
+    """Return fuzzfarm's frames in the crash, except that of the main module."""
     frames = crash.example.failure.frames
     return [
         frame
@@ -94,7 +99,7 @@ def _ours(crash: Crash) -> list[Frame]:
 
 
 def test_a_run_counts_them_as_known(tmp_path: Path) -> None:
-    """The canary fails in the ways that are stored: nothing is new."""
+    """The canary fails only in the stored ways, so no crash is new."""
     farm = Farm(tmp_path / "home", tmp_path)
     shutil.copytree(STORED, farm.home)
     done = farm.hunt(
@@ -109,7 +114,7 @@ def test_a_run_counts_them_as_known(tmp_path: Path) -> None:
 
 
 def test_what_lies_beside_a_crash_has_a_place_at_once(tmp_path: Path) -> None:
-    """No other command has to come first to give a crash the name of today."""
+    """No earlier command is needed to migrate the crash to its current ID."""
     home = Home(tmp_path / "home")
     shutil.copytree(STORED, home.root)
     for crash in list(crashes.crashes(home)):
@@ -119,7 +124,7 @@ def test_what_lies_beside_a_crash_has_a_place_at_once(tmp_path: Path) -> None:
 
 
 def test_the_first_command_on_an_older_home_may_write(tmp_path: Path) -> None:
-    """It makes an input smaller, by the id that the crash had."""
+    """The command minimizes an input, given the crash's old ID."""
     shutil.copytree(STORED, tmp_path / "home")
     project = tmp_path / "project"
     project.mkdir()

@@ -1,4 +1,4 @@
-"""What persons decided of crashes."""
+"""Triage decisions about crashes."""
 
 import dataclasses
 from pathlib import Path
@@ -16,18 +16,18 @@ from fuzzfarm.targets.support.errors import FarmError
 
 
 def seen(function: str = "parse", message: str = "bad") -> Occurrence:
-    """A sighting of a ValueError in a function of the subject."""
+    """Return an occurrence of a ValueError in a function of the subject."""
     failure = Failure("exception", "ValueError", message, frames=(Frame("subject", function, 3),))
     return Occurrence("resp", "parse", "s", "p", "1.0", failure, ("subject",), b"x", "run-1", 1.0)
 
 
 def crash(function: str = "parse", message: str = "bad") -> Crash:
-    """What such a sighting makes."""
+    """Return the crash that such an occurrence creates."""
     return of(seen(function, message))
 
 
 def test_what_is_the_same_has_one_id() -> None:
-    """Also when one decision leads to the next; the ids that it had remain its aliases."""
+    """Merges can be chained. The former IDs remain as aliases."""
     a, b, c = crash("a"), crash("b"), crash("c")
     decided = Rulings(merged=(Merged(b.id, a.id), Merged(c.id, b.id)))
     assert a == decided.ruled(a)
@@ -40,14 +40,17 @@ def test_what_is_the_same_has_one_id() -> None:
 
 
 def test_decisions_in_a_circle_end() -> None:
-    """Whoever wrote that gets one of the ids, the same for all."""
+    """All crashes in the cycle get the same ID."""
     a, b = crash("a"), crash("b")
     decided = Rulings(merged=(Merged(b.id, a.id), Merged(a.id, b.id)))
     assert len({decided.ruled(a).id, decided.ruled(b).id}) == 1
 
 
 def test_what_is_different_is_told_apart() -> None:
-    """By a text in its message or in its stack; the part no longer answers to the old id."""
+    """A split matches text in the message or stack.
+
+    The old ID no longer refers to the split part.
+    """
     whole, odd = crash(message="bad length"), crash(message="bad type 7")
     assert whole.id == odd.id
     decided = Rulings(split=(Split(whole.id, "bad type"),))
@@ -62,7 +65,7 @@ def test_what_is_different_is_told_apart() -> None:
 
 
 def test_a_chosen_id_outlives_a_new_fingerprint() -> None:
-    """What a person merged stays merged when the farm names crashes in another way."""
+    """Merged crashes stay merged when the fingerprint algorithm changes."""
     a, b = crash("a"), crash("b")
     merged = Rulings(merged=(Merged(b.id, a.id),)).ruled(b)
     assert named(merged) == merged
@@ -71,7 +74,7 @@ def test_a_chosen_id_outlives_a_new_fingerprint() -> None:
 
 
 def test_the_store_keeps_to_decisions(tmp_path: Path) -> None:
-    """A sighting of either is recorded under the one id."""
+    """An occurrence of either crash is recorded under the merged ID."""
     home = open_home(tmp_path)
     a, b = crash("a"), crash("b")
     decided = Rulings(merged=(Merged(b.id, a.id),))
@@ -83,7 +86,6 @@ def test_the_store_keeps_to_decisions(tmp_path: Path) -> None:
 
 
 def test_what_is_tolerated_is_known_by_any_of_its_ids() -> None:
-    """Also by the id that it had before."""
     accepted = Accepted(crash().id, "p", "title", "upstream will not fix it")
     decided = Rulings(accepted=(accepted,))
     assert decided.acceptance(crash()) == accepted
@@ -93,7 +95,7 @@ def test_what_is_tolerated_is_known_by_any_of_its_ids() -> None:
 
 
 def test_decisions_are_kept_in_a_file(tmp_path: Path) -> None:
-    """What was written is read, in an order that makes small diffs."""
+    """The decisions survive a round trip, and are ordered to keep diffs small."""
     assert rulings.read(tmp_path) == rulings.NONE
     decided = Rulings(
         accepted=(
@@ -116,14 +118,14 @@ def test_decisions_are_kept_in_a_file(tmp_path: Path) -> None:
     ["", "[]", "{}", '{"format": 2}', "[" * 100_000, '{"format": 1, "accepted": [{"a": 1}]}'],
 )
 def test_a_file_that_makes_no_sense_is_named(tmp_path: Path, text: str) -> None:
-    """Nothing is guessed: a decision that is overlooked would file issues."""
+    """Nothing is guessed, because an overlooked decision would cause issues to be filed."""
     (tmp_path / rulings.FILE).write_text(text)
     with pytest.raises(FarmError, match="is invalid: "):
         rulings.read(tmp_path)
 
 
 def test_decisions_lie_in_the_repository_that_is_worked_on(tmp_path: Path) -> None:
-    """With the target when it is there; in the user's project when the target is installed."""
+    """They are stored with the target, or in the user's project if the target is installed."""
     found = discover().found["resp"]
     assert rulings.place(found) == found.corpus
     installed = dataclasses.replace(found, corpus=Path("/v/lib/site-packages/corpus/resp"))

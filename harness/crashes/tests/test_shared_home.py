@@ -1,4 +1,4 @@
-"""Runs and gates that share a home leave one another's folders alone, however their steps fall."""
+"""Runs and gates that share a state directory never disturb each other's folders."""
 
 import contextlib
 import itertools
@@ -16,7 +16,7 @@ from fuzzfarm.targets.support.errors import FarmError
 
 
 def sweep(folder, run="sweeper"):
-    """What a run that begins finds of killed ones."""
+    """Return what a starting run collects from killed runs."""
     other = inbox.Inbox(folder, run)
     other.open()
     left = [*other.left()]
@@ -25,14 +25,14 @@ def sweep(folder, run="sweeper"):
 
 
 def is_held(one, folder):
-    """Whether what a worker of the run leaves is for that run alone."""
+    """Return whether the files of a run's worker are reserved for that run."""
     found = one.box("worker", "mine") / "found"
     found.write_bytes(b"")
     return sweep(folder, "later") == [] and [*one.found()] == [(found, "mine")]
 
 
 def at_each_line(race, tmp_path):
-    """Play a race in a new folder for each line, until it says that there are no more lines."""
+    """Run the race in a new folder for each line, until it reports that no lines are left."""
     lines = next(line for line in itertools.count() if not race(line, tmp_path / str(line)))
     assert lines > 3
 

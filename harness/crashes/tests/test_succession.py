@@ -43,7 +43,7 @@ def seen(line, data, parse=failure_from_output, **changes):
 
 @pytest.fixture
 def old(home):
-    """The ID of a crash of fingerprint version 9 that has an issue. Its input shows `SECOND`."""
+    """Return the ID of a version 9 crash that has an issue. Its input triggers `SECOND`."""
     crash, _ = store.record(home, seen(SECOND, b"stored", parsed_output))
     issues = {"owner/name": Issue(7, "url", 1.0)}
     store.change(home, crash.id, lambda it: dataclasses.replace(it, issues=issues))

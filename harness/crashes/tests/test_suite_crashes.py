@@ -60,7 +60,7 @@ def ran(tmp_path_factory: pytest.TempPathFactory) -> tuple[Farm, Done]:
 
 
 def seen_in(crash: Crash, function: str) -> Occurrence:
-    """Return a later sighting of the misuse of the library, in that function of the project."""
+    """Return a later occurrence of the library misuse, in the given function of the project."""
     failure = crash.example.failure
     frames = (
         dataclasses.replace(it, function=function) if it.project else it for it in failure.frames
@@ -70,7 +70,7 @@ def seen_in(crash: Crash, function: str) -> Occurrence:
 
 
 def test_old_ids_stay_valid(home: Home) -> None:
-    """Only the crashes that are named differently get a new one."""
+    """Only crashes whose fingerprint changed get a new ID."""
     assert store.load(home, OWN).id == OWN
     for old, start in ((LIBRARY, "IndexError in stock."), (GROUP, "KeyError in stock.audit")):
         crash = store.load(home, old)
@@ -93,7 +93,7 @@ def test_the_old_id_and_issue_stay_with_the_stored_bug(home: Home) -> None:
 
 
 def test_merges_and_splits_of_old_ids_keep_applying(home: Home) -> None:
-    """They name an ID that is only an alias now."""
+    """The decisions refer to an ID that is now only an alias."""
     crash = store.load(home, LIBRARY)
     assert rulings.Rulings(merged=(rulings.Merged(LIBRARY, OWN),)).ruled(crash).id == OWN
     part = rulings.Rulings(split=(rulings.Split(LIBRARY, "peekitem"),)).ruled(crash)

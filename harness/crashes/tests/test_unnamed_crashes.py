@@ -1,4 +1,4 @@
-"""A failure that no parser understands is called unnamed, and keeps an input for each sort."""
+"""A failure that no parser understands is called unnamed, and keeps one input for each variant."""
 
 import json
 import sys

@@ -1,4 +1,4 @@
-"""`fuzz doctor` says what is missing, what to do about it, and whether it matters."""
+"""`fuzz doctor` reports what is missing, how to fix it, and whether it is required."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ def known(module: str) -> Registry:
 
 
 def test_this_machine_is_examined(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """One line for each thing, also as JSON, and the exit code follows from what is required."""
+    """Each item gets one line, or one JSON entry. Only required items affect the exit code."""
     monkeypatch.chdir(tmp_path)
     monkeypatch.delenv("FUZZ_REQUIRE", raising=False)
     monkeypatch.setenv("FUZZ_HOME", str(tmp_path / "home"))
@@ -80,7 +80,7 @@ def test_the_subjects_of_built_in_targets_are_not_required() -> None:
 
 
 def test_a_home_that_cannot_be_written_is_told(tmp_path: pathlib.Path) -> None:
-    """It need not exist, but its nearest folder that does must be writable."""
+    """The directory need not exist, but its nearest existing parent must be writable."""
     fine, disk = machine.of_home(tmp_path / "not" / "yet")
     assert (fine.state, fine.required) == ("ok", True)
     assert disk.detail.endswith(" GiB free")
@@ -91,7 +91,7 @@ def test_a_home_that_cannot_be_written_is_told(tmp_path: pathlib.Path) -> None:
 
 
 def test_a_containers_limit_is_the_memory(tmp_path: pathlib.Path) -> None:
-    """A limit below the machine's memory counts; no limit, or none that can be read, does not."""
+    """A limit below the machine's memory counts. An absent or unreadable limit does not."""
     whole = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
     file = tmp_path / "memory.max"
     assert machine.memory_bytes(file) == whole

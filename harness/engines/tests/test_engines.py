@@ -1,4 +1,4 @@
-"""An engine that the farm has never heard of gets runs, replay and minimizing."""
+"""A third-party engine supports runs, replay and minimization."""
 
 import ast
 import json

@@ -20,7 +20,7 @@ SAID = [
 
 
 def test_events_are_on_disk_when_they_were_heard(tmp_path: Path) -> None:
-    """Another process can follow the journal; every line is a whole event."""
+    """Another process can follow the event log, because every line is a whole event."""
     folder = tmp_path / "runs" / "r"
     with Journal(folder) as journal:
         assert journal.path == folder / NAME
@@ -31,7 +31,7 @@ def test_events_are_on_disk_when_they_were_heard(tmp_path: Path) -> None:
 
 
 def test_a_journal_is_appended_to(tmp_path: Path) -> None:
-    """Opening it again loses nothing."""
+    """Reopening the log loses nothing."""
     for said in SAID:
         with Journal(tmp_path) as journal:
             journal.receive(said)
@@ -40,7 +40,7 @@ def test_a_journal_is_appended_to(tmp_path: Path) -> None:
 
 
 def test_a_journal_survives_the_death_of_its_writer(tmp_path: Path) -> None:
-    """What was heard is there even when the process is killed right after."""
+    """A received event is on disk even if the process is killed right afterwards."""
     code = (
         "import os, pathlib, signal, sys\n"
         "from fuzzfarm.harness.events.events import Noticed, Envelope\n"
@@ -58,7 +58,7 @@ def test_a_journal_survives_the_death_of_its_writer(tmp_path: Path) -> None:
 
 
 def test_a_closed_journal_takes_nothing(tmp_path: Path) -> None:
-    """An event after the end would be lost silently; it is an error."""
+    """Writing after the end is an error, because the event would otherwise be lost silently."""
     with Journal(tmp_path) as journal:
         pass
     with pytest.raises(ValueError):

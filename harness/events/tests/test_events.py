@@ -1,4 +1,4 @@
-"""Only an event passes for one. `reports/tests/test_round_trips.py` sends them through readers."""
+"""Parsing accepts only valid events. `reports/tests/test_round_trips.py` tests their readers."""
 
 from __future__ import annotations
 
@@ -19,7 +19,10 @@ from fuzzfarm.harness.events.events import (
 
 
 def test_every_event_has_its_kind() -> None:
-    """The union and the table of kinds name the same classes; none uses a name of the envelope."""
+    """The union and the table of kinds list the same classes.
+
+    None reuses a name of the envelope.
+    """
     assert set(typing.get_args(Event)) == set(KINDS.values())
     for kind in KINDS.values():
         assert not {*kind._fields} & {"run", "time_s", "job", "event"}
@@ -49,6 +52,6 @@ GOOD = json.loads(to_json(Envelope("r", 1.0, None, Noticed("well"))))
     ],
 )
 def test_what_is_no_event_is_a_value_error(line: str) -> None:
-    """Torn lines, other JSON, events of another version: one kind of error for all of them."""
+    """Truncated lines, other JSON and events of another version all raise the same error."""
     with pytest.raises(ValueError):
         from_json(line)

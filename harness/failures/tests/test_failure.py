@@ -22,17 +22,17 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 
 
 class Hostile(Exception):
-    """Fails while it is shown."""
+    """An exception that fails when it is formatted."""
 
     def __str__(self) -> str:
         raise RuntimeError("not today")
 
 
 def caught(error: BaseException, cause: BaseException | None = None) -> BaseException:
-    """The error after it was raised."""
+    """Raise the error, and return it with its traceback."""
     try:
         raise error from cause
-    except BaseException as raised:  # any of them
+    except BaseException as raised:  # any exception is under test
         return raised
 
 
@@ -47,7 +47,7 @@ def caught(error: BaseException, cause: BaseException | None = None) -> BaseExce
     ],
 )
 def test_kinds(error: BaseException, kind: str, type: str, about: str) -> None:
-    """What an exception stands for, and a record of it that JSON carries."""
+    """Each exception maps to a kind of failure, and its record survives JSON."""
     described = from_exception(caught(error))
     assert (kind, type, about) == (described.kind, described.type, described.about)
     assert described.frames[-1].function == "caught"
@@ -63,7 +63,7 @@ def test_a_hostile_exception_is_still_described() -> None:
 
 
 def test_causes_and_contexts_are_kept_unless_suppressed() -> None:
-    """What Python would print, nearest first; a ring of causes ends."""
+    """The chain is the one Python would print, nearest first. A cycle of causes terminates."""
     inner = caught(KeyError("k"))
     assert [link.type for link in from_exception(caught(ValueError(), inner)).chain] == ["KeyError"]
     hidden = caught(ValueError(), inner)
@@ -75,7 +75,7 @@ def test_causes_and_contexts_are_kept_unless_suppressed() -> None:
 
 
 def test_a_long_chain_keeps_both_ends() -> None:
-    """The last cause is where it all began."""
+    """The last cause is the root cause."""
     error = caught(KeyError("first"))
     for _ in range(3 * MAX_CHAIN):
         error = caught(ValueError(), error)
@@ -85,7 +85,6 @@ def test_a_long_chain_keeps_both_ends() -> None:
 
 
 def test_a_deep_stack_keeps_both_ends() -> None:
-    """The way in, and where it ended."""
 
     def down(depth: int) -> None:
         if depth:
@@ -105,7 +104,7 @@ def test_a_deep_stack_keeps_both_ends() -> None:
 
 
 def test_the_quick_key_is_the_path() -> None:
-    """Equal for the same path with other values, different for another line or oracle."""
+    """The key ignores values, but differs for another line or oracle."""
 
     def fail(value: int) -> None:
         if value > 5:
@@ -123,7 +122,7 @@ def test_the_quick_key_is_the_path() -> None:
 
 
 def test_members_of_groups_are_kept_with_their_chains() -> None:
-    """Also groups in groups; not more of them than MAX_MEMBERS."""
+    """This includes nested groups, up to MAX_MEMBERS members."""
     inner = caught(ValueError("v"), caught(KeyError("k")))
     group = caught(BaseExceptionGroup("g", [BaseExceptionGroup("h", [inner]), TypeError()]))
     described = from_exception(group)
@@ -140,7 +139,7 @@ def test_members_of_groups_are_kept_with_their_chains() -> None:
 
 
 def test_what_failed_is_kept_with_its_line() -> None:
-    """The part that a traceback underlines, of the first line alone, and that line."""
+    """The record has the statement's first line, and the part that a traceback underlines."""
     rows: list[int] = []
     try:
         print("é", rows[3], "…")
@@ -173,7 +172,7 @@ Extension modules: subject._c (total: 1)
 
 
 def test_death_takes_the_stack_of_the_thread_that_died() -> None:
-    """Whichever thread is shown first; nothing of a C stack; outermost call first."""
+    """Thread order does not matter. C frames are omitted, and the outermost call comes first."""
     death = from_death("SIGSEGV", DUMP)
     assert (
         Frame("subject", "parse", 12, "/e/site-packages/subject/__init__.py"),
@@ -198,7 +197,7 @@ def test_death_takes_the_stack_of_the_thread_that_died() -> None:
     ],
 )
 def test_modules_are_guessed_from_paths(file: str, module: str) -> None:
-    """Faulthandler knows files only."""
+    """faulthandler reports only file names."""
     assert module == module_of(file)
 
 

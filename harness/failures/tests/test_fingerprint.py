@@ -1,4 +1,4 @@
-"""What makes two sightings the same crash."""
+"""When two occurrences count as the same crash."""
 
 import dataclasses
 import functools
@@ -40,33 +40,33 @@ above = st.lists(
 
 
 def stack(*functions: str, module: str = "subject") -> tuple[Frame, ...]:
-    """Frames of the named functions, outermost first, each on another line."""
+    """Return frames of the named functions, outermost first, each on a different line."""
     return tuple(Frame(module, name, line) for line, name in enumerate(functions, 10))
 
 
 def failed(*functions: str, kind: str = "exception", type: str = "ValueError") -> Failure:
-    """A failure with these own functions on its stack."""
+    """Return a failure with these functions of the subject on its stack."""
     return Failure(kind, type, "…", frames=stack(*functions))
 
 
 def loaded(source: str, name: str = "subject") -> types.ModuleType:
-    """A module made of this source."""
+    """Return a module with this source."""
     module = types.ModuleType(name)
     exec(compile(source, f"/x/{name}.py", "exec"), module.__dict__)
     return module
 
 
 def raised(call: Callable[[], object]) -> Failure:
-    """The failure that the call ends with."""
+    """Return the failure that the call raises."""
     try:
         call()
-    except BaseException as error:  # whatever it is, it is described
+    except BaseException as error:  # any exception is under test
         return from_exception(error)
     raise AssertionError("nothing was raised")
 
 
 def test_reads_as_one_line() -> None:
-    """Version, kind, type, place, what failed there."""
+    """The line has the version, kind, type, location and failing statement."""
     failure = Failure(
         "exception",
         "subject.Error",
@@ -90,7 +90,7 @@ def test_what_does_not_matter(
     line: int,
     message: str,
 ) -> None:
-    """Lines, files, messages, traces, and frames of others above and below change nothing."""
+    """Lines, files, messages, traces and foreign frames do not affect the fingerprint."""
     plain = Failure("exception", "ValueError", "invalid 0x7f00", frames=tuple(frames))
     moved = tuple(dataclasses.replace(frame, line=line, file=message) for frame in frames)
     other = Failure("exception", "ValueError", message, frames=over + moved + under, text=message)
@@ -99,7 +99,6 @@ def test_what_does_not_matter(
 
 @given(own_frames, own_frames, st.sampled_from(["KeyError", "subject.Error"]))
 def test_what_matters(one: Frame, other: Frame, type: str) -> None:
-    """Another type, another function, another cause: another crash."""
     first = Failure("exception", "ValueError", frames=(one,))
     assert fingerprint(first, OWN) != fingerprint(dataclasses.replace(first, type=type), OWN)
     caused = dataclasses.replace(first, chain=(Failure("exception", type, frames=(other,)),))
@@ -118,7 +117,7 @@ def test_what_matters(one: Frame, other: Frame, type: str) -> None:
 def test_recursion_has_no_depth_and_no_end(
     cycle: list[str], rounds: int, skip: int, extra: int
 ) -> None:
-    """A recursion that hit the limit is its cycle, wherever it began and ended."""
+    """A recursion that hit the limit is identified by its cycle, wherever it began and ended."""
     turning = cycle * rounds
     hit = failed(*turning[skip % len(cycle) : len(turning) - extra % len(cycle)])
     limit = dataclasses.replace(hit, type="RecursionError")
@@ -128,7 +127,7 @@ def test_recursion_has_no_depth_and_no_end(
 
 
 def test_recursion_is_where_it_turns() -> None:
-    """Neither the way into it nor what hit the limit below it names it."""
+    """Neither the calls before the cycle nor the call that hit the limit matter."""
     turning = [Frame("subject.tree", "walk", 1), Frame("subject.tree", "branch", 2)] * 40
     frames = (*stack("main", "parse"), *turning, Frame("subject.lexer", "skip", 3))
     deep = Failure("exception", "RecursionError", frames=frames)
@@ -136,7 +135,7 @@ def test_recursion_is_where_it_turns() -> None:
 
 
 def test_mixed_recursions_make_no_names_of_their_own() -> None:
-    """Lists in maps in lists hit the limit as lists do: one missing limit, one crash."""
+    """Lists in maps in lists overflow as plain lists do. One missing limit is one crash."""
     lists, maps = ["value", "array"] * 50, ["value", "map"] * 50
     mixed = ["value", "array", "value", "map"] * 25
     known = {fingerprint(failed(*names, type="RecursionError"), OWN) for names in (lists, maps)}
@@ -144,7 +143,7 @@ def test_mixed_recursions_make_no_names_of_their_own() -> None:
 
 
 def test_what_hit_the_limit_below_the_cycle_is_luck() -> None:
-    """The last call before the limit may be any small function; it names nothing."""
+    """The last call before the limit can be any small function."""
     cycle = ["value", "array"] * 50
     wanted = fingerprint(failed(*cycle, type="RecursionError"), OWN)
     for tail in (["peek"], ["array", "peek", "decode"], ["skip"]):
@@ -153,13 +152,13 @@ def test_what_hit_the_limit_below_the_cycle_is_luck() -> None:
 
 @given(st.integers(0, 30), st.sampled_from(["array", "map"]))
 def test_depth_of_an_ordinary_failure_is_cut_out(depth: int, inside: str) -> None:
-    """The same wrong number is the same crash, in a list in a list or in none."""
+    """The same bad number is the same crash, however deeply it is nested in lists."""
     nested = failed("parse", "value", *[inside, "value"] * depth, "number")
     assert fingerprint(failed("parse", "value", "number"), OWN) == fingerprint(nested, OWN)
 
 
 def test_comprehensions_lambdas_and_decorators_pass_on() -> None:
-    """3.12 has no frames for comprehensions; nobody looks for a bug in `wrapper`."""
+    """Python 3.12 has no frames for comprehensions, and `wrapper` is no useful location."""
     noisy = failed(
         "cached.<locals>.wrapper",
         "parse",
@@ -179,7 +178,7 @@ def test_comprehensions_lambdas_and_decorators_pass_on() -> None:
 
 
 def test_hang_is_where_most_of_its_stack_is() -> None:
-    """The timer hits anywhere below the loop; a half-handled error is luck too."""
+    """The timer can fire anywhere below the loop, even while an error is being handled."""
     way = (*stack("parse"), *stack("read", "rows", "row", module="subject.reader"))
     for below in ([], ["skip"], ["peek", "skip"]):
         frames = (*way, *stack(*below, module="subject.lexer"))
@@ -192,7 +191,7 @@ def test_hang_is_where_most_of_its_stack_is() -> None:
 
 
 def test_memory_runs_out_anywhere() -> None:
-    """Which allocation was the one too many is luck."""
+    """Which allocation exceeds the limit is a matter of chance."""
     lines = set()
     for statement in ("rows.append(bytearray(size))", "bytearray(size)", "size + 1"):
         frames = (*stack("parse"), Frame("subject", "fill", 9, "", statement))
@@ -201,7 +200,7 @@ def test_memory_runs_out_anywhere() -> None:
 
 
 def test_oracle_is_named_by_what_it_compared() -> None:
-    """Frames of the check, the detail and values do not matter; what was compared does."""
+    """The check's frames, the detail text and the values do not matter."""
     violation = Failure(
         "oracle",
         "Violation",
@@ -217,7 +216,10 @@ def test_oracle_is_named_by_what_it_compared() -> None:
 
 
 def test_without_own_frames_the_nearest_code_names_it() -> None:
-    """First foreign code; if there is none but ours, the check; never the farm or the library."""
+    """Foreign code comes first, and then the check.
+
+    fuzzfarm and the standard library are never used.
+    """
     harness = Frame("fuzzfarm.harness.engines.atheris.worker", "run", 1)
     check = Frame("targets.demo.parse", "check", 2)
     vendor = Frame("vendor.codec", "load", 3)
@@ -235,7 +237,7 @@ def test_without_own_frames_the_nearest_code_names_it() -> None:
 
 
 def test_death_is_its_signal_and_stack() -> None:
-    """Native death is told apart by signal and by the own functions that faulthandler saw."""
+    """Only the subject's own functions in faulthandler's stack count."""
     text = (
         "Fatal Python error: Segmentation fault\n\n"
         "Thread 0x1 (most recent call first):\n"
@@ -251,7 +253,7 @@ def test_death_is_its_signal_and_stack() -> None:
 
 
 def test_overflowing_c_stack_is_its_cycle() -> None:
-    """A recursion that ended the process by SIGSEGV does not depend on its depth either."""
+    """A recursion that ends in SIGSEGV is also independent of its depth."""
     lines = {}
     for first in ("value", "array"):
         other = "array" if first == "value" else "value"
@@ -267,7 +269,7 @@ def test_overflowing_c_stack_is_its_cycle() -> None:
 
 
 def test_wrapping_an_error_once_a_level_is_one_crash() -> None:
-    """A parser that raises its own error from the inner one, level by level, has no depth."""
+    """A parser that wraps the inner error at each level gives one fingerprint for any depth."""
     subject = loaded(
         "class Bad(Exception): pass\n"
         "def number(): return int('x')\n"
@@ -285,7 +287,7 @@ def test_wrapping_an_error_once_a_level_is_one_crash() -> None:
 
 
 def test_real_recursion_from_every_depth() -> None:
-    """Whatever stands above on the stack, a real RecursionError is the same crash."""
+    """A real RecursionError is the same crash at any initial stack depth."""
     subject = loaded(
         "def peek(): return ord('x')\n"
         "def value(): peek(); return array()\n"
@@ -333,7 +335,7 @@ class Reader:
 
 
 def test_every_python_says_the_same(tmp_path: Path) -> None:
-    """Comprehensions, lambdas, recursion, loops, lines and renamed library classes: one name."""
+    """The cases are comprehensions, lambdas, recursion, loops, lines and renamed classes."""
     (tmp_path / "subject.py").write_text(SUBJECT, encoding="utf-8")
     expected = [
         "v2|exception|IndexError|subject|.rows[_]",
@@ -357,7 +359,7 @@ def test_every_python_says_the_same(tmp_path: Path) -> None:
 
 @given(st.text(), st.text(), st.text(), st.text(), st.text(), st.text())
 def test_crash_ids_are_unambiguous(a: str, b: str, c: str, x: str, y: str, z: str) -> None:
-    """Different parts give different ids, however their texts run into each other."""
+    """Different parts give different IDs, even if their concatenations are equal."""
     assert ((a, b, c) == (x, y, z)) == (crash_id(a, b, c) == crash_id(x, y, z))
     assert crash_id(a, b + c, "") != crash_id(a + b, c, "") or not b
 
@@ -371,5 +373,5 @@ def test_crash_id_never_changes() -> None:
     st.builds(Failure, st.sampled_from(["exception", "oracle"]), st.text(), st.text(), st.text())
 )
 def test_every_line_is_one_line(failure: Failure) -> None:
-    """Whatever a subject puts into names and messages, both texts are printable."""
+    """The fingerprint and the title stay printable for any names and messages."""
     assert (title(failure, OWN) + fingerprint(failure, OWN)).isprintable()

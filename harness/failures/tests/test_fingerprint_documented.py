@@ -1,4 +1,4 @@
-"""A documented error, raised again while a subject reads what it wrote itself, is one crash."""
+"""A documented error is one crash when a subject raises it while reading its own output."""
 
 import linecache
 import types
@@ -68,7 +68,7 @@ def check(text, subject):
 
 
 def module(name: str, source: str) -> types.ModuleType:
-    """The module of a source that tracebacks can show."""
+    """Return a module whose source appears in tracebacks."""
     file = f"/code/{name.replace('.', '/')}.py"
     linecache.cache[file] = (len(source), None, source.splitlines(keepends=True), file)
     made = types.ModuleType(name)
@@ -78,7 +78,7 @@ def module(name: str, source: str) -> types.ModuleType:
 
 @pytest.mark.parametrize("kind", CHECKS)
 def test_what_cannot_be_read_again_is_one_crash(kind: str) -> None:
-    """Whatever the reader finds wrong; errors of the writer, and undocumented ones, stay apart."""
+    """The reader's message does not matter. Writer errors and undocumented errors stay separate."""
     subject = module("library.core", SUBJECT)
     check = module("targets_of_mine.parse", CHECKS[kind]).check
     marks = {}

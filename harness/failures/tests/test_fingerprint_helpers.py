@@ -1,4 +1,4 @@
-"""Who states what must hold is where it went wrong, not the helper that looks."""
+"""A failed assertion helper is attributed to its caller, which states the property."""
 
 from __future__ import annotations
 
@@ -74,7 +74,7 @@ SAME = {
 
 
 def _module(helper: str, same: str, names: tuple[str, str]) -> types.ModuleType:
-    """A module `index` whose source is known as that of a file is."""
+    """Return a module `index` whose source can be looked up like that of a file."""
     code = CALLERS.format(helper=names[0], same=names[1])
     source = helper.format(names[0]) + "\n" + same.format(names[1]) + code
     module = types.ModuleType("ledger")
@@ -85,7 +85,7 @@ def _module(helper: str, same: str, names: tuple[str, str]) -> types.ModuleType:
 
 
 def _names(call: Callable[[], object]) -> tuple[str, str]:
-    """The fingerprint of what a call raises: live, and read from its text."""
+    """Return the fingerprints of the call's error: live, and parsed from its traceback."""
     try:
         call()
     except Exception as error:  # the helpers under test raise one class each
@@ -97,7 +97,7 @@ def _names(call: Callable[[], object]) -> tuple[str, str]:
 @pytest.mark.parametrize("names", [("ensure", "same"), ("_c", "expect_that"), ("do", "put")])
 @pytest.mark.parametrize("helper", HELPERS)
 def test_two_bugs_behind_one_helper_are_two(helper: str, names: tuple[str, str]) -> None:
-    """Whatever it is called, and however it says that something does not hold."""
+    """The helper's name and its way of failing do not matter."""
     index = _module(HELPERS[helper], SAME["asserts"], names)
     for one, other in zip(
         _names(lambda: index.credit(7)), _names(lambda: index.debit(9)), strict=True
@@ -108,7 +108,7 @@ def test_two_bugs_behind_one_helper_are_two(helper: str, names: tuple[str, str])
 
 @pytest.mark.parametrize("name", ["do", "ensure"])
 def test_a_condition_may_be_a_name_or_a_result(name: str) -> None:
-    """Where the helper asserts just that, or is called like one."""
+    """This applies if the helper asserts only that value, or is named like an assertion helper."""
     helper = HELPERS["asserts" if name == "do" else "raises"]
     index = _module(helper, SAME["asserts"], (name, "same"))
     for one, other in zip(
@@ -119,7 +119,7 @@ def test_a_condition_may_be_a_name_or_a_result(name: str) -> None:
 
 
 def test_assertions_of_unittest_are_named_by_who_makes_them() -> None:
-    """Two tests may have the same words."""
+    """Two tests may contain the same assertion."""
     index = _module(HELPERS["raises"], SAME["asserts"], ("ensure", "same"))
     vars(index)["CASE"] = unittest.TestCase()
     assert _names(lambda: index.equal(7)) != _names(lambda: index.unlike(9))
@@ -127,20 +127,20 @@ def test_assertions_of_unittest_are_named_by_who_makes_them() -> None:
 
 @pytest.mark.parametrize("same", SAME)
 def test_two_comparisons_by_one_helper_are_two(same: str) -> None:
-    """A helper of two values states nothing of its own either."""
+    """A helper that compares two values states no property of its own either."""
     index = _module(HELPERS["raises"], SAME[same], ("ensure", "same"))
     assert _names(lambda: index.total([1])) != _names(lambda: index.count([1]))
 
 
 def test_one_bug_with_two_callers_is_one() -> None:
-    """Where a function fails by itself, whoever calls it does not matter."""
+    """When a function fails by itself, its caller does not matter."""
     index = _module(HELPERS["raises"], SAME["raises"], ("ensure", "same"))
     assert _names(lambda: index.header("a")) == _names(lambda: index.trailer("a "))
     assert _names(lambda: index.name(11)) == _names(lambda: index.value(12))
 
 
 def test_the_helper_that_named_it_before_is_an_alias() -> None:
-    """What an older farm stored stays known."""
+    """Crashes that an older version stored are still recognized."""
     index = _module(HELPERS["raises"], SAME["raises"], ("ensure", "same"))
     with pytest.raises(RuntimeError) as caught:
         index.credit(7)

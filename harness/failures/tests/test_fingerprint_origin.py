@@ -1,4 +1,4 @@
-"""Which error of a chain or group names a crash."""
+"""Which error of a chain or group identifies a crash."""
 
 import dataclasses
 import functools
@@ -19,7 +19,7 @@ OWN = ("subject",)
 
 
 def stack(*functions: str) -> tuple[Frame, ...]:
-    """Frames of the named functions, outermost first, each on another line."""
+    """Return frames of the named functions, outermost first, each on a different line."""
     return tuple(Frame("subject", name, line) for line, name in enumerate(functions, 10))
 
 
@@ -28,13 +28,13 @@ own_frames = st.builds(Frame, st.sampled_from(["subject", "subject.lexer"]), nam
 
 
 def at(function: str, statement: str, type: str = "ValueError", message: str = "") -> Failure:
-    """A failure of this statement in a function that others called."""
+    """Return a failure of this statement in a function that has callers."""
     frames = (*stack("main", "parse"), Frame("subject", function, 99, "", statement))
     return Failure("exception", type, message, frames=frames)
 
 
 def written(folder: Path, source: str, name: str = "subject") -> types.ModuleType:
-    """A module whose source can be found."""
+    """Write and import a module whose source can be looked up."""
     file = folder / f"{name}.py"
     file.write_text(source, encoding="utf-8")
     module = types.ModuleType(name)
@@ -43,17 +43,17 @@ def written(folder: Path, source: str, name: str = "subject") -> types.ModuleTyp
 
 
 def raised(call: Callable[[], object]) -> Failure:
-    """The failure that the call ends with."""
+    """Return the failure that the call raises."""
     try:
         call()
-    except BaseException as error:  # whatever it is, it is described
+    except BaseException as error:  # any exception is under test
         return from_exception(error)
     raise AssertionError("nothing was raised")
 
 
 @given(st.lists(own_frames, max_size=4), own_frames, st.lists(own_frames, max_size=3))
 def test_the_way_in_does_not_matter(way: list[Frame], last: Frame, around: list[Frame]) -> None:
-    """A bug reached by other calls, and raised again as another error or not, is the same bug."""
+    """A bug is the same through other callers, and whether or not its error is wrapped."""
     plain = Failure("exception", "KeyError", frames=(last,))
     called = dataclasses.replace(plain, frames=(*way, last))
     assert fingerprint(plain, OWN) == fingerprint(called, OWN)
@@ -89,7 +89,10 @@ def other(rows): return len(rows).bits
 
 
 def test_an_error_while_another_is_handled_is_its_own(tmp_path: Path) -> None:
-    """Raised by the handler it tells of the first one; failing by itself it is another bug."""
+    """An error that the handler raises reports the first one.
+
+    An accidental one is a separate bug.
+    """
     subject = written(tmp_path, HANDLING)
     lines = {
         name: fingerprint(raised(functools.partial(getattr(subject, name), [])), OWN)
@@ -100,7 +103,7 @@ def test_an_error_while_another_is_handled_is_its_own(tmp_path: Path) -> None:
 
 
 def test_members_of_a_group_come_in_any_order() -> None:
-    """Tasks end as they like; members without the subject's code and cancelled ones are no bugs."""
+    """Tasks finish in any order. Cancelled members and those without subject code are ignored."""
     bugs = [at("read", "self.a + 1", "TypeError"), at("skip", "self.b.c", "AttributeError")]
     noise = [
         Failure("exception", "asyncio.CancelledError", frames=stack("parse")),
@@ -114,7 +117,7 @@ def test_members_of_a_group_come_in_any_order() -> None:
 
 
 def test_an_error_from_another_process_is_where_it_was_raised(tmp_path: Path) -> None:
-    """A pool sends it over as an error without a stack, and the stack as text."""
+    """A process pool sends the error without a traceback, and the traceback as text."""
     subject = written(tmp_path, HANDLING)
     wanted = raised(lambda: subject.item([]))
     text = "\n".join(

@@ -10,7 +10,7 @@ OWN = ("subject",)
 
 
 def test_names_say_nothing_of_where_the_farm_has_a_class() -> None:
-    """The lines of the version that did are known; of what is not the farm's, nothing changed."""
+    """Older fingerprints that had the module path stay aliases. Foreign classes are unaffected."""
     oracle = Failure("oracle", "Violation", "chunks differ: 3", about="chunks differ")
     assert fingerprint(oracle, OWN) == "v2|oracle|Violation|chunks differ"
     assert former(oracle, OWN) == ("v2|oracle|targets.oracles.Violation|chunks differ",)
@@ -27,14 +27,14 @@ def test_names_say_nothing_of_where_the_farm_has_a_class() -> None:
 
 
 def test_an_oracle_of_somebody_elses_keeps_its_older_name() -> None:
-    """Only the farm's own class was always called by its name alone."""
+    """Only fuzzfarm's own class has always been identified by its bare name."""
     theirs = Failure("oracle", "reports.checks.Violation", "x", about="x")
     assert former(theirs, OWN) == ("v2|oracle|reports.checks.Violation|x",)
     assert Violation.__module__.startswith("fuzzfarm.")
 
 
 def test_the_name_of_an_oracle_counts_to_its_end() -> None:
-    """Two oracles that differ behind a digit or a quote are two."""
+    """Two oracles that differ only after a digit or a quote are different crashes."""
 
     def named(about: str) -> Failure:
         return Failure("oracle", "Violation", f"{about}: 3 rows", about=about)
@@ -45,7 +45,7 @@ def test_the_name_of_an_oracle_counts_to_its_end() -> None:
 
 
 def test_two_tests_with_the_same_assertion_are_two() -> None:
-    """Their own statements name them, with their classes."""
+    """Each is identified by its own statement and class."""
 
     def failing(test: str) -> Failure:
         frame = Frame("subject.test_codec", test, 3, statement="assert decode(encode(x)) == x")

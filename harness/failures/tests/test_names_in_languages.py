@@ -19,7 +19,7 @@ GO_PACKAGES = pathlib.Path("/usr/share/gocode")
 
 @pytest.fixture(params=["as written", pytest.param("edited", marks=pytest.mark.nightly)])
 def versions(request, tmp_path):
-    """Folders with the programs. The second has other line numbers, variables and indentation."""
+    """Return two folders of the programs that differ in lines, variables and indentation."""
     folders = [shutil.copytree(PROGRAMS, tmp_path / "first")]
     if request.param == "edited":
         folders.append(shutil.copytree(PROGRAMS, tmp_path / "second"))

@@ -1,4 +1,4 @@
-"""What names the death of a server whose log is all that is left."""
+"""How a server crash is identified when only its log is left."""
 
 import socket
 import subprocess
@@ -32,7 +32,7 @@ from fuzzfarm.harness.failures.fingerprint import fingerprint
     ],
 )
 def test_the_line_that_tells_is_found(expected: str, log: str) -> None:
-    """The last deadly word, else an error at the end, else the last line; without values."""
+    """The last fatal message wins, then a final error, then the last line. Values are removed."""
     assert server_output.of(log) == expected
 
 
@@ -51,7 +51,7 @@ os._exit(3)
 
 
 def died(request: bytes) -> str:
-    """The fingerprint of a real server that dies of a request."""
+    """Return the fingerprint of a real server that this request crashes."""
     with subprocess.Popen(
         [sys.executable, "-c", SERVER], stdout=subprocess.PIPE, stderr=subprocess.PIPE
     ) as server:
@@ -65,12 +65,12 @@ def died(request: bytes) -> str:
 
 
 def test_the_same_death_has_one_name() -> None:
-    """Times, process ids, addresses and the request differ; what it died of does not."""
+    """Times, process IDs, addresses and the request differ, but the cause is the same."""
     assert died(b"A1") == died(b"A-longer") == "v2|death|exit 3|-|table full at _: b_"
     assert died(b"B") != died(b"A1")
 
 
 def test_a_huge_log_is_read_from_its_end() -> None:
-    """In bounded time and memory."""
+    """Time and memory stay bounded."""
     log = "x" * 10_000_000 + "\n" + "line\n" * 1_000_000 + "fatal: the end\n"
     assert server_output.of(log) == "the end"

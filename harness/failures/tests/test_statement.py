@@ -1,4 +1,4 @@
-"""What failed in a function, as far as an edit of it does not change that."""
+"""The failing statement identifies a crash in a way that survives edits of its function."""
 
 import dataclasses
 
@@ -14,12 +14,12 @@ OWN = ("subject",)
 
 
 def stack(*functions: str) -> tuple[Frame, ...]:
-    """Frames of the named functions, outermost first, each on another line."""
+    """Return frames of the named functions, outermost first, each on a different line."""
     return tuple(Frame("subject", name, line) for line, name in enumerate(functions, 10))
 
 
 def at(function: str, statement: str, type: str = "ValueError", message: str = "") -> Failure:
-    """A failure of this statement in a function that others called."""
+    """Return a failure of this statement in a function that has callers."""
     frames = (*stack("main", "parse"), Frame("subject", function, 99, "", statement))
     return Failure("exception", type, message, frames=frames)
 
@@ -53,7 +53,7 @@ DIFFERENT = [
 
 @pytest.mark.parametrize(("one", "other"), DIFFERENT)
 def test_one_function_may_hold_several_bugs(one: str, other: str) -> None:
-    """What failed tells them apart, if the type does not."""
+    """The failing statement distinguishes bugs that have the same exception type."""
     messages = ("no rows in a", "too many rows in a") if "raise" in one else ("", "")
     first, second = at("read", one, message=messages[0]), at("read", other, message=messages[1])
     assert fingerprint(first, OWN) != fingerprint(second, OWN)
@@ -61,7 +61,7 @@ def test_one_function_may_hold_several_bugs(one: str, other: str) -> None:
 
 @pytest.mark.parametrize("statement", ["int(x)", "", "rows[at]", "(((", "text.strip()"])
 def test_a_statement_that_says_little_needs_its_function(statement: str) -> None:
-    """Such as many functions have it do not name a crash alone."""
+    """A statement that occurs in many functions cannot identify a crash alone."""
     assert fingerprint(at("read", statement), OWN) != fingerprint(at("skip", statement), OWN)
 
 
@@ -84,7 +84,7 @@ def test_a_statement_that_says_little_is_told_apart_by_its_line(one: str, other:
 
 
 def test_what_a_message_repeats_of_the_input_does_not_matter() -> None:
-    """Only what the program itself says there, as far as it can be seen."""
+    """Only the program's own text in the message counts, as far as it can be determined."""
     statement = 'raise Bad("expected a name, got %s at %d" % (got, at))'
     lines = {
         fingerprint(at("read", statement, "Bad", f"expected a name, got {got} at 3"), OWN)
@@ -107,7 +107,7 @@ def test_a_helper_that_only_raises_is_not_the_place() -> None:
 
 @given(st.text())
 def test_any_line_has_a_shape(line: str) -> None:
-    """Whatever a traceback shows as source, in any state of cut-off, is harmless."""
+    """Any source text in a traceback can be normalized, even if it is truncated."""
     assert isinstance(shape(line).text, str)
     assert isinstance(literal(line), str)
     assert len(failing(line)) <= 240
@@ -128,11 +128,11 @@ LINES = [
 
 @pytest.mark.parametrize("line", LINES[:-2])
 def test_the_first_of_several_lines_is_read(line: str) -> None:
-    """3.11 and 3.12 show no more of a statement, and a formatter may break it anywhere."""
+    """Python 3.11 and 3.12 show only that line, and a formatter may break a statement anywhere."""
     assert shape(line).text
 
 
 def test_a_long_statement_costs_little() -> None:
-    """A line of any length, or nested as deeply as a parser allows or deeper."""
+    """The line may have any length, and may nest more deeply than the parser allows."""
     for line in ("x" * 10_000_000, "(" * 200_000, "a." * 100_000, "f(" * 200 + ")" * 200):
         assert len(shape(failing(line)).text) <= 120

@@ -1,4 +1,4 @@
-"""Titles of crashes: what a person reads first."""
+"""The titles of crashes."""
 
 import pytest
 
@@ -7,7 +7,7 @@ from fuzzfarm.harness.failures.fingerprint import title
 
 
 def stack(*functions: str) -> tuple[Frame, ...]:
-    """Frames of the named functions of the subject, outermost first."""
+    """Return frames of the subject's named functions, outermost first."""
     return tuple(Frame("subject", name, line) for line, name in enumerate(functions, 10))
 
 
@@ -34,12 +34,15 @@ def stack(*functions: str) -> tuple[Frame, ...]:
     ],
 )
 def test_title_is_a_line_that_a_person_would_write(failure: Failure, expected: str) -> None:
-    """What, where, and the start of the message, harmless on a terminal and in UTF-8."""
+    """A title has the error, its location and the start of its message.
+
+    It is valid UTF-8 and safe to print.
+    """
     assert expected == title(failure, ("subject",))
 
 
 def test_a_title_passes_over_the_check_when_a_server_fails_it() -> None:
-    """The place where the farm noticed it says nothing about the server."""
+    """The location at which fuzzfarm noticed the failure is unrelated to the server's bug."""
     frames = (Frame("fuzzfarm.targets.kv.agree", "_compare", 98),)
     failure = Failure("oracle", "Violation", "GET: no reply", about="GET", frames=frames)
     assert title(failure, ()) == "GET: no reply"

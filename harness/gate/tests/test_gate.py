@@ -49,7 +49,7 @@ FLAKY = """
 
 
 def _farm(place: pathlib.Path, **examples: Example) -> Farm:
-    """A committed project of these targets, and a home beside it."""
+    """Create a committed project with these targets, and a state directory next to it."""
     project = write_project(place / "project", examples, writable=".")
     (project / ".gitignore").write_text("__pycache__/\nseen\ntimes\n", encoding="utf-8")
     git(project, "init", "--quiet")
@@ -64,7 +64,7 @@ def _change(farm: Farm, name: str) -> None:
 
 
 def _seen(farm: Farm) -> bytes:
-    """What was executed since the last call, in order."""
+    """Return the inputs executed since the last call, in order."""
     file = farm.project / "seen"
     data = file.read_bytes()
     file.unlink()
@@ -72,7 +72,10 @@ def _seen(farm: Farm) -> bytes:
 
 
 def test_a_gate_executes_the_same_each_time(tmp_path: pathlib.Path) -> None:
-    """To the last input, with the home's corpus, which it only reads; so is what it prints."""
+    """The inputs and the output are identical each time.
+
+    The stored corpus is read but not changed.
+    """
     farm = _farm(tmp_path, noted=Example(NOTED, seeds=(b"A1", b"B")), other=Example(FAILING))
     kept = farm.home / "corpus" / "noted" / "read"
     kept.mkdir(parents=True)
@@ -95,7 +98,7 @@ def test_a_gate_executes_the_same_each_time(tmp_path: pathlib.Path) -> None:
 
 
 def test_only_a_new_crash_that_repeats_fails(tmp_path: pathlib.Path) -> None:
-    """What the home knows is counted, and what fails now and then is told aside."""
+    """Known crashes are counted, and flaky ones are reported separately."""
     seeds = {"failing": Example(FAILING, seeds=(b"K",)), "flaky": Example(FLAKY, seeds=(b"F",))}
     farm = _farm(tmp_path, **seeds)
     arguments = ("gate", "--base", "HEAD", "--executions", "1")
@@ -121,7 +124,7 @@ def test_only_a_new_crash_that_repeats_fails(tmp_path: pathlib.Path) -> None:
 
 
 def test_a_change_of_documents_replays_regressions_only(tmp_path: pathlib.Path) -> None:
-    """Also those of targets that do not run: an input that was kept fails for good."""
+    """Regression inputs are replayed even for targets that are not fuzzed."""
     farm = _farm(tmp_path, failing=Example(FAILING))
     _change(farm, "README.md")
     clean = farm.fuzz("gate", "--base", "HEAD")
@@ -140,7 +143,7 @@ def test_a_change_of_documents_replays_regressions_only(tmp_path: pathlib.Path) 
 
 
 def test_a_gate_without_time_gives_no_verdict(tmp_path: pathlib.Path) -> None:
-    """That is told apart from a failed one."""
+    """The result differs from that of a failed gate."""
     farm = _farm(tmp_path, failing=Example(FAILING))
     done = farm.fuzz("gate", "--minutes", "0.01")
     assert done.code == 3, done.stderr
@@ -159,7 +162,7 @@ def test_a_gate_without_time_gives_no_verdict(tmp_path: pathlib.Path) -> None:
 def test_bad_input_is_one_line(
     arguments: tuple[str, ...], told: str, tmp_path: pathlib.Path
 ) -> None:
-    """It says what was given, and what to do."""
+    """The line names the bad value and the fix."""
     done = _farm(tmp_path, failing=Example(FAILING)).fuzz("gate", *arguments)
     assert done.code == 2
     assert told in done.line

@@ -1,4 +1,4 @@
-"""What a gate's verdict rests on: the same numbers of branches, and failures that repeat."""
+"""A gate's verdict depends on stable branch numbers and on repeatable failures."""
 
 from __future__ import annotations
 
@@ -16,18 +16,18 @@ MANY = "def f(x):\n" + "".join(f"    if x == {n} or x > {n}: x += {n}\n" for n i
     "hooks", [patch_cache.CALLS, patch_cache.COUNTS, patch_cache.Hooks(True, False)]
 )
 def test_branches_are_numbered_in_the_order_of_the_code(hooks: patch_cache.Hooks) -> None:
-    """Compiled twice, a module is patched to the same bytes, wherever its objects lie."""
+    """A module compiled twice is patched to the same bytes, whatever its objects' addresses."""
     pytest.importorskip("atheris")
     kept: list[object] = []
     made = set()
     for size in (1, 3000, 77):
-        kept.append([object() for _ in range(size)])  # other addresses are free now
+        kept.append([object() for _ in range(size)])  # this changes the free addresses
         made.add(marshal.dumps(patch_cache._patched(compile(MANY, "many.py", "exec"), hooks)))
     assert len(made) == 1
 
 
 def test_no_clock_judges_a_steady_run(monkeypatch: pytest.MonkeyPatch) -> None:
-    """What would be timed runs, but no time counts."""
+    """Timed code still runs, but its duration is ignored."""
     monkeypatch.setattr(resource, "deterministic", True)
     runs: list[bytes] = []
     assert not cpu_time.exceeds(runs.append, b"x", -1.0)

@@ -1,4 +1,4 @@
-"""Which targets a change touches: more than it must be at times, never fewer."""
+"""Which targets a change affects. The answer may include too many, but never too few."""
 
 from __future__ import annotations
 
@@ -58,7 +58,7 @@ def _commit(folder: pathlib.Path, message: str) -> None:
 
 @pytest.fixture(scope="module")
 def shop(tmp_path_factory: pytest.TempPathFactory) -> Iterator[pathlib.Path]:
-    """A committed project with three targets and a test; where it is imported from is put back."""
+    """Yield a committed project with three targets and a test, and then restore the import path."""
     root = tmp_path_factory.mktemp("shop")
     for name, text in FILES.items():
         (root / name).parent.mkdir(parents=True, exist_ok=True)
@@ -74,7 +74,7 @@ def shop(tmp_path_factory: pytest.TempPathFactory) -> Iterator[pathlib.Path]:
 
 
 def _touched(root: pathlib.Path) -> Mapping[str, str]:
-    """Targets that the working tree touches, and why."""
+    """Return the targets that changes in the working tree affect, each with the reason."""
     registry = discover(root)
     texts = ("names", "prices", "plugins", "pytest:tests@suite://tests")
     known = [found for found in registry.found.values() if not found.built_in]
@@ -89,10 +89,10 @@ def _touched(root: pathlib.Path) -> Mapping[str, str]:
         ("goods/names.py", {"names", "tests"}),
         ("goods/words/deep.py", {"names", "tests"}),
         ("goods/words/late.py", {"names", "tests"}),  # by a literal name
-        ("goods/words/list.json", ALL),  # data of a package that all are in
+        ("goods/words/list.json", ALL),  # data of a package that all targets are in
         ("aims_of_gate/names/list.json", {"names"}),
-        ("goods/rates.py", {"prices"}),  # named in a text
-        ("vendored/coins.py", {"prices"}),  # found in a folder that somebody puts on the path
+        ("goods/rates.py", {"prices"}),  # named in a string
+        ("vendored/coins.py", {"prices"}),  # in a folder that is added to the path
         ("goods/alone.py", set()),
         ("goods/__init__.py", ALL),
         ("aims_of_gate/check.py", {"names", "prices"}),
@@ -108,7 +108,7 @@ def _touched(root: pathlib.Path) -> Mapping[str, str]:
 def test_a_change_touches_whoever_uses_it(
     shop: pathlib.Path, monkeypatch: pytest.MonkeyPatch, name: str, touched: set[str]
 ) -> None:
-    """What imports by computed names is touched by any code."""
+    """Any code change affects a target that imports computed names."""
     monkeypatch.chdir(shop)
     with (shop / name).open("a", encoding="utf-8") as file:
         file.write("\n")
@@ -124,7 +124,7 @@ def test_a_change_touches_whoever_uses_it(
 def test_a_file_that_is_gone_touches_who_asked_for_it(
     shop: pathlib.Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """An import may fail in silence."""
+    """An import can fail silently."""
     monkeypatch.chdir(shop)
     (shop / "goods" / "gone.py").unlink()
     try:
@@ -134,7 +134,10 @@ def test_a_file_that_is_gone_touches_who_asked_for_it(
 
 
 def test_the_base_is_where_the_branch_left(tmp_path: pathlib.Path) -> None:
-    """Of what is named, else of the pull request's target, of origin, or the commit before."""
+    """The base is found from the named revision, the pull request's target, or origin.
+
+    The last resort is the previous commit.
+    """
     there, here, shallow = tmp_path / "there", tmp_path / "here", tmp_path / "shallow"
     there.mkdir()
     git(there, "init", "--quiet", "--initial-branch", "main")
@@ -147,7 +150,7 @@ def test_the_base_is_where_the_branch_left(tmp_path: pathlib.Path) -> None:
     git(there, "commit", "--quiet", "--allow-empty", "--message", "Meanwhile")
     (here / "new").write_text("", encoding="utf-8")
     _commit(here, "New")
-    (here / "würde \n").write_text("", encoding="utf-8")  # nobody has added it yet
+    (here / "würde \n").write_text("", encoding="utf-8")  # untracked
     for variables, base in (({}, "origin/HEAD"), ({"GITHUB_BASE_REF": "main"}, "the target")):
         found = changes(here, None, variables)
         assert found.base.startswith(base)
@@ -164,7 +167,7 @@ def test_the_base_is_where_the_branch_left(tmp_path: pathlib.Path) -> None:
 
 
 def test_files_are_told_apart_by_name() -> None:
-    """What nobody knows is data."""
+    """An unrecognized file counts as data."""
     for name, kind in (
         ("requirements-dev.txt", Kind.ALL),
         ("poetry.lock", Kind.ALL),

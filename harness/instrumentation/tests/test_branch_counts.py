@@ -1,4 +1,4 @@
-"""Branches that count themselves count what atheris would."""
+"""Our branch counters give the same counts as those of atheris."""
 
 from __future__ import annotations
 
@@ -53,7 +53,7 @@ numbers = itertools.count()
 
 
 def loaded(hooks: patch_cache.Hooks) -> types.SimpleNamespace:
-    """The subject with these hooks, as a file that nobody else has."""
+    """Load the subject with these hooks, under a unique file name."""
     path = f"/nowhere/subject{next(numbers)}.py"
     code = patch_cache._settled(patch_cache._patched(compile(SUBJECT, path, "exec"), hooks), path)
     names: dict[str, Any] = {}
@@ -62,7 +62,7 @@ def loaded(hooks: patch_cache.Hooks) -> types.SimpleNamespace:
 
 
 class Told:
-    """Counters of libFuzzer (a list of int) after a call; `subject` counts its own branches."""
+    """A reader of libFuzzer's counters after a call. `subject` counts its own branches."""
 
     def __init__(self) -> None:
         self.subject = loaded(patch_cache.COUNTS)
@@ -79,7 +79,7 @@ class Told:
 
 @pytest.fixture
 def told() -> Iterator[Told]:
-    """The counters of a new subject."""
+    """Yield the counters of a new subject."""
     yield Told()
     branch_counts.begin(0)
 
@@ -96,7 +96,7 @@ def test_they_are_those_of_atheris(told, monkeypatch, number: int) -> None:
 
 
 def test_counters_keep_their_places(told) -> None:
-    """Counters of branches that are reached later come behind; those of others are 0."""
+    """Counters of newly reached branches are appended, and those of other branches are 0."""
     few = told(told.subject.deep, 2)
     told(told.subject.work, 9)
     assert told(told.subject.deep, 2) == few
@@ -117,7 +117,7 @@ def test_a_subject_may_hash_and_store_its_code(told) -> None:
 
 
 def test_many_branches_of_small_and_large_files_have_a_counter_each(told) -> None:
-    """They are reached one after the other, and fill all counters that their files have."""
+    """The branches are reached one by one, and fill all the counters of their files."""
 
     def module(size: int) -> Call:
         path = f"/nowhere/subject{next(numbers)}.py"

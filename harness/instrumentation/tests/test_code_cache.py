@@ -1,4 +1,4 @@
-"""Compiled code is found where Python has it, and kept where Python keeps none."""
+"""Bytecode is read from Python's cache, or cached by fuzzfarm when Python writes none."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ print(wanted.__spec__.cached, wanted.told)
 
 
 def told(folder: pathlib.Path, **variables: str) -> tuple[pathlib.Path, str]:
-    """Where a fresh process has the code of the module `wanted`, and what that module says."""
+    """Return the bytecode path and the value of the module `wanted` in a fresh process."""
     environment = {"PATH": os.environ["PATH"], "XDG_CACHE_HOME": str(folder / "cache"), **variables}
     environment["PYTHONPATH"] = f"{ROOT}:{folder}"
     done = subprocess.run(
@@ -41,14 +41,17 @@ def told(folder: pathlib.Path, **variables: str) -> tuple[pathlib.Path, str]:
 
 @pytest.fixture
 def source(tmp_path: pathlib.Path) -> pathlib.Path:
-    """A module of the user's."""
+    """Write a user's module."""
     path = tmp_path / "wanted.py"
     path.write_text("told = 'one'\n", encoding="utf-8")
     return path
 
 
 def test_code_is_kept_where_python_may_write_none(source: pathlib.Path) -> None:
-    """In the user's cache, not beside the sources; an edited source is compiled anew."""
+    """Bytecode goes to the user's cache, not next to the sources.
+
+    An edited source is recompiled.
+    """
     place, word = told(source.parent, PYTHONDONTWRITEBYTECODE="1")
     assert word == "one"
     assert place.is_relative_to(source.parent / "cache" / "fuzzfarm")
@@ -59,7 +62,7 @@ def test_code_is_kept_where_python_may_write_none(source: pathlib.Path) -> None:
 
 
 def test_what_lies_beside_the_sources_is_read(source: pathlib.Path) -> None:
-    """Nobody compiles a whole installation again; what does not fit its source is not believed."""
+    """An installation is not recompiled, but bytecode that does not match its source is ignored."""
     place, _ = told(source.parent)
     assert place.parent == source.parent / "__pycache__"
     before = place.read_bytes()
@@ -72,7 +75,7 @@ def test_what_lies_beside_the_sources_is_read(source: pathlib.Path) -> None:
 
 
 def test_a_place_that_the_user_chose_is_used(source: pathlib.Path) -> None:
-    """`PYTHONPYCACHEPREFIX` is where compiled code belongs, whatever else is set."""
+    """`PYTHONPYCACHEPREFIX` overrides all other settings."""
     prefix = source.parent / "prefix"
     place, _ = told(source.parent, PYTHONPYCACHEPREFIX=str(prefix))
     assert place.is_relative_to(prefix)
@@ -82,7 +85,7 @@ def test_a_place_that_the_user_chose_is_used(source: pathlib.Path) -> None:
 def test_a_folder_that_others_may_write_is_not_trusted(
     tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Code is loaded from there."""
+    """Executable code is loaded from that folder."""
     monkeypatch.setattr(sys, "pycache_prefix", None)
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
@@ -97,7 +100,7 @@ def test_a_folder_that_others_may_write_is_not_trusted(
 def test_what_nobody_reads_any_more_is_removed(
     tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Not what is of use; and nothing that is the user's own."""
+    """Entries in use and the user's own files stay."""
     monkeypatch.setattr(code_cache, "folder", lambda: tmp_path)
     old_s = time.time() - 2 * code_cache.UNUSED_S
     files = [tmp_path / code_cache.INSTRUMENTED / "ab" / name for name in ("unused", "used")]
@@ -110,5 +113,5 @@ def test_what_nobody_reads_any_more_is_removed(
     code_cache.prune()
     assert [path.exists() for path in files] == [False, True, False, True]
     os.utime(files[1], (old_s, old_s))
-    code_cache.prune()  # once a day is enough
+    code_cache.prune()  # it prunes only once a day
     assert files[1].exists()

@@ -1,4 +1,4 @@
-"""Words of the subject's own code become a dictionary without being asked for."""
+"""Constants in the subject's code automatically become a dictionary."""
 
 from __future__ import annotations
 
@@ -46,7 +46,10 @@ def _words(monkeypatch: Any) -> set[bytes]:
 
 
 def test_what_the_code_compares_with_is_found(monkeypatch: Any) -> None:
-    """Constants of functions and methods, tables, and literals of patterns; no prose."""
+    """Constants of functions and methods, tables and pattern literals are collected.
+
+    Prose is not.
+    """
     words = _words(monkeypatch)
     wanted = {b"SELECT", b"FROM", b"UNION", b"ALL", b"LIKE", b"magic", b"tail", b"end"}
     assert wanted | {b"%PDF", b"zip", b"tar", b"max", b"deep", b"open", b"mark"} <= words
@@ -54,13 +57,13 @@ def test_what_the_code_compares_with_is_found(monkeypatch: Any) -> None:
 
 
 def test_a_dictionary_of_words_reads_back(monkeypatch: Any) -> None:
-    """Every byte, quotes and backslashes too, comes back as it was."""
+    """Every byte survives, including quotes and backslashes."""
     words = [*_words(monkeypatch), bytes(range(20)), b'a"b\\c', "ü".encode()]
     assert entries(to_dictionary(words)) == words
 
 
 def test_modules_that_are_not_the_subjects_give_no_words(monkeypatch: Any) -> None:
-    """A prefix is a module or what lies below it, not any name that begins the same."""
+    """A prefix matches a module and its submodules, not every name that starts with it."""
     _words(monkeypatch)
     assert words_of(["word"]) == ()
     assert re.compile in vars(sys.modules["wordy.parser"])["re"].__dict__.values()
@@ -110,7 +113,7 @@ LAST = "last"
 
 
 def test_odd_objects_are_read_without_running_their_code(monkeypatch: Any) -> None:
-    """Cycles, proxies, metaclasses, deep nesting, and entries of `sys.modules` that are none."""
+    """The cases are cycles, proxies, metaclasses, deep nesting and non-modules in `sys.modules`."""
     module: Any = types.ModuleType("wordy")
     exec(ODD, vars(module))
     with monkeypatch.context() as patch:
@@ -120,4 +123,4 @@ def test_odd_objects_are_read_without_running_their_code(monkeypatch: Any) -> No
         words = set(words_of(["wordy"]))
     assert {b"guarded", b"cyclic", b"key", b"cell", b"text", b"deepest", b"last"} <= words
     assert module.touched == []
-    vars(module).clear()  # others look at the classes of this process, too
+    vars(module).clear()  # other tests inspect this process's classes

@@ -1,4 +1,4 @@
-"""Comparisons are told part of the time; the subject does the same all the time."""
+"""Comparisons are reported only part of the time, which never changes the subject's behavior."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ print(json.dumps(seen))
 
 
 def test_they_are_told_in_turns(tmp_path: pathlib.Path) -> None:
-    """Results and counts of branches do not depend on it."""
+    """Results and branch counts do not depend on whether comparisons are reported."""
     (tmp_path / "subject.py").write_text(SUBJECT, encoding="utf-8")
     done = python(SCRIPT, str(tmp_path))
     assert done.returncode == 0, done.stderr
@@ -90,7 +90,7 @@ print(json.dumps(seen))
 
 
 def test_most_long_test_cases_stop_telling_them(tmp_path: pathlib.Path) -> None:
-    """Their features stay the same, and a short one behind them tells all."""
+    """Their features stay the same, and a short test case after them reports all comparisons."""
     (tmp_path / "subject.py").write_text(SUBJECT, encoding="utf-8")
     done = python(LONG, str(tmp_path))
     assert done.returncode == 0, done.stderr

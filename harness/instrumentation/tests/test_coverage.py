@@ -1,4 +1,4 @@
-"""What executions reach: counted, measured and instrumented, beside the real libFuzzer."""
+"""Coverage is counted, measured and instrumented, with the real libFuzzer."""
 
 from __future__ import annotations
 
@@ -16,13 +16,16 @@ from fuzzfarm.harness.workers.tests.test_children import python
 
 
 def bucket(hits: int) -> int:
-    """libFuzzer's: 1, 2, 3, 4–7, 8–15, 16–31, 32–127, 128 and more."""
+    """Return libFuzzer's bucket: 1, 2, 3, 4–7, 8–15, 16–31, 32–127, or 128 and more."""
     return sum(hits >= start for start in (1, 2, 3, 4, 8, 16, 32, 128))
 
 
 @given(st.lists(st.binary(max_size=12), max_size=12))
 def test_incidence_agrees_with_sets(samples: list[bytes]) -> None:
-    """Features seen, and seen once, as a naive count has them; the number of edges may grow."""
+    """The counts of features seen, and seen once, match a naive count.
+
+    The number of edges may grow.
+    """
     incidence = Incidence()
     naive: collections.Counter[tuple[int, int]] = collections.Counter()
     for counters in samples:
@@ -83,9 +86,9 @@ atheris.Fuzz()
 
 @pytest.mark.parametrize("way", ["forgets", "remembers"])
 def test_a_failing_input_is_not_kept(tmp_path: Path, way: str) -> None:
-    """libFuzzer keeps what reaches something new; what was forgotten reached nothing.
+    """libFuzzer keeps no input whose counters were cleared.
 
-    And without forgetting it does, so the counters are the right ones.
+    Without clearing it keeps the input, which proves that these are the right counters.
     """
     done = python(FUZZ, way, str(tmp_path))
     assert done.returncode == 0, done.stdout + done.stderr
@@ -101,7 +104,10 @@ def test_a_failing_input_is_not_kept(tmp_path: Path, way: str) -> None:
 
 
 def test_a_finder_covers_modules_by_prefix() -> None:
-    """A module and what is below it, no namesake; what has no source is left to others."""
+    """A prefix covers a module and its submodules.
+
+    Modules without source are left to other finders.
+    """
     finder = import_hook.Finder(("json", "xml.dom", "math"))
     for name in ("json", "json.decoder", "xml.dom.minidom"):
         assert finder.covers(name)
@@ -116,7 +122,10 @@ def test_a_finder_covers_modules_by_prefix() -> None:
 
 
 def test_exactly_the_named_modules_are_instrumented() -> None:
-    """Also when Python has their bytecode in its cache; and the cache stays clean."""
+    """This holds even if Python has cached their bytecode.
+
+    No instrumented code enters that cache.
+    """
     code = """
     import dis, importlib, sys
     from fuzzfarm.harness.instrumentation import import_hook as instrument

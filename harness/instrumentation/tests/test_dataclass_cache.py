@@ -1,4 +1,4 @@
-"""Kept methods of dataclasses are those that Python would compile."""
+"""Cached dataclass methods equal those that Python would compile."""
 
 from __future__ import annotations
 

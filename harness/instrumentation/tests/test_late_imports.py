@@ -1,4 +1,4 @@
-"""A module that is imported during an execution counts like any other, and takes no hang's time."""
+"""A module that is imported during an execution is covered, and its import time is not a hang."""
 
 from __future__ import annotations
 

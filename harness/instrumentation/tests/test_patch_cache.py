@@ -1,4 +1,4 @@
-"""Instrumented code is made once, and is the same when it is read again."""
+"""Instrumented code is built once, and behaves the same when it is loaded from the cache."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ print(json.dumps([len(made), subject.LARGE, seen]))
 
 
 def run(folder: pathlib.Path, rewrite: str = "plain") -> Any:
-    """How many modules were patched, and what was seen of the subject."""
+    """Return how many modules were patched, and what was observed in the subject."""
     done = subprocess.run(
         [sys.executable, "-P", "-c", SCRIPT, str(folder), rewrite],
         env={
@@ -69,7 +69,7 @@ def write(folder: pathlib.Path, limit: int) -> None:
 
 
 def test_code_is_patched_once_and_shows_the_same(tmp_path: pathlib.Path) -> None:
-    """Branches, comparisons and constants; rewritten source is kept apart."""
+    """Branches, comparisons and constants are the same. Rewritten source is cached separately."""
     write(tmp_path, 7)
     made, large, seen = run(tmp_path)
     assert (made, large) == (1, 2**64 - 1)
@@ -83,7 +83,7 @@ def test_code_is_patched_once_and_shows_the_same(tmp_path: pathlib.Path) -> None
 def test_what_changed_or_is_damaged_is_made_anew(
     damage: bytes | None, tmp_path: pathlib.Path
 ) -> None:
-    """An edited source of the same length, and files that are cut short or hold something else."""
+    """The cases are an edited source of the same length, and truncated or corrupt cache files."""
     write(tmp_path, 7)
     run(tmp_path)
     (kept,) = (path for path in (tmp_path / "kept/instrumented").rglob("*") if path.is_file())

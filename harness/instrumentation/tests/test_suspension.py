@@ -1,4 +1,4 @@
-"""What is timed is timed without instrumentation, which comes back behind it."""
+"""Instrumentation is suspended while code is timed, and restored afterwards."""
 
 from __future__ import annotations
 
@@ -65,7 +65,7 @@ print(json.dumps(seen))
 
 
 def test_nothing_is_told_while_code_is_bare(tmp_path: pathlib.Path) -> None:
-    """Methods, closures, lambdas and what is behind decorators give the same, and no coverage."""
+    """Methods, closures, lambdas and decorated functions give the same results, but no coverage."""
     (tmp_path / "subject.py").write_text(SUBJECT, encoding="utf-8")
     done = subprocess.run(
         [sys.executable, "-P", "-c", SCRIPT, str(tmp_path)],

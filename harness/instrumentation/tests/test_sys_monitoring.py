@@ -1,4 +1,4 @@
-"""Without atheris, the interpreter tells which branches are taken."""
+"""Without atheris, the interpreter reports which branches are taken."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A pinned version gets an environment where it wins, made once and remade when half-made."""
+"""A pinned version gets its own environment, which is built once and rebuilt if incomplete."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ def subject(
 
 
 def says(python: pathlib.Path, program: str) -> str:
-    """What the program prints in that environment, the caller's own paths left out."""
+    """Return the program's output in that environment, without the caller's import paths."""
     environ = {key: value for key, value in os.environ.items() if key != "PYTHONPATH"}
     done = subprocess.run(
         [python, "-P", "-c", program],
@@ -46,7 +46,7 @@ def says(python: pathlib.Path, program: str) -> str:
 
 @pytest.fixture(scope="module")
 def envs(tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
-    """Environments of this file's tests, with one made."""
+    """Return the folder for this module's environments, with one already built."""
     folder = tmp_path_factory.mktemp("home") / "envs"
     made = environments.prepare(folder, subject(), PINNED)
     assert made.created
@@ -56,7 +56,7 @@ def envs(tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
 
 
 def test_nothing_asked_for_is_the_farms_own_interpreter(tmp_path: pathlib.Path) -> None:
-    """No environment is made, and the installed version is named."""
+    """No environment is built, and the installed version is reported."""
     own = environments.prepare(tmp_path / "envs", subject("packaging"), None)
     assert own.python == pathlib.Path(sys.executable)
     assert own.version is not None
@@ -71,7 +71,7 @@ def test_an_environment_is_made_once(envs: pathlib.Path) -> None:
 
 
 def test_a_worker_finds_what_it_imports(envs: pathlib.Path) -> None:
-    """The pinned version, the farm's rooms and the engine; of the rest of the farm, nothing."""
+    """The worker sees the pinned version, fuzzfarm's packages and the engine, but nothing else."""
     python = environments.prepare(envs, subject(), PINNED).python
     assert says(python, "import sqlparse; print(sqlparse.__version__)") == PINNED
     rooms = "import fuzzfarm.harness.protocol.spec, fuzzfarm.corpus"
@@ -89,7 +89,7 @@ def test_a_worker_finds_what_it_imports(envs: pathlib.Path) -> None:
 
 
 def test_further_packages_are_brought_along(envs: pathlib.Path, tmp_path: pathlib.Path) -> None:
-    """A target of an installed package is linked into an environment that was there before."""
+    """A target from an installed package is linked into an existing environment."""
     (tmp_path / "brought_q").mkdir()
     (tmp_path / "brought_q" / "__init__.py").write_text("X = 7\n", encoding="utf-8")
     made = environments.prepare(envs, subject(), PINNED, brings=(tmp_path / "brought_q",))
@@ -98,7 +98,7 @@ def test_further_packages_are_brought_along(envs: pathlib.Path, tmp_path: pathli
 
 
 def test_links_follow_a_farm_that_moved(envs: pathlib.Path) -> None:
-    """A dangling link of an old installation is put right at the next use."""
+    """A dangling link to an old installation is repaired on the next use."""
     link = envs / f"sqlparse-{PINNED}" / "bring" / "fuzzfarm"
     right = link.readlink()
     link.unlink()
@@ -108,7 +108,10 @@ def test_links_follow_a_farm_that_moved(envs: pathlib.Path) -> None:
 
 
 def test_half_made_environments_are_remade(tmp_path: pathlib.Path) -> None:
-    """Without its last file, or made for another Python, it is made again, and remains go."""
+    """An environment is rebuilt if it lacks its last file or is for another Python.
+
+    Leftovers are removed.
+    """
     folder = tmp_path / f"sqlparse-{PINNED}"
     (folder / "bin").mkdir(parents=True)
     (tmp_path / f"sqlparse-{PINNED}.making-1").mkdir()
@@ -123,7 +126,7 @@ def test_half_made_environments_are_remade(tmp_path: pathlib.Path) -> None:
 def test_a_projects_settings_choose_no_versions(
     tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """They are for its own environment; only where packages come from is taken over."""
+    """Those settings are for the project's own environment. Only its package sources are used."""
     (tmp_path / "links").mkdir()
     (tmp_path / "pyproject.toml").write_text(
         '[tool.uv]\noverride-dependencies = ["sqlparse==0.4.4"]\nexclude-newer = "2020-01-01"\n'
@@ -147,7 +150,6 @@ def test_a_projects_settings_choose_no_versions(
 
 
 def test_another_version_than_was_asked_for_is_refused(tmp_path: pathlib.Path) -> None:
-    """Whatever made the installer choose it."""
     recipe = environments.Recipe(("sqlparse==0.5.1",), (f"sqlparse=={PINNED}",), "sqlparse")
     with pytest.raises(
         MissingError, match=rf"asked for sqlparse=={PINNED}, but uv installed 0.5.1"
@@ -157,7 +159,7 @@ def test_another_version_than_was_asked_for_is_refused(tmp_path: pathlib.Path) -
 
 
 def test_two_at_once_make_it_once(tmp_path: pathlib.Path) -> None:
-    """The second waits for the first and uses what it made."""
+    """The second process waits for the first, and uses its environment."""
     with concurrent.futures.ThreadPoolExecutor(4) as pool:
         jobs = [pool.submit(environments.prepare, tmp_path, subject(), PINNED) for _ in range(4)]
         made = [job.result(timeout=120) for job in jobs]
@@ -175,7 +177,7 @@ def test_two_at_once_make_it_once(tmp_path: pathlib.Path) -> None:
 def test_what_cannot_be_installed_is_told(
     tmp_path: pathlib.Path, version: str, with_: tuple[str, ...], said: str
 ) -> None:
-    """In one line: the requirement, uv's reason, what to do. Nothing is left behind."""
+    """One line gives the requirement, uv's reason and the fix. No files are left."""
     with pytest.raises(MissingError) as caught:
         environments.prepare(tmp_path, subject(), version, with_)
     line = str(caught.value)
@@ -199,7 +201,7 @@ def test_what_cannot_be_installed_is_told(
     ],
 )
 def test_a_malformed_requirement_is_told(tmp_path: pathlib.Path, with_: str, said: str) -> None:
-    """Before anything is made."""
+    """The error comes before anything is built."""
     with pytest.raises(FarmError) as caught:
         environments.prepare(tmp_path / "envs", subject(), PINNED, (with_,))
     assert type(caught.value) is FarmError
@@ -225,12 +227,12 @@ def test_a_malformed_requirement_is_told(tmp_path: pathlib.Path, with_: str, sai
 def test_who_wins(
     asked: Subject, version: str | None, with_: tuple[str, ...], wanted: list[str]
 ) -> None:
-    """The pin, then `--with`, then the pins that the subject declares, then what it requires."""
+    """The order is the pinned version, `--with`, the subject's own pins, then its requirements."""
     assert list(environments.wanted_requirements(asked, version, with_)) == wanted
 
 
 def test_a_name_tells_what_is_inside() -> None:
-    """Package and version; a hash only when there is more to it."""
+    """The name has the package and version, and a hash only if there are further requirements."""
     assert environments.folder_name(subject("Zope.a"), "4", ("Zope.a==4",)) == "zope-a-4"
     more = environments.folder_name(subject("a"), "4", ("a==4", "b"))
     other = environments.folder_name(subject("a"), "4", ("a==4", "c"))
@@ -239,7 +241,7 @@ def test_a_name_tells_what_is_inside() -> None:
 
 
 def test_a_malformed_range_is_told() -> None:
-    """Of the pins that a subject declares."""
+    """The range is one of the pins that a subject declares."""
     with pytest.raises(FarmError, match="'old' is not a version range"):
         environments.wanted_requirements(subject("a", (), {"old": ("b",)}), "4", ())
 
@@ -268,7 +270,7 @@ def test_a_malformed_range_is_told() -> None:
     ],
 )
 def test_uvs_reason_fits_into_a_line(stderr: str, said: str) -> None:
-    """Boxes, warnings and logs of old and new versions of uv are left out."""
+    """Boxes, warnings and logs are removed, for old and new versions of uv."""
     assert environments.essence(stderr) == said
 
 

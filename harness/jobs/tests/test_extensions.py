@@ -63,7 +63,7 @@ ONE_JOB = ("--jobs", "1")
 
 @pytest.fixture(scope="session")
 def built(tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
-    """A project with the package in `lib`, and a state directory with its build."""
+    """Create a project with the package in `lib`, and a state directory with its build."""
     require_clang()
     project = tmp_path_factory.mktemp("extension")
     write_package(project / "lib")
@@ -80,7 +80,7 @@ def built(tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
 def farm(
     built: pathlib.Path, tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
 ) -> Iterator[Farm]:
-    """A copy of the built project, in a folder whose name has a space."""
+    """Yield a copy of the built project, in a folder whose name has a space."""
     monkeypatch.setitem(FEW_PLUGINS, "UV_NO_BUILD_ISOLATION", "1")
     project = shutil.copytree(built, tmp_path / "a project")
     farm = Farm(project / "home", project)
@@ -296,7 +296,7 @@ def test_only_real_leaks_are_reported(farm: Farm, leaks: bool) -> None:
 
 @pytest.mark.nightly
 def test_a_function_is_fuzzed_and_its_corpus_is_pruned_by_native_coverage(farm: Farm) -> None:
-    """Of the inputs that differ only in C, one for each path stays."""
+    """Pruning keeps one input for each path through the C code."""
     done = farm.hunt("run", "records:parse", "--seconds", "60", *ONE_JOB, crashes=1)
     assert "SEGV in read_null" in done.stdout
     (corpus,) = farm.home.glob("corpus/pyfunction/[!.]*")

@@ -1,4 +1,4 @@
-"""One process imports a subject, and workers for all jobs on it come from there."""
+"""A fork server imports a subject once, and forks the workers of all its jobs."""
 
 from __future__ import annotations
 
@@ -51,14 +51,14 @@ LATE = """
 
 @pytest.fixture
 def prepared() -> Iterator[Prepared]:
-    """A process that is blank still."""
+    """Yield a fork server that has not loaded a subject yet."""
     made = Prepared(sys.executable)
     yield made
     made.close()
 
 
 def begin(prepared: Prepared, project: pathlib.Path, name: str, job: str) -> Worker:
-    """A worker on the example, with a corpus of its own."""
+    """Start a worker on the example, with its own corpus."""
     folder = project / job
     (folder / "corpus").mkdir(parents=True)
     spec = Spec(
@@ -80,7 +80,7 @@ def begin(prepared: Prepared, project: pathlib.Path, name: str, job: str) -> Wor
 
 @contextlib.contextmanager
 def working(prepared: Prepared, project: pathlib.Path, *jobs: str) -> Iterator[tuple[Worker, ...]]:
-    """Workers on the only example of a project, one for each job; they end with the block."""
+    """Yield one worker for each job on the project's only example, and stop them afterwards."""
     (name,) = (path.name for path in (project / "examples").iterdir() if path.is_dir())
     with contextlib.ExitStack() as stack:
         workers = []
@@ -91,7 +91,7 @@ def working(prepared: Prepared, project: pathlib.Path, *jobs: str) -> Iterator[t
 
 
 def hear_until(worker: Worker, kind: type[Envelope]) -> Envelope:
-    """The next message of that kind; others before it are passed over."""
+    """Return the next message of that kind, and skip any others."""
     while True:
         for message in receive(worker):
             if isinstance(message, kind):
@@ -105,7 +105,7 @@ def imports(project: pathlib.Path, name: str) -> list[str]:
 def test_a_subject_is_imported_once_for_all_jobs(
     prepared: Prepared, tmp_path: pathlib.Path
 ) -> None:
-    """Each works in a process and a process group of its own."""
+    """Each worker has its own process and process group."""
     project = write_project(tmp_path, {"counts": Example(COUNTS)})
     with working(prepared, project, "one", "two") as (one, two):
         hear_until(one, Ready)
@@ -121,7 +121,7 @@ def test_a_subject_is_imported_once_for_all_jobs(
 
 
 def test_after_a_death_another_fork_goes_on(prepared: Prepared, tmp_path: pathlib.Path) -> None:
-    """As soon as it is told what to avoid; nothing is imported again."""
+    """The new fork starts once it receives the inputs to avoid. Nothing is imported again."""
     example = Example(DIES, seeds=(b"dies",))
     project = write_project(tmp_path, {"counts": example})
     with working(prepared, project, "one") as (worker,):
@@ -137,7 +137,7 @@ def test_after_a_death_another_fork_goes_on(prepared: Prepared, tmp_path: pathli
 def test_a_subject_with_threads_has_a_process_for_each_job(
     prepared: Prepared, tmp_path: pathlib.Path
 ) -> None:
-    """A fork would have none of them. Jobs that were asked for too late are sent elsewhere."""
+    """A fork would lose the threads. Jobs that were requested too late go to another process."""
     project = write_project(tmp_path, {"threads": Example(THREADS)})
     with working(prepared, project, "one", "two") as (one, two):
         hear_until(one, Ready)
@@ -152,7 +152,7 @@ def test_a_subject_with_threads_has_a_process_for_each_job(
 def test_a_job_that_starts_threads_later_is_sent_elsewhere(
     prepared: Prepared, tmp_path: pathlib.Path
 ) -> None:
-    """Those that work already go on; after a death, they are begun anew as well."""
+    """Running workers continue. After a crash, they too restart in a new process."""
     project = write_project(tmp_path, {"late": Example(LATE)})
     with working(prepared, project, "one", "two") as (one, two):
         hear_until(one, Ready)
@@ -170,7 +170,7 @@ def test_a_job_that_starts_threads_later_is_sent_elsewhere(
 def test_workers_end_with_their_prepared_process(
     prepared: Prepared, tmp_path: pathlib.Path
 ) -> None:
-    """Whoever ends it, nothing of it is left behind."""
+    """No process is left, however the fork server ends."""
     project = write_project(tmp_path, {"counts": Example(COUNTS)})
     with working(prepared, project, "one") as (worker,):
         hear_until(worker, Ready)
@@ -183,7 +183,7 @@ def test_workers_end_with_their_prepared_process(
 
 
 def test_why_it_could_not_start_is_in_the_log(tmp_path: pathlib.Path) -> None:
-    """Also if it ended before it had a job, and a log to write to."""
+    """This holds even if the process ended before it had a job and a log file."""
     python = tmp_path / "python"
     python.write_text("#!/bin/sh\necho 'no such interpreter' >&2\nexit 7\n")
     python.chmod(0o755)

@@ -1,4 +1,4 @@
-"""A child process seen from outside: it is stopped, heard and explained whatever it does."""
+"""The supervisor can stop, read and diagnose a worker process, however that process behaves."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ FOREVER = "while True: signal.pause()\n"
 
 @pytest.fixture
 def start(tmp_path: Path) -> Iterator[Start]:
-    """Starts workers whose child runs the given code; none is left behind."""
+    """Yield a function that starts a worker running the given code. Stop all workers afterwards."""
     workers: list[Worker] = []
 
     def begin(code: str) -> Worker:
@@ -73,7 +73,7 @@ def spec(folder: Path) -> Spec:
 
 
 def canary(folder: Path) -> Worker:
-    """The real engine on the canary."""
+    """Start the real engine on the canary."""
     (folder / "corpus").mkdir(parents=True)
     told = Spec(
         "canary:sing",
@@ -87,19 +87,19 @@ def canary(folder: Path) -> Worker:
 
 
 def texts(worker: Worker, count: int = 1) -> list[str]:
-    """What a child of these tests said: it has but one kind of message."""
+    """Return the texts that a test child sent. Such a child has only one kind of message."""
     return [
         message.text for message in receive(worker, count) if isinstance(message, InternalError)
     ]
 
 
 def receive(worker: Worker, count: int = 1) -> list[Message]:
-    """At least so many messages."""
+    """Return at least `count` messages."""
     heard: list[Message] = []
     end_s = time.monotonic() + LIMIT_S
     while len(heard) < count:
         assert select.select([worker.fds[0]], [], [], max(end_s - time.monotonic(), 0))[0]
-        assert time.monotonic() < end_s  # who has ended has nothing more to say
+        assert time.monotonic() < end_s  # an ended worker sends nothing more
         heard += worker.messages()
     return heard
 
@@ -109,7 +109,7 @@ def open_fds() -> list[str]:
 
 
 def gone(pid: int, within_s: float) -> bool:
-    """Whether a process, of whomever it is a child, ends in time."""
+    """Return whether a process ends in time. It need not be our child."""
     try:
         fd = descriptors.of_process(pid)
     except ProcessLookupError:
@@ -121,12 +121,12 @@ def gone(pid: int, within_s: float) -> bool:
 
 
 def state(pid: int) -> str:
-    """`T` when it is stopped."""
+    """Return the process state, which is `T` when it is stopped."""
     return Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[0]
 
 
 def reach(state_of: Callable[[], str], wanted: str) -> None:
-    """Look again until the state is reached: a signal takes a moment."""
+    """Poll until the state is reached, because a signal takes time to arrive."""
     end_s = time.monotonic() + LIMIT_S
     while state_of() != wanted:
         assert time.monotonic() < end_s
@@ -135,7 +135,7 @@ def reach(state_of: Callable[[], str], wanted: str) -> None:
 
 @pytest.mark.parametrize("paused", [False, True])
 def test_a_worker_that_is_asked_ends(tmp_path: Path, paused: bool) -> None:
-    """The real engine, also while it is paused; the rest of its words can still be heard."""
+    """The real engine stops even while it is paused. Its remaining messages can still be read."""
     worker = canary(tmp_path)
     try:
         assert isinstance(receive(worker)[0], Begun)
@@ -153,7 +153,7 @@ def test_a_worker_that_is_asked_ends(tmp_path: Path, paused: bool) -> None:
 
 @pytest.mark.parametrize("paused", [False, True])
 def test_a_worker_that_does_not_listen_is_killed(start: Start, paused: bool) -> None:
-    """Asking and waiting is in vain; killing is not, also while it is paused."""
+    """A stop request has no effect, but killing works, even while the worker is paused."""
     worker = start(f"signal.signal(signal.SIGTERM, signal.SIG_IGN)\nsay()\n{FOREVER}")
     receive(worker)
     if paused:
@@ -178,7 +178,7 @@ say(str(child.pid))
 
 
 def test_grandchildren_are_paused_and_killed_too(start: Start) -> None:
-    """Whatever a child started is stopped with it, also when the child died before."""
+    """This holds even if the child itself has already died."""
     worker = start(GRANDCHILD)
     pid = int(texts(worker)[0])
     worker.pause()
@@ -220,7 +220,7 @@ def test_children_die_with_their_parent(tmp_path: Path) -> None:
 
 
 def test_long_lines_arrive_whole(start: Start) -> None:
-    """Longer than any pipe, in parts, between short ones."""
+    """A line that exceeds the pipe's buffer arrives in parts, between short lines."""
     worker = start(
         f"""
         say(text="before")
@@ -235,7 +235,10 @@ def test_long_lines_arrive_whole(start: Start) -> None:
 
 
 def test_a_line_without_end_is_dropped() -> None:
-    """All of it, its tail too; the next line is heard again, and memory stays bounded."""
+    """The whole line is dropped, including its tail.
+
+    The next line is read, and memory stays bounded.
+    """
     pipe = Pipe()
     os.set_blocking(pipe.child_fd, False)
     heard: list[bytes] = []
@@ -253,7 +256,7 @@ def test_a_line_without_end_is_dropped() -> None:
 
 
 def test_a_child_that_writes_without_end_holds_nobody_up(start: Start) -> None:
-    """One call hears a bounded number of bytes, however fast the child writes."""
+    """One call reads a bounded number of bytes, however fast the child writes."""
     worker = start("block = b'y' * 65535 + b'\\n'\nwhile True: os.write(events, block)\n")
     for _ in range(5):
         select.select([worker.fds[0]], [], [], LIMIT_S)
@@ -265,7 +268,7 @@ def test_a_child_that_writes_without_end_holds_nobody_up(start: Start) -> None:
 
 
 def test_noise_on_the_pipe_is_not_heard(start: Start) -> None:
-    """Code under test can write to any descriptor; what it writes ends no run."""
+    """Code under test can write to any descriptor, and must not end a run by doing so."""
     worker = start(
         f"""
         half = b'{{"kind": "InternalError"}}'
@@ -279,7 +282,6 @@ def test_noise_on_the_pipe_is_not_heard(start: Start) -> None:
 
 
 def test_a_child_that_closes_its_pipes_is_still_stopped(start: Start) -> None:
-    """It is heard no more, that is all."""
     worker = start(f"os.closerange(3, 4096)\n{FOREVER}")
     assert select.select([worker.fds[0]], [], [], LIMIT_S)[0]
     assert worker.messages() == []
@@ -290,7 +292,7 @@ def test_a_child_that_closes_its_pipes_is_still_stopped(start: Start) -> None:
 
 
 def test_stats_and_output_have_their_own_ways(start: Start) -> None:
-    """libFuzzer's lines come on their pipe, what the subject prints is in the log."""
+    """libFuzzer's lines arrive on their own pipe, and the subject's output goes to the log."""
     worker = start(
         """
         print("printed")
@@ -301,12 +303,15 @@ def test_stats_and_output_have_their_own_ways(start: Start) -> None:
     assert worker.wait(LIMIT_S)
     assert worker.messages() == [InternalError("0"), Coverage(2, 3, INITIAL, 1)]
     assert (worker.folder / "log.txt").read_text() == "printed\n"
-    worker.send(signal.SIGTERM)  # it ended: nobody is there to be hit
+    worker.send(signal.SIGTERM)  # it has ended, so no process gets it
     worker.ask_to_stop()
 
 
 def test_silence_is_ended_step_by_step(start: Start, monkeypatch: pytest.MonkeyPatch) -> None:
-    """First a signal that Python code survives, then one that ends it with its stack."""
+    """The first signal is one that Python code survives.
+
+    The second ends the process with a stack dump.
+    """
     monkeypatch.setattr(module, "NUDGE_S", 0.05)
     worker = start(
         f"""
@@ -323,7 +328,7 @@ def test_silence_is_ended_step_by_step(start: Start, monkeypatch: pytest.MonkeyP
     worker.resume()
     worker.nudge_if_silent(-1.0)
     assert texts(worker) == ["awake"]
-    while not worker.wait(0.02):  # it says nothing more
+    while not worker.wait(0.02):  # it sends nothing more
         worker.nudge_if_silent(-1.0)
     code = worker.ended()
     assert code == -signal.SIGABRT
@@ -331,8 +336,10 @@ def test_silence_is_ended_step_by_step(start: Start, monkeypatch: pytest.MonkeyP
 
 
 def test_a_busy_child_is_not_woken(start: Start, monkeypatch: pytest.MonkeyPatch) -> None:
-    """A silent child that uses the processor is ended at once: in Python code, its own watch would
-    have spoken."""
+    """A silent child that uses CPU time is ended at once.
+
+    If it were in Python code, its own watchdog would have fired.
+    """
     monkeypatch.setattr(module, "DEAF_S", 0.05)
     worker = start("signal.signal(signal.SIGUSR1, lambda *_: say())\nsay()\nwhile True: pass")
     receive(worker)
@@ -349,7 +356,7 @@ def test_a_busy_child_is_not_woken(start: Start, monkeypatch: pytest.MonkeyPatch
 def test_a_child_deaf_to_everything_is_killed(
     start: Start, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """It ignores both signals: SIGKILL is left."""
+    """The child ignores both signals, which leaves SIGKILL."""
     monkeypatch.setattr(module, "NUDGE_S", 0.05)
     deaf = "for n in (signal.SIGUSR1, signal.SIGABRT): signal.signal(n, signal.SIG_IGN)\n"
     worker = start(f"{deaf}say()\n{FOREVER}")
@@ -362,7 +369,7 @@ def test_a_child_deaf_to_everything_is_killed(
 
 
 def test_a_native_death_is_explained(start: Start) -> None:
-    """By its signal and the Python stack that it left."""
+    """The explanation has the signal and the Python stack."""
     worker = start(
         """
         import ctypes, faulthandler, pathlib
@@ -384,12 +391,12 @@ def test_a_native_death_is_explained(start: Start) -> None:
     ("code", "words"), [(0, "exit 0"), (70, "exit 70"), (-11, "SIGSEGV"), (-200, "signal 200")]
 )
 def test_causes_of_death(code: int, words: str) -> None:
-    """Exit codes and signals in words."""
+    """Exit codes and signals are described in words."""
     assert cause_of(code) == words
 
 
 def test_a_worker_starts_without_leaks(start: Start) -> None:
-    """Closing a worker gives back all of its descriptors; a child gets no other child's."""
+    """Closing a worker releases all its descriptors, and no child inherits another child's."""
     before = open_fds()
     first = start(f"say()\n{FOREVER}")
     second = start("say(' '.join(os.listdir('/proc/self/fd')))")

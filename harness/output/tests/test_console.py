@@ -1,4 +1,4 @@
-"""What a person sees of a run."""
+"""The console output of a run."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ from fuzzfarm.harness.output.console import DEATHS_SHOWN, Console
 from fuzzfarm.harness.tests.farm import ROOT
 
 JOB = "resp:parse"
-"""Followed by a colon it would be a picture of a key, if the console drew any."""
+"""A job name with a colon. With another colon after it, `:parse:` looks like an emoji code."""
 STARTED = RunStarted(("kv",), (JOB, "kv:other"), 60.0, 7, 1, "fuzz run kv")
 PROGRESS = Progress(12345, 678.9, 41, 99, 17, 2, 0.06, 3.0)
 END = JobFinished(12345, 41, 99, 17, 2, 10.0, 0.5, 0.0, None, 3, 1000)._replace(
@@ -66,14 +66,17 @@ def receive(events: Iterable[Event], job: str | None = JOB) -> None:
 
 @pytest.fixture(autouse=True)
 def no_wishes(monkeypatch: pytest.MonkeyPatch) -> None:
-    """What this machine's user wishes from terminals is not tested."""
+    """Ignore this machine's terminal preferences."""
     for name in ("FORCE_COLOR", "NO_COLOR", "TTY_COMPATIBLE", "TTY_INTERACTIVE"):
         monkeypatch.delenv(name, raising=False)
     monkeypatch.setenv("COLUMNS", "80")
 
 
 def test_plain_lines_off_a_terminal(capsys: pytest.CaptureFixture[str]) -> None:
-    """No control codes, no wrapping, no pictures; chatter on stderr, the summary on stdout."""
+    """There are no control codes, wrapping or emoji.
+
+    Progress goes to stderr, and the summary to stdout.
+    """
     long = "a [bold]message[/bold] :bug: " + "x" * 200
     receive(
         [STARTED, JobStarted(1, 0, None), PROGRESS, InputKept("ab", 2), Noticed(long), finished()]
@@ -99,13 +102,12 @@ def test_progress_is_not_repeated_at_once(capsys: pytest.CaptureFixture[str]) ->
 
 
 def test_a_notice_of_the_run_names_no_job(capsys: pytest.CaptureFixture[str]) -> None:
-    """What concerns no job stands alone."""
     receive([Noticed("disk is nearly full")], job=None)
     assert capsys.readouterr().err == "disk is nearly full\n"
 
 
 def test_crash_lines_end_with_the_replay(capsys: pytest.CaptureFixture[str]) -> None:
-    """Each crash is told when found and again in the summary, new ones first."""
+    """Each crash is printed when it is found and again in the summary, new ones first."""
     found = [
         crash("crash-3", new=False, state="flaky"),
         crash("crash-2", new=False),
@@ -131,7 +133,7 @@ def test_crash_lines_end_with_the_replay(capsys: pytest.CaptureFixture[str]) -> 
 
 
 def test_the_summary_begins_with_what_a_person_needs(capsys: pytest.CaptureFixture[str]) -> None:
-    """What failed, where, on which input, whose code it is, and the next command."""
+    """It shows the failure, its location and input, whose code failed, and the next command."""
     bytes_of = CrashTold(
         "crash-1", "KeyError in a.b", "src/a.py:3", "rows[name]", "", ("'x'",), 1, "fuzz replay x"
     )
@@ -159,7 +161,7 @@ def test_the_summary_begins_with_what_a_person_needs(capsys: pytest.CaptureFixtu
 
 
 def test_the_summary_of_jobs(capsys: pytest.CaptureFixture[str]) -> None:
-    """Rates, shares, restarts and the chance of more; a refused job says why it did not run."""
+    """It shows rates, shares, restarts and the chance of more finds, or a job's rejection."""
     console = Console()
     unknown = JobFinished(0, 0, 0, 0, 0, 0.0, 0.0, 0.0, None, 0, 0)
     for job, event in (
@@ -197,7 +199,6 @@ def test_the_summary_of_jobs(capsys: pytest.CaptureFixture[str]) -> None:
     ],
 )
 def test_reasons(capsys: pytest.CaptureFixture[str], reason: str, words: str) -> None:
-    """The last line says in words why the run ended."""
     receive([finished(reason)])
     assert capsys.readouterr().out.endswith(f"because {words}\n")
 
@@ -240,7 +241,7 @@ hear(RunFinished("interrupted", 0, (), (), (), 2.0), None)
 
 @pytest.mark.parametrize(("rows", "columns"), [(24, 80), (40, 120)])
 def test_a_live_table_on_a_terminal(rows: int, columns: int) -> None:
-    """On a real terminal there is a table of all jobs, redrawn in place; at the end it is gone."""
+    """The table lists all jobs, is redrawn in place, and disappears at the end."""
     ours, theirs = pty.openpty()
     fcntl.ioctl(theirs, termios.TIOCSWINSZ, struct.pack("HHHH", rows, columns, 0, 0))
     environment = {"PATH": os.environ["PATH"], "PYTHONPATH": str(ROOT), "TERM": "xterm-256color"}
@@ -278,7 +279,7 @@ def test_a_live_table_on_a_terminal(rows: int, columns: int) -> None:
 
 
 def read_until(fd: int, enough: object) -> str:
-    """What a terminal shows, until it is enough, it is closed, or ten seconds passed."""
+    """Read from a terminal until the text is enough, the terminal closes, or ten seconds pass."""
     assert callable(enough)
     shown = b""
     end_s = time.monotonic() + 10

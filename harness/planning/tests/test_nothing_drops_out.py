@@ -1,4 +1,4 @@
-"""What belongs to a project is used or named, and a gate that loses some of it does not pass."""
+"""Everything in a project is used or reported, and a gate that loses any of it does not pass."""
 
 import json
 import shutil
@@ -75,7 +75,7 @@ def gate(farm, *arguments):
 
 
 def keep(farm, selection, *decision):
-    """Find the crash of a selection, commit it as a regression input, and forget all else."""
+    """Find a selection's crash, commit it as a regression input, and discard all other state."""
     seeds = farm.project.with_name("seeds")
     seeds.mkdir()
     (seeds / "failing").write_bytes(FAILING)

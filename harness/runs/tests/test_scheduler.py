@@ -1,4 +1,4 @@
-"""Who runs next: fair by weight, with a bonus for discovery and a floor."""
+"""The scheduler is fair by weight, with a bonus for discoveries and a minimum share."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ from fuzzfarm.harness.workers.scheduler import (
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Job:
-    """A simulated job: its weight and how many discoveries a second of it makes."""
+    """A simulated job, with its weight and its discoveries per second."""
 
     weight: float
     finds: float
@@ -44,7 +44,7 @@ JOBS = st.lists(
 
 
 def simulate(jobs: Sequence[Job], slices: int, seed: int = 0) -> list[Account]:
-    """One job at a time, slices of slightly different lengths; returns the accounts at the end."""
+    """Run one job at a time, in slices of slightly varying length. Return the final accounts."""
     rng = random.Random(seed)
     accounts = [Account(job.weight) for job in jobs]
     for _ in range(slices):
@@ -70,7 +70,7 @@ def fair(jobs: Sequence[Job]) -> list[float]:
 @given(JOBS, st.integers(0, 9))
 @settings(deadline=None, max_examples=60)
 def test_the_floor_holds(jobs: list[Job], seed: int) -> None:
-    """Over a long run every job has at least half of its equal, weighted share: none starves."""
+    """Over a long run, every job gets at least half of its weighted share."""
     accounts = simulate(jobs, 400, seed)
     slack = 1.2 / 400 * (len(jobs) + 1)
     for share, just in zip(shares(accounts), fair(jobs), strict=True):
@@ -80,7 +80,7 @@ def test_the_floor_holds(jobs: list[Job], seed: int) -> None:
 @given(st.lists(st.sampled_from([0.5, 1.0, 2.0, 5.0]), min_size=1, max_size=6))
 @settings(deadline=None, max_examples=60)
 def test_weights_are_respected(weights: list[float]) -> None:
-    """When nobody discovers more than others, time is given by weight."""
+    """With equal discovery rates, time is divided by weight."""
     jobs = [Job(weight, 0.0) for weight in weights]
     for share, just in zip(shares(simulate(jobs, 500)), fair(jobs), strict=True):
         assert share == pytest.approx(just, abs=0.02)
@@ -89,7 +89,7 @@ def test_weights_are_respected(weights: list[float]) -> None:
 @given(JOBS, st.integers(0, 9))
 @settings(deadline=None, max_examples=60)
 def test_a_bonus_is_at_most_threefold(jobs: list[Job], seed: int) -> None:
-    """For its weight, no job has more than `BONUS` times the time of another one."""
+    """Relative to its weight, no job gets more than `BONUS` times the time of another."""
     accounts = simulate(jobs, 600, seed)
     each = [account.ran_s / account.weight for account in accounts]
     one_slice_s = 1.2 * SLICE_S / min(job.weight for job in jobs)
@@ -97,13 +97,13 @@ def test_a_bonus_is_at_most_threefold(jobs: list[Job], seed: int) -> None:
 
 
 def test_who_discovers_gets_more() -> None:
-    """Of two equal jobs, the one that finds something gets about `BONUS` times the time."""
+    """A job with discoveries gets about `BONUS` times the time of an equal job without."""
     found, other = simulate([Job(1.0, 5.0), Job(1.0, 0.0)], 1000)
     assert found.ran_s / other.ran_s == pytest.approx(BONUS, rel=0.1)
 
 
 def test_a_discovery_is_forgotten() -> None:
-    """What a job found once does not favour it for ever."""
+    """One discovery does not favor a job forever."""
     account = charge(Account(), SLICE_S, 100, 1.0)
     for _ in range(60):
         account = charge(account, SLICE_S, 0, 1.0)
@@ -111,7 +111,10 @@ def test_a_discovery_is_forgotten() -> None:
 
 
 def test_pulls_go_from_one_to_bonus() -> None:
-    """The best discoverer has the full bonus, who finds nothing has none; weights multiply."""
+    """The job with most discoveries gets the full bonus, and one without gets none.
+
+    Weights multiply it.
+    """
     accounts = [Account(1.0, rate=4.0), Account(1.0, rate=2.0), Account(2.0, rate=0.0)]
     assert pulls(accounts) == [BONUS, 2.0, 2.0]
     assert pulls([Account(2.0)]) == [2.0]
@@ -134,7 +137,7 @@ def test_simulations_repeat() -> None:
 
 
 def test_who_is_below_the_floor_goes_first() -> None:
-    """Whatever the virtual time says: a late job with a bonus cannot push it further down."""
+    """The floor overrides virtual time, so a late job with a bonus cannot starve another."""
     poor = Account(ran_s=1.0, virtual_s=50.0)
     rich = Account(ran_s=99.0, virtual_s=1.0)
     assert pick([rich, poor], [0, 1]) == 1
@@ -142,13 +145,13 @@ def test_who_is_below_the_floor_goes_first() -> None:
 
 
 def test_no_time_is_no_charge() -> None:
-    """A turn of no length says nothing about a job's discoveries."""
+    """An empty time slice does not affect a job's discovery rate."""
     account = Account(ran_s=3.0, rate=1.0)
     assert charge(account, 0.0, 5, 1.0) == account
 
 
 def test_first_turns_are_short() -> None:
-    """The first turn of a job ends soon, and each further one doubles its time."""
+    """A job's first time slice is short, and each further one doubles its time."""
     turns = Turns([1.0, 1.0], slice_s=3600.0)
     turns.begin(0, discovered=0)
     while not turns.is_over(0):
@@ -163,7 +166,7 @@ def test_first_turns_are_short() -> None:
 
 
 def test_turns_count_what_is_running() -> None:
-    """Shares add up while a turn is going on, and a turn that never began is over."""
+    """Shares include a time slice in progress. One that never began counts as over."""
     turns = Turns([1.0, 1.0])
     assert turns.share(0) == 0.0
     assert turns.is_over(0)
@@ -173,7 +176,7 @@ def test_turns_count_what_is_running() -> None:
     assert turns.ran_s(0) > 0.0
     assert turns.share(0) == 1.0
     turns.end(0, discovered=3)
-    turns.end(0, discovered=9)  # ended already: charged once
+    turns.end(0, discovered=9)  # already ended, so it is charged once
     ran_s = turns.ran_s(0)
     assert ran_s == turns.ran_s(0) > 0.0
     assert turns.next([0, 1]) == 1

@@ -1,4 +1,4 @@
-"""Who begins gets to work, and who could not is not begun."""
+"""A job is started only if there is time for it to do work."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ MANY = 12
 
 
 def test_a_job_that_begins_gets_to_work(tmp_path: pathlib.Path) -> None:
-    """With more jobs than the budget can start, the rest is named once; the run is a success."""
+    """If the budget cannot start every job, the rest are named once and the run succeeds."""
     examples = {f"slow{number}": Example(SLOW) for number in range(MANY)}
     farm = Farm(tmp_path / "home", write_project(tmp_path / "project", examples))
     done = farm.fuzz("run", "slow*", "--seconds", "15", "--jobs", "1")
@@ -32,7 +32,7 @@ def test_a_job_that_begins_gets_to_work(tmp_path: pathlib.Path) -> None:
 
 
 def test_executions_count_that_a_worker_had_no_time_to_tell(tmp_path: pathlib.Path) -> None:
-    """Its last one stops the whole process, so that it says nothing any more."""
+    """The last execution stops the whole process, so the worker sends no further report."""
     code = f"""
     import itertools, os, pathlib, signal
     def make():
@@ -49,7 +49,7 @@ def test_executions_count_that_a_worker_had_no_time_to_tell(tmp_path: pathlib.Pa
 
 
 def test_the_reason_decides_before_the_jobs() -> None:
-    """Our own bug, a full disk and new crashes are told whatever else there is."""
+    """An internal error, a full disk and new crashes take precedence over the jobs' results."""
     assert exit_code("broke: KeyError", ["crash-1"], [], is_healthy=True) == 70
     assert exit_code("full", ["crash-1"], [], is_healthy=True) == 2
     assert exit_code("interrupted", ["crash-1"], [], is_healthy=True) == 1
@@ -58,7 +58,7 @@ def test_the_reason_decides_before_the_jobs() -> None:
 
 
 def test_a_suite_is_never_paused_for_another(tmp_path: pathlib.Path) -> None:
-    """Thresholds of a suite are wall seconds, to which a pause would add."""
+    """A suite's thresholds are in wall-clock seconds, which a pause would inflate."""
     farm = Farm(tmp_path / "home", tmp_path)
     suites = ("mysql_proxy:statistics", "mysql_proxy:statistics@reference+cap-overshoots")
     farm.fuzz("run", *suites, "--jobs", "1", "--scale", "0.05")

@@ -1,4 +1,4 @@
-"""Time that a process did not get."""
+"""Measuring the time that a process waited for a CPU."""
 
 import os
 import subprocess
@@ -18,7 +18,7 @@ SLEEP = "import time; print(flush=True); time.sleep(60)"
 
 @pytest.fixture
 def processes() -> Iterator[list[subprocess.Popen[bytes]]]:
-    """Two that want the same processor all the time, and one that wants none."""
+    """Yield two busy processes that share one CPU, and one idle process."""
     environment = {**os.environ, "CPU": str(min(os.sched_getaffinity(0)))}
     several = [
         subprocess.Popen([sys.executable, "-c", code], env=environment, stdout=subprocess.PIPE)
@@ -33,10 +33,10 @@ def processes() -> Iterator[list[subprocess.Popen[bytes]]]:
 def test_waiting_for_a_processor_is_told_from_silence(
     processes: list[subprocess.Popen[bytes]],
 ) -> None:
-    """Of two that share a processor each goes without it half of the time; who sleeps never."""
+    """Two processes that share a CPU each wait half of the time. A sleeping process never waits."""
     spinning, _, sleeping = processes
     assert sleeping.stdout is not None
-    sleeping.stdout.readline()  # its start is over
+    sleeping.stdout.readline()  # it has finished starting
     before_s = (starved_s(spinning.pid), starved_s(sleeping.pid))
     end_s = time.monotonic() + 20.0
     while starved_s(spinning.pid) < before_s[0] + 0.3:
@@ -46,7 +46,7 @@ def test_waiting_for_a_processor_is_told_from_silence(
 
 
 def test_who_has_ended_waits_for_nothing() -> None:
-    """A process may be gone by the time that one looks."""
+    """A process may have exited by the time it is inspected."""
     with subprocess.Popen([sys.executable, "-c", ""]) as process:
         process.wait()
     assert starved_s(process.pid) == 0.0

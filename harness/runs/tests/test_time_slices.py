@@ -29,7 +29,7 @@ def test_alone(number):
 
 
 def test_nothing_runs_beside_a_test_marked_alone(tmp_path: pathlib.Path) -> None:
-    """In two processes; tests without the mark do run at once."""
+    """The tests run in two processes. Those without the marker do run concurrently."""
     (tmp_path / "pytest.ini").write_text(SETTINGS, encoding="utf-8")
     for name in ("test_one.py", "test_other.py"):
         (tmp_path / name).write_text(TESTS, encoding="utf-8")
@@ -48,7 +48,7 @@ def test_nothing_runs_beside_a_test_marked_alone(tmp_path: pathlib.Path) -> None
     done = subprocess.run(
         [*command, "--dist", "loadfile", "--basetemp", str(tmp_path / "temporary")],
         cwd=tmp_path,
-        env={**os.environ, "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"},  # others take long to import
+        env={**os.environ, "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"},  # plugins are slow to import
         capture_output=True,
         text=True,
         timeout=60,

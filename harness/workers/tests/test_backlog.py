@@ -1,7 +1,7 @@
-"""A corpus that is large for its check delays no mutation, and no input is measured twice.
+"""A large corpus does not delay mutation, and no input is measured twice.
 
-The subject of these tests takes 2 ms of CPU time for each input, so that a worker begins with a few
-hundred of them at most, and writes down what it is given.
+The subject logs its inputs and takes 2 ms of CPU time for each, so a worker runs at most a few
+hundred of them before it starts to mutate.
 """
 
 from __future__ import annotations
@@ -29,13 +29,13 @@ COST_S = 0.002
 STORED = 320
 """More than a worker can run before its search begins."""
 MANY = 400
-"""So many that a run can be killed in the middle."""
+"""Enough inputs that a run can be killed halfway through them."""
 NEEDS = 20
 LIMIT_S = 50.0
 
 
 def subject(*numbers: int) -> str:
-    """The code of a subject that has a branch of its own for each of these numbers."""
+    """Return the code of a subject that has a separate branch for each of these numbers."""
     lines = ["def make():", "    def subject(number):", "        pass"]
     for number in numbers:
         lines += [f"        if number == {number}:", f"            return {number}"]
@@ -85,7 +85,7 @@ MUTATOR = """
 
 @pytest.fixture(scope="module")
 def project(tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
-    """A user's project of one target, `slow`, with two subjects."""
+    """Create a project with one target, `slow`, which has two subjects."""
     mutator = MUTATOR.replace("{name}", "slow")
     example = Example(
         subject(*range(NEEDS + 1)),
@@ -106,7 +106,7 @@ def project(tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Backlog:
-    """A home with a corpus, and what is known of it."""
+    """A state directory with a corpus, and access to its verdicts and executions."""
 
     farm: Farm
 
@@ -116,34 +116,34 @@ class Backlog:
 
     @property
     def verdicts(self) -> dict[str, str]:
-        """What the first subject makes of each input."""
+        """Return the first subject's verdict on each input."""
         return self.verdicts_of("own")
 
     def verdicts_of(self, subject: str) -> dict[str, str]:
-        """What a subject makes of each input."""
+        """Return a subject's verdict on each input."""
         index = CorpusIndex(self.folder.parent / ".claims" / "read" / subject)
         index.news()
         return index.verdicts
 
     @property
     def open(self) -> set[str]:
-        """Inputs that the first subject has still to measure."""
+        """Return the inputs that the first subject has not measured yet."""
         return self.open_to("own")
 
     def open_to(self, subject: str) -> set[str]:
-        """Inputs that a subject has still to measure."""
+        """Return the inputs that a subject has not measured yet."""
         known = self.verdicts_of(subject)
         return {name for name in shas(self.folder) if known.get(name, CLAIMED) == CLAIMED}
 
     def fill(self, inputs: list[bytes]) -> list[str]:
-        """Store inputs as an earlier run did; returns their names."""
+        """Store inputs as an earlier run would have, and return their names."""
         self.folder.mkdir(parents=True, exist_ok=True)
         for data in inputs:
             (self.folder / name_of(data)).write_bytes(data)
         return [name_of(data) for data in inputs]
 
     def log(self) -> Iterator[tuple[int, bytes]]:
-        """Process and input of each execution so far, `mutation` for a call of the mutator."""
+        """Yield the process and input of each execution. A mutator call is `mutation`."""
         path = self.farm.home / "log"
         text = path.read_bytes() if path.exists() else b""
         for line in text[: text.rfind(b"\n") + 1].splitlines():  # the last one is being written
@@ -151,13 +151,13 @@ class Backlog:
             yield int(pid), bytes.fromhex(data.decode())
 
     def runs(self) -> collections.Counter[str]:
-        """How often each stored input was executed so far, by any process."""
+        """Return how often each stored input has been executed, by any process."""
         return collections.Counter(
             name_of(data) for _, data in self.log() if data.startswith(b"stored")
         )
 
     def mutates(self, since: int = 0) -> bool:
-        """Whether anything was mutated after so many executions and mutations."""
+        """Return whether the log has a mutation after its first `since` entries."""
         return any(data == b"mutation" for _, data in [*self.log()][since:])
 
     def start(self, *more: str) -> subprocess.Popen[str]:
@@ -170,12 +170,12 @@ def name_of(data: bytes) -> str:
 
 
 def needed_ends() -> set[bytes]:
-    """Ends of the stored inputs that reach something of their own."""
+    """Return the suffixes of the stored inputs that add coverage."""
     return {b"n%02d" % number for number in range(NEEDS)}
 
 
 def stored(count: int) -> list[bytes]:
-    """So many inputs that no mutation makes of each other; `NEEDS` reach something of their own."""
+    """Return inputs that are not mutations of each other. Those in `NEEDS` add coverage."""
     each = count // NEEDS
     return [
         b"stored %x%s"
@@ -185,7 +185,7 @@ def stored(count: int) -> list[bytes]:
 
 
 def reach(process: subprocess.Popen[str], done: Callable[[], bool]) -> None:
-    """Wait for something that a run brings about."""
+    """Wait until a condition holds while the run is in progress."""
     end_s = time.monotonic() + LIMIT_S
     while not done():
         assert process.poll() is None, process.communicate()
@@ -194,7 +194,7 @@ def reach(process: subprocess.Popen[str], done: Callable[[], bool]) -> None:
 
 
 def stop(process: subprocess.Popen[str], number: signal.Signals = signal.SIGTERM) -> str:
-    """End a run; returns what it printed."""
+    """End a run, and return its output."""
     process.send_signal(number)
     done = finish(process, time.monotonic())
     return done.stdout + done.stderr
@@ -206,7 +206,7 @@ def backlog(farm: Farm) -> Backlog:
 
 
 def test_mutations_begin_before_a_large_corpus_was_run(backlog: Backlog) -> None:
-    """Half a second of CPU time goes before them, however much is stored; all of it comes later."""
+    """Mutation starts after half a second of CPU time. The rest of the corpus runs later."""
     backlog.fill(stored(STORED))
     process = backlog.start()
     reach(process, backlog.mutates)
@@ -223,7 +223,7 @@ def test_mutations_begin_before_a_large_corpus_was_run(backlog: Backlog) -> None
 
 
 def test_a_killed_run_is_gone_on_with(backlog: Backlog) -> None:
-    """What it measured is not run again; nothing that is needed is lost."""
+    """Measured inputs are not run again, and no needed input is lost."""
     backlog.fill(stored(MANY))
     first = backlog.start()
     reach(first, lambda: IDLE in backlog.verdicts.values())
@@ -242,7 +242,7 @@ def test_a_killed_run_is_gone_on_with(backlog: Backlog) -> None:
 
 
 def test_two_runs_at_once_measure_nothing_twice(backlog: Backlog) -> None:
-    """Each takes shares of the corpus that the other one does not have, until all is done."""
+    """Each run takes the shares of the corpus that the other does not hold."""
     backlog.fill(stored(MANY))
     runs = [backlog.start(), backlog.start()]
     for process in runs:
@@ -257,7 +257,7 @@ def test_two_runs_at_once_measure_nothing_twice(backlog: Backlog) -> None:
 
 
 def test_inputs_that_fail_hold_nothing_up(backlog: Backlog) -> None:
-    """One kills the process, one hangs, one raises: each is found once, by one execution."""
+    """One input kills the process, one hangs and one raises. Each is executed once."""
     failing = backlog.fill([b"stored kills", b"stored fails", b"stored hangs"])
     backlog.fill(stored(STORED))
     process = backlog.start()
@@ -276,7 +276,10 @@ def test_inputs_that_fail_hold_nothing_up(backlog: Backlog) -> None:
 
 
 def test_inputs_that_a_person_copies_in_are_run(backlog: Backlog) -> None:
-    """During the run, under any name; also an empty one, which libFuzzer itself never runs."""
+    """Inputs are added during the run, under any name.
+
+    One is empty, which libFuzzer itself never runs.
+    """
     process = backlog.start()
     reach(process, backlog.mutates)
     (backlog.folder / "my own").write_bytes(b"stored by hand n07")
@@ -290,7 +293,7 @@ def test_inputs_that_a_person_copies_in_are_run(backlog: Backlog) -> None:
 
 
 def test_subjects_take_nothing_from_each_other(backlog: Backlog) -> None:
-    """What only one of them needs stays; what neither needs goes."""
+    """An input that either subject needs stays, and one that neither needs is removed."""
     backlog.fill([*stored(STORED), b"stored for the twin n77"])
     process = backlog.start("slow@twin")
     reach(process, lambda: not backlog.open | backlog.open_to("twin"))
@@ -302,7 +305,7 @@ def test_subjects_take_nothing_from_each_other(backlog: Backlog) -> None:
 
 
 def test_a_damaged_input_is_not_run_but_named(backlog: Backlog) -> None:
-    """Whoever reads it first notices; the run goes on."""
+    """The first process that reads the input detects the damage, and the run continues."""
     name = backlog.fill([b"stored whole"])[0]
     (backlog.folder / name).write_bytes(b"stored rotten")
     process = backlog.start()
@@ -313,7 +316,7 @@ def test_a_damaged_input_is_not_run_but_named(backlog: Backlog) -> None:
 
 
 def test_every_worker_gets_what_is_needed(backlog: Backlog) -> None:
-    """Only one of them measures; the other one takes in what that finds useful."""
+    """Only one worker measures the inputs, and the other loads the useful ones."""
     needed = [data for data in stored(STORED) if b" n" in data]
     backlog.fill(stored(STORED))
     process = backlog.start("--jobs", "2")
@@ -336,7 +339,7 @@ def test_every_worker_gets_what_is_needed(backlog: Backlog) -> None:
 def test_what_failed_is_tried_again_later(
     tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """A few in each run, behind all others, and not before the search had its time."""
+    """Each run retries a few failing inputs, last of all and after the search has had time."""
     store, index = tmp_path / "store", CorpusIndex(tmp_path / "ledger")
     store.mkdir()
     inputs = [b"stored %d" % number for number in range(3 * AGAIN)]

@@ -1,4 +1,4 @@
-"""The small parts of a child process: last input, limits, channel and keeper."""
+"""The parts of a worker process: last input, limits, channel and failure recorder."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ from fuzzfarm.harness.workers.failure_recorder import IMPROVEMENTS, FailureRecor
 
 
 def python(code: str, *arguments: str) -> subprocess.CompletedProcess[str]:
-    """Run code in a fresh interpreter that finds the rooms."""
+    """Run code in a fresh interpreter that can import fuzzfarm."""
     return subprocess.run(
         [sys.executable, "-c", textwrap.dedent(code), *arguments],
         env={"PATH": os.environ["PATH"], "PYTHONPATH": str(ROOT), **places_of_code()},
@@ -60,14 +60,14 @@ os.kill(os.getpid(), signal.SIGKILL)
     ("given", "found"), [("EX", b"EX"), ("", b""), ("y" * 64, b"y" * 64), ("nothing", None)]
 )
 def test_the_last_input_survives_any_death(tmp_path: Path, given: str, found: bytes | None) -> None:
-    """What a process executed when it was killed can be read; an empty input is an input."""
+    """The input that a killed process was executing can be read, even if it is empty."""
     assert last_input.read(tmp_path) is None
     assert python(DIES, str(tmp_path), given).returncode == -signal.SIGKILL
     assert last_input.read(tmp_path) == found
 
 
 def test_a_damaged_last_input_is_none(tmp_path: Path) -> None:
-    """A length beyond the file is not believed, a file that is too short neither."""
+    """A length that exceeds the file is rejected, and so is a file that is too short."""
     for content in (b"", b"\1", (12).to_bytes(16, "little") + b"0123456789", b"\xff" * 20):
         (tmp_path / last_input.NAME).write_bytes(content)
         assert not last_input.read(tmp_path)
@@ -79,7 +79,7 @@ def test_a_damaged_last_input_is_none(tmp_path: Path) -> None:
 
 
 def test_hoarding_ends_in_a_memory_error() -> None:
-    """After the limit was set, what is there already may be used, and so much more."""
+    """The limit is added to the memory that is already in use."""
     done = python(
         """
         from fuzzfarm.harness.workers import limits
@@ -99,7 +99,7 @@ def test_hoarding_ends_in_a_memory_error() -> None:
 
 
 def test_a_limit_is_only_lowered() -> None:
-    """The user's own limit stays; without rights it could not be raised anyway."""
+    """A lower limit of the user's stays. Raising it would need privileges anyway."""
     done = python(
         """
         import resource
@@ -114,7 +114,7 @@ def test_a_limit_is_only_lowered() -> None:
 
 
 def test_a_child_of_process_one_lives() -> None:
-    """In a container the supervisor is process 1: that is no sign of its death."""
+    """In a container the supervisor is process 1, so that parent does not imply its death."""
     done = python(
         """
         import os, select, sys
@@ -133,7 +133,7 @@ def test_a_child_of_process_one_lives() -> None:
     assert done.stdout == "alive\n"
 
 
-# channel and keeper
+# channel and failure recorder
 
 
 class Heard:
@@ -145,7 +145,7 @@ class Heard:
         self.channel = Channel(self._write)
 
     def messages(self) -> list[Any]:
-        """What was said since the last call."""
+        """Return the messages sent since the last call."""
         with contextlib.suppress(BlockingIOError):
             return [from_line(line) for line in os.read(self._read, 1 << 20).splitlines()]
         return []
@@ -157,14 +157,14 @@ class Heard:
 
 @pytest.fixture
 def heard() -> Iterator[Heard]:
-    """A channel and its other end."""
+    """Yield a channel whose messages can be read back."""
     made = Heard()
     yield made
     made.close()
 
 
 def fails(data: bytes) -> None:
-    """Fails in two ways, by two paths to the first of them."""
+    """Fail in two ways, the first of which has two call paths."""
     if data.startswith(b"a"):
         raise KeyError("a")
     if data.startswith(b"b"):
@@ -180,7 +180,7 @@ def keep(recorder: FailureRecorder, data: bytes) -> None:
 
 
 def test_a_failure_is_kept_once_and_then_counted(tmp_path: Path, heard: Heard) -> None:
-    """One sighting for each fingerprint, its input in a file; the rest is a number."""
+    """Each fingerprint is reported once, with its input in a file. Repeats are only counted."""
     recorder = FailureRecorder(heard.channel, tmp_path, (__name__,))
     for data in (b"a12", b"a34", b"x12", b"a56", b"x34"):
         keep(recorder, data)
@@ -195,7 +195,7 @@ def test_a_failure_is_kept_once_and_then_counted(tmp_path: Path, heard: Heard) -
 
 
 def test_smaller_inputs_are_kept_a_few_times(tmp_path: Path, heard: Heard) -> None:
-    """Each only when it is smaller than all before, and after a few only when it saves a fifth."""
+    """An input must be the smallest so far. After the first few, it must be a fifth smaller."""
     recorder = FailureRecorder(heard.channel, tmp_path, (__name__,))
     sizes = range(60, 20, -1)
     for size in sizes:
@@ -207,7 +207,10 @@ def test_smaller_inputs_are_kept_a_few_times(tmp_path: Path, heard: Heard) -> No
 
 
 def test_a_line_is_sent_whole(heard: Heard) -> None:
-    """A line longer than the pipe arrives as one; a reader that is gone ends the child quietly."""
+    """A line that exceeds the pipe's buffer arrives whole.
+
+    If the reader is gone, the child exits quietly.
+    """
     code = """
     import os, sys
     from fuzzfarm.harness.protocol import messages
@@ -267,7 +270,7 @@ HOARDER = Example(
 
 @pytest.mark.parametrize("seed", [b"M", b"N"])
 def test_the_last_byte_of_memory_ends_nothing(tmp_path: Path, seed: bytes) -> None:
-    """Failing without any memory left is recorded like any failure, and the job goes on."""
+    """A failure with no memory left is recorded like any other, and the job continues."""
     hoarder = dataclasses.replace(HOARDER, seeds=(seed,))
     project = write_project(tmp_path / "project", {"hoarder": hoarder})
     (tmp_path / "corpus").mkdir()
@@ -293,5 +296,5 @@ def test_the_last_byte_of_memory_ends_nothing(tmp_path: Path, seed: bytes) -> No
     occurrences = [message for message in messages if isinstance(message, Occurrence)]
     assert seed in {Path(said.input).read_bytes()[:1] for said in occurrences}
     types = {said.failure["type"] for said in occurrences}
-    # CPython says SystemError where there is no memory left to make the exception that it means.
+    # CPython raises SystemError if no memory is left to create the intended exception.
     assert types <= {"MemoryError", "ValueError", "SystemError"}

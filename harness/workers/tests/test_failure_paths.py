@@ -1,4 +1,4 @@
-"""Failures that are known by the way they came."""
+"""Known failures are recognized by their call path."""
 
 from hypothesis import given
 from hypothesis import strategies as st
@@ -9,7 +9,7 @@ from fuzzfarm.harness.workers.failure_paths import path_of
 
 
 def refuse(what: str, value: object) -> None:
-    """Where several bugs raise, each by its own words."""
+    """Raise for several bugs from one place, each with its own message."""
     raise ValueError(what % value)
 
 
@@ -17,7 +17,7 @@ WORDS = ("length of header is %s", "no such type: %s", "unexpected end after %s"
 
 
 def fail(words: str, value: object, wrap: int) -> None:
-    """One failure, perhaps as the cause or context of another, or in a group."""
+    """Raise one failure, optionally as the cause or context of another, or in a group."""
     try:
         refuse(words, value)
     except ValueError as error:
@@ -31,7 +31,7 @@ def fail(words: str, value: object, wrap: int) -> None:
 
 
 def caught(words: str, value: object, wrap: int) -> BaseException:
-    """The failure itself."""
+    """Return the exception that `fail` raises."""
     try:
         fail(words, value, wrap)
     except Exception as error:  # `fail` raises one of three types, groups among them
@@ -46,18 +46,18 @@ failures = st.builds(
 
 @given(failures, failures)
 def test_one_path_has_one_fingerprint(a: BaseException, b: BaseException) -> None:
-    """Else a second bug would be counted as the first, and lost."""
+    """Otherwise a second bug would be counted as the first, and lost."""
     marks = {fingerprint(from_exception(error), (__name__,)) for error in (a, b)}
     assert len(marks) == 1 or path_of(a) != path_of(b)
 
 
 def test_the_input_does_not_make_a_new_path() -> None:
-    """What a message echoes differs each time; a look-up must be enough all the same."""
+    """A message may echo the input, and the failure must still be recognized by a lookup."""
     for words in WORDS[:3]:
         paths = {path_of(caught(words, value, 0)) for value in range(50)}
         assert len(paths) == 1
 
 
 def test_two_bugs_that_one_helper_reports_are_two() -> None:
-    """Told apart by the words."""
+    """Their messages distinguish them."""
     assert path_of(caught(WORDS[0], 1, 0)) != path_of(caught(WORDS[1], 1, 0))

@@ -1,4 +1,4 @@
-"""The child that tries candidates: its verdicts, whatever a candidate does to its process."""
+"""The child that runs candidates gives verdicts, whatever they do to its process."""
 
 from __future__ import annotations
 
@@ -80,11 +80,11 @@ class Child:
         self.others: list[tuple[int, str]] = []
 
     def cancel_below(self, number: int) -> None:
-        """Batches of smaller numbers are not wanted any more."""
+        """Cancel all batches with smaller numbers."""
         (self._folder / CANCELLED).write_bytes(struct.pack("<Q", number))
 
     def want(self, want: Want) -> None:
-        """Look for this from now on."""
+        """Set the failure to look for."""
         text = json.dumps(dataclasses.asdict(want)).encode()
         self._leave()
         self.worker.request_bytes(HEADER.pack(WANT, 0, 0, len(text), 0) + text)
@@ -92,7 +92,7 @@ class Child:
     def tried(
         self, *cases: bytes, until: bool = True, apart: bool = False
     ) -> tuple[int | None, int]:
-        """The first candidate whose verdict is `until`, and how many were tried."""
+        """Return the first candidate with the verdict `until`, and how many were tried."""
         self._number += 1
         if apart:
             self._leave()
@@ -106,7 +106,7 @@ class Child:
         return said.found, said.tried
 
     def receive(self, kind: type[Any]) -> Any:
-        """The next message of a kind."""
+        """Return the next message of this kind."""
         end_s = time.monotonic() + LIMIT_S
         while time.monotonic() < end_s:
             for message in self.worker.messages():
@@ -127,20 +127,20 @@ class Child:
 
 @pytest.fixture(scope="module")
 def project(tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
-    """A user's project with the subject of these tests."""
+    """Create a project with the subject of these tests."""
     return write_project(tmp_path_factory.mktemp("project"), EXAMPLES)
 
 
 @pytest.fixture
 def child(tmp_path: pathlib.Path, project: pathlib.Path) -> Iterator[Child]:
-    """A running child that looks for the failure of `one`."""
+    """Yield a running child that looks for the failure of `one`."""
     child = Child(tmp_path, project)
     yield child
     child.worker.close()
 
 
 def fingerprint_of(child: Child, case: bytes) -> str:
-    """The fingerprint of what a candidate does."""
+    """Return the fingerprint of a candidate's failure."""
     child.want(Want(limit_s=0.3))
     child.others.clear()
     assert child.tried(case) == (None, 1)
@@ -150,7 +150,7 @@ def fingerprint_of(child: Child, case: bytes) -> str:
 
 
 def test_the_first_that_fails_as_wanted_is_found(child: Child) -> None:
-    """Those behind it are not tried; failures of another kind are told, once each."""
+    """Later candidates are not tried. Each different failure is reported once."""
     mark = fingerprint_of(child, b"one")
     child.want(Want(mark))
     assert child.tried(b"", b"other", b"other", b"one", b"one") == (3, 4)
@@ -161,7 +161,7 @@ def test_the_first_that_fails_as_wanted_is_found(child: Child) -> None:
 
 @pytest.mark.parametrize("apart", [False, True])
 def test_a_death_is_a_verdict_like_any_other(child: Child, apart: bool) -> None:
-    """It may be what is looked for, or not; what comes after it is tried all the same."""
+    """A process crash may or may not be the wanted failure. Later candidates still run."""
     death, failure = fingerprint_of(child, b"quit"), fingerprint_of(child, b"one")
     assert "exit 7" in death
     child.want(Want(failure))
@@ -173,7 +173,7 @@ def test_a_death_is_a_verdict_like_any_other(child: Child, apart: bool) -> None:
 
 
 def test_clean_processes_know_nothing_of_each_other(child: Child) -> None:
-    """In one process an earlier candidate may leave something behind; apart it cannot."""
+    """A candidate can affect later ones only if they share a process."""
     child.want(Want(fingerprint_of(child, b"one")))
     assert child.tried(b"count", b"count", b"count") == (1, 2)
     assert child.tried(b"count", b"count", b"count", apart=True) == (None, 3)
@@ -182,8 +182,10 @@ def test_clean_processes_know_nothing_of_each_other(child: Child) -> None:
 @pytest.mark.parametrize("apart", [False, True])
 @pytest.mark.parametrize("case", [b"loop", b"sum"])
 def test_a_hang_ends_at_the_limit_that_was_given(child: Child, case: bytes, apart: bool) -> None:
-    """It does not hold up what comes after it, and can be looked for, under one name: also where C
-    code hangs, which only the death of the process ends."""
+    """A hang does not block later candidates, and has one fingerprint to search for.
+
+    This includes a hang in C code, which only killing the process ends.
+    """
     hang, failure = fingerprint_of(child, case), fingerprint_of(child, b"one")
     assert hang.endswith(".subject")
     child.want(Want(failure, limit_s=0.1))
@@ -194,7 +196,7 @@ def test_a_hang_ends_at_the_limit_that_was_given(child: Child, case: bytes, apar
 
 @pytest.mark.parametrize("apart", [False, True])
 def test_what_is_cancelled_is_not_finished(child: Child, apart: bool) -> None:
-    """The answer says how far it came."""
+    """The reply reports how far the batch got."""
     child.want(Want(fingerprint_of(child, b"one")))
     child.cancel_below(1000)
     assert child.tried(b"x", b"one", apart=apart) == (None, 0)
@@ -206,7 +208,7 @@ def test_a_candidate_may_wait_within_its_limit_before_it_fails(child: Child) -> 
 
 
 def test_it_ends_when_nobody_asks_any_more(child: Child) -> None:
-    """The end of stdin is the end, of the forks too."""
+    """The forks exit too."""
     assert child.tried(b"x") == (None, 1)
     process: Any = child.worker._process
     process._process.stdin.close()
@@ -217,7 +219,7 @@ def test_it_ends_when_nobody_asks_any_more(child: Child) -> None:
 def test_a_subject_that_cannot_be_loaded_is_refused(
     tmp_path: pathlib.Path, project: pathlib.Path
 ) -> None:
-    """In one line, with the exit code that it means."""
+    """One line gives the reason, which also determines the exit code."""
     child = Child(tmp_path, project, "absent")
     try:
         said = child.receive(Refused)

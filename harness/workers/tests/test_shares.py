@@ -23,7 +23,7 @@ def taken(shares: Shares) -> list[str]:
 
 
 def test_no_two_processes_take_one_share(tmp_path: pathlib.Path) -> None:
-    """What another process holds comes later, when that process has ended."""
+    """A share that another process holds becomes available when that process ends."""
     path = tmp_path / "shares"
     holder = subprocess.Popen(
         [sys.executable, "-c", HOLDER, str(path), *NAMES[:20]],
@@ -46,7 +46,7 @@ def test_no_two_processes_take_one_share(tmp_path: pathlib.Path) -> None:
 
 
 def test_names_that_come_later_and_those_put_back(tmp_path: pathlib.Path) -> None:
-    """The first wait behind all others, or for their lock; the second come next."""
+    """New names wait for all others, or for their lock. Names that were put back come next."""
     shares = Shares(tmp_path / "shares", NAMES[:4])
     assert shares.take() == "00a"
     for name in ("00c", "07x"):
@@ -58,5 +58,5 @@ def test_names_that_come_later_and_those_put_back(tmp_path: pathlib.Path) -> Non
 
 
 def test_without_rivals_all_is_given_out() -> None:
-    """No file is needed for a process that measures for itself only."""
+    """A process that measures only for itself needs no file."""
     assert taken(Shares(None, NAMES)) == NAMES

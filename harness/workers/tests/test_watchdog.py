@@ -18,7 +18,7 @@ from fuzzfarm.harness.workers.watchdog import SUSPECT_S, TICK_S, Watch
 
 
 class Watched:
-    """A watch around `execute`, in this process."""
+    """A watchdog around `execute`, in this process."""
 
     def __init__(self, timeout_s: float, known_hangs: set[str], *outside: CodeType) -> None:
         self.executions = 0
@@ -47,7 +47,7 @@ WatchIn = Callable[..., Watched]
 
 @pytest.fixture
 def watch_in() -> Iterator[WatchIn]:
-    """Starts a watch; afterwards the signals are as before."""
+    """Yield a function that starts a watchdog, and restore the signals afterwards."""
     before = {number: signal.getsignal(number) for number in (signal.SIGVTALRM, signal.SIGUSR1)}
 
     def begin(timeout_s: float, *outside: CodeType, known: set[str] | None = None) -> Watched:
@@ -60,14 +60,14 @@ def watch_in() -> Iterator[WatchIn]:
 
 
 def burn(cpu_s: float = 60.0) -> None:
-    """Use so many CPU seconds of this process."""
+    """Use this many seconds of CPU time."""
     end_s = time.process_time() + cpu_s
     while time.process_time() < end_s:
         pass
 
 
 def test_an_endless_loop_is_interrupted(watch_in: WatchIn) -> None:
-    """Where it hangs, after its CPU seconds; the next execution runs as if nothing was."""
+    """The loop is interrupted in place after its CPU limit, and the next execution is normal."""
     watched = watch_in(0.2)
     with pytest.raises(Hang, match=r"0\.2 s") as caught:
         watched.execute(burn)
@@ -109,7 +109,7 @@ def _second_loop() -> None:
 def test_a_hang_is_in_the_function_that_does_not_return(
     watch_in: WatchIn, loop: Callable[[], None]
 ) -> None:
-    """Not in what it was calling just then; who meets the path again says so at once."""
+    """The function's current callee does not count. The same path is later recognized at once."""
     first = watch_in(0.2)
     with pytest.raises(Hang, match=rf"\.{loop.__name__}$"):
         first.execute(loop)
@@ -120,7 +120,7 @@ def test_a_hang_is_in_the_function_that_does_not_return(
 
 
 def test_a_known_path_is_cut_short(watch_in: WatchIn) -> None:
-    """Who hangs where another worker hung already is not waited for; elsewhere it is."""
+    """A hang that another worker has found is not waited for in full, but any other hang is."""
     first = watch_in(0.3)
     with pytest.raises(Hang):
         first.execute(burn)
@@ -135,7 +135,7 @@ def test_a_known_path_is_cut_short(watch_in: WatchIn) -> None:
 
 
 def test_sleeping_is_no_hang_until_it_is_said(watch_in: WatchIn) -> None:
-    """Waiting uses no CPU time; SIGUSR1, which a silent worker gets, ends it."""
+    """Sleeping uses no CPU time. The SIGUSR1 that a silent worker gets interrupts it."""
     watched = watch_in(0.1)
     watched.execute(lambda: threading.Event().wait(0.3))
     timer = threading.Timer(0.1, os.kill, (os.getpid(), signal.SIGUSR1))
@@ -143,11 +143,11 @@ def test_sleeping_is_no_hang_until_it_is_said(watch_in: WatchIn) -> None:
     with pytest.raises(Hang, match="waits or sleeps"):
         watched.execute(lambda: threading.Event().wait(20))
     timer.join()
-    os.kill(os.getpid(), signal.SIGUSR1)  # outside of an execution it means nothing
+    os.kill(os.getpid(), signal.SIGUSR1)  # it is ignored outside an execution
 
 
 def test_a_swallowed_hang_is_raised_again(watch_in: WatchIn) -> None:
-    """Code that catches everything once does not get away."""
+    """Code that catches every exception once is interrupted again."""
 
     def stubborn() -> None:
         with contextlib.suppress(BaseException):
@@ -162,7 +162,7 @@ def test_a_swallowed_hang_is_raised_again(watch_in: WatchIn) -> None:
 
 
 def test_slow_code_elsewhere_is_no_hang(watch_in: WatchIn) -> None:
-    """Neither between executions, nor in what an execution calls to keep a failure."""
+    """Time between executions, and time spent recording a failure, do not count."""
     watched = watch_in(0.1, burn.__code__)
     burn(0.3)
     watched.execute(lambda: burn(0.3))
@@ -170,7 +170,7 @@ def test_slow_code_elsewhere_is_no_hang(watch_in: WatchIn) -> None:
 
 
 def test_an_execution_inside_of_another_is_watched(watch_in: WatchIn) -> None:
-    """Measuring a corpus executes from within an execution."""
+    """Measuring a corpus runs executions inside an execution."""
 
     def measuring() -> None:
         watched.execute(burn)
@@ -181,7 +181,7 @@ def test_an_execution_inside_of_another_is_watched(watch_in: WatchIn) -> None:
 
 
 def test_many_quick_executions_are_no_hang(watch_in: WatchIn) -> None:
-    """It is the time of one execution that counts."""
+    """The limit applies to each execution separately."""
     watched = watch_in(0.1)
     end_s = time.process_time() + 0.4
     while time.process_time() < end_s:

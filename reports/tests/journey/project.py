@@ -68,7 +68,7 @@ class Project:
 
     @property
     def line(self) -> int:
-        """The line of the bug."""
+        """Return the line number of the bug."""
         return self.row.files[self.row.source].partition(self.row.correct)[0].count("\n") + 1
 
     def shell(self, command: str, **variables: str) -> Done:
@@ -114,7 +114,7 @@ class Project:
 
     @functools.cached_property
     def first_run(self) -> Done:
-        """The run that finds the bug. It names no selection, unless the row requires one."""
+        """Return the run that finds the bug. It names no selection unless the row requires one."""
         named = shlex.quote(self.row.selection) if "bare_run" in self.row.exceptions else ""
         return self.shell(f"fuzz run {named} {self.budget}")
 
@@ -124,7 +124,7 @@ class Project:
 
     @functools.cached_property
     def crash(self) -> str:
-        """The ID of the only crash."""
+        """Return the ID of the only crash."""
         assert self.first_run.code == 1
         (folder,) = (self.folder / ".fuzz" / "crashes").glob("crash-*")
         return folder.name

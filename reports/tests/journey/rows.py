@@ -17,9 +17,9 @@ class Row:
     source: str
     selection: str
     listed: str
-    """A text of `fuzz list`."""
+    """Text that `fuzz list` must print."""
     title: str
-    """A text in the title of the crash."""
+    """Text that the crash's title must contain."""
     correct: str = "fields[1]"
     bug: str = "fields[2]"
     executions: int = 3000

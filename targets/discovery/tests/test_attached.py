@@ -1,4 +1,4 @@
-"""Servers that the project names: found by their names, and malformed ones told in a line."""
+"""A project's servers are selected by name, and a malformed entry is reported in one line."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Every target keeps its contract with the farm, and each broken promise is told."""
+"""Every target meets its contract with fuzzfarm, and each violation is reported."""
 
 from __future__ import annotations
 
@@ -27,8 +27,8 @@ SLOW = ("formats", "functions", "kv", "mysql", "mysql_proxy", "path", "sqlite_cl
 def test_every_target_of_the_farm_keeps_its_contract(
     name: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Docstring, references, adapters, seeds, mutator, dictionary and names are as promised."""
-    for sampling in ("_sampling", "_probing"):  # the time of other tests is none to measure in
+    """The contract covers docstring, references, adapters, seeds, mutator, dictionary and names."""
+    for sampling in ("_sampling", "_probing"):  # other tests' time must not count
         monkeypatch.setattr(growth, sampling, growth._Sampling())
     assert contract.problems(KNOWN.found[name]) == []
 
@@ -74,7 +74,7 @@ def _raises(data: bytes, max_size: int, rng: random.Random) -> bytes:
 
 @pytest.fixture
 def sample(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> Found:
-    """A target that keeps its contract, made of the functions above."""
+    """Return a valid target that is made of the functions above."""
     code = types.ModuleType("sample_code")
     vars(code).update(
         {name.strip("_"): thing for name, thing in globals().items() if callable(thing)}
@@ -109,7 +109,7 @@ def with_subject(found: Found, **subject: object) -> Found:
 
 
 def test_a_good_target_has_no_problems(sample: Found) -> None:
-    """Nor has one without dictionary and mutator, or whose other subject fails on a seed."""
+    """Dictionary and mutator are optional, and a non-default subject may fail on a seed."""
     assert contract.problems(sample) == []
     assert contract.problems(changed(sample, mutate=None, dictionary=None)) == []
     assert contract.problems(changed(sample, check="sample_code:strict")) == []
@@ -134,7 +134,7 @@ def test_a_good_target_has_no_problems(sample: Found) -> None:
 def test_a_broken_promise_of_a_check_is_told(
     sample: Found, change: dict[str, object], said: str
 ) -> None:
-    """In one line that names the check."""
+    """The line names the check."""
     told = contract.problems(changed(sample, **change))
     assert told
     assert all("\n" not in line for line in told)
@@ -155,7 +155,7 @@ def test_a_broken_promise_of_a_check_is_told(
 def test_a_broken_promise_of_a_subject_is_told(
     sample: Found, change: dict[str, object], said: str
 ) -> None:
-    """In one line that names the subject."""
+    """The line names the subject."""
     told = contract.problems(with_subject(sample, **change))
     assert said in told[0]
     assert "sample@mine" in told[0]
@@ -163,7 +163,7 @@ def test_a_broken_promise_of_a_subject_is_told(
 
 @pytest.mark.parametrize(("least", "told"), [(0, []), (-9, ["sample:fussy@mine did not finish"])])
 def test_a_property_without_end_ends(sample: Found, least: int, told: list[str]) -> None:
-    """That of another subject than the default is a bug for a run to find."""
+    """A hang of a non-default subject is a bug for a run to find."""
     vars(sys.modules["sample_code"])["numbers"] = lambda: st.integers(least, least + 5)
     fussy = Property("sample_code:numbers", "sample_code:endless", "it ends", timeout_s=0.05)
     target = dataclasses.replace(sample.target, checks={"fussy": fussy})
@@ -172,7 +172,7 @@ def test_a_property_without_end_ends(sample: Found, least: int, told: list[str])
 
 
 def test_a_failing_seed_is_told_unless_on_purpose(sample: Found) -> None:
-    """The default subject passes each seed; a target that fails on purpose may have any."""
+    """The default subject must pass every seed, unless the target fails on purpose."""
     (sample.corpus / "seeds" / "bad").write_bytes(b"bad")
     (line,) = contract.problems(sample)
     assert "fussy@mine: seed bad raises ValueError: no at" in line
@@ -181,7 +181,7 @@ def test_a_failing_seed_is_told_unless_on_purpose(sample: Found) -> None:
 
 
 def test_a_kept_input_that_fails_is_told_unless_it_was_accepted(sample: Found) -> None:
-    """A person's word counts here as it does in a run."""
+    """Triage decisions apply here as they do in a run."""
     kept = sample.corpus / "regressions" / "fussy" / "crash-0123456789ab"
     kept.parent.mkdir(parents=True)
     kept.write_bytes(b"bad")
@@ -193,7 +193,7 @@ def test_a_kept_input_that_fails_is_told_unless_it_was_accepted(sample: Found) -
 
 
 def test_a_missing_package_is_no_broken_promise(sample: Found) -> None:
-    """What cannot be tried here is passed over: the run names it."""
+    """A check that cannot run here is skipped. A run reports it instead."""
     lacking = with_subject(sample, requires=("nosuch-q",), adapter="nosuch_q:make")
     assert contract.problems(lacking) == []
 
@@ -217,13 +217,13 @@ def test_names_and_docstring_are_checked(sample: Found) -> None:
     ],
 )
 def test_a_dictionary_is_read_as_libfuzzer_does(text: str, entries: list[bytes]) -> None:
-    """Names are dropped, escapes are bytes."""
+    """Entry names are dropped, and escapes become bytes."""
     assert dictionaries.entries(text) == entries
 
 
 @pytest.mark.parametrize("line", ["a", '""', '"a', 'a"', r'"\q"', r'"\x0"', '"a" why'])
 def test_a_malformed_dictionary_is_told(sample: Found, line: str) -> None:
-    """With the number of the line, because libFuzzer would end the worker."""
+    """The report has the line number, because libFuzzer would otherwise end the worker."""
     with pytest.raises(ValueError, match="line 2"):
         dictionaries.entries(f'"fine"\n{line}\n')
     (sample.corpus / "dictionary.txt").write_text(f"{line}\n", encoding="utf-8")

@@ -1,4 +1,4 @@
-"""Targets are found wherever they are, and what is broken is told in one line and stops nothing."""
+"""Targets are discovered anywhere. A broken one is reported in one line and stops nothing."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ TARGET = Target(
 
 @pytest.fixture(autouse=True)
 def _clean_imports() -> Iterator[None]:
-    """Packages of one test are not seen by the next, although they have the same names."""
+    """Unload each test's packages, because the next test reuses their names."""
     path, modules = sys.path.copy(), set(sys.modules)
     yield
     sys.path[:] = path
@@ -69,7 +69,6 @@ def test_every_package_of_the_farm_is_a_target(tmp_path: pathlib.Path) -> None:
 
 
 def test_listing_imports_no_subject_and_no_engine() -> None:
-    """After everything was found, and what says so was imported, no subject was."""
     program = (
         "import sys; from fuzzfarm.targets.discovery import registry, requirements, selection;"
         "registry.discover();"
@@ -90,7 +89,7 @@ def test_listing_imports_no_subject_and_no_engine() -> None:
 
 
 def test_a_package_of_the_project_holds_targets(tmp_path: pathlib.Path) -> None:
-    """From any folder below the pyproject.toml; its corpus is beside its code."""
+    """Discovery works from any folder below pyproject.toml. The corpus is next to the code."""
     root = project(
         tmp_path,
         {
@@ -110,7 +109,7 @@ def test_a_package_of_the_project_holds_targets(tmp_path: pathlib.Path) -> None:
 
 
 def test_a_package_below_src_can_itself_be_a_target(tmp_path: pathlib.Path) -> None:
-    """`src` is looked at too, and a worker gets both folders."""
+    """`src` is searched too, and a worker gets both folders."""
     root = project(tmp_path, {"src/solo/__init__.py": TARGET.format(summary="One")}, '["solo"]')
     solo = registry.discover(root).found["solo"]
     assert solo.module == "solo"
@@ -121,7 +120,7 @@ def test_a_package_below_src_can_itself_be_a_target(tmp_path: pathlib.Path) -> N
 def test_an_entry_point_names_a_target(
     tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """A target in site-packages is found without any pyproject.toml, and can be brought along."""
+    """A target in site-packages needs no pyproject.toml, and can be linked into an environment."""
     site = tmp_path / "site-packages"
     put(
         site,
@@ -167,7 +166,7 @@ BROKEN = {
 
 @pytest.mark.parametrize("name", BROKEN)
 def test_a_broken_target_stops_no_other(tmp_path: pathlib.Path, name: str) -> None:
-    """It is told in one line that says what, where and what to do."""
+    """One line gives the problem, its location and the fix."""
     text, *said = BROKEN[name]
     root = project(
         tmp_path,
@@ -217,7 +216,7 @@ def test_a_malformed_pyproject_is_told(tmp_path: pathlib.Path, text: str, said: 
 def test_a_package_that_holds_no_targets_is_told(
     tmp_path: pathlib.Path, named: str, said: str
 ) -> None:
-    """Whatever the pyproject.toml names: one line, and the farm's own targets are there."""
+    """Any bad name in pyproject.toml gives one line, and the built-in targets remain."""
     files = {"half/__init__.py": "", "json/__init__.py": ""}
     known = registry.discover(project(tmp_path, files, f'["{named}"]'))
     assert "canary" in known.found
@@ -226,7 +225,7 @@ def test_a_package_that_holds_no_targets_is_told(
 
 
 def test_two_targets_of_one_name_are_told(tmp_path: pathlib.Path) -> None:
-    """The farm's own stays; the line names both, so that one can be renamed."""
+    """The built-in target wins. The line names both, so that one can be renamed."""
     files = {"mine/__init__.py": "", "mine/canary/__init__.py": TARGET.format(summary="")}
     known = registry.discover(project(tmp_path, files))
     assert known.found["canary"].module == "fuzzfarm.targets.canary"
@@ -236,7 +235,7 @@ def test_two_targets_of_one_name_are_told(tmp_path: pathlib.Path) -> None:
 
 
 def test_the_nearest_pyproject_with_the_table_counts(tmp_path: pathlib.Path) -> None:
-    """One without `[tool.fuzzfarm]` on the way up is passed over."""
+    """A pyproject.toml without `[tool.fuzzfarm]` is skipped."""
     root = project(tmp_path, {"part/pyproject.toml": "[project]\nname = 'part'\n"}, "[]")
     found = find_project(root / "part")
     assert found == (root / "pyproject.toml", {"targets": []})
@@ -244,7 +243,7 @@ def test_the_nearest_pyproject_with_the_table_counts(tmp_path: pathlib.Path) -> 
 
 
 def test_a_reference_names_an_object() -> None:
-    """A module's attribute, or an attribute's attribute."""
+    """The object is an attribute of a module, possibly nested."""
     assert references.load("json:loads").__name__ == "loads"
     assert references.load("json:JSONDecoder.decode").__name__ == "decode"
 
@@ -263,7 +262,7 @@ def test_a_reference_names_an_object() -> None:
     ],
 )
 def test_a_reference_that_leads_nowhere_is_told(reference: str, said: str) -> None:
-    """As a user's mistake, not as something that could be installed."""
+    """It is reported as a user's mistake, not as a missing package."""
     with pytest.raises(FarmError, match=r".") as caught:
         references.load(reference, "check parse of mine")
     assert type(caught.value) is FarmError
@@ -275,7 +274,7 @@ def test_a_reference_that_leads_nowhere_is_told(reference: str, said: str) -> No
 def test_missing_and_broken_modules_are_told_apart(
     tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """What is not installed can be installed (exit 3); what raises has a place to look at."""
+    """A missing module exits with code 3. A module that raises is reported with a location."""
     put(
         tmp_path,
         {

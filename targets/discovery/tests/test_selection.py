@@ -1,4 +1,4 @@
-"""A selection means what is written, and what is not understood is told with what is possible."""
+"""Selections resolve as written, and an invalid one is reported with the valid choices."""
 
 from __future__ import annotations
 
@@ -85,12 +85,12 @@ def names(*texts: str) -> list[str]:
     ],
 )  # fmt: skip
 def test_a_selection_means(texts: list[str], expected: list[str]) -> None:
-    """Each job once, in the order written and then in the target's order."""
+    """Each job appears once, in the order written and then in the target's order."""
     assert names(*texts) == expected
 
 
 def test_a_name_selects_itself() -> None:
-    """The name of whatever was selected is a selection of exactly that."""
+    """The name of a selected job selects exactly that job."""
     for item in selection.select(["resp@*", "resp@hiredis==3.0"], KNOWN):
         assert names(item.name) == [item.name]
 
@@ -117,7 +117,7 @@ def test_a_name_selects_itself() -> None:
     ],
 )
 def test_a_malformed_selection_is_told(text: str, said: str) -> None:
-    """In one line, with the form and an example."""
+    """One line gives the syntax and an example."""
     with pytest.raises(FarmError) as caught:
         names(text)
     assert said in str(caught.value)
@@ -137,7 +137,7 @@ def test_a_malformed_selection_is_told(text: str, said: str) -> None:
     ],
 )
 def test_an_unknown_name_is_told_with_near_ones(text: str, said: str) -> None:
-    """And with how to list them all."""
+    """The message also explains how to list all names."""
     with pytest.raises(FarmError) as caught:
         names(text)
     assert said in str(caught.value)
@@ -155,7 +155,7 @@ def test_an_unknown_name_is_told_with_near_ones(text: str, said: str) -> None:
     ],
 )
 def test_what_cannot_be_selected_is_told(text: str, said: str) -> None:
-    """What is broken, the canary by a glob, versions of what has none, and what does not fit."""
+    """The cases are broken targets, globs for the canary, impossible versions and mismatches."""
     with pytest.raises(FarmError) as caught:
         names(text)
     assert said in str(caught.value)
@@ -176,21 +176,21 @@ def test_what_cannot_be_selected_is_told(text: str, said: str) -> None:
     ],
 )
 def test_an_address_is_understood_and_refused(address: str, said: str) -> None:
-    """No check of today attaches to a server; another machine is never attacked."""
+    """A check that cannot attach to a server rejects an address, so no other machine is fuzzed."""
     with pytest.raises(FarmError) as caught:
         names(f"resp:parse@{address}")
     assert said in str(caught.value)
 
 
 def test_an_address_is_parsed() -> None:
-    """Host and port are apart, for checks of servers."""
+    """Host and port are separated, for checks of servers."""
     pattern = patterns.parse("kv:stress@tcp://[::1]:6379")
     assert (pattern.check, pattern.subject) == ("stress", "tcp")
     assert pattern.argument == "[::1]:6379"
 
 
 def test_missing_requirements_are_named_as_written() -> None:
-    """Packages by version, programs by PATH; a pinned version brings its packages along."""
+    """Packages are checked by version and programs on PATH. A pinned version installs its own."""
     lacking = subject(
         "redis", "packaging>=1", "packaging<1", "nosuch-q", "program:sh", "program:x-q"
     )
@@ -206,7 +206,7 @@ def test_missing_requirements_are_named_as_written() -> None:
 
 
 def test_jobs_that_cannot_run_are_named_not_lost(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Through a glob they are passed over by name; written out, alone, or in CI they fail."""
+    """Jobs from a glob are skipped and named. They fail if named explicitly, alone, or in CI."""
     monkeypatch.delenv("FUZZ_REQUIRE", raising=False)
     line = "subject mine of cron needs nosuchpackage-q>=2: " + for_project(["nosuchpackage-q>=2"])
     some = selection.select(["*:parse"], KNOWN)
@@ -227,7 +227,7 @@ def test_jobs_that_cannot_run_are_named_not_lost(monkeypatch: pytest.MonkeyPatch
 
 
 def test_a_package_means_all_its_subjects() -> None:
-    """`@redis` is every subject of redis-py; a version leaves those out that it cannot have."""
+    """`@redis` selects every subject of redis-py. A version omits those that it cannot have."""
     known = discover()
     found = [item.subject_name for item in selection.select(["resp:parse@redis"], known)]
     assert found == ["redis-py", "redis-py-resp3", "redis-py-async", "redis-py-hiredis"]
@@ -236,7 +236,7 @@ def test_a_package_means_all_its_subjects() -> None:
 
 
 def test_a_version_that_no_subject_takes_is_said_with_those_that_fit() -> None:
-    """The pin is the reason, so the message names what the subject needs."""
+    """The pin is the cause, so the message states the subject's requirement."""
     with pytest.raises(
         FarmError, match=r"werkzeug of path needs Werkzeug>=[\d.]+: pin such a version$"
     ):
@@ -244,7 +244,7 @@ def test_a_version_that_no_subject_takes_is_said_with_those_that_fit() -> None:
 
 
 def test_a_fault_is_planted_in_the_reference_only() -> None:
-    """`+FAULT` goes with the reference; others, versions and unknown names are refused."""
+    """`+FAULT` is rejected with other subjects, with versions, and for unknown names."""
     faulty = dataclasses.replace(
         KNOWN.found["resp"].target, faults={"leaky": Fault("it forgets a byte")}
     )
@@ -258,7 +258,10 @@ def test_a_fault_is_planted_in_the_reference_only() -> None:
 
 
 def test_a_subject_made_of_an_argument_is_selected_by_it() -> None:
-    """`name://ARGUMENT` reaches the adapter as written; without one it is never selected."""
+    """`name://ARGUMENT` reaches the adapter as written.
+
+    Without an argument, the subject is never selected.
+    """
     served = Subject(adapter="a:b", summary="a server", argument="HOST:PORT")
     target = KNOWN.found["resp"].target
     changed = dataclasses.replace(target, subjects={**target.subjects, "tcp": served})
@@ -269,7 +272,7 @@ def test_a_subject_made_of_an_argument_is_selected_by_it() -> None:
 
 
 def test_the_package_of_an_application_of_yours_is_instrumented() -> None:
-    """It is the code under test; that of a server elsewhere is not known."""
+    """That package is the code under test. The package of a remote server is unknown."""
     texts = ("path:total@wsgi://shop.web:app", "path:total@tcp://127.0.0.1:80")
     found = selection.select(texts, discover())
     assert [item.subject.instrument for item in found] == [("shop",), ()]

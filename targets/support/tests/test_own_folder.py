@@ -27,7 +27,7 @@ sys.stdin.read()
 
 @pytest.fixture
 def temporary(tmp_path, monkeypatch):
-    """Where temporary files belong, here and for processes that a test starts."""
+    """Set the temporary folder of this process and of its children."""
     monkeypatch.setenv("TMPDIR", str(tmp_path))
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
     return tmp_path
@@ -53,7 +53,10 @@ def test_a_folder_goes_with_its_process(temporary):
 
 
 def test_what_a_killed_process_left_goes_with_the_next_folder(temporary):
-    """It goes however new it is. That of a process which still runs stays, also when suspended."""
+    """The folder's age does not matter.
+
+    The folder of a live process stays, even if it is suspended.
+    """
     running, used = start()
     running.send_signal(signal.SIGSTOP)
     killed, left = start("killed")

@@ -13,7 +13,7 @@ from fuzzfarm.targets.toolkit.drawing import Draw
 
 
 def build(draw: Draw) -> bytes:
-    """A tag, a number and some bytes."""
+    """Build an input from a tag, a number and some bytes."""
     tag = draw.choice([b"a", b"bb"])
     number = draw.integer(-3, 300)
     more = draw.binary(1, 4) if draw.chance(0.25) else b""
@@ -29,7 +29,7 @@ def test_the_same_random_numbers_make_the_same_input(seed: int) -> None:
 
 
 def test_integers_stay_within_their_bounds_and_reach_them() -> None:
-    """Small ranges and those beyond the precision of a float."""
+    """The cases include small ranges, and ranges beyond the precision of a float."""
     draw = drawing.from_random(random.Random(1))
     assert {draw.integer(2, 4) for _ in range(200)} == {2, 3, 4}
     big = [draw.integer(2**63 - 1, 2**64) for _ in range(200)]
@@ -39,14 +39,14 @@ def test_integers_stay_within_their_bounds_and_reach_them() -> None:
 
 @pytest.mark.parametrize("probability", [0.0, 0.05, 0.5, 0.9, 1.0])
 def test_chances_are_as_said(probability: float) -> None:
-    """From a generator of random numbers, within four standard deviations."""
+    """With a random generator, frequencies are within four standard deviations."""
     draw = drawing.from_random(random.Random(7))
     hits = sum(draw.chance(probability) for _ in range(4000))
     assert abs(hits - 4000 * probability) <= 4 * (4000 * probability * (1 - probability)) ** 0.5
 
 
 def test_hypothesis_reaches_and_shrinks_every_part() -> None:
-    """Each branch can be found, and what is found is the simplest of its kind."""
+    """Each branch can be found, and shrinks to its simplest example."""
     strategy = drawing.strategy(build)
     assert find(strategy, lambda _: True) == b"a0"
     assert find(strategy, lambda data: data.startswith(b"bb")) == b"bb0"
@@ -57,7 +57,7 @@ def test_hypothesis_reaches_and_shrinks_every_part() -> None:
 
 @pytest.mark.parametrize("probability", [0.0, 1.0])
 def test_certain_chances_draw_nothing_random(probability: float) -> None:
-    """Zero and one are what they say, for Hypothesis too."""
+    """Probabilities of zero and one are exact, also under Hypothesis."""
 
     def certain(draw: Draw) -> bytes:
         return b"yes" if draw.chance(probability) else b"no"

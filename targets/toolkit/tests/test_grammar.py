@@ -1,4 +1,4 @@
-"""A grammar that says only how an input is built gives a check all that it needs."""
+"""A grammar that only builds inputs gives a check everything that it needs."""
 
 import random
 
@@ -14,7 +14,7 @@ def _sentence(draw: Draw) -> bytes:
 
 
 def test_a_grammar_of_one_function_mutates_shrinks_and_cuts() -> None:
-    """What is changed keeps words of the one given, and takes in new ones."""
+    """A mutated input keeps words of the original and gains new ones."""
     grammar = Grammar(_sentence)
     assert grammar.tokens(b"ping, \xff9") == [b"ping", b",", b" ", b"\xff", b"9"]
     assert find(grammar.strategy(), lambda data: b"pong" in data) == b"pong"
@@ -27,7 +27,7 @@ def test_a_grammar_of_one_function_mutates_shrinks_and_cuts() -> None:
 
 
 def test_one_reference_names_mutator_strategy_and_pieces() -> None:
-    """What a check names beside its grammar wins; a subject's own inputs win over the check's."""
+    """A check's own settings override its grammar. A subject's inputs override the check's."""
     subject = Subject("mine:adapter", "mine")
     check = Fuzz("mine:check", "holds", grammar="mine:GRAMMAR", tokens="mine:pieces")
     inputs = check.inputs(subject)

@@ -1,4 +1,4 @@
-"""Time that grows faster than the input is seen; time that grows with it is not."""
+"""Superlinear running time is detected, and linear time is not reported."""
 
 from __future__ import annotations
 
@@ -63,7 +63,7 @@ SLOW: list[tuple[Callable[[bytes], object], bytes]] = [
 
 @pytest.mark.parametrize(("run", "data"), SLOW, ids=lambda value: getattr(value, "__name__", ""))
 def test_what_grows_faster_is_a_violation(run: Callable[[bytes], object], data: bytes) -> None:
-    """Copies, rescans, loops in loops, and regular expressions that backtrack."""
+    """The cases are copies, rescans, nested loops and backtracking regular expressions."""
     started = time.thread_time()
     with pytest.raises(Violation, match=r"grows faster than the input|a short input takes long"):
         growth.require_linear("slow", run, data)
@@ -117,13 +117,13 @@ INPUTS = [b"a\nb\r\nc", b'[1,{"a":[2.5,"x\\n"]}]', bytes(range(256)) * 4, b"\\",
 @pytest.mark.alone
 @pytest.mark.parametrize("run", LINEAR, ids=lambda run: run.__name__)
 def test_what_grows_with_the_input_passes(run: Callable[[bytes], object]) -> None:
-    """Linear code and sorting, fast or slow, on a machine as busy as it is."""
+    """Linear code and sorting pass at any speed, under the machine's current load."""
     for data in INPUTS:
         growth.require_linear("linear", run, data)
 
 
 def test_a_busy_machine_raises_no_false_alarm() -> None:
-    """Other threads take the interpreter away in the middle of a run."""
+    """Other threads take the GIL in the middle of a measurement."""
     stop = threading.Event()
 
     def disturb() -> None:
@@ -143,13 +143,13 @@ def test_a_busy_machine_raises_no_false_alarm() -> None:
 
 
 def test_a_short_input_that_takes_long_needs_no_growing() -> None:
-    """Forty bytes that never end are interrupted, and named with the place."""
+    """A forty-byte input that hangs is interrupted, and reported with its location."""
     with pytest.raises(Violation, match=r"a short input takes long, in .*match_quoted"):
         growth.require_brief("slow", match_quoted, b'"' + b"\\" * 60)
 
 
 def test_a_run_of_letters_that_nothing_ends_is_tried() -> None:
-    """The input matches, and so does each repetition of it: only what follows does not."""
+    """The input and its repetitions match the pattern. Only a trailing character breaks it."""
 
     def match_words(data: bytes) -> None:
         WORDS.fullmatch(data)
@@ -159,7 +159,7 @@ def test_a_run_of_letters_that_nothing_ends_is_tried() -> None:
 
 
 def test_many_inputs_share_the_work(monkeypatch: pytest.MonkeyPatch) -> None:
-    """What was measured before comes after what was not."""
+    """Ways of growing an input that have not been measured come first."""
     monkeypatch.setattr(resource, "every", 64)
     sampling = growth._Sampling()
     all_ways = growth.ways(b"a=b; c=d, (e) [f] {g}", count=growth.CANDIDATES)
@@ -170,7 +170,7 @@ def test_many_inputs_share_the_work(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def test_a_long_input_may_take_long() -> None:
-    """Only a short one is judged by time alone."""
+    """Only a short input is judged by its time alone."""
     growth.require_brief("slow", compare_all, b"a" * 5000)
 
 
@@ -206,7 +206,7 @@ def test_parts_are_whole_tokens_where_cuts_say_so() -> None:
 
 
 def test_the_choice_is_that_of_the_input() -> None:
-    """The same input is grown the same way, and at most so many ways."""
+    """An input is always grown in the same ways, whose number is bounded."""
     data = bytes(range(200))
     assert growth.ways(data) == growth.ways(data)
     assert len(growth.ways(data)) == growth.TRIES
@@ -227,13 +227,13 @@ def test_brackets_are_nested() -> None:
 
 
 def test_a_grown_input_has_the_size_asked_for() -> None:
-    """Within one repetition of it."""
+    """The size is accurate to one repetition."""
     for way in growth.ways(b"abc(def)ghi"):
         assert 480 <= len(way.at(500)) <= 520
 
 
 def test_timing_takes_a_share_of_the_time(monkeypatch: pytest.MonkeyPatch) -> None:
-    """In a worker, executions are not measured once measuring had its share."""
+    """A worker stops measuring executions once measurement has used its share."""
     monkeypatch.setattr(resource, "every", 64)
     sampling = growth._Sampling()
     sampling.spent_s = 1e9
@@ -242,7 +242,7 @@ def test_timing_takes_a_share_of_the_time(monkeypatch: pytest.MonkeyPatch) -> No
 
 
 def test_nothing_is_timed_when_nothing_is_to_be_measured(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A reduction tries thousands of inputs, and asks for the costs of few."""
+    """A minimizer tries thousands of inputs, and needs the cost of only a few."""
     monkeypatch.setattr(resource, "every", resource.NEVER)
     sizes: list[int] = []
     growth.require_linear("slow", lambda data: sizes.append(len(data)), b"abc")
@@ -266,7 +266,7 @@ def in_thread() -> list[BaseException]:
 
 
 def test_it_works_off_the_main_thread(in_thread: list[BaseException]) -> None:
-    """There no run can be interrupted, but growth is seen."""
+    """Runs cannot be interrupted there, but growth is still detected."""
     assert len(in_thread) == 1
 
 

@@ -7,7 +7,7 @@ from fuzzfarm.targets.toolkit.memory_network import Script
 
 
 def test_a_connection_may_be_closed_after_its_loop() -> None:
-    """As clients are that go only when their process ends: that is no error of theirs."""
+    """Some clients close only when their process exits, which is not a bug."""
     loop = MemoryLoop()
     transport = MemoryTransport(loop, asyncio.Protocol(), Script())
     loop.close()

@@ -31,7 +31,7 @@ def hold(size: int) -> list[bytes]:
 
 
 async def suspended() -> None:
-    """What a parser for asyncio does for each reply."""
+    """Await a coroutine, as an asyncio parser does for each reply."""
 
 
 def resume(times: int) -> None:
@@ -49,14 +49,13 @@ def test_work_is_the_lines_of_the_named_modules() -> None:
 
 
 def test_volume_sees_copies_that_peak_does_not() -> None:
-    """Copying the rest of a buffer again and again costs little at once and much in all."""
+    """Repeatedly copying the rest of a buffer has a low peak but a high total."""
     use = resource.measure(lambda: recopy(100_000), (__name__,))
     assert use.peak_bytes < 250_000
     assert use.volume_bytes > 4_000_000
 
 
 def test_peak_is_what_was_in_use_at_once() -> None:
-    """Memory kept shows in the peak."""
     assert 500_000 < resource.measure(lambda: hold(500_000), (__name__,)).peak_bytes < 700_000
 
 
@@ -71,7 +70,7 @@ def test_the_same_execution_gives_the_same_lines_and_nearly_the_same_bytes() -> 
 def test_a_coroutine_costs_no_more_when_its_function_is_instrumented(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    """Instrumented code needs a bigger frame: a verdict must be the same without it."""
+    """Instrumented code needs a larger frame, which must not change the verdict."""
     plain = resource.measure(lambda: resume(500), (__name__,))
     code = suspended.__code__.replace(co_stacksize=300)
     monkeypatch.setattr(suspended, "__code__", code)
@@ -86,7 +85,7 @@ def test_counting_ends_when_enough_is_known() -> None:
 
 
 def test_an_action_can_end_when_enough_is_known() -> None:
-    """Outside a measurement nothing is exhausted; inside, once enough lines were counted."""
+    """The budget is exhausted only inside a measurement, once enough lines have been counted."""
     seen: list[bool] = []
 
     def act() -> None:
@@ -100,7 +99,7 @@ def test_an_action_can_end_when_enough_is_known() -> None:
 
 
 def test_tracing_is_put_back_also_after_an_error() -> None:
-    """What the action raises comes through, and nothing goes on counting."""
+    """The action's exception propagates, and counting stops."""
     before = sys.gettrace()
     with pytest.raises(ZeroDivisionError):
         resource.measure(lambda: 1 // 0, (__name__,))
@@ -109,13 +108,13 @@ def test_tracing_is_put_back_also_after_an_error() -> None:
 
 
 def test_the_peak_alone_is_cheap_to_have() -> None:
-    """The same number as a full measurement, nearly, without counting lines."""
+    """The result is close to that of a full measurement, without counting lines."""
     assert 500_000 < resource.peak(lambda: hold(500_000)) < 700_000
     assert not tracemalloc.is_tracing()
 
 
 def test_sampling(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Every execution with 1; one of many otherwise."""
+    """With 1, every execution is measured. Otherwise only a sample is."""
     monkeypatch.setattr(resource, "every", 1)
     assert all(resource.due() for _ in range(10))
     monkeypatch.setattr(resource, "every", 10)
@@ -148,5 +147,4 @@ os.wait() if os.fork() else print(worked_s() >= before_s > 0)"""
 
 
 def test_a_bound_has_a_fixed_part_and_one_per_byte() -> None:
-    """fixed + per_byte x bytes."""
     assert resource.Bound(100, 3).at(10) == 130

@@ -1,4 +1,4 @@
-"""Twists reach what careless readers take."""
+"""Text mutations produce inputs that lenient parsers accept."""
 
 import random
 import re

@@ -1,4 +1,4 @@
-"""Dialogs as text, and those that boofuzz makes of a graph."""
+"""Message sequences as text, and those that boofuzz generates from a graph."""
 
 from __future__ import annotations
 
@@ -93,7 +93,7 @@ def first(name: str, seed: int = 1, count: int = 200) -> list[bytes]:
 
 
 def test_a_graph_becomes_dialogs(graphs: None, tmp_path: pathlib.Path) -> None:
-    """Dialogs depend on the seed alone, and hold what boofuzz sends, whole or in pieces."""
+    """The sequences depend only on the seed, and hold boofuzz's data whole or in pieces."""
     dialogs = [read(data) for data in first("lines")]
     assert [read(data) for data in first("lines")] == dialogs
     assert [read(data) for data in first("lines", seed=2)] != dialogs
@@ -167,7 +167,7 @@ def test_a_line_that_is_no_message_is_named(line: bytes) -> None:
     ("code", "said"), [("while True: pass", "hangs"), ("input()", "sleeps over a request")]
 )
 def test_a_process_that_does_not_answer_is_told_from_a_slow_one(code: str, said: str) -> None:
-    """By what it does, not by the time that it takes."""
+    """The process's activity decides, not the elapsed time."""
     with subprocess.Popen([sys.executable, "-c", code], stdin=subprocess.PIPE) as process:
         patience = Patience(process.pid)
         looks = [""]
@@ -180,7 +180,10 @@ def test_a_process_that_does_not_answer_is_told_from_a_slow_one(code: str, said:
 
 
 def test_a_server_that_does_not_start_is_told() -> None:
-    """The first time; later the machine may only be busy, and the next dialog tries again."""
+    """Only the first start is an error.
+
+    Later the machine may be busy, so the next input retries.
+    """
     codes = [LISTENS]
     server = Server(lambda port: [sys.executable, "-c", codes[-1], str(port)])
     (client,) = server.play(b'{"send": ""}')

@@ -1,4 +1,4 @@
-"""How much of a worker's time its corpus is thought to take."""
+"""The estimate of how much worker time the corpus takes."""
 
 import hashlib
 import itertools
@@ -19,8 +19,10 @@ USUAL_S, DEAR_S = 0.001, 0.4
 def test_one_dear_input_makes_the_others_no_dearer(
     tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """A check may measure one of many for as long as a thousand others take: a portion still has
-    room for several."""
+    """One input may take as long to measure as a thousand others.
+
+    A batch still holds several inputs.
+    """
     store, box = tmp_path / "store", tmp_path / "box"
     for folder in (store, box):
         folder.mkdir()

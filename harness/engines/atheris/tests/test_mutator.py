@@ -1,4 +1,4 @@
-"""When the target's mutator is asked for an input from nothing."""
+"""When the target's mutator is asked to generate an input from scratch."""
 
 import pytest
 

@@ -13,12 +13,12 @@ from fuzzfarm.harness.tests.farm import Farm
 
 DEEP = pathlib.Path(__file__).parent / "deep"
 MANY = ("--executions", "30000", "--seed", "1")
-"""Several times as many as are needed: a slow machine takes longer, and finds the same."""
+"""Several times the executions needed. A slow machine takes longer but finds the same bugs."""
 
 
 @pytest.fixture(scope="module")
 def project(tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
-    """A user's project with the target `deep`."""
+    """Create a project with the target `deep`."""
     folder = tmp_path_factory.mktemp("project")
     package = folder / "mine" / "deep"
     package.mkdir(parents=True)
@@ -33,31 +33,34 @@ def project(tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
 
 @pytest.fixture
 def farm(tmp_path: pathlib.Path, project: pathlib.Path) -> Iterator[Farm]:
-    """A new home beside the project; no process may be left behind."""
+    """Yield a farm with a new state directory, and check that no process outlives the test."""
     farm = Farm(tmp_path / "home", project)
     yield farm
     assert farm.wait_until_alone(2.0) == []
 
 
 def crash(farm: Farm) -> dict[str, Any]:
-    """The only crash of the home."""
+    """Return the only stored crash."""
     (found,) = farm.crashes.values()
     return found
 
 
 def stored(farm: Farm) -> bytes:
-    """Its input."""
+    """Return the input of the only stored crash."""
     (path,) = (farm.home / "crashes").glob("*/input")
     return path.read_bytes()
 
 
 def test_nested_comparisons_are_solved(farm: Farm) -> None:
-    """Four numbers that depend on each other: what is compared in vain becomes the next value."""
+    """Four numbers depend on each other.
+
+    The operand of a failed comparison becomes the next value.
+    """
     done = farm.hunt("run", "deep:nested", *MANY, crashes=1)
     assert done.code == 1, done.stdout
     found = crash(farm)
     assert (found["kind"], found["state"]) == ("exception", "confirmed")
-    # A run has little time to make it small.
+    # A run has little time to minimize it.
     assert farm.triage("minimize", found["id"], "--seconds", "20").code == 0
     assert choices_from_bytes(stored(farm)) == (31337, 94018, 94019, 0xDEADBEEF)
     assert "value=(31337, 94018, 94019, 3_735_928_559)" in farm.fuzz("replay", found["id"]).stdout
@@ -65,7 +68,7 @@ def test_nested_comparisons_are_solved(farm: Farm) -> None:
 
 @pytest.mark.nightly
 def test_steps_in_the_right_order_are_found(farm: Farm) -> None:
-    """A machine with a bug behind five steps, one of them with a number to guess."""
+    """The machine's bug needs five steps, one of which takes a specific number."""
     done = farm.hunt("run", "deep:lock", *MANY, crashes=1)
     assert done.code == 1, done.stdout
     assert "a dropped key was read" in crash(farm)["title"]
@@ -77,7 +80,7 @@ def test_steps_in_the_right_order_are_found(farm: Farm) -> None:
 
 
 def test_the_choices_of_a_native_death_are_kept(farm: Farm) -> None:
-    """They are written down before the test goes on, so the death can be replayed."""
+    """Choices are recorded before the test continues, so that the crash can be replayed."""
     done = farm.hunt("run", "deep:dies", *MANY, crashes=1)
     assert done.code == 1, done.stdout
     assert (crash(farm)["kind"], crash(farm)["state"]) == ("death", "confirmed")
@@ -85,14 +88,14 @@ def test_the_choices_of_a_native_death_are_kept(farm: Farm) -> None:
 
 
 def test_a_hang_is_interrupted_and_kept(farm: Farm) -> None:
-    """And the worker goes on in the same process."""
+    """The worker continues in the same process."""
     done = farm.hunt("run", "deep:hangs", *MANY, crashes=1)
     assert done.code == 1, done.stdout
     assert (crash(farm)["kind"], crash(farm)["state"]) == ("hang", "confirmed")
 
 
 def test_a_second_run_begins_with_the_corpus_of_the_first(farm: Farm) -> None:
-    """What was kept is on disk, under the name of its content."""
+    """Corpus inputs are stored on disk, named by their content."""
     assert farm.fuzz("run", "deep:holds", "--executions", "200").code == 0
     kept = sorted(path.name for path in (farm.home / "corpus" / "deep" / "holds").iterdir())
     assert kept
@@ -103,14 +106,17 @@ def test_a_second_run_begins_with_the_corpus_of_the_first(farm: Farm) -> None:
 
 
 def test_what_names_nothing_is_refused_in_one_line(farm: Farm) -> None:
-    """A strategy that raises is the user's to correct."""
+    """A strategy that raises is the user's mistake."""
     done = farm.fuzz("run", "deep:broken", "--executions", "1")
     assert done.code == 2
     assert "mine.deep.checks:broken raised ValueError: no strategy today" in done.stderr
 
 
 def test_both_engines_share_the_corpus_of_a_check_with_a_strategy(farm: Farm) -> None:
-    """What one keeps the other begins with; inputs are bytes for both, also when they fail."""
+    """Each engine starts from the other's corpus.
+
+    Inputs are bytes for both, including failing ones.
+    """
     command = ("run", "deep:frames", "--executions", "1000")
     done = farm.fuzz(*command, "--engine", "choices")
     assert done.code == 1, done.stdout + done.stderr
@@ -150,7 +156,7 @@ def test_both_engines_share_the_corpus_of_a_check_with_a_strategy(farm: Farm) ->
 def test_an_engine_that_cannot_drive_a_check_is_refused(
     farm: Farm, selection: str, engine: str, why: str
 ) -> None:
-    """In one line that says which one can."""
+    """The message names an engine that can."""
     done = farm.fuzz("run", selection, "--engine", engine, "--seconds", "5")
     assert done.code == 2
     assert done.line.endswith(why)

@@ -1,4 +1,4 @@
-"""The explorer: code of the subject may run at any time, also while it looks at an execution."""
+"""The explorer tolerates subject code that runs at any time, even during its own work."""
 
 from __future__ import annotations
 
@@ -22,13 +22,13 @@ EQUAL, GREATER = OPERATORS.index(operator.eq), OPERATORS.index(operator.gt)
 
 
 def test_finalizers_may_compare_while_an_execution_is_judged() -> None:
-    """The collector of garbage runs them at any allocation, the search's own ones too."""
+    """The garbage collector can run finalizers at any allocation, including those of the search."""
     feedback, places = Feedback(), itertools.count()
     compare = feedback.answers()[2]
     ended: list[int] = []
 
     class Last:
-        """Garbage that is followed by more of its kind when it is collected."""
+        """Garbage that creates more garbage when it is collected."""
 
         def __init__(self) -> None:
             self.itself = self
@@ -61,7 +61,7 @@ def test_finalizers_may_compare_while_an_execution_is_judged() -> None:
 
 
 def test_a_limit_of_length_is_reached_by_what_was_compared() -> None:
-    """No text of thousands of letters is drawn by chance; the comparison says how many lack."""
+    """Chance never draws thousands of characters, but the comparison shows how many are missing."""
     feedback = Feedback()
     compare = feedback.answers()[2]
     lengths: list[int] = []
@@ -80,7 +80,7 @@ def test_a_limit_of_length_is_reached_by_what_was_compared() -> None:
 
 
 def test_what_lies_behind_a_checksum_is_varied(monkeypatch) -> None:
-    """Any change of the body breaks the sum, so only test cases that are put right get there."""
+    """Any change to the body breaks the checksum, so only repaired test cases reach the code."""
 
     def bodies() -> int:
         feedback, behind = Feedback(), set()

@@ -1,4 +1,4 @@
-"""What a subject asks of texts is seen by the choices engine, and has the same answers."""
+"""The choices engine observes a subject's tests on strings, without changing their results."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ ASKED = (
 
 
 def answer(expression: str, text: str, *, rewritten: bool) -> object:
-    """What the expression gives, or the error that it raises and where."""
+    """Return the expression's value, or the error that it raises and its location."""
     source = f"result = (\n  {expression})"
     names: dict[str, Any] = {"text": text}
     tree: Any = source
@@ -46,7 +46,7 @@ def answer(expression: str, text: str, *, rewritten: bool) -> object:
         tree = string_hooks.rewritten(source.encode(), "asked.py", wholly=True)
     try:
         exec(compile(tree, "asked.py", "exec"), names)
-    except Exception as error:  # the answer, too
+    except Exception as error:  # an error is a result too
         first = traceback.extract_tb(error.__traceback__)[1]
         return type(error), str(error), first.filename, first.lineno
     return names["result"]
@@ -54,7 +54,7 @@ def answer(expression: str, text: str, *, rewritten: bool) -> object:
 
 @pytest.mark.parametrize("expression", ASKED)
 def test_answers_stay_what_they_are(expression: str) -> None:
-    """With and without a worker that listens; errors as well, and the line that they come from."""
+    """Values, errors and error lines are the same with and without a worker that records them."""
     expected = answer(expression, "abc", rewritten=False)
     assert answer(expression, "abc", rewritten=True) == expected
     string_hooks.answer(*Feedback().answers())
@@ -79,7 +79,7 @@ def test_answers_stay_what_they_are(expression: str) -> None:
     ],
 )
 def test_what_would_be_a_yes_is_an_operand(expression: str, text: str, wanted: object) -> None:
-    """So that a mutation can put it there."""
+    """A mutation can then insert that value."""
     feedback = Feedback()
     string_hooks.answer(*feedback.answers())
     try:
@@ -95,7 +95,7 @@ def test_what_would_be_a_yes_is_an_operand(expression: str, text: str, wanted: o
 
 
 def test_source_that_nests_too_deep_stays_as_it_is() -> None:
-    """A table that was generated as one long sum is still compiled."""
+    """A generated table that is one long sum still compiles."""
     source = " + ".join(["1"] * 900) + "; 'a' in text"
     tree = string_hooks.rewritten(source.encode(), "deep.py")
     assert ast.dump(tree) == ast.dump(ast.parse(source))
@@ -114,7 +114,7 @@ def test_source_that_nests_too_deep_stays_as_it_is() -> None:
 def test_a_failure_within_an_answer_has_the_name_of_the_question(
     statement: str, tmp_path: pathlib.Path
 ) -> None:
-    """A replay runs the source as it is: the same failure must be the same crash there."""
+    """A replay runs the original source, and must get the same crash ID."""
     path = tmp_path / "subject.py"
     path.write_text(f"def ask(text):\n    {statement}\n", encoding="utf-8")
     source = path.read_bytes()
@@ -130,11 +130,11 @@ def test_a_failure_within_an_answer_has_the_name_of_the_question(
 
 
 def raised(source: Any, path: pathlib.Path) -> Exception:
-    """What the module's function raises."""
+    """Return the exception that the module's function raises."""
     names: dict[str, Any] = {"__name__": "subject"}
     exec(compile(source, str(path), "exec"), names)
     try:
         names["ask"]("abc")
-    except Exception as error:  # which one, the caller judges
+    except Exception as error:  # the caller checks the type
         return error
     raise AssertionError("nothing was raised")

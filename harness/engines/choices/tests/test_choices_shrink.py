@@ -1,4 +1,4 @@
-"""Failing test cases made smaller by Hypothesis's own shrinker, under our limit."""
+"""Failing test cases are minimized by Hypothesis's shrinker, within our time limit."""
 
 from __future__ import annotations
 
@@ -19,29 +19,29 @@ TERMS = settings(database=None, deadline=None, suppress_health_check=list(Health
 
 
 def within(limit_s: float) -> Callable[[], bool]:
-    """Over when so much wall time has passed."""
+    """Return a function that reports whether `limit_s` seconds have passed."""
     end_s = time.monotonic() + limit_s
     return lambda: time.monotonic() > end_s
 
 
 class Kept:
-    """Names a failure by its type and counts what is kept."""
+    """A recorder that fingerprints failures by type and counts them."""
 
     def __init__(self) -> None:
         self.count = 0
 
     def fingerprint_of(self, error: BaseException) -> str:
-        """The type's name."""
+        """Return the name of the error's type."""
         return type(error).__name__
 
     def keep(self, error: BaseException, _data: bytes) -> str | None:
-        """Only the count."""
+        """Count the failure without storing it."""
         self.count += 1
         return type(error).__name__
 
 
 def test_the_smallest_test_case_of_the_same_failure_is_given() -> None:
-    """Another failure on the way is not followed."""
+    """The shrinker does not switch to another failure that it meets."""
 
     @TERMS
     @given(st.integers(0, 10**6))
@@ -58,7 +58,7 @@ def test_the_smallest_test_case_of_the_same_failure_is_given() -> None:
 
 
 def test_it_ends_when_it_is_told_to() -> None:
-    """A worker that is to end does so at once; what was found so far is kept."""
+    """A stopping worker exits at once, and keeps the best result so far."""
 
     @TERMS
     @given(st.integers(0, 10**6))
@@ -70,7 +70,7 @@ def test_it_ends_when_it_is_told_to() -> None:
 
 
 def flaky() -> Case:
-    """A test whose strategy draws otherwise each time."""
+    """Return a test whose strategy draws differently each time."""
     turn = itertools.count()
 
     @st.composite
@@ -89,7 +89,7 @@ def flaky() -> Case:
 
 @pytest.mark.parametrize("first", [True, False])
 def test_a_strategy_that_changes_ends_nothing(first: bool) -> None:
-    """Hypothesis gives such a test up by an error of its own: the best so far counts."""
+    """Hypothesis abandons such a test with its own error. The best result so far is used."""
     case, kept = flaky(), Kept()
     data = choices_to_bytes((True, first, 300, True, "a", 200, False))
     assert shrink(case, kept, "AssertionError", data, within(3.0))

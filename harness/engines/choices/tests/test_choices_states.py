@@ -1,4 +1,4 @@
-"""States of a machine: what its objects hold is told apart, what is data is left out."""
+"""Machine states are distinguished by the values in their objects, ignoring arbitrary data."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ class Light(enum.Enum):
 
 
 class Slotted:
-    """Attributes without a table; one of them is never set."""
+    """An object with slots, one of which is never set."""
 
     __slots__ = ("at", "never")
 
@@ -50,12 +50,12 @@ class Held:
 
     @property
     def runs(self) -> int:
-        """Code of the subject, which must not run."""
+        """Stand for subject code that must not run."""
         raise AssertionError
 
 
 class Machine(RuleBasedStateMachine):
-    """Holds one of them."""
+    """A machine that holds one object of the code under test."""
 
     helds = Bundle("helds")
 
@@ -69,7 +69,7 @@ class Machine(RuleBasedStateMachine):
 
 
 def test_small_values_are_found_wherever_they_are() -> None:
-    """In attributes, slots, containers and bundles; by value, or by size where they are data."""
+    """Attributes, slots, containers and bundles count by value, or by size if they hold data."""
     facts = facts_of(Machine())
     told = {fact.place: fact.value for fact in facts}
     assert told["held.light"] == ("Light", "RED")
@@ -90,7 +90,7 @@ def test_small_values_are_found_wherever_they_are() -> None:
 
 
 def test_what_takes_many_values_is_data() -> None:
-    """From then on it says nothing about the state."""
+    """From then on, the attribute does not count as state."""
 
     class Counting:
         number = 0
@@ -108,7 +108,7 @@ def test_what_takes_many_values_is_data() -> None:
 
 
 def test_a_code_is_entered_key_by_key() -> None:
-    """No branch tells how many keys were right: the machine's state does."""
+    """No branch reveals how many keys were right, but the machine's state does."""
 
     class Door(RuleBasedStateMachine):
         def __init__(self) -> None:

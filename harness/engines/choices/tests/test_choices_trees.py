@@ -1,4 +1,4 @@
-"""Test cases as trees: replayed as they are, changed in one place, made from one another."""
+"""Test cases as trees: exact replay, local mutation and crossover."""
 
 from __future__ import annotations
 
@@ -31,19 +31,19 @@ STRATEGIES = {
 
 
 class Counter(RuleBasedStateMachine):
-    """Steps that cannot fail."""
+    """A machine whose steps cannot fail."""
 
     @rule(number=st.integers())
     def add(self, number: int) -> None:
-        """One step."""
+        """Take a step with a number."""
 
     @rule(word=st.text())
     def send(self, word: str) -> None:
-        """Another."""
+        """Take a step with a word."""
 
 
 def case_of(name: str, drawn: list[Any]) -> Case:
-    """A test that notes what it was given; the machine notes nothing."""
+    """Return a test that records its arguments. The machine records nothing."""
     if name == "machine":
         return of_test(get_state_machine_test(Counter, settings=TERMS))
 
@@ -56,7 +56,7 @@ def case_of(name: str, drawn: list[Any]) -> Case:
 
 
 def drawn_by(case: Case, tokens: list[Token], seed: int) -> ConjectureData:
-    """The data of one execution."""
+    """Return the data of one execution."""
     data = ConjectureData(
         random=random.Random(seed), provider=Guided, provider_kw={"tokens": tokens}
     )
@@ -65,7 +65,7 @@ def drawn_by(case: Case, tokens: list[Token], seed: int) -> ConjectureData:
 
 
 def valid(case: Case, seeds: range) -> list[ConjectureData]:
-    """Executions by chance alone that went to the end of the test."""
+    """Return random executions that reached the end of the test."""
     found = []
     for seed in seeds:
         data = ConjectureData(random=random.Random(seed), provider=Guided)
@@ -77,7 +77,7 @@ def valid(case: Case, seeds: range) -> list[ConjectureData]:
 
 @pytest.mark.parametrize("name", [*STRATEGIES, "machine"])
 def test_a_tree_replays_the_test_case_that_it_is_of(name: str) -> None:
-    """Whatever chance would have drawn: the values are the same."""
+    """The values are the same for any random seed."""
     drawn: list[Any] = []
     case = case_of(name, drawn)
     executed = valid(case, range(60))
@@ -90,7 +90,7 @@ def test_a_tree_replays_the_test_case_that_it_is_of(name: str) -> None:
 
 @pytest.mark.parametrize("name", [*STRATEGIES, "machine"])
 def test_stored_choices_are_the_test_case(name: str) -> None:
-    """In the form of Hypothesis's own database."""
+    """The choices are stored in the format of Hypothesis's database."""
     drawn: list[Any] = []
     case = case_of(name, drawn)
     for data in valid(case, range(20)):
@@ -102,14 +102,14 @@ def test_stored_choices_are_the_test_case(name: str) -> None:
 
 
 def test_bytes_that_are_no_choices_run_nothing() -> None:
-    """A damaged file is no failure of the code under test."""
+    """A damaged file is not a failure of the code under test."""
     drawn: list[Any] = []
     case_of("lists", drawn).run(b"\xff\xff\xff", None)
     assert drawn == []
 
 
 def test_a_change_in_one_span_leaves_the_others_as_they_are() -> None:
-    """The first list of a pair gets longer; the second stays what it was."""
+    """The first list of a pair grows, and the second is unchanged."""
     drawn: list[Any] = []
 
     @TERMS
@@ -130,7 +130,7 @@ def test_a_change_in_one_span_leaves_the_others_as_they_are() -> None:
 
 
 def test_every_way_to_mutate_makes_a_test_case() -> None:
-    """Of anything that was executed; the result can be executed, and is often another."""
+    """Any executed test case can be mutated. The result is executable, and often different."""
     drawn: list[Any] = []
     case = case_of("nested", drawn)
     rng = random.Random(5)
@@ -150,11 +150,11 @@ def test_every_way_to_mutate_makes_a_test_case() -> None:
 
 
 def test_the_smallest_example_of_a_feature_is_kept() -> None:
-    """Whatever owns nothing any more is forgotten."""
+    """An example that no longer owns a feature is dropped."""
     pool = Pool(random.Random(1))
     tree = Tree([], [], [], [])
     large, small, other = (Entry(tree, (False, size, size), ()) for size in (9, 3, 5))
-    once, twice = 7 << 4 | 1, 7 << 4 | 2  # one branch, taken so often
+    once, twice = 7 << 4 | 1, 7 << 4 | 2  # one branch, with two hit counts
     for entry, features in ((large, {once, twice}), (other, {33}), (small, {once, twice})):
         pool.see(features)
         won, _ = pool.gains(features, {}, entry.size)
@@ -180,7 +180,7 @@ def test_the_rarer_a_feature_the_more_often_its_example_is_picked() -> None:
 
 
 def test_a_test_case_that_the_test_takes_is_better_than_any_that_it_refuses() -> None:
-    """However long it is; the refused one is kept as long as there is none."""
+    """Length does not matter. The rejected test case is kept only until there is a valid one."""
     pool = Pool(random.Random(1))
     tree = Tree([], [], [], [])
     refused, taken = Entry(tree, (True, 1, 1), ()), Entry(tree, (False, 9, 9), ())
@@ -193,7 +193,10 @@ def test_a_test_case_that_the_test_takes_is_better_than_any_that_it_refuses() ->
 
 
 def test_the_best_value_of_each_target_is_kept() -> None:
-    """`hypothesis.target` by its label; a comparison is done with once it was equal."""
+    """`hypothesis.target` is tracked by label.
+
+    A comparison is dropped once its operands were equal.
+    """
     pool = Pool(random.Random(1))
     entry = Entry(Tree([], [], [], []), (False, 1, 1), ())
     steps: tuple[tuple[dict[Goal, float], bool], ...] = (
@@ -212,7 +215,7 @@ def test_the_best_value_of_each_target_is_kept() -> None:
 
 
 def test_formulas_are_nested_deeper_in_one_step() -> None:
-    """What a recursive strategy drew goes into itself, several levels at once."""
+    """A value of a recursive strategy is inserted into itself, several levels at once."""
     depths: list[int] = []
     formulas: Any = st.deferred(lambda: st.integers() | st.tuples(formulas, formulas))
 
@@ -256,12 +259,12 @@ def test_formulas_are_nested_deeper_in_one_step() -> None:
 def test_what_was_compared_is_found_in_a_value_in_any_form(
     value: Value, old: Value, new: Value, made: list[Value]
 ) -> None:
-    """A text in its bytes, a number in digits or in bytes of either order."""
+    """Text is found as bytes, and a number as digits or as bytes in either order."""
     assert replaced(value, old, new, random.Random(1)) == made
 
 
 def test_a_text_grows_by_what_lacks_to_a_limit() -> None:
-    """Unless no text so long could be drawn: it would run for long, and show nothing."""
+    """Text does not grow if the strategy cannot draw that length, which would waste time."""
     assert len(moved("ab", 2046)) == 2048
     assert moved(b"", 3) == b"000"
     assert moved("abc", -1) == "ab"
@@ -279,7 +282,7 @@ def test_stored_choices_come_apart_and_join(name: str) -> None:
 
 
 def test_how_often_a_branch_is_taken_is_told_apart_roughly() -> None:
-    """Once, twice, three times, a few, many."""
+    """The buckets are once, twice, three times, a few times and many times."""
     feedback = Feedback()
     taken = {1: 1, 2: 2, 3: 3, 4: 5, 5: 7, 6: 8, 7: 5000}
     for branch, count in taken.items():
@@ -292,7 +295,7 @@ def test_how_often_a_branch_is_taken_is_told_apart_roughly() -> None:
 
 
 def test_a_checksum_that_a_mutation_broke_is_put_right() -> None:
-    """The value that was equal becomes what it is compared with now."""
+    """The value that used to match is replaced by the new operand."""
     sums: list[tuple[int, int]] = []
 
     @TERMS

@@ -1,5 +1,7 @@
-"""What the choices engine needs of Hypothesis's private parts: a release that changes them fails
-here first, and says where."""
+"""The private parts of Hypothesis that the choices engine uses.
+
+A release that changes one fails here first, in a test that identifies it.
+"""
 
 import inspect
 import random
@@ -26,18 +28,18 @@ from fuzzfarm.harness.engines.choices.internals import (
 @settings(database=None)
 @given(st.integers(0, 9), st.text(max_size=3))
 def drawn(number: int, text: str) -> None:
-    """A test that fails for one number."""
+    """Fail for one particular number."""
     assert number != 7
 
 
 @pytest.mark.parametrize("name", internals.__all__)
 def test_a_name_is_there(name: str) -> None:
-    """Each by itself, so that the failure says which is gone."""
+    """Each name is a separate test, so that a failure shows which one is gone."""
     assert hasattr(internals, name)
 
 
 def test_a_test_case_runs_from_its_choices() -> None:
-    """By the state behind `fuzz_one_input`, whose `execute_once` takes the data."""
+    """This uses the state object of `fuzz_one_input`, whose `execute_once` takes the data."""
     state = cases._state_of(drawn)
     assert next(iter(inspect.signature(state.execute_once).parameters)) == "data"
     with pytest.raises(AssertionError):
@@ -45,7 +47,7 @@ def test_a_test_case_runs_from_its_choices() -> None:
 
 
 def test_an_executed_test_case_tells_what_it_drew() -> None:
-    """Choices, and nodes with the type and the bounds of each."""
+    """The data has the choices, and nodes with the type and bounds of each."""
     data = ConjectureData.for_choices((3, "ab"))
     cases.of_test(drawn).execute(data)
     assert data.choices == (3, "ab")
@@ -55,7 +57,7 @@ def test_an_executed_test_case_tells_what_it_drew() -> None:
 
 
 def test_a_provider_hears_of_spans() -> None:
-    """They tell which strategy draws."""
+    """Spans identify the strategy that is drawing."""
     labels: list[int] = []
 
     class Listens(HypothesisProvider):
@@ -68,12 +70,12 @@ def test_a_provider_hears_of_spans() -> None:
 
 
 def test_modules_whose_constants_are_drawn_are_kept_in_a_set() -> None:
-    """The engine adds the farm's own to them: else its numbers would turn up in test cases."""
+    """The engine adds fuzzfarm's modules to the set, to keep their constants out of test cases."""
     assert isinstance(providers._seen_modules, set)
 
 
 def test_the_rules_of_a_machine_are_known() -> None:
-    """By the function that runs it, also where Hypothesis made a test case of it for pytest."""
+    """They are found through the function that runs the machine, also in its `TestCase`."""
 
     class Door(RuleBasedStateMachine):
         @rule()
@@ -89,7 +91,7 @@ def test_the_rules_of_a_machine_are_known() -> None:
 
 
 def test_a_test_that_owns_its_process_is_seeded_as_ever(monkeypatch: pytest.MonkeyPatch) -> None:
-    """So a replay, which does not, sees the same random numbers."""
+    """A replay, which does not own its process, must see the same random numbers."""
     numbers: list[float] = []
 
     @given(st.integers())
@@ -97,7 +99,7 @@ def test_a_test_that_owns_its_process_is_seeded_as_ever(monkeypatch: pytest.Monk
         numbers.append(random.random())
 
     case, before = cases.of_test(test), random.getstate()
-    monkeypatch.setattr("hypothesis.control.random", random)  # which puts it back afterwards
+    monkeypatch.setattr("hypothesis.control.random", random)  # this restores it afterwards
     case.replay((0,))
     case.own_process()
     case.replay((1,))

@@ -30,7 +30,7 @@ PATCHED_BUGS = {
 
 
 def hunt(project: pathlib.Path, arguments: str, bugs: set[str]) -> tuple[Farm, Done]:
-    """Fuzz a copy of the example project until as many crashes are judged as there are bugs."""
+    """Fuzz a copy of the example project until each of its bugs has a replayed crash."""
     for source in SOURCES.glob("*.txt"):
         (project / source.stem).write_bytes(source.read_bytes())
     (project / "pytest.ini").write_text("[pytest]\n", encoding="utf-8")
@@ -49,7 +49,7 @@ def confirmed(farm: Farm) -> dict[str, str]:
 
 @pytest.fixture(scope="module")
 def inner(tmp_path_factory: pytest.TempPathFactory) -> tuple[Farm, Done]:
-    """The farm after a run over the tests with inner `@given` functions."""
+    """Return the farm and the result of a run over the tests with inner `@given` functions."""
     arguments = ". --ignore test_patched.py --continue-on-collection-errors -k 'not deselected'"
     return hunt(tmp_path_factory.mktemp("inner"), arguments, INNER_BUGS)
 
@@ -98,7 +98,7 @@ def test_tests_that_are_left_out_are_named_by_reason(inner: tuple[Farm, Done]) -
 
 
 def test_a_test_that_is_not_fuzzed_in_full_has_a_note(inner: tuple[Farm, Done]) -> None:
-    """Those that are reached through a fixture or a method of `unittest` run without one."""
+    """Tests that are reached through a fixture or a `unittest` method get no note."""
     farm, _ = inner
     tests = {it["test"].rpartition("::")[2]: it for it in farm.said("SuiteTestFinished")}
     assert tests["test_expects_a_failure"]["note"].startswith("expected to fail")

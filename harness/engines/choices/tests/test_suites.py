@@ -18,9 +18,9 @@ from fuzzfarm.harness import early_start
 from fuzzfarm.harness.tests.farm import Done, Farm
 
 DEATHS = 5
-"""Processes that one test may end."""
+"""The number of process crashes that one test may cause."""
 MANY = 220
-"""Test cases by which a test is said to test nothing."""
+"""The number of test cases after which a test is reported as testing nothing."""
 SUITE = pathlib.Path(__file__).parent / "suite"
 FAILING = {
     "test_deep": "RuntimeError in code_of_suite.opens: open",
@@ -46,7 +46,7 @@ LEFT_OUT = {
 
 
 def write_suite(project: pathlib.Path) -> None:
-    """A project with tests of many forms; the code that they test is beside them."""
+    """Write a project with many forms of tests, in the same folder as the code under test."""
     (project / "tests").mkdir()
     for path in SUITE.glob("*.txt"):
         text = path.read_text(encoding="utf-8")
@@ -60,8 +60,10 @@ def write_suite(project: pathlib.Path) -> None:
 
 
 def share_tables(project: pathlib.Path) -> None:
-    """Have the tests of a project find the tables of Unicode that Hypothesis makes for `text`: that
-    takes as long as all the rest."""
+    """Share Hypothesis's Unicode tables with a project.
+
+    Building them takes as long as everything else.
+    """
     st.text().validate()
     tables = storage_directory("unicode_data").path
     if tables.exists():
@@ -70,7 +72,7 @@ def share_tables(project: pathlib.Path) -> None:
 
 @pytest.fixture(scope="module")
 def fuzzed(tmp_path_factory: pytest.TempPathFactory) -> tuple[Farm, Done]:
-    """The farm after a run over all tests of the project."""
+    """Return the farm and the result of a run over all tests of the project."""
     project = tmp_path_factory.mktemp("project")
     write_suite(project)
     share_tables(project)
@@ -78,14 +80,16 @@ def fuzzed(tmp_path_factory: pytest.TempPathFactory) -> tuple[Farm, Done]:
     arguments = ("run", "--pytest", "tests/test_own.py", "--seconds", "600", "--jobs", "1")
 
     def pids(name: str) -> list[str]:
-        """Processes that wrote themselves down there."""
+        """Return the process IDs that were recorded under this name."""
         path = project / name
         return path.read_text(encoding="utf-8").split() if path.exists() else []
 
     def is_enough() -> bool:
-        """All others are found, and the last process had many test cases of a test that tests
-        nothing, and a turn of that whose fixture fails as it is torn down: at the latest when the
-        process ends."""
+        """Return whether the run can end.
+
+        All other bugs must be found. The last process must have run many cases of the empty test,
+        and the test whose fixture fails in teardown.
+        """
         crashes = farm.crashes.values()
         others = [one for one in crashes if "falling" not in one["title"] and one["state"] != "new"]
         told, last = pids("nothing.txt"), pids("falling.txt")[-1:]
@@ -99,7 +103,7 @@ def fuzzed(tmp_path_factory: pytest.TempPathFactory) -> tuple[Farm, Done]:
 
 @pytest.fixture
 def farm(tmp_path: pathlib.Path) -> Iterator[Farm]:
-    """A new home beside an empty project; no process may be left behind."""
+    """Yield a farm with an empty project, and check that no process outlives the test."""
     (tmp_path / "tests").mkdir()
     farm = Farm(tmp_path / "home", tmp_path)
     yield farm
@@ -107,7 +111,7 @@ def farm(tmp_path: pathlib.Path) -> Iterator[Farm]:
 
 
 def crash_named(farm: Farm, title: str) -> str:
-    """Id of the crash whose title begins so."""
+    """Return the ID of the crash whose title starts with this text."""
     (found,) = [crash for crash, told in farm.crashes.items() if told["title"].startswith(title)]
     return found
 
@@ -115,7 +119,7 @@ def crash_named(farm: Farm, title: str) -> str:
 def test_every_bug_of_the_suite_is_found_beyond_failures_and_deaths(
     fuzzed: tuple[Farm, Done],
 ) -> None:
-    """Functions, parameters, fixtures, coroutines, methods, machines, and a segmentation fault."""
+    """It has functions, parameters, fixtures, coroutines, methods, machines and a segfault."""
     farm, done = fuzzed
     assert done.code == 1, done.stdout + done.stderr
     titles = [told["title"] for told in farm.crashes.values()]
@@ -126,7 +130,7 @@ def test_every_bug_of_the_suite_is_found_beyond_failures_and_deaths(
 
 
 def test_every_test_is_named_in_the_summary(fuzzed: tuple[Farm, Done]) -> None:
-    """What it did, or why it did nothing; what is no test of Hypothesis is not mentioned."""
+    """The summary shows each test's work, or why it did none. Non-Hypothesis tests are omitted."""
     _, done = fuzzed
     told = dict(re.findall(r"^tests/test_own\.py::(\S+): (.*)$", done.stdout, re.MULTILINE))
     for names, why in re.findall(r"^\d+ tests were left out \((.*?)\): (.*)$", done.stdout, re.M):
@@ -144,8 +148,7 @@ def test_every_test_is_named_in_the_summary(fuzzed: tuple[Farm, Done]) -> None:
 
 
 def test_fixtures_are_torn_down(fuzzed: tuple[Farm, Done]) -> None:
-    """One of a module is set up for several turns in a row, and each time comes down again, but
-    where its process dies."""
+    """A module fixture lasts several time slices, and is torn down unless its process dies."""
     farm, _ = fuzzed
     lines = (farm.project / "log.txt").read_text(encoding="utf-8").split()
     assert lines.count("down") >= 1
@@ -153,7 +156,7 @@ def test_fixtures_are_torn_down(fuzzed: tuple[Farm, Done]) -> None:
 
 
 def test_a_failure_is_told_in_the_words_of_hypothesis(fuzzed: tuple[Farm, Done]) -> None:
-    """The lines to put above the test, and the arguments."""
+    """The report has the arguments, and the lines to paste above the test."""
     farm, _ = fuzzed
     told = farm.fuzz("replay", crash_named(farm, FAILING["test_deep"])).stdout
     assert told.startswith("tests/test_own.py::test_deep\n@reproduce_failure(")
@@ -163,7 +166,7 @@ def test_a_failure_is_told_in_the_words_of_hypothesis(fuzzed: tuple[Farm, Done])
 
 
 def test_plain_pytest_replays_what_was_found(fuzzed: tuple[Farm, Done]) -> None:
-    """From the database of the tests themselves: one test case each is enough."""
+    """Failures go into the tests' own example database, so one test case each is enough."""
     farm, _ = fuzzed
     told = subprocess.run(
         [
@@ -184,12 +187,12 @@ def test_plain_pytest_replays_what_was_found(fuzzed: tuple[Farm, Done]) -> None:
     failed = {
         line.split("::", 1)[1].split(" - ")[0] for line in told.splitlines() if "FAILED" in line
     }
-    behind = {"test_with_a_fixture_that_falls"}  # pytest calls that an error of the last test
+    behind = {"test_with_a_fixture_that_falls"}  # pytest reports it on the last test
     assert failed == {*FAILING.keys() - LEFT_OUT.keys() - behind, "test_word[sesame]"}, told
 
 
 def test_a_test_case_is_minimized_by_its_choices(fuzzed: tuple[Farm, Done]) -> None:
-    """`triage minimize` works on what a suite found as on anything else."""
+    """`triage minimize` works on a suite's crashes as on any other."""
     farm, _ = fuzzed
     crash = crash_named(farm, FAILING["TestOfClass::test_method"])
     done = farm.triage("minimize", crash, "--seconds", "50")
@@ -199,7 +202,7 @@ def test_a_test_case_is_minimized_by_its_choices(fuzzed: tuple[Farm, Done]) -> N
 
 @pytest.mark.nightly
 def test_a_budget_is_shared_among_hundreds_of_tests(farm: Farm) -> None:
-    """Each has a turn soon, long before one of them had all that it wants."""
+    """Every test gets a time slice early, long before any test has used its full share."""
     seen = farm.project / "seen"
     seen.mkdir()
     (farm.project / "tests" / "test_many.py").write_text(
@@ -230,7 +233,7 @@ def test_a_budget_is_shared_among_hundreds_of_tests(farm: Farm) -> None:
 def test_a_suite_without_tests_of_hypothesis_is_refused_in_one_line(
     farm: Farm, code: str, options: str, why: str
 ) -> None:
-    """It says what pytest saw."""
+    """The message describes what pytest collected."""
     (farm.project / "tests" / "test_x.py").write_text(code, encoding="utf-8")
     suite = f"tests/test_x.py{options}"
     done = farm.fuzz("run", "--pytest", suite, "--seconds", "20", "--jobs", "1")
@@ -240,7 +243,7 @@ def test_a_suite_without_tests_of_hypothesis_is_refused_in_one_line(
 
 
 def test_code_beside_the_tests_is_found(farm: Farm, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The project's folder and those in PYTHONPATH are searched, as by `python -m pytest`."""
+    """The project's folder and PYTHONPATH are searched, as with `python -m pytest`."""
     (farm.project / "pytest.ini").write_text("[pytest]\n", encoding="utf-8")
     (farm.project / "beside.py").write_text("def double(n): return 2 * n\n", encoding="utf-8")
     (farm.project / "tests" / "test_x.py").write_text(
@@ -260,7 +263,7 @@ def test_code_beside_the_tests_is_found(farm: Farm, monkeypatch: pytest.MonkeyPa
 
 
 def test_a_path_that_is_not_there_is_refused(farm: Farm) -> None:
-    """In pytest's own words."""
+    """The message is pytest's own."""
     done = farm.fuzz("run", "--pytest", "tests/test_y.py", "--seconds", "20", "--jobs", "1")
     assert done.code == 2
     assert "file or directory not found: tests/test_y.py" in done.stderr

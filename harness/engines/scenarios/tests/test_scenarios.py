@@ -1,4 +1,4 @@
-"""Suites: each scenario runs once, at its scale; what fails is a crash that can be replayed."""
+"""Each scenario of a suite runs once, at its scale. A failure becomes a replayable crash."""
 
 from __future__ import annotations
 
@@ -101,7 +101,7 @@ def test_a_run_is_written_as_junit(farm: Farm, tmp_path: pathlib.Path) -> None:
     file = tmp_path / "reports" / "run.xml"
     farm.fuzz("run", "scenes:play", "--junit", str(file))
     top = ElementTree.parse(file).getroot()
-    # In a process of its own: xmlschema trips over what other packages do to abstract classes.
+    # Use a separate process, because other packages' patches to ABCs break xmlschema.
     code = "import sys, xmlschema; xmlschema.XMLSchema(sys.argv[1]).validate(sys.argv[2])"
     subprocess.run([sys.executable, "-c", code, SCHEMA, str(file)], check=True)
     (suite,) = top

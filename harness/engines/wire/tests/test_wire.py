@@ -1,4 +1,4 @@
-"""`Wire` checks: the example of their document, on a server that dies of one order."""
+"""`Wire` checks, using the manual's example on a server that one command crashes."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ with socketserver.ThreadingTCPServer(("127.0.0.1", int(sys.argv[1])), Handler) a
 
 @pytest.fixture
 def farm(tmp_path: pathlib.Path) -> Farm:
-    """The document's example as a project, with a server to run it on."""
+    """Create the manual's example project, with a server to run it against."""
     graph, target = re.findall(r"```python\n(.*?)```", DOCUMENT.read_text("utf-8"), re.DOTALL)
     project = tmp_path / "project"
     folder = project / "fuzz_targets" / "shop"
@@ -93,7 +93,7 @@ def test_a_graph_that_cannot_be_used_is_told(farm: Farm) -> None:
 
 
 def test_a_run_goes_on_when_its_server_is_killed(farm: Farm) -> None:
-    """Nor is it a crash; at the end no process is left."""
+    """The kill is not reported as a crash, and no process is left at the end."""
     (farm.project / "shop.py").write_text(SERVER.replace("os._exit(3)", "pass"), encoding="utf-8")
     killed: list[int] = []
 

@@ -39,7 +39,7 @@ READ = Step("GET /notes/{id}", links={"path.id": "$response.body#/id"})
 
 
 class Canned(http.server.BaseHTTPRequestHandler):
-    """Records each request, and answers with the server's `reply`."""
+    """A handler that records each request, and answers with the server's `reply`."""
 
     def answer(self):
         body = self.rfile.read(int(self.headers.get("Content-Length", 0)))

@@ -1,4 +1,4 @@
-"""Whole trials on Redis with a fixed primary, which keeps some promises and breaks others."""
+"""Whole trials on Redis with a fixed primary, which has some properties and lacks others."""
 
 import pytest
 

@@ -1,8 +1,7 @@
 """A line server with habits that a test chooses.
 
-Usage: `python desk.py PORT [HABIT...]`
-
-It dies if a client that has said `open` sends `store` with more than eight bytes.
+Usage: `python desk.py PORT [HABIT...]`. It dies if a client that has sent `open` sends `store` with
+more than eight bytes.
 """
 
 import contextlib

@@ -1,4 +1,4 @@
-"""Programs in a world: what happens to machines and links, and nothing else."""
+"""Programs in a simulated world, under failures of hosts and links."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ PORT = 7
 
 
 class Echo:
-    """Answers each datagram, and keeps what came and what went wrong."""
+    """A program that answers each datagram, and records what it receives and its errors."""
 
     def __init__(self, host) -> None:
         self.host = host
@@ -59,7 +59,7 @@ def world():
 
 @pytest.fixture
 def pair(world):
-    """Two hosts with their programs, that have begun."""
+    """Start two hosts with their programs."""
     hosts = [world.host("a"), world.host("b")]
     programs = [host.start(Echo) for host in hosts]
     world.run(0.1)
@@ -135,7 +135,7 @@ def test_a_paused_host_catches_up(world, pair) -> None:
 
 
 def test_one_task_stands_still_while_others_go_on(world) -> None:
-    """Timers of a paused task are due when it goes on; a host that dies meanwhile stays dead."""
+    """A paused task's timers fire when it resumes. A host that dies in the meantime stays dead."""
 
     class Two:
         def __init__(self, _host) -> None:
@@ -154,7 +154,7 @@ def test_one_task_stands_still_while_others_go_on(world) -> None:
     host = world.host("a")
     program = host.start(Two)
     world.run(2.5)
-    host.pause_task(3)  # there are two: the second
+    host.pause_task(3)  # there are two tasks, so this is the second
     host.pause_task(1)
     world.run(10.0)
     assert (program.work, program.beats) == (12, 2)
@@ -183,7 +183,7 @@ def test_who_dies_in_a_pause_stays_dead(world, pair) -> None:
 
 
 class Server:
-    """Sends lines back; says goodbye when it is stopped politely."""
+    """A server that echoes lines, and sends a goodbye when it is stopped gracefully."""
 
     def __init__(self, host) -> None:
         self.host = host
@@ -205,7 +205,7 @@ class Server:
 
 
 class Client:
-    """Sends a line each second, over a new connection."""
+    """A client that sends a line each second over a new connection."""
 
     def __init__(self, host) -> None:
         self.host = host
@@ -302,7 +302,7 @@ def test_a_clock_is_set_and_time_goes_on(world, pair) -> None:
 
 
 def test_programs_end_with_their_world_without_a_word() -> None:
-    """Whatever programs still want to do as it is closed comes to nothing, also the second time."""
+    """Work that programs attempt during closing has no effect, also when closing twice."""
     with warnings.catch_warnings():
         warnings.simplefilter("error")
         world = World()
@@ -321,7 +321,7 @@ print(talk(World(seed=3)))
 
 
 def talk(world: World) -> str:
-    """Digest of what some programs heard that chose by chance whom to ask."""
+    """Return a digest of the messages received by programs that pick their peers at random."""
     digest = hashlib.sha256()
     names = "abcde"
 
@@ -361,8 +361,10 @@ def test_a_seed_gives_one_history_in_every_process() -> None:
 
 @pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning")
 def test_the_example_of_the_manual_finds_its_bug() -> None:
-    """A client that asks again because an answer is late is counted twice. To be short, it leaves
-    closing its connections to Python."""
+    """A client that retries after a late answer is counted twice.
+
+    For brevity, the example does not close its connections.
+    """
     manual = (pathlib.Path(__file__).parents[4] / "docs" / "simulation.md").read_text(
         encoding="utf-8"
     )

@@ -1,4 +1,4 @@
-"""The same programs on real sockets: few mishaps are enough to show that they reach them."""
+"""The same programs on real sockets, with enough failures to show that these reach them."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from fuzzfarm.targets.toolkit.world.tests.test_world import Client, Echo, Server
 
 @pytest.fixture(params=[RealWorld, ApartWorld])
 def kind(request):
-    """Kind of world; left out where the machine lets nobody make namespaces."""
+    """Return a kind of world. Skip it if the machine does not allow namespaces."""
     try:
         request.param().close()
     except OSError as error:
@@ -77,7 +77,7 @@ def test_what_was_sent_arrives_though_the_sender_is_dead(world) -> None:
 
 @pytest.mark.parametrize("kind", [ApartWorld], indirect=True)
 def test_a_stream_meets_what_its_link_does(kind) -> None:
-    """Between namespaces; on loopback a stream that exists outlives a cut."""
+    """This holds between namespaces. On loopback, an existing stream survives a partition."""
 
     class Talker:
         def __init__(self, _host) -> None:
@@ -105,7 +105,7 @@ def test_a_stream_meets_what_its_link_does(kind) -> None:
 
 
 class Eager:
-    """Connects, speaks and hangs up without end, over a stream and with datagrams."""
+    """A client that endlessly connects, sends and disconnects, by stream and by datagram."""
 
     def __init__(self, host) -> None:
         pass
