@@ -181,7 +181,7 @@ def test_reports_and_issues_have_no_secret(command: Command, ids: dict[str, str]
         inside = "".join(zlib.decompress(base64.b64decode(one)).decode() for one in packed)
         assert (leaks(inside), ids["AUTH"] in inside) == (False, not options)
     for crash in store.crashes(Home(pathlib.Path(".fuzz"))):
-        text = body.issue(crash, body.Told())
+        text = body.issue(crash, body.TargetContent())
         assert (leaks(text), live_parts(text)) == (False, [])
         assert base64.b64encode(SEEDS[2]).decode() not in text
 

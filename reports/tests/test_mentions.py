@@ -60,8 +60,8 @@ def benchmarks(text: str) -> str:
 
 
 WRITERS = {
-    "issue": lambda it: body.issue(crash_with(it), body.Told(((it, it),), no_test=it)),
-    "private report": lambda it: body.private(crash_with(it), body.Told(), it),
+    "issue": lambda it: body.issue(crash_with(it), body.TargetContent(((it, it),), no_test=it)),
+    "private report": lambda it: body.private(crash_with(it), body.TargetContent(), it),
     "group": lambda it: roster.section([crash_with(it)]),
     "comments": comments,
     "export": lambda it: document([Entry(crash_with(it), None, it, it)]),

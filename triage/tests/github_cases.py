@@ -9,7 +9,7 @@ from fuzzfarm.harness.crashes.crash import Crash, of, tried
 from fuzzfarm.harness.crashes.lifecycle import Trial
 from fuzzfarm.triage.github import body, markers
 from fuzzfarm.triage.github.actions import Rules
-from fuzzfarm.triage.github.body import Told
+from fuzzfarm.triage.github.body import TargetContent
 from fuzzfarm.triage.github.threads import LABEL, Comment, Thread, View
 from fuzzfarm.triage.tests.filing import occurrence
 
@@ -34,7 +34,7 @@ BACK = (*FIXED, ("5.0.3", 3, 1_990_000_000.0))
 
 def thread(number: int, *owners: str, **changes: object) -> Thread:
     """Return one of our issues, which records the first occurrence of bug 0."""
-    text = body.issue(crash(), Told())
+    text = body.issue(crash(), TargetContent())
     if owners != (crash().id,):
         text = "\n".join(map(markers.owner, owners)) + "\n\ntext"
     made = Thread(

@@ -13,7 +13,7 @@ from fuzzfarm.harness.home import open_home
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
 from fuzzfarm.harness.tests.farm import Example, write_project
 from fuzzfarm.targets.discovery.registry import discover
-from fuzzfarm.triage.minimize.jobs import Options, Result, Tell, minimize_job
+from fuzzfarm.triage.minimize.jobs import Options, Reporter, Result, minimize_job
 
 EXAMPLES = {
     "two": Example(
@@ -226,7 +226,7 @@ def minimized(
     data: bytes,
     options: Options | None = None,
     mark: str = "",
-    tell: Tell = lambda _: None,
+    tell: Reporter = lambda _: None,
 ) -> Result:
     """Minimize `data`, and clean up afterwards."""
     with tempfile.TemporaryDirectory() as name:

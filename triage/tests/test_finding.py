@@ -55,7 +55,7 @@ def report(farm: Farm, form: str) -> str:
     if form == "show":
         return farm.triage("show", name).stdout
     if form == "issue":
-        return body.issue(load(find_home(farm.home), name), body.Told())
+        return body.issue(load(find_home(farm.home), name), body.TargetContent())
     text = farm.triage("export", "--format", form).stdout
     if form == "sarif":
         return str(json.loads(text)["runs"][0]["results"][0]["message"]["text"])

@@ -195,9 +195,9 @@ def test_grandchildren_are_paused_and_killed_too(start: Start) -> None:
 PARENT = """
 import os, pathlib, signal, sys
 sys.path.insert(0, sys.argv[1])
-from fuzzfarm.harness.jobs.tests.test_worker import canary, hear
+from fuzzfarm.harness.jobs.tests.test_worker import canary, receive
 worker = canary(pathlib.Path(sys.argv[2]))
-hear(worker)
+receive(worker)
 print(worker.pid, flush=True)
 signal.pause()
 """

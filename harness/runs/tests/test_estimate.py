@@ -9,7 +9,7 @@ from fuzzfarm.harness.corpora.history import Discovery, History
 from fuzzfarm.harness.distributed.results.job_totals import JobTotals, Lane
 from fuzzfarm.harness.events.events import JobFinished, Progress, RunFinished
 from fuzzfarm.harness.output import outlook
-from fuzzfarm.harness.output.summary import Heard, summary
+from fuzzfarm.harness.output.summary import RunRecord, summary
 from fuzzfarm.harness.runs import estimate
 from fuzzfarm.harness.tests.projects import write_target
 
@@ -62,7 +62,7 @@ def test_an_unknown_chance_has_a_reason(past, doubt, reason):
 
 
 def test_the_lanes_of_a_check_get_one_line():
-    end, heard = estimate.estimated(END, history(20_000, 4000)), Heard()
+    end, heard = estimate.estimated(END, history(20_000, 4000)), RunRecord()
     for job in ("a:b", "a:c", "a:b#2"):
         heard.note(job, end if "b" in job else END._replace(edges=0, no_estimate="of this"))
     lines = list(summary(heard, RunFinished("budget", 0, (), (), (), 1.0)))

@@ -7,7 +7,7 @@ import xml.etree.ElementTree as ET
 import pytest
 
 from fuzzfarm.harness.events.events import LeftOut, RunFinished, SuiteTestFinished
-from fuzzfarm.harness.output.summary import Heard, summary
+from fuzzfarm.harness.output.summary import RunRecord, summary
 from fuzzfarm.harness.runs import health
 from fuzzfarm.harness.tests.projects import write_target
 
@@ -107,7 +107,7 @@ def test_most_means_more_than_half(facts, reason):
 
 
 def test_what_was_left_out_is_named_once_for_each_reason():
-    heard = Heard()
+    heard = RunRecord()
     for number in range(10):
         heard.note("job", SuiteTestFinished(f"t{number}", 0, 0.0, 0, (), "skipped: no GPU"))
     for job in ("job", "job#2"):
