@@ -237,7 +237,7 @@ def test_every_extra_in_a_document_can_be_installed(document: pathlib.Path) -> N
     assert {extra for names in named for extra in names.split(",")} <= extras.keys()
 
 
-def test_every_room_has_a_readme() -> None:
+def test_every_package_has_a_readme() -> None:
     rooms = ("targets", "corpus", "harness", "triage", "reports")
     assert [room for room in rooms if not (ROOT / room / "README.md").is_file()] == []
 

@@ -67,7 +67,7 @@ def test_our_bug_shows_its_traceback(capsys: pytest.CaptureFixture[str]) -> None
 
 
 @pytest.mark.parametrize("args", [["nonsense"], ["end"], ["end", "well", "--no-such-option"], []])
-def test_wrong_use_is_two(args: list[str], capsys: pytest.CaptureFixture[str]) -> None:
+def test_wrong_use_exits_with_2(args: list[str], capsys: pytest.CaptureFixture[str]) -> None:
     """Unknown commands and options, and missing arguments, print the usage."""
     assert exit_status.run(tool, args) == 2
     shown = capsys.readouterr()

@@ -55,7 +55,7 @@ def test_a_missing_extra_is_named(
     assert install_advice.for_extra(extra) in done.stderr
 
 
-def test_what_needs_no_extra_works_without(tmp_path: Path) -> None:
+def test_commands_that_need_no_extra_work_without_one(tmp_path: Path) -> None:
     """This covers the other commands, and the list of benchmarks."""
     record(open_home(tmp_path), seen())
     for room, arguments in (("harness", ["bench", "--help"]), ("triage", ["list"])):

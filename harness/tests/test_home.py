@@ -29,7 +29,7 @@ def test_opening_makes_the_home(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("place", ["file/home", "file", "\0", "/proc/self/home", "/sys/home"])
-def test_a_home_that_cannot_be_written_is_told_in_one_line(tmp_path: Path, place: str) -> None:
+def test_a_home_that_cannot_be_written_is_reported_in_one_line(tmp_path: Path, place: str) -> None:
     """Root ignores permission bits, so the check is whether files can really be written."""
     (tmp_path / "file").write_bytes(b"")
     with pytest.raises(FarmError) as told:

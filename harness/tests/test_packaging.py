@@ -66,7 +66,7 @@ def names(wheel: pathlib.Path) -> list[str]:
         return archive.namelist()
 
 
-def test_wheel_holds_the_rooms_and_nothing_else(wheel: pathlib.Path) -> None:
+def test_wheel_holds_the_packages_and_nothing_else(wheel: pathlib.Path) -> None:
     """The wheel has one package and its metadata, without tests, state or repository tools."""
     tops = {name.split("/")[0] for name in names(wheel)}
     assert {top for top in tops if not top.endswith(".dist-info")} == {"fuzzfarm"}
@@ -200,7 +200,7 @@ def test_lock_has_a_hash_for_every_pin_and_no_address() -> None:
     assert "index-url" not in text.replace("--no-emit-index-url", "")
 
 
-def test_every_dependency_is_bounded_and_says_what_it_is_for() -> None:
+def test_every_dependency_is_bounded_and_explained() -> None:
     """Each dependency in `pyproject.toml` has a lower bound and a comment."""
     text = (ROOT / "pyproject.toml").read_text(encoding="utf-8")
     extras = PROJECT["optional-dependencies"].values()

@@ -84,13 +84,13 @@ def test_the_budget_is_kept(farm: Farm) -> None:
     assert finished["reason"] == "budget"
 
 
-def test_every_crash_line_says_how_to_replay_it(canary: Canary) -> None:
+def test_every_crash_line_has_the_replay_command(canary: Canary) -> None:
     """The summary gives the complete command."""
     for crash in canary.first.crashes:
         assert f"fuzz replay {crash}" in canary.first_run.stdout
 
 
-def test_a_journal_has_a_beginning_and_an_end(canary: Canary) -> None:
+def test_an_event_log_has_a_beginning_and_an_end(canary: Canary) -> None:
     """Every line parses.
 
     There is one `RunStarted`, one `RunFinished`, and one `JobFinished` per job.
@@ -155,7 +155,7 @@ def test_a_home_is_used_again_and_damage_is_set_aside(farm: Farm, tmp_path: path
     assert second.stderr.count(str(seeds / "huge")) == 1
 
 
-def test_what_fails_by_leaked_state_is_flaky(farm: Farm) -> None:
+def test_a_failure_from_leaked_state_is_flaky(farm: Farm) -> None:
     """No earlier input reproduces the failure.
 
     It is stored as flaky, and does not cause exit code 1.

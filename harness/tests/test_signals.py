@@ -120,7 +120,7 @@ def test_a_closed_terminal_costs_neither_events_nor_crashes(farm, before_main):
     assert farm.events()[-1]["new_crashes"] == [*farm.crashes]
 
 
-def test_a_run_under_nohup_goes_on(farm, before_main):
+def test_a_run_under_nohup_continues(farm, before_main):
     ignore = "import signal; signal.signal(signal.SIGHUP, signal.SIG_IGN)"
     before_main(ignore + AT_EVENT.format(event="open", text="events.jsonl", number=1))
     done = farm.fuzz("run", "clean", "--executions", "50", "--jobs", "1")
@@ -146,7 +146,7 @@ def test_the_event_log_is_complete_when_the_reader_goes_away(farm, before_main):
     check_journal(farm.events())
 
 
-def test_a_night_passes_a_signal_on_and_prints_its_table(tmp_path: pathlib.Path):
+def test_a_nightly_run_passes_a_signal_on_and_prints_its_table(tmp_path: pathlib.Path):
     calm = Example("def make(): return len")
     farm = Farm(tmp_path / "home", write_project(tmp_path / "project", {"a": calm, "b": calm}))
     process = farm.start("nightly")

@@ -42,7 +42,7 @@ def test_newer_and_damaged_crashes_stay_as_they_are(farm, tmp_path):
     assert file.parent.name in farm.crashes
 
 
-def test_damaged_crashes_are_told_though_they_do_not_come_again(farm):
+def test_damaged_crashes_are_reported_even_if_they_do_not_recur(farm):
     for digit, text in enumerate(("", '{"example": {"selection": "other:check"}', "{\n}")):
         folder = farm.home / "crashes" / f"crash-{digit:012}"
         folder.mkdir(parents=True)

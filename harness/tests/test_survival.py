@@ -54,7 +54,7 @@ def killed(pid: int) -> bool:
     return True
 
 
-def test_a_native_death_is_a_crash_and_the_run_goes_on(farm: Farm) -> None:
+def test_a_native_death_is_a_crash_and_the_run_continues(farm: Farm) -> None:
     """Signal, stack and input are stored, the crash replays, and other bugs are found later."""
     done = farm.fuzz("run", "native", "--executions", "3000")
     assert done.code == 1
@@ -76,7 +76,7 @@ def test_a_native_death_is_a_crash_and_the_run_goes_on(farm: Farm) -> None:
     assert "this failure matches the stored crash" in again.stdout
 
 
-def test_an_error_that_nobody_catches_in_a_thread_or_task_is_a_crash(farm: Farm) -> None:
+def test_an_uncaught_error_in_a_thread_or_task_is_a_crash(farm: Farm) -> None:
     """The crash is attributed to the running input, is confirmed, and replays."""
     done = farm.fuzz("run", "threads", "--executions", "50")
     assert done.code == 1, done.stderr
@@ -152,7 +152,7 @@ def test_workers_killed_at_random_cost_nothing(farm: Farm, tmp_path: pathlib.Pat
     assert sorted(finished["new_crashes"]) == sorted(farm.crashes)
 
 
-def test_a_sighting_outlives_the_worker_that_had_it(farm: Farm) -> None:
+def test_an_occurrence_outlives_the_worker_that_had_it(farm: Farm) -> None:
     """The worker is killed right after a one-time failure, and the crash is still stored."""
     began_s = time.monotonic()
     process = farm.start("run", "once", "--seconds", "20", "--jobs", "1", "--json")
@@ -172,7 +172,7 @@ def test_a_sighting_outlives_the_worker_that_had_it(farm: Farm) -> None:
 
 @pytest.mark.parametrize("times", [1, 2])
 @pytest.mark.parametrize("number", SIGNALS, ids=lambda number: number.name)
-def test_a_run_ends_when_told_to(farm: Farm, number: signal.Signals, times: int) -> None:
+def test_a_run_stops_on_request(farm: Farm, number: signal.Signals, times: int) -> None:
     """After Ctrl-C or SIGTERM, even twice, the run and all its processes end within 3 s."""
     process = farm.start("run", "clean", "once", "--seconds", "60", "--jobs", "2", "--json")
     wait_for(process, "CrashFound")
@@ -223,7 +223,7 @@ def test_no_worker_outlives_a_killed_supervisor(farm: Farm) -> None:
     assert json.loads(kept[0])["event"] == "RunStarted"
 
 
-def test_a_subject_that_dies_of_everything_is_told_as_such(farm: Farm) -> None:
+def test_a_subject_that_crashes_on_every_input_is_reported_as_such(farm: Farm) -> None:
     """Aborting on every input gives one confirmed crash, and the run continues to its end."""
     done = farm.fuzz("run", "doomed", "--executions", "20")
     assert done.code == 1

@@ -283,7 +283,7 @@ def test_every_file_keeps_the_rule(rule: Rule) -> None:
     assert not against, rule.__doc__
 
 
-def test_what_is_no_text_is_an_input() -> None:
+def test_every_binary_file_is_an_input() -> None:
     """This keeps a core dump or other program output from being committed by accident."""
     texts = {file.path for file in own_files()}
     others = {path.relative_to(ROOT).as_posix() for path in paths(ROOT)} - texts
@@ -328,7 +328,7 @@ PLANTED: list[tuple[Rule, str, str]] = [
     PLANTED,
     ids=[f"{rule.__name__}-{number}" for number, (rule, _, _) in enumerate(PLANTED)],
 )
-def test_a_planted_violation_is_caught(
+def test_an_injected_violation_is_caught(
     tmp_path: pathlib.Path, rule: Rule, path: str, text: str
 ) -> None:
     """Each rule detects a file that breaks it, also outside a git checkout."""
@@ -338,7 +338,7 @@ def test_a_planted_violation_is_caught(
     assert list(broken(rule, tmp_path)) == [path]
 
 
-def test_every_rule_has_a_planted_violation() -> None:
+def test_every_rule_has_an_injected_violation() -> None:
     """A rule without an example of what it catches may catch nothing."""
     assert {rule for rule, _, _ in PLANTED} == set(RULES)
 
@@ -353,7 +353,7 @@ def test_limits_are_inclusive(tmp_path: pathlib.Path) -> None:
     assert [rule.__name__ for rule in RULES if broken(rule, tmp_path)] == []
 
 
-def test_what_git_ignores_is_not_judged(tmp_path: pathlib.Path) -> None:
+def test_files_that_git_ignores_are_not_checked(tmp_path: pathlib.Path) -> None:
     """In a checkout, ignored and deleted files are skipped, but new files are checked."""
     if shutil.which("git") is None and os.environ.get("FUZZ_REQUIRE") != "all":
         pytest.skip("the program git is missing")

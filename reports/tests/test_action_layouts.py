@@ -29,7 +29,7 @@ def play(project: Layout, folder: pathlib.Path) -> Machine:
     "name",
     [pytest.param(name, marks=[pytest.mark.nightly] * (name not in QUICK)) for name in LAYOUTS],
 )
-def test_the_planted_bug_is_found(name: str, tmp_path: pathlib.Path) -> None:
+def test_the_injected_bug_is_found(name: str, tmp_path: pathlib.Path) -> None:
     project = LAYOUTS[name]
     done = play(project, tmp_path)
     assert (done.outputs["code"], done.outputs["new-crashes"]) == ("1", "1"), done.log

@@ -15,7 +15,7 @@ from fuzzfarm.reports.bench.planted.parser import BUGS
 
 
 @pytest.mark.nightly
-def test_going_on_finds_more_than_restarting(tmp_path: pathlib.Path) -> None:
+def test_continuing_finds_more_than_restarting(tmp_path: pathlib.Path) -> None:
     """Both get the same time and seed. Each injected bug that is hit becomes a separate crash."""
     ((seed, ours, usual),) = keepgoing.compare(1, 8.0, tmp_path)
     assert seed == 1
@@ -96,7 +96,7 @@ def test_the_usual_starts_can_be_measured() -> None:
         ("sql:total@sqlglot-parse", "sqlglot-parse"),
     ],
 )
-def test_a_start_that_cannot_be_measured_is_refused(
+def test_a_start_that_cannot_be_measured_is_rejected(
     tmp_path: pathlib.Path, selection: str, said: str
 ) -> None:
     """The one-line error comes before any measurement."""

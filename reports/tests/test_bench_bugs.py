@@ -35,7 +35,7 @@ def test_ids_are_unique_and_versions_rise() -> None:
 
 
 @pytest.mark.parametrize("bug", BUGS, ids=lambda bug: str(bug.id))
-def test_a_bug_is_hunted_by_what_a_user_types(bug: object) -> None:
+def test_each_bug_has_a_valid_selection(bug: object) -> None:
     """Each selection resolves, provided that its target exists."""
     known = next(one for one in BUGS if one == bug)
     if known.target in KNOWN.found:
@@ -108,7 +108,7 @@ def test_no_tool_is_credited_with_a_crash_that_lacks_the_symptom(tmp_path: pathl
     assert min(ours.crashes, rival.crashes) > 0
 
 
-def test_unknown_rivals_and_bugs_are_told(tmp_path: pathlib.Path) -> None:
+def test_unknown_baselines_and_bugs_are_reported(tmp_path: pathlib.Path) -> None:
     """One line lists the valid choices."""
     farm = Farm(home=tmp_path / "home", project=tmp_path)
     done = farm.fuzz("bench", "bugs", "--against", "afl")
@@ -130,7 +130,7 @@ def test_only_what_the_fixed_version_passes_shows_a_bug(tmp_path: pathlib.Path) 
 
 
 @pytest.mark.nightly
-def test_the_farm_and_its_rivals_find_an_easy_bug(tmp_path: pathlib.Path) -> None:
+def test_the_farm_and_its_baselines_find_an_easy_bug(tmp_path: pathlib.Path) -> None:
     """All tools really run, on a hiredis crash that each of them can find in time."""
     farm = Farm(home=tmp_path / "home", project=tmp_path, variables=download_settings())
     output = tmp_path / "results.json"

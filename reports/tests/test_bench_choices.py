@@ -54,7 +54,7 @@ def source_of(case: Case) -> str:
     return (folder / f"{case.name}.py").read_text(encoding="utf-8")
 
 
-def test_a_bug_planted_in_a_target_is_a_case_when_it_is_named(tmp_path: pathlib.Path) -> None:
+def test_a_bug_injected_in_a_target_is_a_case_when_it_is_named(tmp_path: pathlib.Path) -> None:
     case = planted_named("gossip+part-is-all")
     result = race.run(case, PLAIN, Spec(case.name, 1, 30.0, str(tmp_path)), tmp_path)
     assert result.seconds is not None, result
@@ -78,7 +78,7 @@ def test_the_example_fails_in_the_named_release_only(case: Case, envs: pathlib.P
     assert not example_fails(case, environment_of(case, OURS, envs, case.fixed or case.package))
 
 
-def test_a_plant_leaves_other_links_to_the_file_alone(tmp_path: pathlib.Path) -> None:
+def test_injecting_a_bug_leaves_other_links_to_the_file_alone(tmp_path: pathlib.Path) -> None:
     """An installer shares one file between its cache and all environments."""
     case = case_named("intervaltree_tree")
     assert case.plant is not None
@@ -91,7 +91,7 @@ def test_a_plant_leaves_other_links_to_the_file_alone(tmp_path: pathlib.Path) ->
     assert cached.read_text(encoding="utf-8") == case.plant.old
 
 
-def test_a_plant_that_finds_no_place_is_refused(tmp_path: pathlib.Path) -> None:
+def test_an_injection_that_matches_no_source_is_rejected(tmp_path: pathlib.Path) -> None:
     """If the source does not match, the release would be left without a bug."""
     case = case_named("intervaltree_tree")
     assert case.plant is not None
@@ -116,9 +116,7 @@ def test_a_plant_that_finds_no_place_is_refused(tmp_path: pathlib.Path) -> None:
         ([1, 2, 60, 60], [60, 60, 60, 60], 30 / 70),  # ties are permuted too
     ],
 )
-def test_chances_are_those_of_the_tables(
-    one: list[float], other: list[float], expected: float
-) -> None:
+def test_p_values_match_the_tables(one: list[float], other: list[float], expected: float) -> None:
     """The p-values are exact, two-sided and symmetric in the samples."""
     assert ranks.chance(one, other) == pytest.approx(expected)
     assert ranks.chance(other, one) == pytest.approx(expected)
@@ -178,7 +176,9 @@ def test_ahead_and_behind_need_more_than_noise() -> None:
         ([1.0, 1.0, None], 60.0),
     ],
 )
-def test_a_rival_is_ended_when_it_is_decided(ours: list[float | None], enough_s: float) -> None:
+def test_a_baseline_is_stopped_once_the_result_is_decided(
+    ours: list[float | None], enough_s: float
+) -> None:
     """The time limit is 60 s."""
     assert verdicts.enough_s([Result(one, 100) for one in ours], 60.0) == enough_s
 
@@ -214,7 +214,7 @@ def test_the_command_runs_both_sides_of_a_case(rival: str, tmp_path: pathlib.Pat
     assert "script" in told.output
 
 
-def test_names_that_mean_nothing_are_refused() -> None:
+def test_unknown_names_are_rejected() -> None:
     """The error lists the valid names."""
     for arguments, said in (
         (["--only", "nothing"], "matches no case"),

@@ -25,7 +25,7 @@ def test_each_side_has_its_branches_and_its_ratio(tmp_path: pathlib.Path) -> Non
     assert done.code == (0 if to_plain >= 1.3 else 1)
 
 
-def test_unknown_cases_are_told(tmp_path: pathlib.Path) -> None:
+def test_unknown_cases_are_reported(tmp_path: pathlib.Path) -> None:
     """One line lists the valid choices."""
     farm = Farm(home=tmp_path / "home", project=tmp_path)
     done = farm.fuzz("bench", "coverage", "--only", "nothing")

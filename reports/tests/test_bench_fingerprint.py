@@ -217,14 +217,14 @@ def test_the_same_seed_draws_the_same_set() -> None:
     assert {package.part for package in packages} == {"dev", "held-out"}
 
 
-def test_a_set_that_another_seed_would_make_is_another() -> None:
+def test_another_seed_builds_another_set() -> None:
     """A set is built once for the same bugs, seed, interpreters and code."""
     chosen = [(pathlib.Path("python"), "3.11")]
     stamps = [build.stamp(planted.packages(), seed, chosen) for seed in (1, 1, 2)]
     assert stamps[0] == stamps[1] != stamps[2]
 
 
-def test_wrong_use_is_said() -> None:
+def test_wrong_use_is_reported() -> None:
     """A negative number of mistakes is rejected in one line."""
     result = CliRunner().invoke(fingerprint.command, ["--worst", "-1"], standalone_mode=False)
     assert isinstance(result.exception, FarmError)

@@ -120,7 +120,7 @@ def test_the_referee_counts_installed_packages_and_the_standard_library(tmp_path
     assert judged.stdlib_branches > 10
 
 
-def test_atheris_goes_on_without_a_crashing_seed(tmp_path: Path) -> None:
+def test_atheris_continues_without_a_crashing_seed(tmp_path: Path) -> None:
     seeds = files(tmp_path / "seeds", b"index", b"fine")
     command = [str(harness(tmp_path))]
     output = apart(plain_atheris.run, command, seeds, 1, settings(1.5), tmp_path / "run")

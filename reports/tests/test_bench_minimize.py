@@ -19,7 +19,7 @@ from fuzzfarm.targets.support.errors import FarmError
 
 
 @pytest.mark.parametrize("name", NAMES)
-def test_every_start_shows_its_planted_bug(name: str) -> None:
+def test_every_start_shows_its_injected_bug(name: str) -> None:
     """Each starting input is deterministic, has 4 KiB, and triggers the named bug."""
     data = start(name)
     assert len(data) == SIZE_BYTES
@@ -66,7 +66,7 @@ def test_hypothesis_reaches_it_too() -> None:
     assert result.tests < 1000
 
 
-def test_the_usual_way_is_run_and_its_slips_are_seen(tmp_path: pathlib.Path) -> None:
+def test_libfuzzer_is_run_and_its_slips_are_counted(tmp_path: pathlib.Path) -> None:
     """libFuzzer accepts any crash. Its result before the slip counts, and so does the slip."""
     usual = Running("tokens", start("tokens"), tmp_path, 60.0).end(enough=3)
     assert usual.steps >= 3

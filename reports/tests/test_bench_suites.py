@@ -46,7 +46,7 @@ def test_cpu_time_of_descendants_counts(tmp_path: pathlib.Path) -> None:
         assert 0.8 <= run.cpu_s() < 5
 
 
-def test_what_uses_too_much_is_ended(tmp_path: pathlib.Path) -> None:
+def test_a_command_that_exceeds_its_limit_is_ended(tmp_path: pathlib.Path) -> None:
     """None of its processes survives."""
     suite = Suite("none==1", "")
     with race.Session([sys.executable, "-c", "while True: pass"], suite, place(tmp_path)) as run:
@@ -97,7 +97,7 @@ def test_bad_options_are_named(arguments: list[str], said: str) -> None:
 
 
 @pytest.mark.nightly
-def test_every_change_can_be_planted(tmp_path: pathlib.Path) -> None:
+def test_every_change_can_be_injected(tmp_path: pathlib.Path) -> None:
     """The released package contains the text that each change replaces."""
     for case in CASES:
         kept = race.prepare(case.suite, case, tmp_path)

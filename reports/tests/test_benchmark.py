@@ -30,7 +30,7 @@ RECORD = {
 }
 
 
-def test_the_page_tells_who_found_what() -> None:
+def test_the_page_shows_which_tool_found_which_bug() -> None:
     """The page shows the median of successful seeds. A tool that mostly missed counts as a miss."""
     lines = benchmark.markdown(RECORD).splitlines()
     assert "- fuzzfarm: 1 of 2 found, median 2.0 s" in lines
@@ -48,7 +48,7 @@ def test_the_page_states_that_the_bugs_were_known_and_how_they_counted() -> None
 
 
 @pytest.mark.parametrize("text", ["", "[]", "{}", '{"bench": "other", "rows": []}', '{"rows": 3}'])
-def test_what_is_no_result_is_told(tmp_path: pathlib.Path, text: str) -> None:
+def test_an_invalid_result_is_reported(tmp_path: pathlib.Path, text: str) -> None:
     """One line names the file."""
     path = tmp_path / "results.json"
     path.write_text(text, encoding="utf-8")

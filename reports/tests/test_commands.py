@@ -34,7 +34,7 @@ def journaled(home: Home, name: str, time_s: float) -> None:
         journal.receive(Envelope(name, time_s + 1, None, RunFinished("budget", 0, (), (), (), 1.0)))
 
 
-def test_the_latest_run_is_meant(home: Home, capsys: pytest.CaptureFixture[str]) -> None:
+def test_the_latest_run_is_the_default(home: Home, capsys: pytest.CaptureFixture[str]) -> None:
     """Runs are ordered by start time, not by name. Any unique prefix selects another run."""
     for name, time_s in (("zeta", 1.0), ("alpha-1", 3.0), ("alpha-2", 2.0)):
         journaled(home, name, time_s)
@@ -74,7 +74,9 @@ def test_damage_is_in_the_report(home: Home, capsys: pytest.CaptureFixture[str])
     assert "crash-0123456789ab" in out
 
 
-def test_without_a_run_it_says_what_to_do(home: Home, capsys: pytest.CaptureFixture[str]) -> None:
+def test_without_a_run_the_message_gives_the_next_step(
+    home: Home, capsys: pytest.CaptureFixture[str]
+) -> None:
     """One line is printed, the exit code is 2, and nothing is created."""
     code, _, err = ran(capsys, "build")
     assert code == 2

@@ -156,7 +156,7 @@ def test_damaged_lines_are_named() -> None:
     assert "123,456" in page(run)
 
 
-def test_an_empty_journal_and_one_without_beginning() -> None:
+def test_an_empty_event_log_and_one_without_beginning() -> None:
     """Both give a report that states what is missing."""
     assert fold("r", []).problems[0] == "the event log is empty"
     late = fold("r", journal(EVENTS[1:]))
@@ -187,7 +187,7 @@ values = st.none() | st.booleans() | st.integers() | st.floats() | st.text() | s
     ),
     st.none() | st.text(max_size=5),
 )
-def test_whatever_a_journal_says_there_is_a_page(events: list[Event], job: str | None) -> None:
+def test_any_event_log_gives_a_page(events: list[Event], job: str | None) -> None:
     """Even wrong or huge values give a page of printable lines, never an exception."""
     text = page(fold("r", [line.encode("utf-8", "replace") for line in map_json(events, job)]))
     assert all(line.isprintable() for line in text.split("\n"))

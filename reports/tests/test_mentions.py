@@ -78,12 +78,12 @@ WRITERS = {
 
 @pytest.mark.parametrize("text", TEXTS)
 @pytest.mark.parametrize("writer", WRITERS)
-def test_nobody_is_mentioned_in_the_rendered_page(writer, text):
+def test_the_rendered_page_mentions_no_user(writer, text):
     page = MarkdownIt("commonmark").enable("table").render(WRITERS[writer](text))
     assert "octocat" in page
     assert not re.findall(r"@\w+", re.sub(r"(?s)<code.*?</code>|<!--.*?-->", "", page))
 
 
 @pytest.mark.parametrize("text", TEXTS)
-def test_nobody_is_mentioned_in_the_title_of_an_issue(text):
+def test_the_title_of_an_issue_mentions_no_user(text):
     assert not re.search(r"@\w", body.title(crash_with(text)))

@@ -54,7 +54,7 @@ STORMED = SuiteTestFinished("storm", 1, 9.0, 0, (), "1,000,000 keys")
         (HUNT, None, MISSING, ("", "the job reported no results")),
     ],
 )
-def test_a_job_is_what_its_journal_says(job, events, state, cells) -> None:
+def test_a_job_matches_its_event_log(job, events, state, cells) -> None:
     one = result(job, None if events is None else fold("r", told(*events)))
     assert one.state == state
     line = table.text([one]).splitlines()[1]
@@ -89,7 +89,7 @@ def test_new_targets_are_jobs_by_themselves() -> None:
 
 
 @pytest.mark.parametrize(("left", "minutes"), [(9.0, 5.0), (3.0, 3.0), (0.1, 1.0), (-4.0, 1.0)])
-def test_hunts_share_the_time_that_is_left(left: float, minutes: float) -> None:
+def test_fuzz_jobs_share_the_time_that_is_left(left: float, minutes: float) -> None:
     assert shared(HUNT, left).minutes == minutes
     assert shared(STORM, left) is STORM
 
@@ -105,7 +105,7 @@ def project(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> pathlib.
     return folder
 
 
-def test_a_night_has_all_that_the_project_offers(project: pathlib.Path) -> None:
+def test_a_nightly_run_has_all_that_the_project_offers(project: pathlib.Path) -> None:
     """The test uses a separate process, because discovery imports the targets' packages."""
     told = json.loads(Farm(project, project).fuzz("matrix", "--json").stdout)["include"]
     assert [job["select"] for job in told] == ["quiet", "tests/test_x.py"]
@@ -131,7 +131,9 @@ def play(data, subject):
 '''
 
 
-def test_a_night_is_run_and_told(project: pathlib.Path, tmp_path: pathlib.Path) -> None:
+def test_a_nightly_run_is_executed_and_reported(
+    project: pathlib.Path, tmp_path: pathlib.Path
+) -> None:
     (project / "examples" / "calm").mkdir()
     (project / "examples" / "calm" / "__init__.py").write_text(SUITE, encoding="utf-8")
     page = tmp_path / "page.md"
@@ -151,7 +153,7 @@ def test_a_night_is_run_and_told(project: pathlib.Path, tmp_path: pathlib.Path) 
         ("hours = 1", "has the unknown key 'hours': use select, minutes, total_minutes"),
     ],
 )
-def test_a_wrong_table_is_told(project: pathlib.Path, text: str, said: str) -> None:
+def test_a_wrong_table_is_reported(project: pathlib.Path, text: str, said: str) -> None:
     file = project / "pyproject.toml"
     file.write_text(f"{file.read_text()}\n[tool.fuzzfarm.nightly]\n{text}\n", encoding="utf-8")
     with pytest.raises(FarmError, match=said):

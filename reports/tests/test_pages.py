@@ -132,7 +132,7 @@ def test_a_violation_explains_itself(browser, home):
     assert browser.value("document.documentElement.scrollWidth") <= 390
 
 
-def test_what_subjects_said_stays_text(browser, home):
+def test_text_from_subjects_stays_text(browser, home):
     long = HOSTILE + "\ud800" + "x" * (1 << 20)
     crash = homes.crash(home, 1, long, HOSTILE.encode(), f"Failing test case:\n{long}\n\nx")
     homes.run(home, 0, job=f"{HOSTILE}:{long}", note=long)
@@ -147,7 +147,7 @@ def test_what_subjects_said_stays_text(browser, home):
     assert browser.value("document.documentElement.scrollWidth") <= 390
 
 
-def test_damage_is_told_beside_the_rest(home):
+def test_damage_is_reported_with_the_rest(home):
     broken, whole = (homes.crash(home, number) for number in (1, 2))
     (home.crash(broken.id) / "crash.json").write_text("{")
     journal = homes.run(home, 0)
@@ -192,7 +192,7 @@ def test_the_same_files_give_the_same_bytes(home, tmp_path):
     assert (plain.id in page, secret.id in page) == (True, False)
 
 
-def test_what_does_not_compress_is_cut_and_told(browser, home):
+def test_incompressible_data_is_truncated_with_a_note(browser, home):
     noise = random.Random(1)
     texts = (f"Failing test case:\n{noise.randbytes(4000).hex()}\n\nx" for _ in range(300))
     first, *_ = (homes.crash(home, number, text=text) for number, text in enumerate(texts))
@@ -209,7 +209,7 @@ def ask(port, method="GET", path="/", **headers):
         return response.status, response.read().decode()
 
 
-def test_it_is_served_live(browser, home, tmp_path):
+def test_the_page_is_served_live(browser, home, tmp_path):
     metrics = free_port()
     homes.run(home, 0)
     words = ("serve", "--port", "0", "--metrics-port", str(metrics))

@@ -36,12 +36,12 @@ def run(program: str, *arguments: object, text: str | None = None) -> None:
     assert done.returncode == 0, done.stdout + done.stderr
 
 
-def test_they_fit_the_schemas() -> None:
+def test_workflows_fit_the_schemas() -> None:
     run("check-jsonschema", "--builtin-schema", "vendor.github-workflows", *WORKFLOWS)
     run("check-jsonschema", "--builtin-schema", "vendor.github-actions", ACTION)
 
 
-def test_they_are_safe(tmp_path: pathlib.Path) -> None:
+def test_workflows_are_safe(tmp_path: pathlib.Path) -> None:
     """This includes the workflow in the manual."""
     shown = re.search(r"```yaml\n(.*?)```", (ROOT / "docs/ci.md").read_text("utf-8"), re.DOTALL)[1]
     readme = tmp_path / ".github" / "workflows" / "readme.yml"
@@ -52,7 +52,7 @@ def test_they_are_safe(tmp_path: pathlib.Path) -> None:
 
 
 @pytest.mark.parametrize("path", [ACTION, *WORKFLOWS], ids=lambda path: path.name)
-def test_their_scripts_are_sound(path: pathlib.Path) -> None:
+def test_workflow_scripts_are_sound(path: pathlib.Path) -> None:
     told = yaml.safe_load(path.read_text(encoding="utf-8"))
     parts = told["jobs"].values() if "jobs" in told else [told["runs"]]
     scripts = [step["run"] for part in parts for step in part["steps"] if "run" in step]

@@ -58,7 +58,7 @@ def test_every_byte_of_a_stored_sequence_keeps_its_meaning():
         ('{"send": "a"}\n{"send": "\udce9"}', 2),
     ],
 )
-def test_a_damaged_sequence_is_refused_with_its_line(text, line):
+def test_a_damaged_sequence_is_rejected_with_its_line(text, line):
     with pytest.raises(ValueError, match=rf"line {line}\b"):
         seed_files.review(text.encode("utf-8", "surrogateescape"), is_seed=True)
 
@@ -86,7 +86,7 @@ def test_an_ambiguous_file_keeps_its_meaning_and_gets_a_warning():
 
 
 @pytest.mark.parametrize("last", ['{"operation": 1}', '{"method": "GET"}', "GET /"])
-def test_a_damaged_request_is_refused_with_its_line(last):
+def test_a_damaged_request_is_rejected_with_its_line(last):
     with pytest.raises(ValueError, match="line 3 is not a request"):
         steps.review(f'{{"operation": "GET /"}}\n\n{last}'.encode())
 
@@ -105,7 +105,7 @@ def test_a_damaged_request_is_refused_with_its_line(last):
         ('"\u65e5"', '"a"b"', 2),
     ],
 )
-def test_a_damaged_go_file_is_refused_with_its_line(old, new, line):
+def test_a_damaged_go_file_is_rejected_with_its_line(old, new, line):
     data = GO.replace(old, new).encode()
     assert not edited_files.is_raw(data)
     with pytest.raises(ValueError, match=rf"^line {line}\b"):

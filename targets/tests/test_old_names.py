@@ -59,7 +59,7 @@ print(kinds.__name__, kinds.__spec__.name)
 
 @pytest.mark.parametrize("file", ["__init__.py", "mine.py"])
 @pytest.mark.parametrize("room", old_names.ROOMS)
-def test_somebody_elses_package_wins(
+def test_a_third_party_package_wins(
     farm: pathlib.Path, tmp_path: pathlib.Path, room: str, file: str
 ) -> None:
     """This holds for a plain folder too, and later on the path. Modules that it lacks are ours."""
@@ -74,7 +74,7 @@ def test_somebody_elses_package_wins(
         assert run(tmp_path, beside, farm) == "fuzzfarm.targets.toolkit.kinds"
 
 
-def test_what_nobody_has_is_missing(farm: pathlib.Path, tmp_path: pathlib.Path) -> None:
+def test_an_unknown_module_is_missing(farm: pathlib.Path, tmp_path: pathlib.Path) -> None:
     """The error has the name that was imported."""
     code = """
 try:

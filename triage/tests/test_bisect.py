@@ -138,7 +138,7 @@ def test_a_release_that_does_not_install_is_skipped(
     assert record["skipped"] == ["1.11"]
 
 
-def test_a_search_goes_on_where_it_ended(
+def test_a_search_resumes_where_it_ended(
     home: Home, project: pathlib.Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     """Verdicts are stored, so the second search needs no environment."""
@@ -185,7 +185,7 @@ def test_the_search_can_be_bounded(
         (["--git", "."], "not a git repository"),
     ],
 )
-def test_what_cannot_be_is_said_in_one_line(
+def test_an_impossible_request_is_reported_in_one_line(
     home: Home,
     project: pathlib.Path,
     capsys: pytest.CaptureFixture[str],
@@ -201,7 +201,7 @@ def test_what_cannot_be_is_said_in_one_line(
     assert crashes.load(home, crash.id).bisections == {}
 
 
-def test_an_index_that_is_away_is_said_in_one_line(
+def test_an_unreachable_index_is_reported_in_one_line(
     home: Home,
     project: pathlib.Path,
     capsys: pytest.CaptureFixture[str],

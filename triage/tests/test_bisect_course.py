@@ -58,7 +58,7 @@ def course(
         ("b", "1.0", "bad since 1.0, the oldest version; not fixed in 1.0, the newest version"),
     ],
 )
-def test_the_answer_is_told_in_one_line(verdicts: str, bad: str, line: str) -> None:
+def test_the_answer_is_reported_in_one_line(verdicts: str, bad: str, line: str) -> None:
     """The cases have both ends known, neither, and ranges of versions that cannot be tried."""
     found, _ = course(verdicts, bad)
     assert found.finished
@@ -73,7 +73,7 @@ def test_without_a_bad_version_the_search_goes_back_until_one_is() -> None:
     assert line == "first bad 1.4 (last good 1.3); fixed in 1.8 (last bad 1.7)"
 
 
-def test_a_version_that_is_said_to_be_good_is_tried_early() -> None:
+def test_a_version_that_is_given_as_good_is_tried_early() -> None:
     """The version is verified first, and then bounds the search."""
     found, looked = course("ggbbbbbbbbbb", bad="1.11", good="1.1")
     assert looked[:2] == ["1.11", "1.1"]
@@ -81,7 +81,7 @@ def test_a_version_that_is_said_to_be_good_is_tried_early() -> None:
     assert "1.0" not in looked
 
 
-def test_when_time_is_up_the_range_so_far_is_told() -> None:
+def test_when_time_is_up_the_range_so_far_is_reported() -> None:
     """The result gives the remaining range, and is marked as unfinished."""
     found, _ = course("ggbbbbbbgggg", bad="1.5", good="1.0", time=3)
     assert not found.finished
@@ -90,13 +90,13 @@ def test_when_time_is_up_the_range_so_far_is_told() -> None:
     )
 
 
-def test_what_was_really_tried_is_told() -> None:
+def test_the_versions_that_were_tried_are_reported() -> None:
     """This lets a user check the assumption that the bug was introduced only once."""
     lines = [*Answer(course("ggggbbbb", "1.6")[0], "versions of it").lines()]
     assert lines == ["6 of 8 versions of it tried", "bad: 1.4, 1.5, 1.6, 1.7", "good: 1.2, 1.3"]
 
 
-def test_the_fact_says_only_what_is_known() -> None:
+def test_the_stored_fact_has_only_what_is_known() -> None:
     """`first_bad` is stored only if a good version precedes it, or no version is older."""
     fact = Answer(course("ssssbbbbbbbs", "1.8")[0], "versions of it").fact(5.0)
     assert (fact.last_good, fact.first_bad, fact.last_bad, fact.first_fixed) == (
@@ -105,7 +105,7 @@ def test_the_fact_says_only_what_is_known() -> None:
     assert fact.skipped == ("1.0", "1.1", "1.2", "1.3", "1.11")
 
 
-def test_skipped_versions_are_told_with_their_reason() -> None:
+def test_skipped_versions_are_reported_with_their_reason() -> None:
     """Reasons that differ only in the version are reported once."""
     lines = [*Answer(course("ggssbbb", "1.5")[0], "versions of it").lines()]
     assert lines[0] == "7 of 7 versions of it tried, 2 of them skipped"

@@ -90,7 +90,7 @@ def test_names_the_commit_that_brought_a_bug_and_the_one_that_fixed_it(
     assert (kept.first_fixed, kept.last_bad) == (commits[17], commits[16])
 
 
-def test_a_tag_says_where_the_search_begins(
+def test_a_tag_determines_where_the_search_begins(
     home: Home, project: pathlib.Path, tmp_path: pathlib.Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     """The search starts at the tag of the release on which the crash was found."""

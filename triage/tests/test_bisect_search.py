@@ -120,7 +120,7 @@ def test_old_versions_that_cannot_be_tried_are_given_up() -> None:
     assert len(tries) <= 8 + 8 + 8
 
 
-def test_the_newest_version_that_can_be_tried_says_whether_it_is_fixed() -> None:
+def test_the_newest_usable_version_decides_whether_it_is_fixed() -> None:
     """A newest release that does not install hides nothing."""
     history = History(10, 5, 9, 5, frozenset({9, 8}))
     search, tries = searched(history, patience=8)

@@ -50,7 +50,7 @@ def test_an_edit_keeps_the_name_and_the_older_name_is_known(before, after):
     assert former(read(after), ())
 
 
-def test_files_that_do_not_compile_are_told_apart():
+def test_files_that_do_not_compile_are_distinguished():
     red, blue = (
         f'  File "/srv/{it}.py", line 2\n    = 1\nSyntaxError: no' for it in ("red", "blue")
     )
@@ -78,7 +78,7 @@ def test_a_sleeping_thread_does_not_name_an_abort():
         (trace(INT, "int(a)") + trace("", "more()"), "a later traceback"),
     ],
 )
-def test_doubts_are_told(text, why):
+def test_doubts_are_reported(text, why):
     assert doubt(read(text), text)[: len(why) or None] == why
 
 

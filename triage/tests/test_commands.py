@@ -74,7 +74,7 @@ def test_list_is_one_line_a_crash(home: Home, capsys: pytest.CaptureFixture[str]
     )
 
 
-def test_list_chooses(home: Home, capsys: pytest.CaptureFixture[str]) -> None:
+def test_list_filters_by_target_and_state(home: Home, capsys: pytest.CaptureFixture[str]) -> None:
     """An empty result is reported."""
     resp, sql = stored(home), stored(home, "sql")
     confirm(home, sql)
@@ -90,7 +90,7 @@ def test_list_chooses(home: Home, capsys: pytest.CaptureFixture[str]) -> None:
     assert ran(capsys, "list", "--state", "odd")[0] == 2
 
 
-def test_list_for_programs(home: Home, capsys: pytest.CaptureFixture[str]) -> None:
+def test_list_as_json(home: Home, capsys: pytest.CaptureFixture[str]) -> None:
     """The output is one JSON object. Damaged crashes appear in it and on stderr, with the rest."""
     good, bad = stored(home), stored(home, "sql")
     (home.crash(bad.id) / "crash.json").write_bytes(b"{")
@@ -103,7 +103,7 @@ def test_list_for_programs(home: Home, capsys: pytest.CaptureFixture[str]) -> No
     assert err == ran(capsys, "list")[2]
 
 
-def test_show_tells_all(home: Home, capsys: pytest.CaptureFixture[str]) -> None:
+def test_show_prints_everything(home: Home, capsys: pytest.CaptureFixture[str]) -> None:
     """The output has the facts, stack, input and replay command, and is safe for a terminal."""
     crash = stored(home)
     confirm(home, crash)
@@ -124,7 +124,7 @@ def test_show_tells_all(home: Home, capsys: pytest.CaptureFixture[str]) -> None:
     assert "\x1b" not in out
 
 
-def test_show_for_programs(home: Home, capsys: pytest.CaptureFixture[str]) -> None:
+def test_show_as_json(home: Home, capsys: pytest.CaptureFixture[str]) -> None:
     """All facts are given as JSON, with the input in hex."""
     crash = stored(home)
     shown = json.loads(ran(capsys, "show", crash.id, "--json")[1])

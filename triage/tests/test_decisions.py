@@ -116,7 +116,7 @@ def test_the_life_of_a_crash(farm: Farm, hunted: Path) -> None:
     ("data", "reason"),
     [(b"addr", "differs between processes"), (b"time", "differs within one process")],
 )
-def test_a_moody_crash_is_flaky_and_the_reason_is_suspected(
+def test_a_nondeterministic_crash_is_flaky_with_a_suspected_cause(
     farm: Farm, data: bytes, reason: str
 ) -> None:
     """Variation between processes is distinguished from variation within one."""
@@ -175,7 +175,7 @@ def test_a_kept_input_is_replayed_first(farm: Farm, hunted: Path) -> None:
     assert broken_promises(farm) == "[]\n"
 
 
-def test_a_tolerated_crash_ends_no_run_with_1(farm: Farm, hunted: Path) -> None:
+def test_an_accepted_crash_ends_no_run_with_1(farm: Farm, hunted: Path) -> None:
     """The crash is still counted, and a run reports when it stops occurring."""
     home, number, key = found(farm, hunted)
     for crash in (number, key):
@@ -202,7 +202,7 @@ def test_a_tolerated_crash_ends_no_run_with_1(farm: Farm, hunted: Path) -> None:
     assert farm.triage("accept", number.id, "--undo").code == 2
 
 
-def test_a_person_overrules(farm: Farm, hunted: Path) -> None:
+def test_a_user_can_merge_and_split_crashes(farm: Farm, hunted: Path) -> None:
     """Merges and splits apply from then on, also in runs."""
     home, number, key = found(farm, hunted)
     assert farm.triage("merge", number.id, key.id, "--reason", "same cause").code == 0
@@ -273,7 +273,7 @@ def test_bad_input_is_one_line(mistaken: list[tuple[Ended, bool]], number: int) 
     assert kept
 
 
-def test_a_crash_of_an_unknown_target_is_told(farm: Farm, tmp_path: Path) -> None:
+def test_a_crash_of_an_unknown_target_is_reported(farm: Farm, tmp_path: Path) -> None:
     """Outside its project the target is unknown, so the message explains where to run."""
     home = open_home(farm.home)
     import_one(home, farm, b"x")

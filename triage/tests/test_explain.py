@@ -85,7 +85,7 @@ def test_the_answer_is_that_of_the_fingerprint(one: Failure, other: Failure) -> 
     assert json.loads(json.dumps(to_json(told)))["same"] == told.same
 
 
-def test_it_says_which_parts_differ_and_what_did_not_count() -> None:
+def test_the_output_shows_which_parts_differ_and_which_were_ignored() -> None:
     """The parts are shown side by side, followed by the ignored errors and calls with reasons."""
     told = "\n".join(lines(explain(Side("one", WRAPPED, ("rows",)), Side("other", OTHER))))
     for part in (
@@ -119,7 +119,7 @@ def test_crashes_and_files_are_compared(
     assert (code, out.splitlines()[0]) == (0, f"the same crash: {crash.id}")
 
 
-def test_programs_get_everything(
+def test_json_has_everything(
     home: Home, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     """One JSON object with the parts, the errors and the calls of both."""

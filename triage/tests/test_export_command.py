@@ -72,7 +72,7 @@ def test_all_crashes_or_those_that_were_named(home: Home, export: Export) -> Non
         assert ("no matching crashes in" in err) == (not chosen)
 
 
-def test_what_is_fixed_is_no_alert(home: Home, export: Export) -> None:
+def test_a_fixed_crash_is_no_alert(home: Home, export: Export) -> None:
     """GitHub shows each result as an open alert. A fixed crash is exported only on request."""
     good, fixed = stored(home, tries=3), stored(home, "odd", tries=3)
     noted_trial(home, fixed, "9.9", 0)
@@ -123,7 +123,7 @@ def test_several_tests_go_into_a_folder(home: Home, export: Export) -> None:
     assert (code, out, err) == (0, f"tests/test_{one.id.replace('-', '_')}.py\n", "")
 
 
-def test_what_is_damaged_is_named(home: Home, export: Export) -> None:
+def test_a_damaged_crash_is_named(home: Home, export: Export) -> None:
     """The rest is exported, as `triage list` would show it."""
     good, bad = stored(home), stored(home, "odd")
     (home.crash(bad.id) / "crash.json").write_bytes(b"{")

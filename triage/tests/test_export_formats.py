@@ -106,7 +106,7 @@ def _check_for_github(result: dict[str, Any], run: dict[str, Any]) -> None:
     assert run["artifacts"][attached["index"]]["location"]["uri"] == attached["uri"]
 
 
-def test_sarif_says_where_and_what_became_of_it() -> None:
+def test_sarif_has_the_location_and_state() -> None:
     """The location is the subject's innermost frame, with a machine-independent path."""
     chosen = entries()
     log = json.loads(sarif.document(chosen, pathlib.Path("/project")))

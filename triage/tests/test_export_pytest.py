@@ -125,7 +125,7 @@ def test_untrusted_text_stays_text(registry: Registry) -> None:
         assert kinds == harmless
 
 
-def test_however_the_code_is_split(
+def test_code_that_is_split_over_modules_is_exported(
     tmp_path: pathlib.Path, project: pathlib.Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The exported test behaves like the check, however its modules import each other."""
@@ -144,7 +144,7 @@ def test_however_the_code_is_split(
     assert f"{len(SPLITS)} failed in" in done
 
 
-def test_what_cannot_become_a_test_is_told(
+def test_a_crash_that_cannot_become_a_test_is_reported(
     registry: Registry, project: pathlib.Path, tmp_path: pathlib.Path
 ) -> None:
     """One line names the crash, or the module that prevents the export."""
@@ -182,7 +182,7 @@ def test_nothing_is_missed_in_silence(registry: Registry) -> None:
     assert "pip install pytest redis==4.5.0\n" in pinned
 
 
-def test_an_entry_knows_what_persons_decided(registry: Registry) -> None:
+def test_an_entry_has_the_triage_decisions(registry: Registry) -> None:
     """The entry has the project's acceptance and the check's description."""
     crash, other = of(occurrence("error")), of(occurrence("cost"))
     accepted = Accepted(crash.id, "frail", crash.title, "as its author wants it")

@@ -114,14 +114,16 @@ def test_a_run_with_a_fault_keeps_it_apart(farm: Farm) -> None:
         (["run", "resp@redis-py==5.0.0", "--fault", "greedy"], "is for a reference subject"),
     ],
 )
-def test_what_cannot_be_planted_is_told(farm: Farm, arguments: list[str], said: str) -> None:
+def test_a_bug_that_cannot_be_injected_is_reported(
+    farm: Farm, arguments: list[str], said: str
+) -> None:
     """One line names the bad value and the valid ones."""
     done = farm.fuzz(*arguments)
     assert done.code == 2
     assert said in done.stderr.splitlines()[-1]
 
 
-def test_a_fault_is_planted_for_a_while_only() -> None:
+def test_a_fault_is_injected_for_a_while_only() -> None:
     """The process is restored when the context exits."""
     with faults.planted("one"):
         assert faults.on("one")

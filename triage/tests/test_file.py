@@ -34,7 +34,7 @@ def desk(hub: GitHub, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> Des
     return Desk(hub, open_home(tmp_path / "home"), capsys)
 
 
-def test_a_crash_becomes_an_issue_that_says_everything(desk: Desk) -> None:
+def test_a_crash_becomes_a_complete_issue(desk: Desk) -> None:
     """The issue has a title, labels, invariant, input in three forms, and replay command.
 
     It also has the stack, versions, figures and a test.
@@ -165,7 +165,7 @@ def test_an_interrupted_close_is_finished_by_the_next_run(desk: Desk) -> None:
 
 
 @pytest.mark.parametrize("label", ["wontfix", "fuzz-ignore"])
-def test_what_a_person_labelled_is_never_touched(desk: Desk, label: str) -> None:
+def test_an_issue_that_a_user_labelled_is_never_touched(desk: Desk, label: str) -> None:
     """This holds even if the issue is closed and the crash returns."""
     crash = desk.seen()
     desk.file()
@@ -179,7 +179,7 @@ def test_what_a_person_labelled_is_never_touched(desk: Desk, label: str) -> None
     assert f"#1 is labelled {label}" in out
 
 
-def test_news_of_a_duplicate_go_to_its_target(desk: Desk) -> None:
+def test_updates_of_a_duplicate_go_to_the_original(desk: Desk) -> None:
     """The original may be a user's issue. The duplicate stays closed."""
     desk.seen(1)
     desk.file()
@@ -214,7 +214,7 @@ def test_the_cap_leaves_the_rest_for_another_day(desk: Desk) -> None:
     assert len(desk.ours) == 4
 
 
-def test_what_is_not_sure_is_not_filed_unless_it_is_named(desk: Desk) -> None:
+def test_an_uncertain_crash_is_not_filed_unless_it_is_named(desk: Desk) -> None:
     """This covers new and flaky crashes, and targets that fail on purpose."""
     new = desk.seen(1, tries=0, failed=0)
     flaky = desk.seen(2, tries=3, failed=1)
@@ -244,7 +244,7 @@ BORDERS = [
 
 
 @pytest.mark.parametrize(("changes", "why"), BORDERS)
-def test_a_security_bug_is_told_to_a_file_only(
+def test_a_security_bug_is_written_to_a_file_only(
     desk: Desk, changes: dict[str, Any], why: str
 ) -> None:
     """Only the user can read the file. A private repository gets an issue on request."""
@@ -286,7 +286,7 @@ def test_a_token_in_a_trace_is_not_repeated(desk: Desk) -> None:
     assert TOKEN not in json.dumps(desk.hub.issues)
 
 
-def test_json_says_the_same(desk: Desk) -> None:
+def test_json_has_the_same_information(desk: Desk) -> None:
     """One JSON object has the repository, whether changes were made, and each action."""
     crash = desk.seen()
     code, out, _ = desk.file("--json")

@@ -113,7 +113,7 @@ def test_the_role_of_another_account_makes_nothing_ours(
     assert (len(hub.writes), len(hub.issues)) == (writes, 1)
 
 
-def test_what_another_account_said_is_not_repeated(
+def test_a_comment_of_another_account_is_not_repeated(
     hub: GitHub, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     """Two accounts share one state directory, so the second has nothing to add."""

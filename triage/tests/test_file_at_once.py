@@ -209,7 +209,7 @@ def test_a_killed_process_leaves_nothing_half_filed(tmp_path: pathlib.Path) -> N
 @pytest.mark.nightly
 @pytest.mark.parametrize("apart", [False, True])
 @pytest.mark.parametrize("number", [1, 8])
-def test_a_thousand_sightings_of_seventeen_bugs(
+def test_a_thousand_occurrences_of_seventeen_bugs(
     tmp_path: pathlib.Path, number: int, apart: bool
 ) -> None:
     """Eight processes file 1,000 occurrences of 17 bugs, from one state directory or eight.

@@ -99,7 +99,7 @@ def test_a_duplicate_that_cannot_be_followed_is_left_alone(desk: Desk, where: st
     "repo",
     ["EMU_octo/hello", "octo/pull", "octo/issues", "octo/.github", "octo/octo.github", "a/_b.-c_"],
 )
-def test_any_name_that_github_allows_is_one(hub: GitHub, desk: Desk, repo: str) -> None:
+def test_any_repository_name_that_github_allows_works(hub: GitHub, desk: Desk, repo: str) -> None:
     """The crash is filed once, found again and counted in one comment. Duplicates are followed."""
     hub.repo = repo
     desk.seen()

@@ -53,7 +53,7 @@ def test_a_limit_is_waited_for(desk: Desk) -> None:
     assert "creating an issue: GitHub's rate limit is reached (API rate limit exceeded" in err
 
 
-def test_silence_after_the_work_is_not_work_twice(desk: Desk) -> None:
+def test_a_lost_response_causes_no_duplicate(desk: Desk) -> None:
     """The issue was created but no response came. It is found instead of being created again."""
     desk.seen()
     desk.hub.faults = planned(("POST issues", "silence"))
@@ -73,7 +73,7 @@ def test_silence_after_the_work_is_not_work_twice(desk: Desk) -> None:
         ("GET labels", "secondary-bare", 3, "past the limit of --seconds"),
     ],
 )
-def test_a_refusal_is_one_line_and_leaves_nothing_half_filed(
+def test_a_rejection_is_one_line_and_leaves_nothing_half_filed(
     desk: Desk, where: str, fault: str, code: int, words: str
 ) -> None:
     """The issues filed so far are listed, and repeating the command files the rest."""
@@ -89,7 +89,7 @@ def test_a_refusal_is_one_line_and_leaves_nothing_half_filed(
     assert desk.ours == [(1, "open"), (2, "open")]
 
 
-def test_content_that_is_refused_stops_no_other(desk: Desk) -> None:
+def test_content_that_is_rejected_stops_no_other(desk: Desk) -> None:
     """The line gives the reason without the token that GitHub echoed. The exit code is 2."""
     for bug in range(2):
         desk.seen(bug)
@@ -100,7 +100,7 @@ def test_content_that_is_refused_stops_no_other(desk: Desk) -> None:
     assert [line.split()[0] for line in out.splitlines()] == ["fail", "create"]
 
 
-def test_a_repository_that_takes_no_issues_says_so(desk: Desk) -> None:
+def test_a_repository_that_takes_no_issues_is_reported(desk: Desk) -> None:
     """The repository is archived, has issues disabled, or does not exist."""
     desk.seen()
     desk.hub.archived = True
@@ -152,7 +152,7 @@ def test_an_issue_of_a_lost_race_is_healed_when_it_is_found(desk: Desk) -> None:
     assert len(desk.hub.writes) == writes
 
 
-def test_another_process_at_work_is_waited_for_in_vain(desk: Desk) -> None:
+def test_waiting_for_another_process_times_out(desk: Desk) -> None:
     """After --seconds, the command prints one line and exits with code 3."""
     desk.seen()
     with alone(f"{desk.hub.url} octo/hello".casefold(), 1.0):
@@ -163,7 +163,7 @@ def test_another_process_at_work_is_waited_for_in_vain(desk: Desk) -> None:
     assert "another `triage file` is still working" in err
 
 
-def test_locks_are_in_a_place_of_ones_own(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_locks_are_in_a_private_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """A folder that others can write is not used, nor is a file at that path."""
     state = tmp_path / "state"
     monkeypatch.setenv("XDG_STATE_HOME", str(state))
@@ -228,7 +228,7 @@ def test_the_token_comes_from_the_environment_and_goes_nowhere(
     assert TOKEN not in json.dumps([desk.hub.issues, desk.hub.comments, desk.hub.requests])
 
 
-def test_the_stand_in_refuses_what_github_refuses(hub: GitHub) -> None:
+def test_the_stand_in_rejects_what_github_rejects(hub: GitHub) -> None:
     """Bodies, queries and our own responses are really validated against the description."""
     check = hub.description.check_request
     assert check("issues/create", {}, {"title": "t", "labels": ["a"]}) == []

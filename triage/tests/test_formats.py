@@ -69,7 +69,7 @@ def test_a_document_keeps_what_a_dictionary_would_lose() -> None:
 
 
 @pytest.mark.parametrize("data", [b"", b"{", b"[1,", b"a{b}c", b"[" * 500 + b"]" * 500])
-def test_what_is_no_document_is_refused(data: bytes) -> None:
+def test_an_invalid_document_is_rejected(data: bytes) -> None:
     """compose treats the ValueError as "not this format". Excessive nesting is rejected too."""
     with pytest.raises(ValueError, match=r"."):
         JSON.parse(data)
@@ -91,7 +91,7 @@ def test_brackets_that_match_are_kept_as_they_are(data: bytes) -> None:
 )
 @given(payload=st.binary(min_size=4, max_size=40))
 @settings(max_examples=20, deadline=None)
-def test_a_right_checksum_is_made_anew(checksum: Any, payload: bytes) -> None:
+def test_a_valid_checksum_is_recomputed(checksum: Any, payload: bytes) -> None:
     """A checksum format reads what it writes, and rejects a wrong checksum."""
     case = checksum.dumps(payload)
     assert checksum.parse(case) == payload

@@ -58,7 +58,7 @@ def test_choices_become_simple(choices: Choices, fails: Callable[..., bool], lef
     assert repr(smallest(choices, fails)) == repr(left)
 
 
-def test_what_is_no_test_case_is_not_smaller() -> None:
+def test_an_invalid_test_case_is_not_smaller() -> None:
     """Neither is a test case of another test."""
     order = Cases(HEAD).order
     assert order(HEAD + b"\xff\xff") is None

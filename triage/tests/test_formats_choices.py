@@ -79,7 +79,7 @@ def test_hypothesis_itself_finds_nothing_smaller() -> None:
 
 
 @pytest.mark.parametrize("seed", [b"\xff\xff\xff\xff", b"", (), (1, "x")])
-def test_a_seed_that_does_not_fail_is_refused(seed: Any) -> None:
+def test_a_seed_that_does_not_fail_is_rejected(seed: Any) -> None:
     """A one-line error replaces a meaningless result."""
     with pytest.raises(ValueError, match="seed"):
         minimize_choices(st.lists(st.integers()), lambda _: False, seed)

@@ -100,7 +100,7 @@ def test_two_messages_of_thirty_are_left(address: tuple[str, int]) -> None:
     assert result == (Message("send", b"login 0\nquota -\n"),)
 
 
-def test_a_dialog_that_breaks_nothing_is_refused(address: tuple[str, int]) -> None:
+def test_a_dialog_that_breaks_nothing_is_rejected(address: tuple[str, int]) -> None:
     """Such a sequence must not silently be minimized to nothing."""
     with pytest.raises(ValueError, match="does not fail"):
         minimized([Message("send", b"get 1\n")], address)

@@ -109,7 +109,7 @@ threads = st.builds(
     st.lists(threads, max_size=5, unique_by=lambda one: one.number),
     st.integers(0, 3),
 )
-def test_doing_it_leaves_nothing_to_do(
+def test_an_applied_plan_leaves_nothing_to_do(
     chosen: list[tuple[int, list[tuple[str, int, float]], tuple[str, ...], str]],
     known: list[Thread],
     cap: int,

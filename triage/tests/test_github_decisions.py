@@ -92,7 +92,7 @@ def test_a_finer_fingerprint_makes_two_issues_of_one() -> None:
     assert [type(action) for action in both] == [Create, Create]
 
 
-def test_a_strangers_mark_is_no_mark() -> None:
+def test_a_strangers_marker_is_ignored() -> None:
     """Anyone can copy a marker into an issue or comment, but only triagers can set labels."""
     one = crash()
     assert decided(one, thread(7, one.id, labels=frozenset())) == ["Create"]
@@ -114,7 +114,7 @@ def test_of_several_the_lowest_number_wins() -> None:
     assert decided(one, thread(4, one.id), thread(9, body=text)) == ["Skip"]
 
 
-def test_new_sightings_edit_one_comment() -> None:
+def test_new_occurrences_edit_one_comment() -> None:
     """Facts from other state directories stay in the comment. Without news, nothing is done."""
     one = crash()
     runs = {"night-2": Seen(5, 1_950_000_000.0, 1_950_000_000.0, ("5.0.1",))}
@@ -185,7 +185,7 @@ def test_a_failure_from_before_the_closing_is_no_regression() -> None:
 
 @pytest.mark.parametrize("label", ["wontfix", "fuzz-ignore", "WontFix"])
 @pytest.mark.parametrize("is_open", [True, False])
-def test_a_label_of_a_person_stops_everything(label: str, is_open: bool) -> None:
+def test_a_label_of_a_user_stops_everything(label: str, is_open: bool) -> None:
     """The issue is never edited, closed or reopened, whatever happens to the crash."""
     for trials in ((), FIXED, BACK):
         one = crash(0, *trials, runs={"new": Seen(9, 1.0, 2e9, ("5.0.3",))})
@@ -209,7 +209,7 @@ def test_not_planned_stays_closed() -> None:
         "Duplicate of https://github.com/octo/hello/issues/12",
     ],
 )
-def test_news_of_a_duplicate_go_to_its_target(word: str) -> None:
+def test_updates_of_a_duplicate_go_to_the_original(word: str) -> None:
     """The original is neither opened nor closed, and the duplicate is not reopened."""
     one = crash(0, *BACK, runs={"new": Seen(9, 1.0, 2e9, ("5.0.3",))})
     comments = said(word, author="octo", association="OWNER")
@@ -273,7 +273,7 @@ def test_the_cap_takes_the_worst_and_the_oldest_first() -> None:
     assert [(action.crash, action.postponed_by) for action in left] == [(several[0], "--cap")]
 
 
-def test_what_must_stay_out_stays_out() -> None:
+def test_excluded_crashes_are_not_filed() -> None:
     """Private, ignored and held crashes are excluded. A hold applies only without an issue."""
     one = crash()
     later = dataclasses.replace(one, runs={"new": Seen(9, 1.0, 2e9)})

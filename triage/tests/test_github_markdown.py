@@ -80,7 +80,7 @@ def test_code_holds_whatever_it_is_given(text: str) -> None:
 
 @given(untrusted)
 @example(EVIL)
-def test_a_title_is_one_short_line_that_calls_nobody(text: str) -> None:
+def test_a_title_is_one_short_line_without_mentions(text: str) -> None:
     """The title has no line break, mention or reference, and its length is limited."""
     made = heading(text, 60)
     assert len(made) <= 60

@@ -58,7 +58,7 @@ def after(errors: list[Exception], result: str = "done") -> Any:
     return act
 
 
-def test_a_limit_is_waited_for_as_long_as_github_says() -> None:
+def test_a_limit_is_waited_for_as_long_as_github_specifies() -> None:
     """The wait follows Retry-After, or the reset by GitHub's clock.
 
     Without either, it starts at a minute and doubles.
@@ -108,7 +108,7 @@ def test_no_sleep_goes_past_the_deadline(
     assert all(pause >= 0 for pause in clock.slept)
 
 
-def test_what_may_have_been_done_is_looked_up_before_it_is_repeated() -> None:
+def test_a_write_that_may_have_succeeded_is_looked_up_before_a_retry() -> None:
     """The lookup follows a timeout or a 502, but not a rate limit."""
     for error, looks in ((requests.ReadTimeout("late"), 1), (refusal(502), 1), (ValueError(), 1)):
         looked: list[str] = []
@@ -136,7 +136,7 @@ def test_what_may_have_been_done_is_looked_up_before_it_is_repeated() -> None:
         (451, "rejected the request with status 451"),
     ],
 )
-def test_a_refusal_is_one_clear_line_without_the_token(status: int, words: str) -> None:
+def test_a_rejection_is_one_clear_line_without_the_token(status: int, words: str) -> None:
     """The request is not retried. It is the user's mistake, so the exit code is 2."""
     data = {
         "message": f"No {TOKEN}",

@@ -48,7 +48,7 @@ def declared(value: bool) -> Registry:
     ],
     ids=lambda made: made.title,
 )
-def test_what_may_be_a_way_in_is_kept_private(made: Crash) -> None:
+def test_a_possible_vulnerability_is_kept_private(made: Crash) -> None:
     """The cases are native memory errors, escapes, injections and reads across tenants."""
     assert sensitive.reason(made, KNOWN)
 
@@ -71,7 +71,7 @@ def test_what_may_be_a_way_in_is_kept_private(made: Crash) -> None:
     ],
     ids=lambda made: made.title,
 )
-def test_everything_else_may_be_told(made: Crash) -> None:
+def test_everything_else_may_be_published(made: Crash) -> None:
     """The cases are wrong answers, slow answers and kills from outside."""
     assert sensitive.reason(made, KNOWN) == ""
 

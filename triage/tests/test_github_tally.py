@@ -50,7 +50,7 @@ def test_facts_survive_a_comment(one: Tally) -> None:
         lambda inner: st.lists(inner, max_size=3) | st.dictionaries(st.text(max_size=5), inner),
     )
 )
-def test_what_a_person_broke_counts_as_not_said(value: object) -> None:
+def test_damaged_facts_are_ignored(value: object) -> None:
     """Any JSON in place of the facts is read without an error."""
     for name in ("runs", "older", "versions", "smallest", "bisections"):
         record = {**occurrences.to_record(Tally()), name: value}

@@ -142,7 +142,7 @@ def test_any_order_any_number_of_times(
 
 @settings(max_examples=EXAMPLES, deadline=None)
 @given(st.lists(machines, min_size=3, max_size=3))
-def test_by_any_way(several: list[Machine]) -> None:
+def test_importing_is_associative(several: list[Machine]) -> None:
     """Importing from machine to machine gives the same result as importing all into one."""
     with made(several) as (folder, homes):
         straight = imported(folder / "straight", homes)
@@ -171,7 +171,7 @@ def test_nothing_is_forgotten(several: list[Machine]) -> None:
                 assert now.count >= crash.count
 
 
-def test_an_older_home_and_one_of_today_are_one(tmp_path: Path) -> None:
+def test_an_older_and_a_current_state_directory_are_merged(tmp_path: Path) -> None:
     """A crash stored under its old and its current ID becomes one crash with both IDs."""
     todays = make(
         tmp_path / "today", Machine((_of_kind(seen(b"b", run="run-2"), True),), (), (), (), False)

@@ -238,7 +238,7 @@ def refused(
 
 
 @pytest.mark.parametrize("kind", GARBAGE)
-def test_files_that_are_nothing(
+def test_garbage_files_are_rejected(
     refused: dict[str, list[tuple[list[str], Ended]]], kind: str
 ) -> None:
     """Every subcommand that reads files names the file in one line, and exits with code 2."""

@@ -86,7 +86,7 @@ def _put(record: Any, way: tuple[Any, ...], rng: random.Random) -> None:
         return  # the other change removed this path
 
 
-def test_no_value_breaks_a_verb(tmp_path: Path) -> None:
+def test_no_value_breaks_a_subcommand(tmp_path: Path) -> None:
     """For any `crash.json`, no subcommand crashes, prints invalid JSON or prints raw text."""
     project = write_project(tmp_path / "project", {"once": EXAMPLES["once"]})
     good = open_home(tmp_path / "good")

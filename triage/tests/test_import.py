@@ -210,7 +210,7 @@ def test_a_bad_export_is_one_line(
     assert not list(crashes(home))
 
 
-def test_what_is_broken_is_named_and_the_rest_comes(
+def test_damaged_files_are_named_and_the_rest_is_imported(
     home: Home, other: Home, capsys: pytest.CaptureFixture[str]
 ) -> None:
     """A crash with broken JSON and a corpus file with the wrong content each get one line."""
@@ -248,7 +248,7 @@ def test_links_are_not_followed(
     assert len(list(crashes(home))) == 1
 
 
-def test_a_link_that_a_person_names_is_followed(
+def test_a_link_that_a_user_names_is_followed(
     home: Home, other: Home, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     (tmp_path / "latest").symlink_to(other.root)
@@ -267,7 +267,9 @@ def test_damage_at_home_stays(home: Home, other: Home, capsys: pytest.CaptureFix
     assert (home.crash(first.id) / "crash.json").read_bytes() == b"{"
 
 
-def test_ones_own_home_is_known(home: Home, capsys: pytest.CaptureFixture[str]) -> None:
+def test_importing_a_state_directory_into_itself_changes_nothing(
+    home: Home, capsys: pytest.CaptureFixture[str]
+) -> None:
     stored(home)
     before = content(home)
     code, out, err = ran(capsys, "import", home.root)
@@ -286,7 +288,7 @@ def test_an_empty_home_is_no_mistake(
     assert "nothing to import: it contains no" in err
 
 
-def test_a_journal_that_grew_is_replaced(
+def test_an_event_log_that_grew_is_replaced(
     home: Home, other: Home, capsys: pytest.CaptureFixture[str]
 ) -> None:
     """The log was imported during its run. A different log with the same name is not imported."""
@@ -305,7 +307,7 @@ def test_a_journal_that_grew_is_replaced(
     assert ours.read_bytes() == whole
 
 
-def test_for_programs(home: Home, other: Home, capsys: pytest.CaptureFixture[str]) -> None:
+def test_json_output(home: Home, other: Home, capsys: pytest.CaptureFixture[str]) -> None:
     """One JSON object lists everything that was and was not imported."""
     first, second = (crash for crash in crashes(other) if isinstance(crash, Crash))
     (other.crash(first.id) / "input").write_bytes(b"other")
@@ -336,7 +338,7 @@ def test_many_lines_are_cut_short(
     assert all(len(line) < 400 for line in lines)
 
 
-def test_what_killed_imports_left_is_removed(
+def test_files_of_killed_imports_are_removed(
     home: Home, other: Home, capsys: pytest.CaptureFixture[str]
 ) -> None:
     """Day-old scratch files are removed. Those of a running import stay."""
@@ -380,7 +382,7 @@ def test_mistakes_are_one_line(
     assert err.count("\n") == 1
 
 
-def test_a_prefix_still_names_what_came(
+def test_a_prefix_names_an_imported_crash(
     home: Home, other: Home, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert ran(capsys, "import", other.root)[0] == 0

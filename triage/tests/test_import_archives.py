@@ -193,7 +193,9 @@ ONE_REFUSED: dict[str, tuple[bytes, str]] = {
 
 
 @pytest.mark.parametrize("how", ONE_REFUSED)
-def test_what_is_no_plain_file_is_refused_alone(take: Callable[..., Taken], how: str) -> None:
+def test_an_entry_that_is_no_plain_file_is_rejected_alone(
+    take: Callable[..., Taken], how: str
+) -> None:
     """Links, devices, and encrypted, duplicate or inconsistent entries each get one line.
 
     The other entries are extracted.
@@ -213,7 +215,7 @@ def test_a_name_twice_in_a_zip(take: Callable[..., Taken]) -> None:
     assert taken.refused == [f"archive:{NAME}: the archive has two entries with this name"]
 
 
-def test_rare_packings_in_zips_are_refused(take: Callable[..., Taken]) -> None:
+def test_rare_packings_in_zips_are_rejected(take: Callable[..., Taken]) -> None:
     """No CI artifact uses these methods, and their decompressors can use unbounded memory."""
     for method in (zipfile.ZIP_BZIP2, zipfile.ZIP_LZMA):
         (line,) = take(zipped((NAME, b"x"), method=method)).refused
@@ -328,7 +330,9 @@ def test_negative_sizes_do_not_turn_in_circles(take: Callable[..., Taken]) -> No
 
 
 @pytest.mark.parametrize("pack", [zipped, tarred, gzipped])
-def test_what_is_cut_off_is_told(take: Callable[..., Taken], pack: Callable[..., bytes]) -> None:
+def test_a_truncated_archive_is_reported(
+    take: Callable[..., Taken], pack: Callable[..., bytes]
+) -> None:
     """Truncation at any point gives one line, and the entries before it are extracted."""
     data = pack((NAME, b"abc" * 300), (OTHER, b"defg" * 300))
     whole = take(data)

@@ -81,7 +81,9 @@ def kinds(home: Home) -> dict[str, Crash]:
     return {crash.kind: crash for crash in found}
 
 
-def test_what_atheris_left(home: Home, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_atheris_crash_files_are_imported(
+    home: Home, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
     """Real crash, timeout and out-of-memory files each become one crash of that kind."""
     names = [
         path.name.partition("-")[0]
@@ -129,7 +131,9 @@ def afl(folder: Path) -> dict[str, bytes]:
     return files
 
 
-def test_what_afl_left(home: Home, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_afl_crash_files_are_imported(
+    home: Home, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
     """All instances are read, but not their queues. Inputs that pass are named and kept."""
     files = afl(tmp_path / "out")
     code, out, err = ran(capsys, "import", tmp_path / "out", "--on", "canary:sing@reference")
@@ -145,7 +149,7 @@ def test_what_afl_left(home: Home, tmp_path: Path, capsys: pytest.CaptureFixture
     assert all((tmp_path / "out" / name).read_bytes() == data for name, data in files.items())
 
 
-def test_the_same_by_any_way(
+def test_every_way_of_importing_gives_the_same_result(
     home: Home, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     """The ways are a folder, single files, reverse order, and a zip without colons in its names."""
@@ -182,7 +186,7 @@ def test_without_a_selection(
     assert not list(crashes(home))
 
 
-def test_a_file_that_a_person_calls_an_input(
+def test_a_file_that_a_user_calls_an_input(
     home: Home, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     """The file's name is not recognized, but the given selection marks it as an input."""
@@ -206,7 +210,7 @@ def test_an_empty_and_a_huge_input(
     assert err.endswith(": more than 64 MiB in one file\n")
 
 
-def test_what_persons_decided_holds(tmp_path: Path) -> None:
+def test_triage_decisions_apply_to_imports(tmp_path: Path) -> None:
     """A crash that a decision merged into another is counted under that one."""
     farm = Farm(tmp_path / "home", write_project(tmp_path / "project", {"once": EXAMPLES["once"]}))
     (tmp_path / "poc").write_bytes(b"once")

@@ -109,14 +109,14 @@ def test_a_crash_file_may_end_like_an_archive() -> None:
         *("\\\\server\\x", "", "a\0.txt", "a/" * 600),
     ],
 )
-def test_names_that_lead_elsewhere_are_refused(name: str) -> None:
+def test_names_that_lead_elsewhere_are_rejected(name: str) -> None:
     """The names have `..`, a leading slash, a drive, backslashes, a NUL, or excessive length."""
     with pytest.raises(RefusedError):
         cleaned(name)
 
 
 @given(st.text(st.sampled_from("ab./\\:\0C"), max_size=12))
-def test_what_is_not_refused_stays_below(name: str) -> None:
+def test_an_accepted_name_stays_inside_the_folder(name: str) -> None:
     """Any name is either rejected or stays inside the destination."""
     try:
         clean = cleaned(name)

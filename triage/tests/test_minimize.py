@@ -84,7 +84,7 @@ def test_another_symptom_will_do_where_there_is_one_bug(home: pathlib.Path) -> N
     assert result.failed == result.tries
 
 
-def test_bugs_of_one_function_are_told_apart_by_what_they_say(home: pathlib.Path) -> None:
+def test_bugs_of_one_function_are_distinguished_by_their_messages(home: pathlib.Path) -> None:
     """One statement raises both errors. Neither is mistaken for the other, or hides it."""
     result = minimized(job_of("says:read", home), b"BBBB" + NOISE + b"A" + NOISE + b"B")
     assert result.data == b"A"
@@ -92,7 +92,7 @@ def test_bugs_of_one_function_are_told_apart_by_what_they_say(home: pathlib.Path
     assert minimized(job_of("says:read", home), NOISE + b"B").data == b"B"
 
 
-def test_parts_that_persons_split_off_are_other_crashes(home: pathlib.Path) -> None:
+def test_parts_that_users_split_off_are_other_crashes(home: pathlib.Path) -> None:
     """The text that defines the split must stay present, or stay absent."""
     job = job_of("two:read", home)
     data = b"AB" + NOISE
@@ -133,7 +133,7 @@ def test_the_result_is_the_same_every_time(home: pathlib.Path) -> None:
     assert all(result.complete for result in results)
 
 
-def test_time_is_kept_and_what_was_reached_is_used(home: pathlib.Path) -> None:
+def test_the_time_limit_holds_and_progress_is_kept(home: pathlib.Path) -> None:
     """A call that runs out of time stops and reports that.
 
     The next call resumes from its result.
@@ -160,7 +160,7 @@ def test_time_is_kept_and_what_was_reached_is_used(home: pathlib.Path) -> None:
     assert ignored.data == first.data
 
 
-def test_what_does_not_fail_is_left_alone(home: pathlib.Path) -> None:
+def test_an_input_that_does_not_fail_is_left_alone(home: pathlib.Path) -> None:
     """This includes an input that fails with a different crash."""
     job = job_of("never:read", home)
     passes = minimized(job, b"nothing")
@@ -171,7 +171,7 @@ def test_what_does_not_fail_is_left_alone(home: pathlib.Path) -> None:
     assert another.failure.type == "ValueError"
 
 
-def test_an_input_that_is_too_large_is_refused(home: pathlib.Path) -> None:
+def test_an_input_that_is_too_large_is_rejected(home: pathlib.Path) -> None:
     """The error is one line."""
     with pytest.raises(FarmError, match="at most 4194304 can be minimized"):
         minimized(job_of("never:read", home), bytes(5 << 20))

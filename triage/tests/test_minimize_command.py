@@ -110,7 +110,7 @@ def test_a_second_time_changes_nothing(home: Home, capsys: pytest.CaptureFixture
     assert (after.data, after.example.original_bytes) == (b"AB", before.example.original_bytes)
 
 
-def test_time_is_kept_and_the_next_call_goes_on(
+def test_the_time_limit_holds_and_the_next_call_resumes(
     home: Home, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The partial result becomes the crash's input, but is not marked as minimized."""
@@ -141,7 +141,7 @@ def test_time_is_kept_and_the_next_call_goes_on(
     assert (home.crash(crash.id) / ORIGINAL).read_bytes() == NOISE
 
 
-def test_ctrl_c_keeps_what_was_reached(home: Home, project: pathlib.Path) -> None:
+def test_ctrl_c_keeps_the_progress(home: Home, project: pathlib.Path) -> None:
     """The command exits at once with its own code, and leaves no process behind."""
     crash = stored(home, "tardy", NOISE)
     environment = {**os.environ, "PYTHONPATH": str(ROOT)}

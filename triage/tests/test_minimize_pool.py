@@ -134,7 +134,9 @@ def test_time_ends_a_search(pool: Pool) -> None:
     assert pool.find(iter([b"x", b"fail"]), True) == 1
 
 
-def test_a_subject_that_is_missing_is_said(tmp_path: pathlib.Path, project: pathlib.Path) -> None:
+def test_a_subject_that_is_missing_is_reported(
+    tmp_path: pathlib.Path, project: pathlib.Path
+) -> None:
     """The exit code is the one for a missing requirement."""
     pool = pool_of(tmp_path, project, "absent", 1)
     try:

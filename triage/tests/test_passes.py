@@ -149,7 +149,7 @@ def test_lowest_finds_the_least_number(least: int, more: int) -> None:
 
 @settings(max_examples=40, deadline=None)
 @given(st.binary(min_size=1, max_size=6), st.integers(0, 2**32))
-def test_what_is_left_is_all_that_was_needed(needle: bytes, seed: int) -> None:
+def test_only_the_needed_bytes_are_left(needle: bytes, seed: int) -> None:
     """The required bytes are scattered in order among noise."""
     rng = random.Random(seed)
     data = b"".join(rng.randbytes(rng.randrange(100)) + bytes((byte,)) for byte in needle)

@@ -194,7 +194,7 @@ def test_different_bugs_differ(told: dict[str, str]) -> None:
 
 @pytest.mark.parametrize("shape", SHAPES)
 @pytest.mark.parametrize("bug", BUGS)
-def test_marks_of_a_log_change_nothing(told: dict[str, str], bug: str, shape: str) -> None:
+def test_log_prefixes_change_nothing(told: dict[str, str], bug: str, shape: str) -> None:
     """Line prefixes and surrounding log entries are not part of the failure."""
     lines = ["starting", "", *told[bug].splitlines(), "going on", "Done: all"]
     logged = "\n".join(shape.format(at=at % 60, text=text) for at, text in enumerate(lines))
@@ -208,7 +208,7 @@ def test_the_last_complete_one_counts(told: dict[str, str], bug: str) -> None:
     assert name(f"{told['silent']}\nlog\n{told['plain']}\n{told[bug]}\n{begun}") == NAMES[bug]
 
 
-def test_a_mark_on_the_first_line_only(told: dict[str, str]) -> None:
+def test_a_prefix_on_the_first_line_only(told: dict[str, str]) -> None:
     """A log message may share a line with the start of the traceback."""
     assert name("ERROR: boom " + told["plain"]) == NAMES["plain"]
 
@@ -284,7 +284,7 @@ TICK = """  File "/app/drive.py", line 9, in tick
 
 
 @pytest.mark.parametrize("error", ["TimeoutError", "Hang", "TimedOut", "drive.AlarmError"])
-def test_a_timer_of_the_driver_tells_of_a_hang(error: str) -> None:
+def test_a_timer_of_the_driver_indicates_a_hang(error: str) -> None:
     """Where the timer fires is chance. A timeout that the subject raises is an ordinary error."""
     line = "v2|hang|Hang|reader"
     assert name(LATE.format(last=TICK.format(error=error))) == line
@@ -293,7 +293,7 @@ def test_a_timer_of_the_driver_tells_of_a_hang(error: str) -> None:
     assert own == f"v2|exception|{error.rpartition('.')[2]}|lexer.skip|_"
 
 
-def test_a_child_that_died_names_what_its_parent_says(told: dict[str, str]) -> None:
+def test_a_dead_child_names_the_failure_that_its_parent_reports(told: dict[str, str]) -> None:
     """The driver's traceback after a native crash only reports that crash."""
     parent = """Traceback (most recent call last):
   File "/app/drive.py", line 9, in <module>
@@ -306,7 +306,7 @@ concurrent.futures.process.BrokenProcessPool: terminated abruptly
     assert name(told["native"] + parent + told["plain"]) == NAMES["plain"]
 
 
-def test_folders_may_be_named_like_our_rooms() -> None:
+def test_folders_may_be_named_like_our_packages() -> None:
     """A user's folder named `reports` is not taken for fuzzfarm's package."""
     text = """Traceback (most recent call last):
   File "/app/reports/rows/reader.py", line 5, in read
@@ -365,7 +365,7 @@ def test_files_without_a_failure_are_named(
     assert len(shown.err.splitlines()) == len(paths)
 
 
-def test_the_log_of_a_dead_server_is_named_by_what_it_said_last(
+def test_the_log_of_a_dead_server_is_named_by_its_last_message(
     told: dict[str, str], tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     """This applies if the log has no failure. The given cause of death must be valid."""

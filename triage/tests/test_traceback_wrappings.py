@@ -155,7 +155,7 @@ def test_the_end_of_a_long_file_keeps_its_encoding(errors, tmp_path) -> None:
     assert name(failure_in(tmp_path / "log")) == name(read(text))
 
 
-def test_a_compressed_log_that_is_cut_off_is_refused(errors, tmp_path) -> None:
+def test_a_compressed_log_that_is_cut_off_is_rejected(errors, tmp_path) -> None:
     (tmp_path / "log").write_bytes(gzip.compress(plain(errors["key"]).encode())[:-20])
     with pytest.raises(OSError, match="it cannot be unpacked"):
         failure_in(tmp_path / "log")

@@ -51,7 +51,7 @@ def packs(place: pathlib.Path) -> list[pathlib.Path]:
     return sorted(place.glob(f"*{PACK}"))
 
 
-def test_all_comes_back_with_what_was_measured(home: Home, place: pathlib.Path) -> None:
+def test_inputs_are_restored_with_their_measurements(home: Home, place: pathlib.Path) -> None:
     """This covers inputs (even an empty one), their timestamps and every corpus index."""
     names = stock(home, PARSE, [b"", *some(50, 1)], redis=NEEDED, hiredis=IDLE)
     stock(home, TOTAL, some(30, 2), reference=SPENT)
@@ -67,7 +67,7 @@ def test_all_comes_back_with_what_was_measured(home: Home, place: pathlib.Path) 
     assert local_corpus.files(other, PARSE)[names[0]].time_s == 1e9
 
 
-def test_an_older_home_travels_as_well(home: Home, place: pathlib.Path) -> None:
+def test_an_older_state_directory_can_be_pushed_and_pulled(home: Home, place: pathlib.Path) -> None:
     """Old corpus indexes hold only input names, and their counts are stored separately."""
     (name,) = stock(home, PARSE, [b"old"])
     (local_corpus.claims(home, PARSE) / "redis").write_text(f"{name}\n", encoding="ascii")
@@ -78,7 +78,7 @@ def test_an_older_home_travels_as_well(home: Home, place: pathlib.Path) -> None:
     assert local_corpus.read_indexes(other, PARSE) == {"redis": {name: CLAIMED}}
 
 
-def test_what_is_there_is_not_sent_again(home: Home, place: pathlib.Path) -> None:
+def test_stored_data_is_not_sent_again(home: Home, place: pathlib.Path) -> None:
     """A second push writes nothing.
 
     A later push sends only changes, even if that is one verdict.
@@ -97,7 +97,7 @@ def test_what_is_there_is_not_sent_again(home: Home, place: pathlib.Path) -> Non
     assert set(local_corpus.read_indexes(other, PARSE)["redis"].values()) == {NEEDED}
 
 
-def test_own_verdicts_count_more_and_removed_inputs_stay_away(
+def test_a_pull_keeps_local_verdicts_and_does_not_restore_removed_inputs(
     home: Home, place: pathlib.Path
 ) -> None:
     names = stock(home, PARSE, some(10, 1), redis=NEEDED)
@@ -129,7 +129,7 @@ def test_prune_removes_what_this_home_removed_and_nothing_else(
     assert everything(new)[PARSE].keys() == {*names[6:], *map(sha256, some(5, 2))}
 
 
-def test_many_packs_become_few(home: Home, place: pathlib.Path) -> None:
+def test_packs_are_merged(home: Home, place: pathlib.Path) -> None:
     """Each push adds a pack, and reading a remote takes one request per pack."""
     for number in range(3 * MOST_SMALL):
         stock(home, PARSE, some(3, number), redis=NEEDED)
@@ -237,7 +237,7 @@ def test_nothing_is_written_outside_of_the_corpus(
     assert new == {home.root / "corpus", home.root / "corpus" / ".packs"}
 
 
-def test_a_sound_pack_made_by_hand_is_taken(home: Home, place: pathlib.Path) -> None:
+def test_a_valid_handmade_pack_is_accepted(home: Home, place: pathlib.Path) -> None:
     """This is the control for the tampered packs. Unknown fields are allowed."""
     place.mkdir()
     data = hostile(later="field")
@@ -246,7 +246,7 @@ def test_a_sound_pack_made_by_hand_is_taken(home: Home, place: pathlib.Path) -> 
     assert everything(home) == {PARSE: {sha256(b"data"): b"data"}}
 
 
-def test_a_pack_that_grows_when_unpacked_is_refused(home: Home, place: pathlib.Path) -> None:
+def test_a_pack_that_grows_when_unpacked_is_rejected(home: Home, place: pathlib.Path) -> None:
     """A small object can expand to gigabytes, so decompression stops at the index size limit."""
     place.mkdir()
     index = zlib.compress(b" " * (pack.INDEX_BYTES + 1))
@@ -256,7 +256,7 @@ def test_a_pack_that_grows_when_unpacked_is_refused(home: Home, place: pathlib.P
 
 
 @pytest.mark.parametrize("loss", ["vanished", "emptied", "shrunk"])
-def test_a_corpus_that_did_not_come_back_is_an_alarm(
+def test_a_corpus_that_is_not_restored_is_reported(
     home: Home, place: pathlib.Path, capsys: pytest.CaptureFixture[str], loss: str
 ) -> None:
     """The pull exits with code 4 and prints the counts. A spare copy is used and named."""
@@ -281,7 +281,7 @@ def test_a_corpus_that_did_not_come_back_is_an_alarm(
     assert capsys.readouterr().out == f"{spare}: restored 10 inputs, 10 of them new\n"
 
 
-def test_a_damaged_input_does_not_travel(home: Home, place: pathlib.Path) -> None:
+def test_a_damaged_input_is_not_pushed(home: Home, place: pathlib.Path) -> None:
     """The input is counted and left for the next run, which sets it aside."""
     name, *_ = stock(home, PARSE, some(10, 1), redis=NEEDED)
     (local_corpus.folder(home, PARSE) / name).write_bytes(b"other")
@@ -349,7 +349,7 @@ def test_a_missing_package_is_named(
     ],
     ids=str,
 )
-def test_a_wrong_place_is_told_in_one_line(
+def test_an_invalid_remote_is_reported_in_one_line(
     home: Home,
     capsys: pytest.CaptureFixture[str],
     monkeypatch: pytest.MonkeyPatch,
@@ -366,7 +366,7 @@ def test_a_wrong_place_is_told_in_one_line(
     assert said in line
 
 
-def test_a_pull_says_all_its_figures() -> None:
+def test_a_pull_reports_all_its_figures() -> None:
     """The GitHub action passes these figures on."""
     fields = {field.name for field in dataclasses.fields(pull.Pulled)}
     assert {"restored", "new", "lost", "shrunk"} <= fields

@@ -128,7 +128,7 @@ def test_two_writers_lose_nothing_in_a_bucket(server: Server, tmp_path: pathlib.
         ("s3://corpora/x", "wrong", "the credentials were rejected"),
     ],
 )
-def test_a_server_that_refuses_is_told_in_one_line(
+def test_a_server_that_rejects_is_reported_in_one_line(
     server: Server, capsys: pytest.CaptureFixture[str], place: str, key: str, said: str
 ) -> None:
     """A push exits with code 2. A pull exits with code 4, even the first one."""

@@ -66,7 +66,7 @@ def test_every_feature_is_kept_by_the_smallest_inputs(many: Farm) -> None:
     assert many.fuzz("corpus", "prune", "many").stdout == ""
 
 
-def test_what_others_need_or_set_aside_stays(many: Farm) -> None:
+def test_inputs_that_others_need_or_set_aside_stay(many: Farm) -> None:
     """Failing inputs and regressions stay, and so do those another subject needs or has not run."""
     home = open_home(many.home)
     inputs = everything(home)[KEY]
@@ -121,7 +121,9 @@ def test_merge_brings_all_homes_together(
     assert ", 0 of them new" in capsys.readouterr().out
 
 
-def test_merge_wants_homes(tmp_path: pathlib.Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_merge_accepts_only_state_directories(
+    tmp_path: pathlib.Path, capsys: pytest.CaptureFixture[str]
+) -> None:
     """Nothing is merged if any argument is not a state directory."""
     good, empty = open_home(tmp_path / "good"), tmp_path / "empty"
     stock(good, PARSE, some(1, 1))
@@ -134,7 +136,7 @@ def test_merge_wants_homes(tmp_path: pathlib.Path, capsys: pytest.CaptureFixture
     assert not (tmp_path / "new").exists()
 
 
-def test_stats_say_who_needs_what(
+def test_stats_show_which_subject_needs_which_inputs(
     tmp_path: pathlib.Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     """The statistics are available as JSON and as text."""

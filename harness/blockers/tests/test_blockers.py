@@ -291,7 +291,7 @@ EXPECTED = {
 
 
 @pytest.mark.parametrize("function", EXPECTED)
-def test_blockers_name_the_missing_outcome_and_the_code_behind_it(lists, function):
+def test_blockers_name_the_missing_outcome_and_the_code_it_guards(lists, function):
     found = [(it.code, it.outcome, it.guarded) for it in lists[0] if it.function == function]
     assert found == EXPECTED[function]
 

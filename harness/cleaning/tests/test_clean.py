@@ -99,7 +99,7 @@ def test_age_and_number_choose_the_runs(home, clean):
     assert paths(clean("--keep", "0")) == {runs[0]}
 
 
-def test_what_the_farm_did_not_make_stays(home, clean, tmp_path):
+def test_files_that_the_farm_did_not_make_stay(home, clean, tmp_path):
     outside = aged(tmp_path / "outside", 99, "events.jsonl", "made.json", "bring/x")
     aged(home.runs / "important", 99, "events.jsonl")
     aged(home.runs / "20200101-000000-abcdef", 99, "notes.txt")
@@ -165,7 +165,7 @@ def test_a_suspended_run_stays_and_crashes_outlive_their_run(farm, home, clean):
     assert crash in finish(farm.start("build", "--format", "html", room="reports"), 0.0).stdout
 
 
-def test_people_get_the_space_that_was_freed(home, capsys):
+def test_the_text_output_shows_the_freed_space(home, capsys):
     run_of(home, 99)
     assert exit_status.run(fuzz, ["clean", "--keep", "0"]) == 0
     removed, freed = capsys.readouterr().out.splitlines()

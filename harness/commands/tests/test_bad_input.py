@@ -76,7 +76,7 @@ def told(shared: Farm) -> dict[tuple[str, ...], Done]:
     MISTAKES,
     ids=[" ".join(item[0]) or "empty" for item in MISTAKES],
 )
-def test_a_mistake_is_told_in_one_line(
+def test_a_mistake_is_reported_in_one_line(
     told: dict[tuple[str, ...], Done], arguments: list[str], code: int, words: list[str]
 ) -> None:
     """The line goes to stderr, and names the bad value and the fix."""
@@ -92,7 +92,7 @@ WRONG_USE = [["replay"], ["ruin"], ["run", "clean", "--minutes", "many"]]
 
 
 @pytest.mark.parametrize("arguments", WRONG_USE, ids=" ".join)
-def test_wrong_use_shows_how_it_is_used(shared: Farm, arguments: list[str]) -> None:
+def test_wrong_use_prints_the_usage(shared: Farm, arguments: list[str]) -> None:
     """The exit code is 2, and there is no traceback."""
     done = shared.fuzz(*arguments)
     assert done.code == 2
@@ -124,7 +124,9 @@ def check_refusal(farm: Farm, done: Done, name: str, words: list[str]) -> None:
 
 
 @pytest.mark.parametrize(("name", "code", "words"), REFUSED, ids=[item[0] for item in REFUSED])
-def test_a_job_that_cannot_run_says_why(farm: Farm, name: str, code: int, words: list[str]) -> None:
+def test_a_job_that_cannot_run_gives_the_reason(
+    farm: Farm, name: str, code: int, words: list[str]
+) -> None:
     """The exit code is 2 for broken code and 3 for a missing requirement.
 
     If it is the only job, the run ends early.
@@ -146,7 +148,7 @@ def test_a_job_that_cannot_run_stops_no_other(farm: Farm) -> None:
     assert [event["executions"] for event in farm.said("JobFinished")] == [100]
 
 
-def test_replay_refuses_what_cannot_run(farm: Farm, tmp_path: pathlib.Path) -> None:
+def test_replay_rejects_what_cannot_run(farm: Farm, tmp_path: pathlib.Path) -> None:
     """One line gives the reason, which also determines the exit code."""
     file = tmp_path / "input"
     file.write_bytes(b"x")

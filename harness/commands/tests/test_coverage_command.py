@@ -67,7 +67,7 @@ def test_pages_and_a_table_are_made(tmp_path: pathlib.Path) -> None:
     assert "subject.py" in page.read_text(encoding="utf-8")
 
 
-def test_what_nothing_reaches_is_told(tmp_path: pathlib.Path) -> None:
+def test_an_unknown_target_is_reported(tmp_path: pathlib.Path) -> None:
     """A selection that matches nothing is a usage error."""
     done = _farm(tmp_path, b"A").fuzz("coverage", "nothing-like-this")
     assert done.code == 2
@@ -152,7 +152,7 @@ def parse(data: bytes):
 """
 
 
-def test_no_way_to_a_crash_is_a_blocker(tmp_path: pathlib.Path) -> None:
+def test_no_path_to_a_crash_is_a_blocker(tmp_path: pathlib.Path) -> None:
     """Both inputs give one crash, which stores only one of them."""
     (tmp_path / "ways.py").write_text(TWO_WAYS)
     farm = Farm(tmp_path / "home", tmp_path)

@@ -31,7 +31,7 @@ def test_every_target_is_shown_with_checks_and_subjects() -> None:
     assert "there is no module 'absent_q'" in result.stderr
 
 
-def test_a_program_reads_the_same() -> None:
+def test_json_has_the_same_information() -> None:
     """The object has names, kinds, packages, versions, missing requirements and broken targets."""
     shown = json.loads(CliRunner().invoke(command, ["--json", "canary"]).stdout)
     (canary,) = shown["targets"]
@@ -43,7 +43,7 @@ def test_a_program_reads_the_same() -> None:
     assert [item["name"] for item in shown["broken"]] == ["absent_q"]
 
 
-def test_a_selection_shows_only_what_it_means() -> None:
+def test_a_selection_shows_only_what_it_matches() -> None:
     """Without a subject, all subjects are listed.
 
     A selection that matches nothing is a usage error.

@@ -75,7 +75,7 @@ def test_a_new_target_works_at_once(tmp_path: pathlib.Path) -> None:
 
 
 @pytest.mark.parametrize("package", ["targets", "fuzzfarm.targets"])
-def test_a_target_of_old_goes_on(tmp_path: pathlib.Path, package: str) -> None:
+def test_a_target_from_an_earlier_version_still_works(tmp_path: pathlib.Path, package: str) -> None:
     """Earlier versions wrote the same files with other imports."""
     new("cron")
     old_imports = {
@@ -128,7 +128,7 @@ def test_a_second_target_joins_the_first(tmp_path: pathlib.Path) -> None:
     assert {"cron", "jobs"} <= set(registry.discover(tmp_path).found)
 
 
-def test_a_table_of_the_users_is_theirs_to_edit(tmp_path: pathlib.Path) -> None:
+def test_an_existing_table_is_left_for_the_user_to_edit(tmp_path: pathlib.Path) -> None:
     """The command prints the exact line to add instead, and that line works."""
     file = tmp_path / "pyproject.toml"
     text = '[tool.fuzzfarm]\ntargets = ["absent_q"]  # mine\n'
@@ -150,14 +150,14 @@ def test_a_table_written_inline_is_not_appended_to(tmp_path: pathlib.Path) -> No
 
 
 @pytest.mark.parametrize("name", ["9x", "Cron", "a-b", "class", "tests", "corpus", "../x", ""])
-def test_a_name_that_cannot_be_is_refused(tmp_path: pathlib.Path, name: str) -> None:
+def test_an_invalid_name_is_rejected(tmp_path: pathlib.Path, name: str) -> None:
     """Nothing is written."""
     assert "is not a valid target name" in refusal("--", name)
     assert list(tmp_path.iterdir()) == []
 
 
 @pytest.mark.parametrize("package", ["../x", "/x", "a-b", ".", "src", "fuzzfarm", "json", "x/9"])
-def test_a_package_that_cannot_be_is_refused(tmp_path: pathlib.Path, package: str) -> None:
+def test_an_invalid_package_is_rejected(tmp_path: pathlib.Path, package: str) -> None:
     """Nothing is written outside the project or over existing modules."""
     assert "cannot be used for targets" in refusal("cron", "--package", package)
     assert list(tmp_path.iterdir()) == []

@@ -79,7 +79,7 @@ def test_a_prefix_names_a_crash_and_another_selection_may_be_given(found: Farm) 
     assert "did not fail" in clean.stdout
 
 
-def test_a_fixed_or_otherwise_broken_subject_is_told_apart(found: Farm) -> None:
+def test_a_fix_is_distinguished_from_a_different_failure(found: Farm) -> None:
     """A different failure of the same input is reported as such.
 
     A fixed crash exits with code 0.
@@ -118,7 +118,7 @@ def test_hangs_of_every_kind_end(farm: Farm, tmp_path: pathlib.Path) -> None:
         assert f"{name}:read@own with {len(EXAMPLES[name].seeds[0])} bytes: hang: " in done.stdout
 
 
-def test_a_state_of_the_process_is_not_shared(farm: Farm, tmp_path: pathlib.Path) -> None:
+def test_replays_share_no_process_state(farm: Farm, tmp_path: pathlib.Path) -> None:
     """A subject that fails on its tenth call never fails in fresh processes."""
     file = tmp_path / "input"
     file.write_bytes(b"")
@@ -127,7 +127,7 @@ def test_a_state_of_the_process_is_not_shared(farm: Farm, tmp_path: pathlib.Path
     assert "0 of 12 replays failed" in done.stdout
 
 
-def test_a_native_death_for_want_of_memory_is_no_bug_of_its_own(
+def test_a_native_crash_after_a_failed_allocation_is_a_memory_finding(
     farm: Farm, tmp_path: pathlib.Path
 ) -> None:
     """C code dereferences an allocation that failed only because of our memory limit."""
@@ -139,7 +139,7 @@ def test_a_native_death_for_want_of_memory_is_no_bug_of_its_own(
     assert "This crash does not occur without the memory limit." in done.stdout
 
 
-def test_a_signal_that_the_subject_handles_is_no_death(farm: Farm, tmp_path: pathlib.Path) -> None:
+def test_a_signal_that_the_subject_handles_is_no_crash(farm: Farm, tmp_path: pathlib.Path) -> None:
     """WebAssembly engines turn signals into traps, so their handlers must run before ours."""
     file = tmp_path / "input"
     file.write_bytes(b"T")
@@ -148,7 +148,7 @@ def test_a_signal_that_the_subject_handles_is_no_death(farm: Farm, tmp_path: pat
     assert "0 of 2 replays failed" in done.stdout
 
 
-def test_code_that_reads_standard_input_meets_its_end(tmp_path: pathlib.Path) -> None:
+def test_code_that_reads_standard_input_gets_end_of_file(tmp_path: pathlib.Path) -> None:
     """The subject neither blocks nor consumes data that is meant for the worker."""
     farm = Farm(
         tmp_path / "home", write_project(tmp_path / "project", {"reads": EXAMPLES["reads"]})

@@ -26,7 +26,7 @@ TIMES = {
 
 
 @pytest.mark.parametrize(("text", "minutes"), TIMES.items())
-def test_times_are_read_as_they_are_meant(text: str, minutes: float) -> None:
+def test_durations_are_parsed_with_their_units(text: str, minutes: float) -> None:
     """A unit after the number overrides the option's unit."""
     assert MINUTES.convert(text, None, None) == minutes
     if text[-1].isalpha():
@@ -34,7 +34,7 @@ def test_times_are_read_as_they_are_meant(text: str, minutes: float) -> None:
 
 
 @pytest.mark.parametrize("text", ["", "m", "5x", "5m3", "1,5,2", "soon"])
-def test_what_is_no_time_is_refused(text: str) -> None:
+def test_an_invalid_duration_is_rejected(text: str) -> None:
     """The error shows the valid forms."""
     with pytest.raises(
         click.BadParameter, match=r"give a number of minutes, or e\.g\. 90s, 5m or 1h30m"
@@ -72,14 +72,14 @@ def test_the_path_of_a_file_of_tests_is_a_suite(own: Farm) -> None:
         assert done.stdout.startswith("tests/test_add.py::test_add: ")
 
 
-def test_letters_of_any_case_name_the_same(own: Farm) -> None:
+def test_names_are_case_insensitive(own: Farm) -> None:
     """This applies only if the match is unambiguous."""
     for text in ("CLEAN", "Clean:READ@Own"):
         assert own.fuzz("list", text).stdout.startswith("clean  ")
     assert own.fuzz("list", "clear").code == 2
 
 
-def test_a_verb_that_is_not_there_is_answered_with_those_like_it(own: Farm) -> None:
+def test_an_unknown_command_gets_suggestions(own: Farm) -> None:
     """This holds for both programs. `-h` shows help, also for a subcommand."""
     done = own.fuzz("rnu")
     assert done.code == 2
@@ -89,7 +89,7 @@ def test_a_verb_that_is_not_there_is_answered_with_those_like_it(own: Farm) -> N
         assert "Usage: fuzz" in own.fuzz(*arguments).stdout
 
 
-def test_a_home_without_targets_says_what_to_run(tmp_path: pathlib.Path) -> None:
+def test_without_targets_the_message_suggests_what_to_run(tmp_path: pathlib.Path) -> None:
     """The message is one line with examples."""
     (tmp_path / "project").mkdir()
     done = Farm(tmp_path / "home", tmp_path / "project").fuzz("run")

@@ -54,7 +54,7 @@ def ask(needed: set[bytes], earlier: list[bytes], data: bytes) -> tuple[bytes | 
         return end.value, asked
 
 
-def test_a_row_becomes_as_short_as_it_can_be() -> None:
+def test_a_sequence_of_inputs_is_minimized() -> None:
     """Unneeded inputs are dropped.
 
     An input that fails alone gets no sequence, nor does one that no earlier input makes fail.
@@ -68,7 +68,7 @@ def test_a_row_becomes_as_short_as_it_can_be() -> None:
     assert ask(set(), [], b"x") == (None, 0)
 
 
-def test_a_row_is_text_and_a_damaged_one_a_single_input() -> None:
+def test_a_sequence_is_text_and_a_damaged_one_is_a_single_input() -> None:
     """Any bytes survive a round trip.
 
     A file with a line that is not a bytes literal is an ordinary input.

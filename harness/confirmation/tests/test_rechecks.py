@@ -43,7 +43,7 @@ def state(farm: Farm) -> str:
     return line.split()[1]
 
 
-def test_a_run_says_what_is_fixed_and_what_is_back(rows: Farm) -> None:
+def test_a_run_reports_fixed_and_regressed_crashes(rows: Farm) -> None:
     """This needs neither a version number nor a command between the runs."""
     assert run(rows) == 0
     assert state(rows) == "confirmed"
@@ -61,7 +61,7 @@ def test_a_run_says_what_is_fixed_and_what_is_back(rows: Farm) -> None:
     assert state(rows) == "regressed"
 
 
-def test_verify_tells_a_fix_from_luck(rows: Farm) -> None:
+def test_verify_distinguishes_a_fix_from_luck(rows: Farm) -> None:
     """A crash is fixed if its input passes after the code has changed."""
     (crash,) = rows.crashes
     write(rows, MENDED)
@@ -72,7 +72,7 @@ def test_verify_tells_a_fix_from_luck(rows: Farm) -> None:
     assert f"{crash}  regressed: 2 of 2 " in done.stdout
 
 
-def test_a_replay_tells_programs_how_it_ended(rows: Farm) -> None:
+def test_a_replay_reports_its_result_as_json(rows: Farm) -> None:
     """The output is one JSON object with the first failure."""
     (crash,) = rows.crashes
     told = json.loads(rows.fuzz("replay", crash, "--times", "2", "--json").stdout)

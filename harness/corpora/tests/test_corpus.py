@@ -120,7 +120,7 @@ def test_a_file_that_a_worker_read_too_early_is_no_damage(store: Corpus) -> None
     assert path.read_bytes() == b"whole"
 
 
-def test_what_is_set_aside_replaces_nothing(store: Corpus) -> None:
+def test_a_file_that_is_set_aside_overwrites_no_other(store: Corpus) -> None:
     """Two damaged files of one name are both kept."""
     for content in (b"1", b"2", b"3"):
         (store.folder / sha256(b"was")).write_bytes(content)
@@ -157,7 +157,7 @@ def test_a_truncated_file_is_set_aside_once_settled(store: Corpus, way: str) -> 
     assert everything(store) == [b"who"]
 
 
-def test_what_is_no_readable_file_is_set_aside_and_named(store: Corpus) -> None:
+def test_an_unusable_file_is_set_aside_and_named(store: Corpus) -> None:
     """The cases are folders, broken links, pipes, sockets, and unreadable or huge files."""
     folder = store.folder
     (folder / "folder").mkdir()
@@ -182,7 +182,7 @@ def test_what_is_no_readable_file_is_set_aside_and_named(store: Corpus) -> None:
     assert (aside(store) / "folder" / "inside").read_bytes() == b"kept"
 
 
-def test_what_cannot_be_set_aside_is_still_told(store: Corpus) -> None:
+def test_a_file_that_cannot_be_set_aside_is_still_reported(store: Corpus) -> None:
     """A failure to move the file does not end the run."""
     aside(store).mkdir()
     (store.folder / "folder").mkdir()
@@ -193,7 +193,7 @@ def test_what_cannot_be_set_aside_is_still_told(store: Corpus) -> None:
     assert sum("could not be moved aside" in problem for problem in problems) == 1
 
 
-def test_what_a_worker_found_is_needed_by_its_subject_and_claimed_for_others(
+def test_a_workers_find_is_needed_by_its_subject_and_claimed_for_others(
     store: Corpus,
 ) -> None:
     """Finding an input counts as measuring it. The worker's own folder is emptied."""
@@ -217,7 +217,7 @@ def test_only_what_no_subject_wants_is_removed(store: Corpus) -> None:
     assert (store.measured, store.removed, store.size()) == (5, 2, 0)
 
 
-def test_what_another_running_subject_has_not_measured_stays(tmp_path: Path) -> None:
+def test_an_input_stays_until_each_running_subject_has_measured_it(tmp_path: Path) -> None:
     """The subject has no claim yet, but it may need the input."""
     store = corpus_at(tmp_path)
     store.folder.mkdir(parents=True)
@@ -230,7 +230,7 @@ def test_what_another_running_subject_has_not_measured_stays(tmp_path: Path) -> 
     assert names(store) == set()
 
 
-def test_what_fails_stays(store: Corpus) -> None:
+def test_a_failing_input_stays(store: Corpus) -> None:
     """The input is not run again, and subjects that gain no coverage from it do not remove it."""
     (name,) = fill(store, [b"fails"], "mine")
     store.judge("mine", {name: SPENT})
@@ -238,7 +238,7 @@ def test_what_fails_stays(store: Corpus) -> None:
     assert names(store) == {name}
 
 
-def test_verdicts_on_what_is_gone_or_strange_do_no_harm(store: Corpus) -> None:
+def test_verdicts_on_missing_or_invalid_names_are_harmless(store: Corpus) -> None:
     """The names belong to deleted inputs, or are not hashes."""
     (name,) = fill(store, [b"one"], "mine")
     outside = store.folder.parent / "outside"
@@ -248,7 +248,7 @@ def test_verdicts_on_what_is_gone_or_strange_do_no_harm(store: Corpus) -> None:
     assert outside.exists()
 
 
-def test_claims_of_an_older_home_protect(tmp_path: Path) -> None:
+def test_claims_in_the_old_format_protect_inputs(tmp_path: Path) -> None:
     """Old claims are names without a verdict, and their count is stored separately."""
     claims = tmp_path / "c" / ".claims"
     claims.mkdir(parents=True)
@@ -265,7 +265,7 @@ def test_claims_of_an_older_home_protect(tmp_path: Path) -> None:
     assert [path.name for path in claims.iterdir() if path.name != "mine"] == ["other"]
 
 
-def test_what_a_killed_run_left_is_taken_in(store: Corpus, tmp_path: Path) -> None:
+def test_inputs_that_a_killed_run_left_are_adopted(store: Corpus, tmp_path: Path) -> None:
     """Truncated inputs are set aside.
 
     Copies staged for libFuzzer are removed with their folders.
@@ -286,7 +286,7 @@ def test_what_a_killed_run_left_is_taken_in(store: Corpus, tmp_path: Path) -> No
     assert not box.exists()
 
 
-def test_inputs_that_come_by_themselves_are_claimed(store: Corpus) -> None:
+def test_inputs_that_are_added_from_outside_are_claimed(store: Corpus) -> None:
     """Another run or a user added correctly named inputs. The workers are notified of them."""
     (store.folder / sha256(b"new")).write_bytes(b"new")
     assert store.adopt(["mine"]) == Adopted()
@@ -320,7 +320,7 @@ def test_a_folder_that_did_not_change_is_not_listed(
     assert listed == 2
 
 
-def test_a_ledger_of_outdated_lines_is_written_anew(
+def test_an_index_with_outdated_lines_is_rewritten(
     store: Corpus, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The last verdict on each existing input is kept, and other runs can keep reading."""

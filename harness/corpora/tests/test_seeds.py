@@ -37,7 +37,7 @@ def test_seeds_are_linked_and_large_ones_returned(tmp_path: Path) -> None:
     assert all(path.is_symlink() for path in staged)
 
 
-def test_seeds_that_are_of_no_use_are_left_out_with_one_line(tmp_path: Path) -> None:
+def test_unusable_seeds_are_skipped_with_one_line(tmp_path: Path) -> None:
     """A gigabyte file, a named pipe and a dangling link are each reported without being read."""
     source = tmp_path / "seeds"
     source.mkdir()

@@ -50,7 +50,7 @@ def home(tmp_path: Path) -> Home:
     return open_home(tmp_path)
 
 
-def test_a_sighting_is_stored_and_read_back(home: Home) -> None:
+def test_an_occurrence_is_stored_and_read_back(home: Home) -> None:
     """The crash is read back byte for byte, with its replay command."""
     crash, is_new = record(home, seen(b"\x00\xff"))
     assert is_new
@@ -85,7 +85,7 @@ def test_the_smallest_input_is_kept(home: Home) -> None:
     assert crash.checks == ("parse", "stream")
 
 
-def test_a_trial_is_noted(home: Home) -> None:
+def test_a_reproduction_attempt_is_recorded(home: Home) -> None:
     """A confirmed input is kept until a smaller one has been replayed too."""
     crash, _ = record(home, seen(b"long"))
     trial = Trial("8.1.0", 101.0, 3, 3)
@@ -102,7 +102,7 @@ def test_a_trial_is_noted(home: Home) -> None:
         change(home, "crash-000000000000", lambda known: known)
 
 
-def test_a_crash_of_another_home_is_taken_in(home: Home) -> None:
+def test_a_crash_from_another_state_directory_is_imported(home: Home) -> None:
     """The result is the same as if all occurrences were local, even when the import is repeated."""
     mine, _ = record(home, seen(b"long", failed=1, tries=1))
     theirs = of(seen(b"s", run="run-2", failed=1, tries=1))
@@ -112,7 +112,7 @@ def test_a_crash_of_another_home_is_taken_in(home: Home) -> None:
     assert len(list(crashes.crashes(home))) == 2
 
 
-def test_a_crash_that_is_named_anew_joins_what_is_known(home: Home) -> None:
+def test_a_renamed_crash_merges_with_the_known_one(home: Home) -> None:
     """One folder remains, with the facts of both crashes. The old ID still works."""
     a, _ = record(home, seen(b"a"))
     b, _ = record(home, seen(b"b", function="other", run="run-2"))
@@ -153,7 +153,7 @@ def test_any_unique_prefix_names_a_crash(home: Home) -> None:
             load(home, nonsense)
 
 
-def test_an_empty_store_says_so(home: Home) -> None:
+def test_an_empty_store_is_reported_as_empty(home: Home) -> None:
     """The message suggests the next step."""
     assert list(crashes.crashes(home)) == []
     assert list(crashes.crashes(Home(home.root / "none"))) == []
@@ -197,7 +197,7 @@ def contents(folder: Path) -> dict[str, tuple[int, bytes]]:
     return found
 
 
-def test_of_a_huge_trace_the_beginning_is_read(home: Home) -> None:
+def test_only_the_beginning_of_a_huge_trace_is_read(home: Home) -> None:
     """A trace of half a gigabyte must not exhaust memory."""
     crash, _ = record(home, seen())
     os.truncate(home.crash(crash.id) / "trace.txt", 500 << 20)
@@ -207,7 +207,7 @@ def test_of_a_huge_trace_the_beginning_is_read(home: Home) -> None:
 
 
 @pytest.mark.parametrize("how", BREAKS)
-def test_what_is_broken_is_named_and_kept(home: Home, how: str) -> None:
+def test_a_damaged_crash_is_named_and_kept(home: Home, how: str) -> None:
     """Other crashes are still listed, and a new occurrence is set aside.
 
     A state directory from a newer version is rejected.
@@ -276,7 +276,7 @@ def test_two_processes_record_at_once(home: Home) -> None:
     assert crash.runs["run-1"].versions == ("65", "66")
 
 
-def test_a_store_that_is_held_is_told(home: Home, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_locked_store_is_reported(home: Home, monkeypatch: pytest.MonkeyPatch) -> None:
     """Every wait has a deadline."""
     monkeypatch.setattr(store_lock, "TIMEOUT_S", 0.02)
     with store_lock.writing(home), pytest.raises(FarmError, match="held by another process"):

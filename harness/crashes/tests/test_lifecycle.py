@@ -64,7 +64,7 @@ def test_the_newest_version_decides(
         assert expected == state_of(*order, minimized=minimized, filed=filed)
 
 
-def test_a_sighting_alone_says_where_the_bug_was() -> None:
+def test_an_occurrence_alone_marks_a_version_as_affected() -> None:
     """A version on which the crash occurred counts like one on which a replay failed."""
     assert state_of(failed("1.2", 1), passed("1.1", 2), seen_in=("1.0",)) == "regressed"
     assert state_of(failed("1.0", 1), passed("1.1", 2), seen_in=("1.1",)) == "flaky"

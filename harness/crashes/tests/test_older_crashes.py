@@ -32,7 +32,7 @@ def hang(data: bytes = b"abc", function: str = "parse", run: str = "run-1") -> O
     return dataclasses.replace(occurrence, failure=failure)
 
 
-def test_what_an_older_farm_wrote_is_understood(home: Home) -> None:
+def test_a_crash_of_an_older_version_is_read(home: Home) -> None:
     """The old ID still identifies the crash."""
     for occurrence in (hang(), seen(function="other")):
         crash, _ = record(home, occurrence)
@@ -42,7 +42,7 @@ def test_what_an_older_farm_wrote_is_understood(home: Home) -> None:
         assert crash in list(crashes.crashes(home))
 
 
-def test_what_an_older_farm_wrote_is_gone_on_with(home: Home) -> None:
+def test_a_crash_of_an_older_version_is_updated(home: Home) -> None:
     """The next occurrence joins the crash, which then has one folder under the current ID."""
     crash, _ = record(home, hang(b"long"))
     then = make_older(home, crash)
@@ -54,7 +54,7 @@ def test_what_an_older_farm_wrote_is_gone_on_with(home: Home) -> None:
     assert not home.crash(then).exists()
 
 
-def test_what_an_older_farm_wrote_and_todays_are_one(home: Home) -> None:
+def test_old_and_current_folders_of_a_crash_are_one_crash(home: Home) -> None:
     """Copying an old state directory can leave two folders for one crash.
 
     They are listed as one.
@@ -71,7 +71,7 @@ def test_what_an_older_farm_wrote_and_todays_are_one(home: Home) -> None:
     assert changed.state == "confirmed"
 
 
-def test_a_stored_home_is_known_again(tmp_path: Path) -> None:
+def test_crashes_in_a_stored_state_directory_are_recognized(tmp_path: Path) -> None:
     """An older version really wrote these four crashes, one of each kind.
 
     They load intact, and new occurrences match their old IDs.
@@ -113,7 +113,7 @@ def test_a_run_counts_them_as_known(tmp_path: Path) -> None:
     assert "0 new crashes, 3 known" in done.stdout
 
 
-def test_what_lies_beside_a_crash_has_a_place_at_once(tmp_path: Path) -> None:
+def test_files_stored_with_an_old_crash_have_a_path_at_once(tmp_path: Path) -> None:
     """No earlier command is needed to migrate the crash to its current ID."""
     home = Home(tmp_path / "home")
     shutil.copytree(STORED, home.root)

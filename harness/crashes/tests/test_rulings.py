@@ -26,7 +26,7 @@ def crash(function: str = "parse", message: str = "bad") -> Crash:
     return of(seen(function, message))
 
 
-def test_what_is_the_same_has_one_id() -> None:
+def test_merged_crashes_have_one_id() -> None:
     """Merges can be chained. The former IDs remain as aliases."""
     a, b, c = crash("a"), crash("b"), crash("c")
     decided = Rulings(merged=(Merged(b.id, a.id), Merged(c.id, b.id)))
@@ -39,14 +39,14 @@ def test_what_is_the_same_has_one_id() -> None:
     assert crash("d") == decided.ruled(crash("d"))
 
 
-def test_decisions_in_a_circle_end() -> None:
+def test_circular_merges_terminate() -> None:
     """All crashes in the cycle get the same ID."""
     a, b = crash("a"), crash("b")
     decided = Rulings(merged=(Merged(b.id, a.id), Merged(a.id, b.id)))
     assert len({decided.ruled(a).id, decided.ruled(b).id}) == 1
 
 
-def test_what_is_different_is_told_apart() -> None:
+def test_a_split_crash_gets_its_own_id() -> None:
     """A split matches text in the message or stack.
 
     The old ID no longer refers to the split part.
@@ -85,7 +85,7 @@ def test_the_store_keeps_to_decisions(tmp_path: Path) -> None:
     assert both.count == 2
 
 
-def test_what_is_tolerated_is_known_by_any_of_its_ids() -> None:
+def test_an_accepted_crash_is_recognized_by_any_of_its_ids() -> None:
     accepted = Accepted(crash().id, "p", "title", "upstream will not fix it")
     decided = Rulings(accepted=(accepted,))
     assert decided.acceptance(crash()) == accepted
@@ -117,14 +117,14 @@ def test_decisions_are_kept_in_a_file(tmp_path: Path) -> None:
     "text",
     ["", "[]", "{}", '{"format": 2}', "[" * 100_000, '{"format": 1, "accepted": [{"a": 1}]}'],
 )
-def test_a_file_that_makes_no_sense_is_named(tmp_path: Path, text: str) -> None:
+def test_a_malformed_file_is_named(tmp_path: Path, text: str) -> None:
     """Nothing is guessed, because an overlooked decision would cause issues to be filed."""
     (tmp_path / rulings.FILE).write_text(text)
     with pytest.raises(FarmError, match="is invalid: "):
         rulings.read(tmp_path)
 
 
-def test_decisions_lie_in_the_repository_that_is_worked_on(tmp_path: Path) -> None:
+def test_decisions_are_stored_in_the_current_repository(tmp_path: Path) -> None:
     """They are stored with the target, or in the user's project if the target is installed."""
     found = discover().found["resp"]
     assert rulings.place(found) == found.corpus

@@ -86,7 +86,7 @@ def test_without_locks_a_run_may_end_during_a_sweep(tmp_path, monkeypatch):
     at_each_line(race, tmp_path)
 
 
-def test_a_second_gate_is_refused_and_does_not_disturb_the_first(tmp_path, monkeypatch):
+def test_a_second_gate_is_rejected_and_does_not_disturb_the_first(tmp_path, monkeypatch):
     monkeypatch.setattr(os, "fsync", lambda _: None)  # a hundred homes, maybe on a busy disk
     refused = []
 
@@ -111,7 +111,7 @@ def test_a_second_gate_is_refused_and_does_not_disturb_the_first(tmp_path, monke
     assert all(line.startswith("another fuzz gate is using") for line in refused)
 
 
-def test_a_gate_whose_folder_cannot_be_made_says_why(tmp_path):
+def test_a_gate_whose_folder_cannot_be_made_gives_the_reason(tmp_path):
     home = open_home(tmp_path)
     (home.root / state.FOLDER).write_bytes(b"")
     with pytest.raises(FarmError, match="cannot be written"), state.working_home(home):

@@ -79,7 +79,7 @@ def test_the_subjects_of_built_in_targets_are_not_required() -> None:
     assert second.detail.startswith("packaging ")
 
 
-def test_a_home_that_cannot_be_written_is_told(tmp_path: pathlib.Path) -> None:
+def test_a_home_that_cannot_be_written_is_reported(tmp_path: pathlib.Path) -> None:
     """The directory need not exist, but its nearest existing parent must be writable."""
     fine, disk = machine.of_home(tmp_path / "not" / "yet")
     assert (fine.state, fine.required) == ("ok", True)

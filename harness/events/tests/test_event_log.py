@@ -19,7 +19,7 @@ SAID = [
 ]
 
 
-def test_events_are_on_disk_when_they_were_heard(tmp_path: Path) -> None:
+def test_events_are_on_disk_once_they_are_received(tmp_path: Path) -> None:
     """Another process can follow the event log, because every line is a whole event."""
     folder = tmp_path / "runs" / "r"
     with Journal(folder) as journal:
@@ -30,7 +30,7 @@ def test_events_are_on_disk_when_they_were_heard(tmp_path: Path) -> None:
             assert [from_json(line) for line in lines] == SAID[:count]
 
 
-def test_a_journal_is_appended_to(tmp_path: Path) -> None:
+def test_an_event_log_is_appended_to(tmp_path: Path) -> None:
     """Reopening the log loses nothing."""
     for said in SAID:
         with Journal(tmp_path) as journal:
@@ -39,7 +39,7 @@ def test_a_journal_is_appended_to(tmp_path: Path) -> None:
     assert [from_json(line) for line in lines] == SAID
 
 
-def test_a_journal_survives_the_death_of_its_writer(tmp_path: Path) -> None:
+def test_an_event_log_survives_the_death_of_its_writer(tmp_path: Path) -> None:
     """A received event is on disk even if the process is killed right afterwards."""
     code = (
         "import os, pathlib, signal, sys\n"
@@ -57,7 +57,7 @@ def test_a_journal_survives_the_death_of_its_writer(tmp_path: Path) -> None:
     assert from_json(line).event == Noticed("last words")
 
 
-def test_a_closed_journal_takes_nothing(tmp_path: Path) -> None:
+def test_a_closed_event_log_rejects_events(tmp_path: Path) -> None:
     """Writing after the end is an error, because the event would otherwise be lost silently."""
     with Journal(tmp_path) as journal:
         pass

@@ -51,7 +51,7 @@ GOOD = json.loads(to_json(Envelope("r", 1.0, None, Noticed("well"))))
         json.dumps({name: value for name, value in GOOD.items() if name != "run"}),
     ],
 )
-def test_what_is_no_event_is_a_value_error(line: str) -> None:
+def test_an_invalid_event_is_a_value_error(line: str) -> None:
     """Truncated lines, other JSON and events of another version all raise the same error."""
     with pytest.raises(ValueError):
         from_json(line)

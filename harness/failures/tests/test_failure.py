@@ -138,7 +138,7 @@ def test_members_of_groups_are_kept_with_their_chains() -> None:
     assert described == from_record(json.loads(json.dumps(to_record(described))))
 
 
-def test_what_failed_is_kept_with_its_line() -> None:
+def test_the_failing_expression_is_kept_with_its_line() -> None:
     """The record has the statement's first line, and the part that a traceback underlines."""
     rows: list[int] = []
     try:

@@ -65,7 +65,7 @@ def raised(call: Callable[[], object]) -> Failure:
     raise AssertionError("nothing was raised")
 
 
-def test_reads_as_one_line() -> None:
+def test_a_fingerprint_is_one_readable_line() -> None:
     """The line has the version, kind, type, location and failing statement."""
     failure = Failure(
         "exception",
@@ -83,7 +83,7 @@ def test_reads_as_one_line() -> None:
 
 
 @given(st.lists(own_frames, min_size=1, max_size=6), above, above, st.integers(1, 99), st.text())
-def test_what_does_not_matter(
+def test_incidental_details_do_not_change_a_fingerprint(
     frames: list[Frame],
     over: tuple[Frame, ...],
     under: tuple[Frame, ...],
@@ -98,7 +98,7 @@ def test_what_does_not_matter(
 
 
 @given(own_frames, own_frames, st.sampled_from(["KeyError", "subject.Error"]))
-def test_what_matters(one: Frame, other: Frame, type: str) -> None:
+def test_type_function_and_cause_change_a_fingerprint(one: Frame, other: Frame, type: str) -> None:
     first = Failure("exception", "ValueError", frames=(one,))
     assert fingerprint(first, OWN) != fingerprint(dataclasses.replace(first, type=type), OWN)
     caused = dataclasses.replace(first, chain=(Failure("exception", type, frames=(other,)),))
@@ -114,7 +114,7 @@ def test_what_matters(one: Frame, other: Frame, type: str) -> None:
     st.integers(0, 3),
     st.integers(0, 3),
 )
-def test_recursion_has_no_depth_and_no_end(
+def test_recursion_depth_and_endpoints_do_not_matter(
     cycle: list[str], rounds: int, skip: int, extra: int
 ) -> None:
     """A recursion that hit the limit is identified by its cycle, wherever it began and ended."""
@@ -126,7 +126,7 @@ def test_recursion_has_no_depth_and_no_end(
     assert fingerprint(limit, OWN) == "v2|exception|RecursionError|recursion in subject"
 
 
-def test_recursion_is_where_it_turns() -> None:
+def test_a_recursion_is_named_by_its_cycle() -> None:
     """Neither the calls before the cycle nor the call that hit the limit matter."""
     turning = [Frame("subject.tree", "walk", 1), Frame("subject.tree", "branch", 2)] * 40
     frames = (*stack("main", "parse"), *turning, Frame("subject.lexer", "skip", 3))
@@ -142,7 +142,7 @@ def test_mixed_recursions_make_no_names_of_their_own() -> None:
     assert fingerprint(failed(*mixed, type="RecursionError"), OWN) in known
 
 
-def test_what_hit_the_limit_below_the_cycle_is_luck() -> None:
+def test_the_call_that_hit_the_recursion_limit_is_ignored() -> None:
     """The last call before the limit can be any small function."""
     cycle = ["value", "array"] * 50
     wanted = fingerprint(failed(*cycle, type="RecursionError"), OWN)
@@ -157,7 +157,7 @@ def test_depth_of_an_ordinary_failure_is_cut_out(depth: int, inside: str) -> Non
     assert fingerprint(failed("parse", "value", "number"), OWN) == fingerprint(nested, OWN)
 
 
-def test_comprehensions_lambdas_and_decorators_pass_on() -> None:
+def test_comprehensions_lambdas_and_decorators_are_skipped() -> None:
     """Python 3.12 has no frames for comprehensions, and `wrapper` is no useful location."""
     noisy = failed(
         "cached.<locals>.wrapper",
@@ -236,7 +236,7 @@ def test_without_own_frames_the_nearest_code_names_it() -> None:
     assert fingerprint(stuck, ()) == "v2|exception|InvalidDefinition|-|no progress from m"
 
 
-def test_death_is_its_signal_and_stack() -> None:
+def test_a_process_crash_is_named_by_its_signal_and_stack() -> None:
     """Only the subject's own functions in faulthandler's stack count."""
     text = (
         "Fatal Python error: Segmentation fault\n\n"
@@ -334,7 +334,7 @@ class Reader:
 """
 
 
-def test_every_python_says_the_same(tmp_path: Path) -> None:
+def test_every_python_version_gives_the_same_fingerprint(tmp_path: Path) -> None:
     """The cases are comprehensions, lambdas, recursion, loops, lines and renamed classes."""
     (tmp_path / "subject.py").write_text(SUBJECT, encoding="utf-8")
     expected = [

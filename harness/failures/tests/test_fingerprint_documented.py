@@ -77,7 +77,7 @@ def module(name: str, source: str) -> types.ModuleType:
 
 
 @pytest.mark.parametrize("kind", CHECKS)
-def test_what_cannot_be_read_again_is_one_crash(kind: str) -> None:
+def test_output_that_cannot_be_read_back_is_one_crash(kind: str) -> None:
     """The reader's message does not matter. Writer errors and undocumented errors stay separate."""
     subject = module("library.core", SUBJECT)
     check = module("targets_of_mine.parse", CHECKS[kind]).check

@@ -118,7 +118,7 @@ def test_a_condition_may_be_a_name_or_a_result(name: str) -> None:
         assert "debt" in one
 
 
-def test_assertions_of_unittest_are_named_by_who_makes_them() -> None:
+def test_unittest_assertions_are_named_by_their_caller() -> None:
     """Two tests may contain the same assertion."""
     index = _module(HELPERS["raises"], SAME["asserts"], ("ensure", "same"))
     vars(index)["CASE"] = unittest.TestCase()

@@ -52,7 +52,7 @@ def raised(call: Callable[[], object]) -> Failure:
 
 
 @given(st.lists(own_frames, max_size=4), own_frames, st.lists(own_frames, max_size=3))
-def test_the_way_in_does_not_matter(way: list[Frame], last: Frame, around: list[Frame]) -> None:
+def test_the_call_path_does_not_matter(way: list[Frame], last: Frame, around: list[Frame]) -> None:
     """A bug is the same through other callers, and whether or not its error is wrapped."""
     plain = Failure("exception", "KeyError", frames=(last,))
     called = dataclasses.replace(plain, frames=(*way, last))

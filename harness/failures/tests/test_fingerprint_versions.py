@@ -9,7 +9,7 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 OWN = ("subject",)
 
 
-def test_names_say_nothing_of_where_the_farm_has_a_class() -> None:
+def test_fingerprints_omit_the_module_of_a_fuzzfarm_class() -> None:
     """Older fingerprints that had the module path stay aliases. Foreign classes are unaffected."""
     oracle = Failure("oracle", "Violation", "chunks differ: 3", about="chunks differ")
     assert fingerprint(oracle, OWN) == "v2|oracle|Violation|chunks differ"
@@ -26,14 +26,14 @@ def test_names_say_nothing_of_where_the_farm_has_a_class() -> None:
         assert lines == tuple(f"v2|exception|{name}|subject.parse" for name in then)
 
 
-def test_an_oracle_of_somebody_elses_keeps_its_older_name() -> None:
+def test_a_third_party_oracle_keeps_its_older_name() -> None:
     """Only fuzzfarm's own class has always been identified by its bare name."""
     theirs = Failure("oracle", "reports.checks.Violation", "x", about="x")
     assert former(theirs, OWN) == ("v2|oracle|reports.checks.Violation|x",)
     assert Violation.__module__.startswith("fuzzfarm.")
 
 
-def test_the_name_of_an_oracle_counts_to_its_end() -> None:
+def test_the_whole_name_of_an_oracle_counts() -> None:
     """Two oracles that differ only after a digit or a quote are different crashes."""
 
     def named(about: str) -> Failure:

@@ -31,7 +31,7 @@ from fuzzfarm.harness.failures.fingerprint import fingerprint
         ("", "\n \n"),
     ],
 )
-def test_the_line_that_tells_is_found(expected: str, log: str) -> None:
+def test_the_significant_line_is_found(expected: str, log: str) -> None:
     """The last fatal message wins, then a final error, then the last line. Values are removed."""
     assert server_output.of(log) == expected
 

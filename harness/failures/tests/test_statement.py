@@ -60,7 +60,7 @@ def test_one_function_may_hold_several_bugs(one: str, other: str) -> None:
 
 
 @pytest.mark.parametrize("statement", ["int(x)", "", "rows[at]", "(((", "text.strip()"])
-def test_a_statement_that_says_little_needs_its_function(statement: str) -> None:
+def test_a_generic_statement_needs_its_function(statement: str) -> None:
     """A statement that occurs in many functions cannot identify a crash alone."""
     assert fingerprint(at("read", statement), OWN) != fingerprint(at("skip", statement), OWN)
 
@@ -73,7 +73,7 @@ AROUND = [
 
 
 @pytest.mark.parametrize(("one", "other"), AROUND)
-def test_a_statement_that_says_little_is_told_apart_by_its_line(one: str, other: str) -> None:
+def test_a_generic_statement_is_distinguished_by_its_line(one: str, other: str) -> None:
     """One function may index lists in many lines."""
     part = "int(text)" if "int" in one else "rows[at]"
     failures = [
@@ -83,7 +83,7 @@ def test_a_statement_that_says_little_is_told_apart_by_its_line(one: str, other:
     assert fingerprint(failures[0], OWN) != fingerprint(failures[1], OWN)
 
 
-def test_what_a_message_repeats_of_the_input_does_not_matter() -> None:
+def test_input_that_a_message_echoes_does_not_matter() -> None:
     """Only the program's own text in the message counts, as far as it can be determined."""
     statement = 'raise Bad("expected a name, got %s at %d" % (got, at))'
     lines = {

@@ -33,7 +33,7 @@ def stack(*functions: str) -> tuple[Frame, ...]:
         ),
     ],
 )
-def test_title_is_a_line_that_a_person_would_write(failure: Failure, expected: str) -> None:
+def test_title_is_a_line_that_a_user_would_write(failure: Failure, expected: str) -> None:
     """A title has the error, its location and the start of its message.
 
     It is valid UTF-8 and safe to print.
@@ -41,7 +41,7 @@ def test_title_is_a_line_that_a_person_would_write(failure: Failure, expected: s
     assert expected == title(failure, ("subject",))
 
 
-def test_a_title_passes_over_the_check_when_a_server_fails_it() -> None:
+def test_the_title_of_a_server_failure_omits_the_check() -> None:
     """The location at which fuzzfarm noticed the failure is unrelated to the server's bug."""
     frames = (Frame("fuzzfarm.targets.kv.agree", "_compare", 98),)
     failure = Failure("oracle", "Violation", "GET: no reply", about="GET", frames=frames)

@@ -45,7 +45,9 @@ def test_a_genuine_failure_of_the_same_input_hides_nothing(tmp_path: pathlib.Pat
     assert list(left_out(farm)) == ["toy.stored"]
 
 
-def test_an_import_that_fails_only_when_instrumented_is_no_refusal(tmp_path: pathlib.Path) -> None:
+def test_an_import_that_fails_only_when_instrumented_is_no_rejection(
+    tmp_path: pathlib.Path,
+) -> None:
     code = """
         import marshal
         def stored(): return 1
@@ -59,7 +61,7 @@ def test_an_import_that_fails_only_when_instrumented_is_no_refusal(tmp_path: pat
     assert left_out(farm)["toy.stored"].startswith("the import failed only when")
 
 
-def test_an_import_that_always_fails_is_refused_once(tmp_path: pathlib.Path) -> None:
+def test_an_import_that_always_fails_is_rejected_once(tmp_path: pathlib.Path) -> None:
     farm = write(tmp_path, {**target(), "toy.py": "raise ValueError('no settings')"})
     assert farm.fuzz("run", "toy", *SHORT).code == 2
     [refusal] = farm.said("JobRefused")

@@ -26,7 +26,7 @@ def test_branches_are_numbered_in_the_order_of_the_code(hooks: patch_cache.Hooks
     assert len(made) == 1
 
 
-def test_no_clock_judges_a_steady_run(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_timing_does_not_affect_a_deterministic_run(monkeypatch: pytest.MonkeyPatch) -> None:
     """Timed code still runs, but its duration is ignored."""
     monkeypatch.setattr(resource, "deterministic", True)
     runs: list[bytes] = []

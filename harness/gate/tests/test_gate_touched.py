@@ -105,7 +105,7 @@ def _touched(root: pathlib.Path) -> Mapping[str, str]:
         ("tests/conftest.py", ALL),
     ],
 )
-def test_a_change_touches_whoever_uses_it(
+def test_a_change_affects_the_targets_that_use_it(
     shop: pathlib.Path, monkeypatch: pytest.MonkeyPatch, name: str, touched: set[str]
 ) -> None:
     """Any code change affects a target that imports computed names."""
@@ -121,7 +121,7 @@ def test_a_change_touches_whoever_uses_it(
         git(shop, "clean", "-qfd")
 
 
-def test_a_file_that_is_gone_touches_who_asked_for_it(
+def test_a_deleted_file_affects_its_importers(
     shop: pathlib.Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """An import can fail silently."""
@@ -133,7 +133,7 @@ def test_a_file_that_is_gone_touches_who_asked_for_it(
         git(shop, "checkout", "--quiet", ".")
 
 
-def test_the_base_is_where_the_branch_left(tmp_path: pathlib.Path) -> None:
+def test_the_base_is_the_merge_base_of_the_branch(tmp_path: pathlib.Path) -> None:
     """The base is found from the named revision, the pull request's target, or origin.
 
     The last resort is the previous commit.
@@ -166,7 +166,7 @@ def test_the_base_is_where_the_branch_left(tmp_path: pathlib.Path) -> None:
     assert "no git repository" in changes(tmp_path, None, {"GIT_DIR": "/"}).unknown
 
 
-def test_files_are_told_apart_by_name() -> None:
+def test_files_are_distinguished_by_name() -> None:
     """An unrecognized file counts as data."""
     for name, kind in (
         ("requirements-dev.txt", Kind.ALL),

@@ -85,7 +85,7 @@ def told() -> Iterator[Told]:
 
 
 @pytest.mark.parametrize("number", [0, 1, 4, 30])
-def test_they_are_those_of_atheris(told, monkeypatch, number: int) -> None:
+def test_branch_counts_match_those_of_atheris(told, monkeypatch, number: int) -> None:
     trail: list[int] = []
     monkeypatch.setattr(atheris, "_trace_branch", trail.append)
     called = loaded(patch_cache.CALLS)
@@ -103,7 +103,7 @@ def test_counters_keep_their_places(told) -> None:
     assert not any(told(lambda number: number, 2))
 
 
-def test_they_end_at_255(told) -> None:
+def test_branch_counts_saturate_at_255(told) -> None:
     assert max(told(told.subject.deep, 254)) == 255
     assert max(told(told.subject.deep, 700)) == 255
 

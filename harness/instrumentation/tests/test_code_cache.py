@@ -61,7 +61,7 @@ def test_code_is_kept_where_python_may_write_none(source: pathlib.Path) -> None:
     assert told(source.parent, PYTHONDONTWRITEBYTECODE="1") == (place, "another")
 
 
-def test_what_lies_beside_the_sources_is_read(source: pathlib.Path) -> None:
+def test_bytecode_next_to_the_sources_is_read(source: pathlib.Path) -> None:
     """An installation is not recompiled, but bytecode that does not match its source is ignored."""
     place, _ = told(source.parent)
     assert place.parent == source.parent / "__pycache__"
@@ -74,7 +74,7 @@ def test_what_lies_beside_the_sources_is_read(source: pathlib.Path) -> None:
     assert place.read_bytes() == before
 
 
-def test_a_place_that_the_user_chose_is_used(source: pathlib.Path) -> None:
+def test_a_cache_folder_that_the_user_chose_is_used(source: pathlib.Path) -> None:
     """`PYTHONPYCACHEPREFIX` overrides all other settings."""
     prefix = source.parent / "prefix"
     place, _ = told(source.parent, PYTHONPYCACHEPREFIX=str(prefix))
@@ -97,7 +97,7 @@ def test_a_folder_that_others_may_write_is_not_trusted(
     assert code_cache.folder.__wrapped__() == shared
 
 
-def test_what_nobody_reads_any_more_is_removed(
+def test_unused_entries_are_removed(
     tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Entries in use and the user's own files stay."""

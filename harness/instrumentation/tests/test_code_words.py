@@ -45,7 +45,7 @@ def _words(monkeypatch: Any) -> set[bytes]:
     return set(words_of(["wordy"]))
 
 
-def test_what_the_code_compares_with_is_found(monkeypatch: Any) -> None:
+def test_constants_that_the_code_compares_with_are_found(monkeypatch: Any) -> None:
     """Constants of functions and methods, tables and pattern literals are collected.
 
     Prose is not.

@@ -46,7 +46,7 @@ print(json.dumps(seen))
 """
 
 
-def test_they_are_told_in_turns(tmp_path: pathlib.Path) -> None:
+def test_comparisons_are_reported_intermittently(tmp_path: pathlib.Path) -> None:
     """Results and branch counts do not depend on whether comparisons are reported."""
     (tmp_path / "subject.py").write_text(SUBJECT, encoding="utf-8")
     done = python(SCRIPT, str(tmp_path))
@@ -61,7 +61,7 @@ def test_they_are_told_in_turns(tmp_path: pathlib.Path) -> None:
     ("when_told", "in_pauses", "least", "most"),
     [(0, 0, 0.02, 0.025), (1, 0, 0.45, 0.5), (1, 1, 0.05, 0.07), (0, 1, 0.05, 0.07)],
 )
-def test_their_share_follows_what_they_find(when_told, in_pauses, least, most):
+def test_the_share_of_comparisons_follows_their_finds(when_told, in_pauses, least, most):
     pace, told = Pace(), [True]
     for _ in range(2000):
         told.append(pace.tells(when_told if told[-1] else in_pauses))
@@ -89,7 +89,7 @@ print(json.dumps(seen))
 """
 
 
-def test_most_long_test_cases_stop_telling_them(tmp_path: pathlib.Path) -> None:
+def test_most_long_test_cases_stop_reporting_comparisons(tmp_path: pathlib.Path) -> None:
     """Their features stay the same, and a short test case after them reports all comparisons."""
     (tmp_path / "subject.py").write_text(SUBJECT, encoding="utf-8")
     done = python(LONG, str(tmp_path))

@@ -21,7 +21,7 @@ def test_a_text_is_compiled_once(folder, monkeypatch) -> None:
     assert compiled("a = 1") == first
 
 
-def test_damaged_code_and_that_of_another_text_are_passed_over(folder) -> None:
+def test_damaged_code_and_that_of_another_text_are_skipped(folder) -> None:
     right = compiled("a = 1")
     (mine,) = folder.iterdir()
     compiled("a = 2")

@@ -80,7 +80,7 @@ def test_code_is_patched_once_and_shows_the_same(tmp_path: pathlib.Path) -> None
 
 
 @pytest.mark.parametrize("damage", [b"", b"x", None])
-def test_what_changed_or_is_damaged_is_made_anew(
+def test_changed_or_damaged_code_is_patched_again(
     damage: bytes | None, tmp_path: pathlib.Path
 ) -> None:
     """The cases are an edited source of the same length, and truncated or corrupt cache files."""

@@ -64,7 +64,7 @@ print(json.dumps(seen))
 """
 
 
-def test_nothing_is_told_while_code_is_bare(tmp_path: pathlib.Path) -> None:
+def test_nothing_is_reported_while_instrumentation_is_suspended(tmp_path: pathlib.Path) -> None:
     """Methods, closures, lambdas and decorated functions give the same results, but no coverage."""
     (tmp_path / "subject.py").write_text(SUBJECT, encoding="utf-8")
     done = subprocess.run(

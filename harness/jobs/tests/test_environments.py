@@ -55,7 +55,7 @@ def envs(tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
     return folder
 
 
-def test_nothing_asked_for_is_the_farms_own_interpreter(tmp_path: pathlib.Path) -> None:
+def test_without_requirements_the_farms_own_interpreter_is_used(tmp_path: pathlib.Path) -> None:
     """No environment is built, and the installed version is reported."""
     own = environments.prepare(tmp_path / "envs", subject("packaging"), None)
     assert own.python == pathlib.Path(sys.executable)
@@ -149,7 +149,7 @@ def test_a_projects_settings_choose_no_versions(
     assert environments.prepare(tmp_path / "envs", subject(), PINNED).version == PINNED
 
 
-def test_another_version_than_was_asked_for_is_refused(tmp_path: pathlib.Path) -> None:
+def test_another_version_than_was_asked_for_is_rejected(tmp_path: pathlib.Path) -> None:
     recipe = environments.Recipe(("sqlparse==0.5.1",), (f"sqlparse=={PINNED}",), "sqlparse")
     with pytest.raises(
         MissingError, match=rf"asked for sqlparse=={PINNED}, but uv installed 0.5.1"
@@ -158,7 +158,7 @@ def test_another_version_than_was_asked_for_is_refused(tmp_path: pathlib.Path) -
     assert not (tmp_path / "env").exists()
 
 
-def test_two_at_once_make_it_once(tmp_path: pathlib.Path) -> None:
+def test_concurrent_processes_build_an_environment_once(tmp_path: pathlib.Path) -> None:
     """The second process waits for the first, and uses its environment."""
     with concurrent.futures.ThreadPoolExecutor(4) as pool:
         jobs = [pool.submit(environments.prepare, tmp_path, subject(), PINNED) for _ in range(4)]
@@ -174,7 +174,7 @@ def test_two_at_once_make_it_once(tmp_path: pathlib.Path) -> None:
         (PINNED, ("packaging>99",), "packaging>99"),
     ],
 )
-def test_what_cannot_be_installed_is_told(
+def test_a_failed_installation_is_reported(
     tmp_path: pathlib.Path, version: str, with_: tuple[str, ...], said: str
 ) -> None:
     """One line gives the requirement, uv's reason and the fix. No files are left."""
@@ -200,7 +200,7 @@ def test_what_cannot_be_installed_is_told(
         ("SQLParse<1", "names the subject's own package, which is pinned to 0.5.0"),
     ],
 )
-def test_a_malformed_requirement_is_told(tmp_path: pathlib.Path, with_: str, said: str) -> None:
+def test_a_malformed_requirement_is_reported(tmp_path: pathlib.Path, with_: str, said: str) -> None:
     """The error comes before anything is built."""
     with pytest.raises(FarmError) as caught:
         environments.prepare(tmp_path / "envs", subject(), PINNED, (with_,))
@@ -224,14 +224,14 @@ def test_a_malformed_requirement_is_told(tmp_path: pathlib.Path, with_: str, sai
         (subject(None), None, ("b",), ["b"]),
     ],
 )
-def test_who_wins(
+def test_precedence_of_requirements(
     asked: Subject, version: str | None, with_: tuple[str, ...], wanted: list[str]
 ) -> None:
     """The order is the pinned version, `--with`, the subject's own pins, then its requirements."""
     assert list(environments.wanted_requirements(asked, version, with_)) == wanted
 
 
-def test_a_name_tells_what_is_inside() -> None:
+def test_the_name_of_an_environment_describes_its_content() -> None:
     """The name has the package and version, and a hash only if there are further requirements."""
     assert environments.folder_name(subject("Zope.a"), "4", ("Zope.a==4",)) == "zope-a-4"
     more = environments.folder_name(subject("a"), "4", ("a==4", "b"))
@@ -240,7 +240,7 @@ def test_a_name_tells_what_is_inside() -> None:
     assert more != other
 
 
-def test_a_malformed_range_is_told() -> None:
+def test_a_malformed_range_is_reported() -> None:
     """The range is one of the pins that a subject declares."""
     with pytest.raises(FarmError, match="'old' is not a version range"):
         environments.wanted_requirements(subject("a", (), {"old": ("b",)}), "4", ())
@@ -274,7 +274,7 @@ def test_uvs_reason_fits_into_a_line(stderr: str, said: str) -> None:
     assert environments.essence(stderr) == said
 
 
-def test_what_is_brought_along_is_compiled_once_for_all(envs: pathlib.Path) -> None:
+def test_linked_packages_are_compiled_once_for_all_environments(envs: pathlib.Path) -> None:
     """The bytecode file of a linked package is named by the link's target, not the environment."""
     code = (
         "import sys; sys.dont_write_bytecode = True; "

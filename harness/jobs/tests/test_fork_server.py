@@ -120,7 +120,7 @@ def test_a_subject_is_imported_once_for_all_jobs(
         assert two.ended() is None
 
 
-def test_after_a_death_another_fork_goes_on(prepared: Prepared, tmp_path: pathlib.Path) -> None:
+def test_a_new_fork_continues_after_a_crash(prepared: Prepared, tmp_path: pathlib.Path) -> None:
     """The new fork starts once it receives the inputs to avoid. Nothing is imported again."""
     example = Example(DIES, seeds=(b"dies",))
     project = write_project(tmp_path, {"counts": example})
@@ -182,7 +182,7 @@ def test_workers_end_with_their_prepared_process(
         assert worker.ended() == -signal.SIGKILL
 
 
-def test_why_it_could_not_start_is_in_the_log(tmp_path: pathlib.Path) -> None:
+def test_the_reason_for_a_failed_start_is_in_the_log(tmp_path: pathlib.Path) -> None:
     """This holds even if the process ended before it had a job and a log file."""
     python = tmp_path / "python"
     python.write_text("#!/bin/sh\necho 'no such interpreter' >&2\nexit 7\n")

@@ -134,7 +134,7 @@ def reach(state_of: Callable[[], str], wanted: str) -> None:
 
 
 @pytest.mark.parametrize("paused", [False, True])
-def test_a_worker_that_is_asked_ends(tmp_path: Path, paused: bool) -> None:
+def test_a_worker_stops_on_request(tmp_path: Path, paused: bool) -> None:
     """The real engine stops even while it is paused. Its remaining messages can still be read."""
     worker = canary(tmp_path)
     try:
@@ -152,7 +152,7 @@ def test_a_worker_that_is_asked_ends(tmp_path: Path, paused: bool) -> None:
 
 
 @pytest.mark.parametrize("paused", [False, True])
-def test_a_worker_that_does_not_listen_is_killed(start: Start, paused: bool) -> None:
+def test_an_unresponsive_worker_is_killed(start: Start, paused: bool) -> None:
     """A stop request has no effect, but killing works, even while the worker is paused."""
     worker = start(f"signal.signal(signal.SIGTERM, signal.SIG_IGN)\nsay()\n{FOREVER}")
     receive(worker)
@@ -255,7 +255,7 @@ def test_a_line_without_end_is_dropped() -> None:
     assert heard == [b"first", b"last"]
 
 
-def test_a_child_that_writes_without_end_holds_nobody_up(start: Start) -> None:
+def test_a_child_that_writes_endlessly_does_not_block_the_supervisor(start: Start) -> None:
     """One call reads a bounded number of bytes, however fast the child writes."""
     worker = start("block = b'y' * 65535 + b'\\n'\nwhile True: os.write(events, block)\n")
     for _ in range(5):
@@ -267,7 +267,7 @@ def test_a_child_that_writes_without_end_holds_nobody_up(start: Start) -> None:
     assert READS * READ_BYTES <= MAX_LINE_BYTES
 
 
-def test_noise_on_the_pipe_is_not_heard(start: Start) -> None:
+def test_noise_on_the_pipe_is_ignored(start: Start) -> None:
     """Code under test can write to any descriptor, and must not end a run by doing so."""
     worker = start(
         f"""
@@ -291,7 +291,7 @@ def test_a_child_that_closes_its_pipes_is_still_stopped(start: Start) -> None:
     assert cause_of(worker.ended() or 0) == "SIGTERM"
 
 
-def test_stats_and_output_have_their_own_ways(start: Start) -> None:
+def test_stats_and_output_use_separate_channels(start: Start) -> None:
     """libFuzzer's lines arrive on their own pipe, and the subject's output goes to the log."""
     worker = start(
         """
@@ -307,7 +307,9 @@ def test_stats_and_output_have_their_own_ways(start: Start) -> None:
     worker.ask_to_stop()
 
 
-def test_silence_is_ended_step_by_step(start: Start, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_silent_child_gets_escalating_signals(
+    start: Start, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """The first signal is one that Python code survives.
 
     The second ends the process with a stack dump.
@@ -353,7 +355,7 @@ def test_a_busy_child_is_not_woken(start: Start, monkeypatch: pytest.MonkeyPatch
     assert worker.death(worker.ended() or 0).kind == "hang"
 
 
-def test_a_child_deaf_to_everything_is_killed(
+def test_a_child_that_ignores_signals_is_killed(
     start: Start, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The child ignores both signals, which leaves SIGKILL."""

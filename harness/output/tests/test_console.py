@@ -132,7 +132,7 @@ def test_crash_lines_end_with_the_replay(capsys: pytest.CaptureFixture[str]) -> 
     ]
 
 
-def test_the_summary_begins_with_what_a_person_needs(capsys: pytest.CaptureFixture[str]) -> None:
+def test_the_summary_begins_with_what_a_user_needs(capsys: pytest.CaptureFixture[str]) -> None:
     """It shows the failure, its location and input, whose code failed, and the next command."""
     bytes_of = CrashTold(
         "crash-1", "KeyError in a.b", "src/a.py:3", "rows[name]", "", ("'x'",), 1, "fuzz replay x"
@@ -198,7 +198,9 @@ def test_the_summary_of_jobs(capsys: pytest.CaptureFixture[str]) -> None:
         ("broke: KeyError", "fuzzfarm hit an internal error (broke: KeyError)"),
     ],
 )
-def test_reasons(capsys: pytest.CaptureFixture[str], reason: str, words: str) -> None:
+def test_the_last_line_explains_why_the_run_ended(
+    capsys: pytest.CaptureFixture[str], reason: str, words: str
+) -> None:
     receive([finished(reason)])
     assert capsys.readouterr().out.endswith(f"because {words}\n")
 

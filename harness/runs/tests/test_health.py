@@ -106,7 +106,7 @@ def test_most_means_more_than_half(facts, reason):
     assert (problem and problem.reason) == reason
 
 
-def test_what_was_left_out_is_named_once_for_each_reason():
+def test_omissions_are_named_once_for_each_reason():
     heard = RunRecord()
     for number in range(10):
         heard.note("job", SuiteTestFinished(f"t{number}", 0, 0.0, 0, (), "skipped: no GPU"))

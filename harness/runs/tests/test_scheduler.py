@@ -96,7 +96,7 @@ def test_a_bonus_is_at_most_threefold(jobs: list[Job], seed: int) -> None:
     assert max(each) <= BONUS * (min(each) + one_slice_s) + one_slice_s
 
 
-def test_who_discovers_gets_more() -> None:
+def test_a_job_with_discoveries_gets_more_time() -> None:
     """A job with discoveries gets about `BONUS` times the time of an equal job without."""
     found, other = simulate([Job(1.0, 5.0), Job(1.0, 0.0)], 1000)
     assert found.ran_s / other.ran_s == pytest.approx(BONUS, rel=0.1)
@@ -136,7 +136,7 @@ def test_simulations_repeat() -> None:
     assert simulate(jobs, 200, seed=7) == simulate(jobs, 200, seed=7)
 
 
-def test_who_is_below_the_floor_goes_first() -> None:
+def test_a_job_below_the_floor_goes_first() -> None:
     """The floor overrides virtual time, so a late job with a bonus cannot starve another."""
     poor = Account(ran_s=1.0, virtual_s=50.0)
     rich = Account(ran_s=99.0, virtual_s=1.0)
@@ -144,7 +144,7 @@ def test_who_is_below_the_floor_goes_first() -> None:
     assert pick([rich, poor], [0]) == 0
 
 
-def test_no_time_is_no_charge() -> None:
+def test_an_empty_time_slice_is_not_charged() -> None:
     """An empty time slice does not affect a job's discovery rate."""
     account = Account(ran_s=3.0, rate=1.0)
     assert charge(account, 0.0, 5, 1.0) == account

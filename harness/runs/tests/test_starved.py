@@ -30,7 +30,7 @@ def processes() -> Iterator[list[subprocess.Popen[bytes]]]:
         process.communicate()
 
 
-def test_waiting_for_a_processor_is_told_from_silence(
+def test_waiting_for_a_processor_is_distinguished_from_silence(
     processes: list[subprocess.Popen[bytes]],
 ) -> None:
     """Two processes that share a CPU each wait half of the time. A sleeping process never waits."""
@@ -45,7 +45,7 @@ def test_waiting_for_a_processor_is_told_from_silence(
     assert starved_s(sleeping.pid) < before_s[1] + 0.1
 
 
-def test_who_has_ended_waits_for_nothing() -> None:
+def test_a_finished_process_has_no_waiting_time() -> None:
     """A process may have exited by the time it is inspected."""
     with subprocess.Popen([sys.executable, "-c", ""]) as process:
         process.wait()

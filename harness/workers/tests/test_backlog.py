@@ -222,7 +222,7 @@ def test_mutations_begin_before_a_large_corpus_was_run(backlog: Backlog) -> None
     assert re.search(r"corpus minimized: \d+ of \d+ inputs removed as redundant", told)
 
 
-def test_a_killed_run_is_gone_on_with(backlog: Backlog) -> None:
+def test_a_killed_run_is_resumed(backlog: Backlog) -> None:
     """Measured inputs are not run again, and no needed input is lost."""
     backlog.fill(stored(MANY))
     first = backlog.start()
@@ -275,7 +275,7 @@ def test_inputs_that_fail_hold_nothing_up(backlog: Backlog) -> None:
     assert backlog.farm.said("WorkerDied") == []
 
 
-def test_inputs_that_a_person_copies_in_are_run(backlog: Backlog) -> None:
+def test_inputs_that_a_user_copies_in_are_run(backlog: Backlog) -> None:
     """Inputs are added during the run, under any name.
 
     One is empty, which libFuzzer itself never runs.
@@ -315,7 +315,7 @@ def test_a_damaged_input_is_not_run_but_named(backlog: Backlog) -> None:
     assert name_of(b"stored rotten") not in backlog.runs()
 
 
-def test_every_worker_gets_what_is_needed(backlog: Backlog) -> None:
+def test_every_worker_gets_the_needed_inputs(backlog: Backlog) -> None:
     """Only one worker measures the inputs, and the other loads the useful ones."""
     needed = [data for data in stored(STORED) if b" n" in data]
     backlog.fill(stored(STORED))
@@ -336,7 +336,7 @@ def test_every_worker_gets_what_is_needed(backlog: Backlog) -> None:
     stop(process)
 
 
-def test_what_failed_is_tried_again_later(
+def test_failed_inputs_are_retried_later(
     tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Each run retries a few failing inputs, last of all and after the search has had time."""

@@ -269,7 +269,7 @@ HOARDER = Example(
 
 
 @pytest.mark.parametrize("seed", [b"M", b"N"])
-def test_the_last_byte_of_memory_ends_nothing(tmp_path: Path, seed: bytes) -> None:
+def test_exhausted_memory_does_not_end_the_job(tmp_path: Path, seed: bytes) -> None:
     """A failure with no memory left is recorded like any other, and the job continues."""
     hoarder = dataclasses.replace(HOARDER, seeds=(seed,))
     project = write_project(tmp_path / "project", {"hoarder": hoarder})

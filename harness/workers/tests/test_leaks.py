@@ -77,7 +77,7 @@ LEAKS = {
 
 
 @pytest.mark.parametrize("name", LEAKS)
-def test_a_leak_is_one_crash_with_its_growth_and_line_and_the_job_goes_on(tmp_path, name):
+def test_a_leak_is_one_crash_with_its_growth_and_line_and_the_job_continues(tmp_path, name):
     checks, code, resource, rate = LEAKS[name]
     project = write_target(tmp_path, checks, code)
     run = project.run("mine", executions=800, before=FEW_FILES)

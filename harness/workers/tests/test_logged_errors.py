@@ -100,7 +100,7 @@ def test_a_logged_error_is_named_by_the_servers_own_frame(log, expected, layout)
         HANG_UP,
     ],
 )
-def test_what_a_correct_server_logs_is_no_finding(log):
+def test_the_log_of_a_correct_server_is_no_finding(log):
     assert of_report(log) is None
 
 

@@ -195,7 +195,7 @@ def test_a_hang_ends_at_the_limit_that_was_given(child: Child, case: bytes, apar
 
 
 @pytest.mark.parametrize("apart", [False, True])
-def test_what_is_cancelled_is_not_finished(child: Child, apart: bool) -> None:
+def test_a_cancelled_batch_is_not_finished(child: Child, apart: bool) -> None:
     """The reply reports how far the batch got."""
     child.want(Want(fingerprint_of(child, b"one")))
     child.cancel_below(1000)
@@ -207,7 +207,7 @@ def test_a_candidate_may_wait_within_its_limit_before_it_fails(child: Child) -> 
     assert child.tried(b"late", apart=True) == (0, 1)
 
 
-def test_it_ends_when_nobody_asks_any_more(child: Child) -> None:
+def test_the_child_exits_at_the_end_of_stdin(child: Child) -> None:
     """The forks exit too."""
     assert child.tried(b"x") == (None, 1)
     process: Any = child.worker._process
@@ -216,7 +216,7 @@ def test_it_ends_when_nobody_asks_any_more(child: Child) -> None:
     assert child.worker.ended() == 0
 
 
-def test_a_subject_that_cannot_be_loaded_is_refused(
+def test_a_subject_that_cannot_be_loaded_is_rejected(
     tmp_path: pathlib.Path, project: pathlib.Path
 ) -> None:
     """One line gives the reason, which also determines the exit code."""

@@ -57,6 +57,6 @@ def test_names_that_come_later_and_those_put_back(tmp_path: pathlib.Path) -> Non
     assert taken(shares) == ["07x"]
 
 
-def test_without_rivals_all_is_given_out() -> None:
+def test_a_lone_process_gets_all_names() -> None:
     """A process that measures only for itself needs no file."""
     assert taken(Shares(None, NAMES)) == NAMES

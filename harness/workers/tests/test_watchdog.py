@@ -134,7 +134,7 @@ def test_a_known_path_is_cut_short(watch_in: WatchIn) -> None:
     second.execute(lambda: burn(3 * SUSPECT_S))
 
 
-def test_sleeping_is_no_hang_until_it_is_said(watch_in: WatchIn) -> None:
+def test_sleeping_is_no_hang_until_the_supervisor_signals(watch_in: WatchIn) -> None:
     """Sleeping uses no CPU time. The SIGUSR1 that a silent worker gets interrupts it."""
     watched = watch_in(0.1)
     watched.execute(lambda: threading.Event().wait(0.3))

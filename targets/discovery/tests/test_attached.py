@@ -65,7 +65,7 @@ def test_a_command_may_have_an_empty_argument(project: pathlib.Path) -> None:
     assert attached_servers.entries()["a"].command == ("x", "--save", "")
 
 
-def test_other_targets_do_not_know_it(project: pathlib.Path) -> None:
+def test_other_targets_do_not_know_the_server(project: pathlib.Path) -> None:
     project.write_text(STAGING)
     with pytest.raises(FarmError, match="has another target: select kv@staging"):
         select(["path@staging"], discover())
@@ -94,7 +94,7 @@ def test_other_targets_do_not_know_it(project: pathlib.Path) -> None:
         ),
     ],
 )
-def test_what_is_malformed_is_told(project: pathlib.Path, text: str, said: str) -> None:
+def test_a_malformed_entry_is_reported(project: pathlib.Path, text: str, said: str) -> None:
     project.write_text(text)
     with pytest.raises(FarmError, match=said):
         select(["kv@staging"], discover())

@@ -131,7 +131,7 @@ def test_a_good_target_has_no_problems(sample: Found) -> None:
         ({"summary": ""}, "the summary of 'fussy' must be one non-empty line"),
     ],
 )
-def test_a_broken_promise_of_a_check_is_told(
+def test_a_contract_violation_of_a_check_is_reported(
     sample: Found, change: dict[str, object], said: str
 ) -> None:
     """The line names the check."""
@@ -152,7 +152,7 @@ def test_a_broken_promise_of_a_check_is_told(
         ({"package": "a", "pins": {"old": ("a",)}}, "Invalid specifier"),
     ],
 )
-def test_a_broken_promise_of_a_subject_is_told(
+def test_a_contract_violation_of_a_subject_is_reported(
     sample: Found, change: dict[str, object], said: str
 ) -> None:
     """The line names the subject."""
@@ -162,7 +162,7 @@ def test_a_broken_promise_of_a_subject_is_told(
 
 
 @pytest.mark.parametrize(("least", "told"), [(0, []), (-9, ["sample:fussy@mine did not finish"])])
-def test_a_property_without_end_ends(sample: Found, least: int, told: list[str]) -> None:
+def test_an_endless_property_is_interrupted(sample: Found, least: int, told: list[str]) -> None:
     """A hang of a non-default subject is a bug for a run to find."""
     vars(sys.modules["sample_code"])["numbers"] = lambda: st.integers(least, least + 5)
     fussy = Property("sample_code:numbers", "sample_code:endless", "it ends", timeout_s=0.05)
@@ -171,7 +171,7 @@ def test_a_property_without_end_ends(sample: Found, least: int, told: list[str])
     assert [line.partition(" within")[0] for line in found] == told
 
 
-def test_a_failing_seed_is_told_unless_on_purpose(sample: Found) -> None:
+def test_a_failing_seed_is_reported_unless_on_purpose(sample: Found) -> None:
     """The default subject must pass every seed, unless the target fails on purpose."""
     (sample.corpus / "seeds" / "bad").write_bytes(b"bad")
     (line,) = contract.problems(sample)
@@ -180,7 +180,7 @@ def test_a_failing_seed_is_told_unless_on_purpose(sample: Found) -> None:
     assert contract.problems(dataclasses.replace(sample, target=purposely)) == []
 
 
-def test_a_kept_input_that_fails_is_told_unless_it_was_accepted(sample: Found) -> None:
+def test_a_kept_input_that_fails_is_reported_unless_it_was_accepted(sample: Found) -> None:
     """Triage decisions apply here as they do in a run."""
     kept = sample.corpus / "regressions" / "fussy" / "crash-0123456789ab"
     kept.parent.mkdir(parents=True)
@@ -192,7 +192,7 @@ def test_a_kept_input_that_fails_is_told_unless_it_was_accepted(sample: Found) -
     assert contract.problems(sample) == []
 
 
-def test_a_missing_package_is_no_broken_promise(sample: Found) -> None:
+def test_a_missing_package_is_no_contract_violation(sample: Found) -> None:
     """A check that cannot run here is skipped. A run reports it instead."""
     lacking = with_subject(sample, requires=("nosuch-q",), adapter="nosuch_q:make")
     assert contract.problems(lacking) == []
@@ -222,7 +222,7 @@ def test_a_dictionary_is_read_as_libfuzzer_does(text: str, entries: list[bytes])
 
 
 @pytest.mark.parametrize("line", ["a", '""', '"a', 'a"', r'"\q"', r'"\x0"', '"a" why'])
-def test_a_malformed_dictionary_is_told(sample: Found, line: str) -> None:
+def test_a_malformed_dictionary_is_reported(sample: Found, line: str) -> None:
     """The report has the line number, because libFuzzer would otherwise end the worker."""
     with pytest.raises(ValueError, match="line 2"):
         dictionaries.entries(f'"fine"\n{line}\n')

@@ -194,7 +194,7 @@ def test_a_broken_target_stops_no_other(tmp_path: pathlib.Path, name: str) -> No
         ("[tool]\nfuzzfarm = 3\n", "must be a table"),
     ],
 )
-def test_a_malformed_pyproject_is_told(tmp_path: pathlib.Path, text: str, said: str) -> None:
+def test_a_malformed_pyproject_is_reported(tmp_path: pathlib.Path, text: str, said: str) -> None:
     """The farm's own targets are still there, and the line names the file."""
     known = registry.discover(put(tmp_path, {"pyproject.toml": text}))
     assert "canary" in known.found
@@ -213,7 +213,7 @@ def test_a_malformed_pyproject_is_told(tmp_path: pathlib.Path, text: str, said: 
         ("json", "is hidden by another one in"),
     ],
 )
-def test_a_package_that_holds_no_targets_is_told(
+def test_a_package_that_holds_no_targets_is_reported(
     tmp_path: pathlib.Path, named: str, said: str
 ) -> None:
     """Any bad name in pyproject.toml gives one line, and the built-in targets remain."""
@@ -224,7 +224,7 @@ def test_a_package_that_holds_no_targets_is_told(
     assert said in line
 
 
-def test_two_targets_of_one_name_are_told(tmp_path: pathlib.Path) -> None:
+def test_two_targets_of_one_name_are_reported(tmp_path: pathlib.Path) -> None:
     """The built-in target wins. The line names both, so that one can be renamed."""
     files = {"mine/__init__.py": "", "mine/canary/__init__.py": TARGET.format(summary="")}
     known = registry.discover(project(tmp_path, files))
@@ -261,7 +261,7 @@ def test_a_reference_names_an_object() -> None:
         ("nosuch_q.x:y", "no module 'nosuch_q'"),
     ],
 )
-def test_a_reference_that_leads_nowhere_is_told(reference: str, said: str) -> None:
+def test_a_reference_that_leads_nowhere_is_reported(reference: str, said: str) -> None:
     """It is reported as a user's mistake, not as a missing package."""
     with pytest.raises(FarmError, match=r".") as caught:
         references.load(reference, "check parse of mine")
@@ -271,7 +271,7 @@ def test_a_reference_that_leads_nowhere_is_told(reference: str, said: str) -> No
     assert reference in str(caught.value)
 
 
-def test_missing_and_broken_modules_are_told_apart(
+def test_missing_and_broken_modules_are_distinguished(
     tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """A missing module exits with code 3. A module that raises is reported with a location."""

@@ -84,7 +84,7 @@ def names(*texts: str) -> list[str]:
         (["cron", "resp:parse", "*:parse", "cron"], ["cron:parse@mine", "resp:parse@reference"]),
     ],
 )  # fmt: skip
-def test_a_selection_means(texts: list[str], expected: list[str]) -> None:
+def test_a_selection_resolves_to_its_jobs(texts: list[str], expected: list[str]) -> None:
     """Each job appears once, in the order written and then in the target's order."""
     assert names(*texts) == expected
 
@@ -116,7 +116,7 @@ def test_a_name_selects_itself() -> None:
         ("resp@redis-py==new", "'new' is not an exact version"),
     ],
 )
-def test_a_malformed_selection_is_told(text: str, said: str) -> None:
+def test_a_malformed_selection_is_reported(text: str, said: str) -> None:
     """One line gives the syntax and an example."""
     with pytest.raises(FarmError) as caught:
         names(text)
@@ -136,7 +136,7 @@ def test_a_malformed_selection_is_told(text: str, said: str) -> None:
         ("*:sing", "unknown check 'sing' of resp, cron"),
     ],
 )
-def test_an_unknown_name_is_told_with_near_ones(text: str, said: str) -> None:
+def test_an_unknown_name_is_reported_with_near_ones(text: str, said: str) -> None:
     """The message also explains how to list all names."""
     with pytest.raises(FarmError) as caught:
         names(text)
@@ -154,7 +154,7 @@ def test_an_unknown_name_is_told_with_near_ones(text: str, said: str) -> None:
         ("resp:encode@reference", "resp:encode applies only to redis-py, hiredis"),
     ],
 )
-def test_what_cannot_be_selected_is_told(text: str, said: str) -> None:
+def test_an_impossible_selection_is_reported(text: str, said: str) -> None:
     """The cases are broken targets, globs for the canary, impossible versions and mismatches."""
     with pytest.raises(FarmError) as caught:
         names(text)
@@ -175,7 +175,7 @@ def test_what_cannot_be_selected_is_told(text: str, said: str) -> None:
         ("tcp://127.0.0.1:80/x", "malformed address"),
     ],
 )
-def test_an_address_is_understood_and_refused(address: str, said: str) -> None:
+def test_an_address_is_understood_and_rejected(address: str, said: str) -> None:
     """A check that cannot attach to a server rejects an address, so no other machine is fuzzed."""
     with pytest.raises(FarmError) as caught:
         names(f"resp:parse@{address}")
@@ -235,7 +235,7 @@ def test_a_package_means_all_its_subjects() -> None:
     assert old == ["redis-py"]
 
 
-def test_a_version_that_no_subject_takes_is_said_with_those_that_fit() -> None:
+def test_an_unsupported_version_is_reported_with_the_supported_ones() -> None:
     """The pin is the cause, so the message states the subject's requirement."""
     with pytest.raises(
         FarmError, match=r"werkzeug of path needs Werkzeug>=[\d.]+: pin such a version$"
@@ -243,7 +243,7 @@ def test_a_version_that_no_subject_takes_is_said_with_those_that_fit() -> None:
         selection.select(["path@Werkzeug==0.9"], discover())
 
 
-def test_a_fault_is_planted_in_the_reference_only() -> None:
+def test_a_fault_is_injected_in_the_reference_only() -> None:
     """`+FAULT` is rejected with other subjects, with versions, and for unknown names."""
     faulty = dataclasses.replace(
         KNOWN.found["resp"].target, faults={"leaky": Fault("it forgets a byte")}
@@ -271,7 +271,7 @@ def test_a_subject_made_of_an_argument_is_selected_by_it() -> None:
     assert all(not item.subject.argument for item in selection.select(["resp@*"], known))
 
 
-def test_the_package_of_an_application_of_yours_is_instrumented() -> None:
+def test_the_package_of_a_users_application_is_instrumented() -> None:
     """That package is the code under test. The package of a remote server is unknown."""
     texts = ("path:total@wsgi://shop.web:app", "path:total@tcp://127.0.0.1:80")
     found = selection.select(texts, discover())

@@ -52,7 +52,7 @@ def test_a_folder_goes_with_its_process(temporary):
     assert not folder.exists()
 
 
-def test_what_a_killed_process_left_goes_with_the_next_folder(temporary):
+def test_the_folder_of_a_killed_process_is_removed_when_the_next_is_made(temporary):
     """The folder's age does not matter.
 
     The folder of a live process stays, even if it is suspended.

@@ -38,7 +38,7 @@ def test_integers_stay_within_their_bounds_and_reach_them() -> None:
 
 
 @pytest.mark.parametrize("probability", [0.0, 0.05, 0.5, 0.9, 1.0])
-def test_chances_are_as_said(probability: float) -> None:
+def test_probabilities_are_as_specified(probability: float) -> None:
     """With a random generator, frequencies are within four standard deviations."""
     draw = drawing.from_random(random.Random(7))
     hits = sum(draw.chance(probability) for _ in range(4000))

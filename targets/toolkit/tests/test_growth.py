@@ -62,7 +62,7 @@ SLOW: list[tuple[Callable[[bytes], object], bytes]] = [
 
 
 @pytest.mark.parametrize(("run", "data"), SLOW, ids=lambda value: getattr(value, "__name__", ""))
-def test_what_grows_faster_is_a_violation(run: Callable[[bytes], object], data: bytes) -> None:
+def test_superlinear_growth_is_a_violation(run: Callable[[bytes], object], data: bytes) -> None:
     """The cases are copies, rescans, nested loops and backtracking regular expressions."""
     started = time.thread_time()
     with pytest.raises(Violation, match=r"grows faster than the input|a short input takes long"):
@@ -116,7 +116,7 @@ INPUTS = [b"a\nb\r\nc", b'[1,{"a":[2.5,"x\\n"]}]', bytes(range(256)) * 4, b"\\",
 
 @pytest.mark.alone
 @pytest.mark.parametrize("run", LINEAR, ids=lambda run: run.__name__)
-def test_what_grows_with_the_input_passes(run: Callable[[bytes], object]) -> None:
+def test_linear_growth_passes(run: Callable[[bytes], object]) -> None:
     """Linear code and sorting pass at any speed, under the machine's current load."""
     for data in INPUTS:
         growth.require_linear("linear", run, data)
@@ -178,7 +178,7 @@ def spend(data: bytes) -> None:
     compare_all(data)
 
 
-def test_the_place_is_the_deepest_function_that_all_time_is_spent_below() -> None:
+def test_the_location_is_the_deepest_function_that_all_time_is_spent_below() -> None:
     """Two causes in one package are two crashes."""
     with pytest.raises(Violation) as caught:
         growth.require_linear("slow", spend, b"ab")
@@ -205,7 +205,7 @@ def test_parts_are_whole_tokens_where_cuts_say_so() -> None:
         assert way.left in tokens
 
 
-def test_the_choice_is_that_of_the_input() -> None:
+def test_the_input_determines_how_it_is_grown() -> None:
     """An input is always grown in the same ways, whose number is bounded."""
     data = bytes(range(200))
     assert growth.ways(data) == growth.ways(data)

@@ -139,7 +139,7 @@ def test_a_pause_earns_no_measuring(monkeypatch: pytest.MonkeyPatch) -> None:
     assert not any(sampling.due() for _ in range(4))
 
 
-def test_the_time_that_was_worked_goes_on_in_a_fork() -> None:
+def test_the_time_that_was_worked_continues_in_a_fork() -> None:
     code = """import os; from fuzzfarm.targets.toolkit.resource import worked_s
 before_s = worked_s()
 os.wait() if os.fork() else print(worked_s() >= before_s > 0)"""

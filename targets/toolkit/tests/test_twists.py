@@ -23,7 +23,7 @@ def made():
         *(r"\[{4097}12.*\"\]{4097}$", r"\[(12, ){1025}", r"\[\d{5000}"),
     ],
 )
-def test_each_kind_comes(made, wanted):
+def test_each_kind_of_mutation_occurs(made, wanted):
     assert any(re.search(wanted.encode(), one) for one in made)
 
 

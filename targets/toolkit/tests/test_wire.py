@@ -110,7 +110,7 @@ def test_a_graph_becomes_dialogs(graphs: None, tmp_path: pathlib.Path) -> None:
     )
 
 
-def test_a_circle_ends(graphs: None) -> None:
+def test_a_cycle_ends(graphs: None) -> None:
     assert len(first("circle")) == 200
 
 
@@ -124,12 +124,12 @@ def test_a_circle_ends(graphs: None) -> None:
         ("gone", "has no 'gone'"),
     ],
 )
-def test_a_graph_that_cannot_be_used_is_told(graphs: None, name: str, said: str) -> None:
+def test_a_graph_that_cannot_be_used_is_reported(graphs: None, name: str, said: str) -> None:
     with pytest.raises(FarmError, match=said):
         first(name)
 
 
-def test_the_end_of_boofuzz_is_told(graphs: None) -> None:
+def test_the_end_of_boofuzz_is_reported(graphs: None) -> None:
     source = Source("graphs_of_tests:lines", 1, 1000)
     dialogs = iter(source)
     next(dialogs)
@@ -166,7 +166,9 @@ def test_a_line_that_is_no_message_is_named(line: bytes) -> None:
 @pytest.mark.parametrize(
     ("code", "said"), [("while True: pass", "hangs"), ("input()", "sleeps over a request")]
 )
-def test_a_process_that_does_not_answer_is_told_from_a_slow_one(code: str, said: str) -> None:
+def test_a_process_that_does_not_answer_is_distinguished_from_a_slow_one(
+    code: str, said: str
+) -> None:
     """The process's activity decides, not the elapsed time."""
     with subprocess.Popen([sys.executable, "-c", code], stdin=subprocess.PIPE) as process:
         patience = Patience(process.pid)
@@ -179,7 +181,7 @@ def test_a_process_that_does_not_answer_is_told_from_a_slow_one(code: str, said:
     assert len(looks) > 4
 
 
-def test_a_server_that_does_not_start_is_told() -> None:
+def test_a_server_that_does_not_start_is_reported() -> None:
     """Only the first start is an error.
 
     Later the machine may be busy, so the next input retries.

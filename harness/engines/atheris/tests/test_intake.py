@@ -16,7 +16,7 @@ INPUTS = 20
 USUAL_S, DEAR_S = 0.001, 0.4
 
 
-def test_one_dear_input_makes_the_others_no_dearer(
+def test_one_expensive_input_does_not_raise_the_estimate_for_others(
     tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """One input may take as long to measure as a thousand others.

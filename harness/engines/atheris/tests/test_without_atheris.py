@@ -124,7 +124,7 @@ def test_comparisons_lead_to_a_crash_with_the_same_id(project: pathlib.Path) -> 
     assert run(project, "toy:deep", 100, atheris=True)["new_crashes"] == found["new_crashes"]
 
 
-def test_coverage_goes_on_after_a_hang(project: pathlib.Path) -> None:
+def test_coverage_continues_after_a_hang(project: pathlib.Path) -> None:
     found = run(project, "toy:endless", 10_000)
     assert len(found["new_crashes"]) == 2
     assert found["flaky_crashes"] == []

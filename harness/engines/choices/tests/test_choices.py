@@ -105,7 +105,7 @@ def test_a_second_run_begins_with_the_corpus_of_the_first(farm: Farm) -> None:
     assert farm.said("JobFinished")[-1]["edges"] > 0
 
 
-def test_what_names_nothing_is_refused_in_one_line(farm: Farm) -> None:
+def test_a_broken_strategy_is_rejected_in_one_line(farm: Farm) -> None:
     """A strategy that raises is the user's mistake."""
     done = farm.fuzz("run", "deep:broken", "--executions", "1")
     assert done.code == 2
@@ -153,7 +153,7 @@ def test_both_engines_share_the_corpus_of_a_check_with_a_strategy(farm: Farm) ->
         ),
     ],
 )
-def test_an_engine_that_cannot_drive_a_check_is_refused(
+def test_an_engine_that_cannot_drive_a_check_is_rejected(
     farm: Farm, selection: str, engine: str, why: str
 ) -> None:
     """The message names an engine that can."""

@@ -60,7 +60,7 @@ def test_finalizers_may_compare_while_an_execution_is_judged() -> None:
         ended += [0] * 5000
 
 
-def test_a_limit_of_length_is_reached_by_what_was_compared() -> None:
+def test_a_length_limit_is_reached_through_comparisons() -> None:
     """Chance never draws thousands of characters, but the comparison shows how many are missing."""
     feedback = Feedback()
     compare = feedback.answers()[2]
@@ -79,7 +79,7 @@ def test_a_limit_of_length_is_reached_by_what_was_compared() -> None:
     assert max(lengths) > 3000
 
 
-def test_what_lies_behind_a_checksum_is_varied(monkeypatch) -> None:
+def test_data_guarded_by_a_checksum_is_mutated(monkeypatch) -> None:
     """Any change to the body breaks the checksum, so only repaired test cases reach the code."""
 
     def bodies() -> int:

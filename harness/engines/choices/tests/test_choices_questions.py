@@ -53,7 +53,7 @@ def answer(expression: str, text: str, *, rewritten: bool) -> object:
 
 
 @pytest.mark.parametrize("expression", ASKED)
-def test_answers_stay_what_they_are(expression: str) -> None:
+def test_results_are_unchanged(expression: str) -> None:
     """Values, errors and error lines are the same with and without a worker that records them."""
     expected = answer(expression, "abc", rewritten=False)
     assert answer(expression, "abc", rewritten=True) == expected
@@ -78,7 +78,9 @@ def test_answers_stay_what_they_are(expression: str) -> None:
         ("text.encode().isupper()", "a", (b"a", b"A")),
     ],
 )
-def test_what_would_be_a_yes_is_an_operand(expression: str, text: str, wanted: object) -> None:
+def test_a_value_that_would_match_becomes_an_operand(
+    expression: str, text: str, wanted: object
+) -> None:
     """A mutation can then insert that value."""
     feedback = Feedback()
     string_hooks.answer(*feedback.answers())
@@ -111,7 +113,7 @@ def test_source_that_nests_too_deep_stays_as_it_is() -> None:
         'return None.split(",")',
     ],
 )
-def test_a_failure_within_an_answer_has_the_name_of_the_question(
+def test_a_failure_inside_a_hook_is_named_after_the_original_expression(
     statement: str, tmp_path: pathlib.Path
 ) -> None:
     """A replay runs the original source, and must get the same crash ID."""

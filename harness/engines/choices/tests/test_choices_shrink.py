@@ -57,7 +57,7 @@ def test_the_smallest_test_case_of_the_same_failure_is_given() -> None:
     assert kept.count > 1
 
 
-def test_it_ends_when_it_is_told_to() -> None:
+def test_shrinking_stops_on_request() -> None:
     """A stopping worker exits at once, and keeps the best result so far."""
 
     @TERMS
@@ -88,7 +88,7 @@ def flaky() -> Case:
 
 
 @pytest.mark.parametrize("first", [True, False])
-def test_a_strategy_that_changes_ends_nothing(first: bool) -> None:
+def test_a_flaky_strategy_keeps_the_best_result(first: bool) -> None:
     """Hypothesis abandons such a test with its own error. The best result so far is used."""
     case, kept = flaky(), Kept()
     data = choices_to_bytes((True, first, 300, True, "a", 200, False))

@@ -89,7 +89,7 @@ def test_small_values_are_found_wherever_they_are() -> None:
     assert Fact("names_to_values.0.light", ("Light", "RED")) in facts_of(machine)
 
 
-def test_what_takes_many_values_is_data() -> None:
+def test_an_attribute_with_many_values_is_data() -> None:
     """From then on, the attribute does not count as state."""
 
     class Counting:

@@ -76,7 +76,7 @@ def valid(case: Case, seeds: range) -> list[ConjectureData]:
 
 
 @pytest.mark.parametrize("name", [*STRATEGIES, "machine"])
-def test_a_tree_replays_the_test_case_that_it_is_of(name: str) -> None:
+def test_a_tree_replays_its_test_case(name: str) -> None:
     """The values are the same for any random seed."""
     drawn: list[Any] = []
     case = case_of(name, drawn)
@@ -179,7 +179,7 @@ def test_the_rarer_a_feature_the_more_often_its_example_is_picked() -> None:
     assert picked.count(rare) > 4 * picked.count(common)
 
 
-def test_a_test_case_that_the_test_takes_is_better_than_any_that_it_refuses() -> None:
+def test_a_valid_test_case_is_better_than_any_rejected_one() -> None:
     """Length does not matter. The rejected test case is kept only until there is a valid one."""
     pool = Pool(random.Random(1))
     tree = Tree([], [], [], [])
@@ -256,14 +256,14 @@ def test_formulas_are_nested_deeper_in_one_step() -> None:
         (7.0, 7, 11, []),
     ],
 )
-def test_what_was_compared_is_found_in_a_value_in_any_form(
+def test_a_compared_operand_is_found_in_a_value_in_any_form(
     value: Value, old: Value, new: Value, made: list[Value]
 ) -> None:
     """Text is found as bytes, and a number as digits or as bytes in either order."""
     assert replaced(value, old, new, random.Random(1)) == made
 
 
-def test_a_text_grows_by_what_lacks_to_a_limit() -> None:
+def test_a_text_grows_to_a_compared_length() -> None:
     """Text does not grow if the strategy cannot draw that length, which would waste time."""
     assert len(moved("ab", 2046)) == 2048
     assert moved(b"", 3) == b"000"
@@ -281,7 +281,7 @@ def test_stored_choices_come_apart_and_join(name: str) -> None:
     assert hypothesis_tests.pieces(b"\xff\xff") == [b"\xff\xff"]
 
 
-def test_how_often_a_branch_is_taken_is_told_apart_roughly() -> None:
+def test_hit_counts_are_bucketed() -> None:
     """The buckets are once, twice, three times, a few times and many times."""
     feedback = Feedback()
     taken = {1: 1, 2: 2, 3: 3, 4: 5, 5: 7, 6: 8, 7: 5000}
@@ -294,7 +294,7 @@ def test_how_often_a_branch_is_taken_is_told_apart_roughly() -> None:
     assert feedback.branches() == set()
 
 
-def test_a_checksum_that_a_mutation_broke_is_put_right() -> None:
+def test_a_checksum_that_a_mutation_broke_is_repaired() -> None:
     """The value that used to match is replaced by the new operand."""
     sums: list[tuple[int, int]] = []
 

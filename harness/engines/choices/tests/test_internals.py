@@ -33,7 +33,7 @@ def drawn(number: int, text: str) -> None:
 
 
 @pytest.mark.parametrize("name", internals.__all__)
-def test_a_name_is_there(name: str) -> None:
+def test_a_private_name_exists(name: str) -> None:
     """Each name is a separate test, so that a failure shows which one is gone."""
     assert hasattr(internals, name)
 
@@ -46,7 +46,7 @@ def test_a_test_case_runs_from_its_choices() -> None:
         state.execute_once(ConjectureData.for_choices((7, "a")))
 
 
-def test_an_executed_test_case_tells_what_it_drew() -> None:
+def test_an_executed_test_case_exposes_its_draws() -> None:
     """The data has the choices, and nodes with the type and bounds of each."""
     data = ConjectureData.for_choices((3, "ab"))
     cases.of_test(drawn).execute(data)
@@ -56,7 +56,7 @@ def test_an_executed_test_case_tells_what_it_drew() -> None:
     assert data.status is Status.VALID
 
 
-def test_a_provider_hears_of_spans() -> None:
+def test_a_provider_is_notified_of_spans() -> None:
     """Spans identify the strategy that is drawing."""
     labels: list[int] = []
 
@@ -90,7 +90,7 @@ def test_the_rules_of_a_machine_are_known() -> None:
     assert cases.of_test(drawn).rules == frozenset()
 
 
-def test_a_test_that_owns_its_process_is_seeded_as_ever(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_test_that_owns_its_process_is_seeded_as_usual(monkeypatch: pytest.MonkeyPatch) -> None:
     """A replay, which does not own its process, must see the same random numbers."""
     numbers: list[float] = []
 

@@ -155,7 +155,7 @@ def test_fixtures_are_torn_down(fuzzed: tuple[Farm, Done]) -> None:
     assert 0 <= lines.count("up") - lines.count("down") <= 10
 
 
-def test_a_failure_is_told_in_the_words_of_hypothesis(fuzzed: tuple[Farm, Done]) -> None:
+def test_a_failure_is_reported_in_the_words_of_hypothesis(fuzzed: tuple[Farm, Done]) -> None:
     """The report has the arguments, and the lines to paste above the test."""
     farm, _ = fuzzed
     told = farm.fuzz("replay", crash_named(farm, FAILING["test_deep"])).stdout
@@ -230,7 +230,7 @@ def test_a_budget_is_shared_among_hundreds_of_tests(farm: Farm) -> None:
         ("", "", "no Hypothesis test among the 0"),
     ],
 )
-def test_a_suite_without_tests_of_hypothesis_is_refused_in_one_line(
+def test_a_suite_without_tests_of_hypothesis_is_rejected_in_one_line(
     farm: Farm, code: str, options: str, why: str
 ) -> None:
     """The message describes what pytest collected."""
@@ -262,7 +262,7 @@ def test_code_beside_the_tests_is_found(farm: Farm, monkeypatch: pytest.MonkeyPa
     assert "PYTHONPATH" not in early_start.variables("another")
 
 
-def test_a_path_that_is_not_there_is_refused(farm: Farm) -> None:
+def test_a_missing_path_is_rejected(farm: Farm) -> None:
     """The message is pytest's own."""
     done = farm.fuzz("run", "--pytest", "tests/test_y.py", "--seconds", "20", "--jobs", "1")
     assert done.code == 2

@@ -80,7 +80,7 @@ def test_a_scenario_that_fails_is_a_crash(farm: Farm) -> None:
 @pytest.mark.parametrize(
     ("check", "code", "state"), [("once", 1, "confirmed"), ("again", 0, "flaky")]
 )
-def test_a_suite_says_whether_a_failure_is_looked_at_again(farm, check, code, state) -> None:
+def test_a_suite_specifies_whether_a_failure_is_rechecked(farm, check, code, state) -> None:
     done = farm.fuzz("run", f"scenes:{check}")
     assert done.code == code, done.stdout + done.stderr
     ((_, record),) = farm.crashes.items()
@@ -120,7 +120,7 @@ def test_a_suite_runs_only_when_named() -> None:
 
 
 @pytest.mark.parametrize("scale", ["0", "-1", "101", "nan"])
-def test_a_scale_that_is_none_is_told(farm: Farm, scale: str) -> None:
+def test_an_unknown_scale_is_reported(farm: Farm, scale: str) -> None:
     done = farm.fuzz("run", "scenes:play", "--scale", scale)
     assert done.code == 2
     assert "give a number above 0 and at most 100" in done.line

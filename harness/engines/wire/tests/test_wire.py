@@ -59,7 +59,7 @@ def farm(tmp_path: pathlib.Path) -> Farm:
     return Farm(tmp_path / "home", project)
 
 
-def test_a_death_is_found_made_small_and_replayed(farm: Farm) -> None:
+def test_a_process_crash_is_found_minimized_and_replayed(farm: Farm) -> None:
     done = farm.hunt("run", "shop", "--seconds", "50", "--jobs", "1", "--seed", "1", crashes=1)
     assert done.code == 1, done.stdout + done.stderr
     assert "exit 3 in the server: out of cups" in done.stdout
@@ -84,7 +84,7 @@ def test_a_file_is_replayed(farm: Farm, tmp_path: pathlib.Path) -> None:
     assert "the input is not a message sequence: line 1 is not a message" in done.line
 
 
-def test_a_graph_that_cannot_be_used_is_told(farm: Farm) -> None:
+def test_a_graph_that_cannot_be_used_is_reported(farm: Farm) -> None:
     graph = farm.project / "fuzz_targets" / "shop" / "graph.py"
     graph.write_text("def define_proto(session):\n    raise ValueError('no shop')\n")
     done = farm.fuzz("run", "shop", "--seconds", "30", "--jobs", "1")
@@ -92,7 +92,7 @@ def test_a_graph_that_cannot_be_used_is_told(farm: Farm) -> None:
     assert "graph:define_proto raises ValueError: no shop" in done.stdout
 
 
-def test_a_run_goes_on_when_its_server_is_killed(farm: Farm) -> None:
+def test_a_run_continues_when_its_server_is_killed(farm: Farm) -> None:
     """The kill is not reported as a crash, and no process is left at the end."""
     (farm.project / "shop.py").write_text(SERVER.replace("os._exit(3)", "pass"), encoding="utf-8")
     killed: list[int] = []

@@ -170,7 +170,7 @@ def test_one_task_stands_still_while_others_go_on(world) -> None:
     assert (again.work, again.beats) == (2, 2)
 
 
-def test_who_dies_in_a_pause_stays_dead(world, pair) -> None:
+def test_a_host_that_dies_in_a_pause_stays_dead(world, pair) -> None:
     _, b, one, other = pair
     b.pause()
     one.send(b"?x", "b")
@@ -246,7 +246,7 @@ def test_streams_end_with_the_program_that_served_them(world) -> None:
     assert list(server.folder.iterdir()) == []
 
 
-def test_bytes_arrive_in_order_behind_a_cut(world) -> None:
+def test_bytes_arrive_in_order_after_a_partition(world) -> None:
     server, client = world.host("server"), world.host("client")
 
     class Talker:
@@ -272,7 +272,7 @@ def test_bytes_arrive_in_order_behind_a_cut(world) -> None:
     assert talker.heard == b"".join(b"%d\n" % number for number in range(8))
 
 
-def test_what_a_program_does_not_catch_is_raised(world) -> None:
+def test_an_uncaught_error_of_a_program_is_raised(world) -> None:
     class Wrong:
         def __init__(self, _host) -> None:
             pass
@@ -289,7 +289,7 @@ def test_what_a_program_does_not_catch_is_raised(world) -> None:
     assert not host.is_running
 
 
-def test_a_clock_is_set_and_time_goes_on(world, pair) -> None:
+def test_a_clock_is_set_and_time_continues(world, pair) -> None:
     a, b, *_ = pair
     before = a.time(), a.monotonic()
     a.skew_s = -3600.0
@@ -301,7 +301,7 @@ def test_a_clock_is_set_and_time_goes_on(world, pair) -> None:
     assert world.waits(lambda: True, 5.0) == 0.0
 
 
-def test_programs_end_with_their_world_without_a_word() -> None:
+def test_programs_end_silently_with_their_world() -> None:
     """Work that programs attempt during closing has no effect, also when closing twice."""
     with warnings.catch_warnings():
         warnings.simplefilter("error")

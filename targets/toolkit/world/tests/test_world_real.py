@@ -65,7 +65,7 @@ def test_streams_end_with_their_server(world) -> None:
     assert world.waits(lambda: asking.got.count(b"LINE\n") > count, 20) is not None
 
 
-def test_what_was_sent_arrives_though_the_sender_is_dead(world) -> None:
+def test_sent_data_arrives_after_the_sender_dies(world) -> None:
     a, b = world.host("a"), world.host("b")
     one, other = a.start(Echo), b.start(Echo)
     assert world.waits(lambda: None not in (one.socket, other.socket), 10) is not None
@@ -76,7 +76,7 @@ def test_what_was_sent_arrives_though_the_sender_is_dead(world) -> None:
 
 
 @pytest.mark.parametrize("kind", [ApartWorld], indirect=True)
-def test_a_stream_meets_what_its_link_does(kind) -> None:
+def test_a_stream_is_affected_by_its_link(kind) -> None:
     """This holds between namespaces. On loopback, an existing stream survives a partition."""
 
     class Talker:
