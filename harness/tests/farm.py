@@ -30,7 +30,7 @@ LIMIT_S = 300.0
 """Wall seconds after which a command of a test counts as hung, however busy the machine is."""
 
 
-def places_of_code() -> dict[str, str]:
+def bytecode_settings() -> dict[str, str]:
     """Return the bytecode cache variables that are set in this process."""
     return {name: os.environ[name] for name in BYTECODE if name in os.environ}
 
@@ -171,7 +171,7 @@ class Farm:
                 "FUZZ_HOME": str(self.home),
                 "COLUMNS": "80",
                 **FEW_PLUGINS,
-                **places_of_code(),
+                **bytecode_settings(),
                 **self.variables,
             },
             stdin=subprocess.DEVNULL,
@@ -295,12 +295,12 @@ def named(done: Done) -> list[str]:
 
 def _with_home(home: pathlib.Path) -> Iterator[int]:
     """Yield the processes with this FUZZ_HOME, which finds orphaned children too."""
-    mark = f"FUZZ_HOME={home}".encode()
+    variable = f"FUZZ_HOME={home}".encode()
     for folder in pathlib.Path("/proc").iterdir():
         if not folder.name.isdecimal():
             continue
         try:
-            if mark in (folder / "environ").read_bytes().split(b"\0"):
+            if variable in (folder / "environ").read_bytes().split(b"\0"):
                 yield int(folder.name)
         except OSError:
             continue

@@ -13,7 +13,7 @@ import subprocess
 import psutil
 import pytest
 
-from fuzzfarm.harness.tests.farm import places_of_code
+from fuzzfarm.harness.tests.farm import bytecode_settings
 from fuzzfarm.targets.support.private_networks import NETWORK
 
 IS_ROOT = os.geteuid() == 0
@@ -61,7 +61,7 @@ class Machine:
         self._switch, self._port, self._started = switch, f"port{number}", []
         (folder / "tmp").mkdir(parents=True)
         self.variables = {"HOME": str(folder), "TMPDIR": str(folder / "tmp"), "PATH": PATH}
-        self.variables |= places_of_code()
+        self.variables |= bytecode_settings()
         unshare = ("unshare", *NAMESPACES, "--kill-child", "--mount-proc")
         boot = [*_entering(switch, "--net"), *unshare, "sh", "-ec", BOOT, "sh", folder]
         self._holder = _hold(boot, folder)

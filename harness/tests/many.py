@@ -46,11 +46,11 @@ def run_all(
 
     `home` is the default state directory.
     """
-    told = {} if home is None else {"FUZZ_HOME": str(home)}
+    variables = {} if home is None else {"FUZZ_HOME": str(home)}
     done = subprocess.run(
         [sys.executable, "-P", "-m", __name__, program],
         cwd=project,
-        env={"PATH": os.environ["PATH"], "PYTHONPATH": str(ROOT), "COLUMNS": "80", **told},
+        env={"PATH": os.environ["PATH"], "PYTHONPATH": str(ROOT), "COLUMNS": "80", **variables},
         input="".join(f"{json.dumps(list(command))}\n" for command in commands),
         capture_output=True,
         text=True,
@@ -74,12 +74,12 @@ def _main(program: str) -> None:
 
 def _run(group: click.Command, command: list[str]) -> Ended:
     raw = [io.BytesIO(), io.BytesIO()]
-    told, erred = (io.TextIOWrapper(stream, encoding="utf-8") for stream in raw)
+    variables, erred = (io.TextIOWrapper(stream, encoding="utf-8") for stream in raw)
     began_s = time.monotonic()
-    with contextlib.redirect_stdout(told), contextlib.redirect_stderr(erred):
+    with contextlib.redirect_stdout(variables), contextlib.redirect_stderr(erred):
         code = exit_status.run(group, command)
     wall_s = time.monotonic() - began_s
-    told.flush()
+    variables.flush()
     erred.flush()
     texts = [stream.getvalue().decode("utf-8", "backslashreplace") for stream in raw]
     # Not ru_maxrss: that begins with the size of the process that forked this one.

@@ -15,7 +15,7 @@ from typing import Any
 import pytest
 
 from fuzzfarm.harness.sandbox import landlock
-from fuzzfarm.harness.tests.farm import COMMAND, LIMIT_S, ROOT, places_of_code
+from fuzzfarm.harness.tests.farm import COMMAND, LIMIT_S, ROOT, bytecode_settings
 from fuzzfarm.harness.tests.lean import FEW_PLUGINS
 
 needs_landlock = pytest.mark.skipif(
@@ -62,7 +62,7 @@ class Project:
             "HOME": str(self.folder.with_name("user")),
             "TMPDIR": str(self.temporary),
             **FEW_PLUGINS,
-            **places_of_code(),
+            **bytecode_settings(),
             **variables,
         }
         return subprocess.run(

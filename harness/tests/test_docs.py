@@ -47,9 +47,9 @@ class Quoted:
 
 def documents(root: pathlib.Path) -> list[pathlib.Path]:
     """Return every README and the pages of `.github` and `docs`, but none that a tool left."""
-    places = [*root.glob("README.md"), *root.glob("[a-z]*/**/README.md")]
-    places += [*root.glob(".github/*.md"), *root.glob("docs/**/*.md")]
-    return sorted(path for path in places if "build" not in path.parts)
+    paths = [*root.glob("README.md"), *root.glob("[a-z]*/**/README.md")]
+    paths += [*root.glob(".github/*.md"), *root.glob("docs/**/*.md")]
+    return sorted(path for path in paths if "build" not in path.parts)
 
 
 def quoted(markdown: str) -> Iterator[Quoted]:
@@ -138,19 +138,19 @@ def named(path: pathlib.Path) -> str:
 def test_every_command_in_a_document_exists(document: pathlib.Path) -> None:
     """The program, its subcommands and each of its options must exist."""
     text = document.read_text(encoding="utf-8")
-    assert [said for command in quoted(text) if (said := objection(command))] == []
+    assert [problem for command in quoted(text) if (problem := objection(command))] == []
 
 
 @pytest.mark.parametrize("workflow", sorted(ROOT.glob(".github/workflows/*.yml")), ids=named)
 def test_every_command_in_a_workflow_exists(workflow: pathlib.Path) -> None:
     """A renamed option must not first show up as a failed nightly job."""
     text = re.sub(r"\$\{\{.*?\}\}", "1", workflow.read_text(encoding="utf-8"))
-    said = [
+    problems = [
         objection(command)
         for line in WORKFLOW_COMMAND.findall(text)
         for command in commands(line, whole=True)
     ]
-    assert [one for one in said if one] == []
+    assert [one for one in problems if one] == []
 
 
 def test_the_reference_of_commands_is_current() -> None:
@@ -263,9 +263,9 @@ def test_exit_codes_are_those_of_the_code() -> None:
 def test_ci_runs_the_command_of_the_readme() -> None:
     """`.ci/run` ends with the README's test command."""
     text = (ROOT / "README.md").read_text(encoding="utf-8")
-    _, told = next(line for line in text.splitlines() if "pytest" in line).split("&&", 1)
+    _, test_command = next(line for line in text.splitlines() if "pytest" in line).split("&&", 1)
     script = (ROOT / ".ci" / "run").read_text(encoding="utf-8")
-    assert script.rstrip().splitlines()[-1] == told.split("#")[0].strip()
+    assert script.rstrip().splitlines()[-1] == test_command.split("#")[0].strip()
 
 
 def test_the_readme_opens_with_two_commands() -> None:
@@ -288,10 +288,10 @@ UNTRUE = [
 ]
 
 
-@pytest.mark.parametrize(("markdown", "said"), UNTRUE, ids=[text for text, _ in UNTRUE])
-def test_an_untrue_document_is_caught(markdown: str, said: str) -> None:
+@pytest.mark.parametrize(("markdown", "expected"), UNTRUE, ids=[text for text, _ in UNTRUE])
+def test_an_untrue_document_is_caught(markdown: str, expected: str) -> None:
     """A nonexistent command, option or argument is detected wherever it is written."""
-    assert any(said in (objection(command) or "") for command in quoted(markdown))
+    assert any(expected in (objection(command) or "") for command in quoted(markdown))
 
 
 def test_a_dead_link_is_caught(tmp_path: pathlib.Path) -> None:

@@ -115,10 +115,10 @@ def test_three_jobs_share_one_worker(farm: Farm) -> None:
     ):
         assert process.poll() is None
         pause(0.1)
-        said = farm.said("Progress") if farm.journals() else []
-        turns = [job for job, _ in itertools.groupby(event["job"] for event in said)]
-        active_s = {event["job"]: event["active_s"] for event in said}
-        tried = {event["job"]: event["executions"] for event in said}
+        progress = farm.said("Progress") if farm.journals() else []
+        turns = [job for job, _ in itertools.groupby(event["job"] for event in progress)]
+        active_s = {event["job"]: event["active_s"] for event in progress}
+        tried = {event["job"]: event["executions"] for event in progress}
     process.terminate()
     done = finish(process, began_s)
     finished = farm.said("JobFinished")
@@ -147,9 +147,9 @@ def test_a_home_is_used_again_and_damage_is_set_aside(farm: Farm, tmp_path: path
     assert second.code == 0
     assert before - {victim} <= shas(corpus)
     assert farm.said("Progress")[-1]["corpus"] >= len(before) - 1
-    told = [event["message"] for event in farm.said("Noticed")]
-    assert len([line for line in told if str(seeds / "huge") in line]) == 1
-    assert len([line for line in told if victim in line and "; moved to " in line]) == 1
+    notices = [event["message"] for event in farm.said("Noticed")]
+    assert len([line for line in notices if str(seeds / "huge") in line]) == 1
+    assert len([line for line in notices if victim in line and "; moved to " in line]) == 1
     set_aside = [path for path in (farm.home / "set-aside").rglob("*") if path.is_file()]
     assert [path.read_bytes() for path in set_aside] == [b"damaged"]
     assert second.stderr.count(str(seeds / "huge")) == 1

@@ -8,7 +8,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from fuzzfarm.harness.planning.planning import seed_of
-from fuzzfarm.harness.tests.farm import LIMIT_S, ROOT, places_of_code
+from fuzzfarm.harness.tests.farm import LIMIT_S, ROOT, bytecode_settings
 from fuzzfarm.harness.tests.lean import FEW_PLUGINS
 
 NOTING = """
@@ -49,7 +49,7 @@ def drawn_by_pytest(folder, seed, **variables):
     done = subprocess.run(
         [sys.executable, "-m", "pytest", *options],
         cwd=folder,
-        env=plain | FEW_PLUGINS | places_of_code() | variables,
+        env=plain | FEW_PLUGINS | bytecode_settings() | variables,
         capture_output=True,
         text=True,
         timeout=LIMIT_S,

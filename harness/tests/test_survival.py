@@ -114,8 +114,8 @@ def test_inputs_that_end_the_process_end_it_once(farm: Farm) -> None:
     for number in range(5):
         (corpus / f"deadly-{number}").write_bytes(b"S%d!" % number)
     farm.fuzz("run", "native", "--executions", "1000")
-    said = farm.said("WorkerDied")
-    inputs = [event["input_sha256"] for event in said]
+    deaths = farm.said("WorkerDied")
+    inputs = [event["input_sha256"] for event in deaths]
     assert len(inputs) == len(set(inputs))
     assert farm.said("JobFinished")[0]["executions"] > 0
 

@@ -263,7 +263,7 @@ def read(root: pathlib.Path) -> Iterator[File]:
 
 def broken(rule: Rule, root: pathlib.Path) -> dict[str, list[str]]:
     """Return the violations of `rule` by path."""
-    return {file.path: said for file in files(root) if (said := list(rule(file)))}
+    return {file.path: problems for file in files(root) if (problems := list(rule(file)))}
 
 
 @functools.cache
@@ -276,8 +276,8 @@ def broken_here(rule: Rule) -> dict[str, list[str]]:
 def test_every_file_keeps_the_rule(rule: Rule) -> None:
     """The listed exceptions are exempt."""
     against = {
-        path: said
-        for path, said in broken_here(rule).items()
+        path: problems
+        for path, problems in broken_here(rule).items()
         if (rule.__name__, path) not in EXCEPTIONS
     }
     assert not against, rule.__doc__

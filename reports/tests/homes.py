@@ -19,10 +19,10 @@ def crash(home, number, message="", data=b"", text="", check="resp:parse"):
         "exception", "IndexError", message or f"row {number}", frames=frames, text=text
     )
     data = data or random.Random(number).randbytes(number % 50 + 1)
-    told = (*check.split(":"), "own", "shop", "1.0", failure, ("shop",), data, "run-000")
-    return store.record(home, store.Occurrence(*told, BEGIN_S + 3600 * number, failed=1, tries=1))[
-        0
-    ]
+    fields = (*check.split(":"), "own", "shop", "1.0", failure, ("shop",), data, "run-000")
+    return store.record(
+        home, store.Occurrence(*fields, BEGIN_S + 3600 * number, failed=1, tries=1)
+    )[0]
 
 
 def measurement(home, selection=JOB, code='if magic == b"RIFF":', crashes=()):
@@ -37,7 +37,7 @@ def measurement(home, selection=JOB, code='if magic == b"RIFF":', crashes=()):
 def run(home, number, points=20, job=JOB, note="", fixed=()):
     """Write the event log of a run with a fuzz job and a suite, `number` days after the first."""
     name = f"run-{number:03}"
-    said = [
+    logged = [
         (None, events.RunStarted((job,), (job,), points, 1, 1, "fuzz run")),
         *((job, events.Progress(99 * at, 99, at, 2 * at, at, 0, 0, at)) for at in range(points)),
         (job, events.Noticed(note)),
@@ -49,6 +49,8 @@ def run(home, number, points=20, job=JOB, note="", fixed=()):
         (None, events.RunFinished("budget", 0, (), (), (), points, fixed_crashes=fixed)),
     ]
     home.run(name).mkdir()
-    lines = (events.to_json(events.Envelope(name, BEGIN_S + 86400 * number, *one)) for one in said)
+    lines = (
+        events.to_json(events.Envelope(name, BEGIN_S + 86400 * number, *one)) for one in logged
+    )
     (home.run(name) / "events.jsonl").write_text("\n".join(lines) + "\n")
     return home.run(name) / "events.jsonl"

@@ -58,13 +58,13 @@ def filled(text, context: dict) -> str:
     if isinstance(text, bool):
         return str(text).lower()
 
-    def told(found: re.Match) -> str:
+    def substitute(found: re.Match) -> str:
         result = value(found[1], context)
         if isinstance(result, bool):
             return str(result).lower()
         return "" if result is None else str(result)
 
-    return EXPRESSION.sub(told, str(text))
+    return EXPRESSION.sub(substitute, str(text))
 
 
 @dataclasses.dataclass
@@ -114,9 +114,9 @@ class Github:
             for line in _lines(matrix, context):
                 label = line.get("name", "-".join(map(str, line.values())) or name)
                 machine = Machine(self, self.folder / f"run-{self.run}" / label, project, event)
-                told = machine.steps(job["steps"], {}, None, {**context, "matrix": line})
+                outcome = machine.steps(job["steps"], {}, None, {**context, "matrix": line})
                 done[label] = machine
-                here = {"steps": {key: {"outputs": one} for key, one in told.items()}}
+                here = {"steps": {key: {"outputs": one} for key, one in outcome.items()}}
                 outputs = {key: filled(one, here) for key, one in job.get("outputs", {}).items()}
                 needs[name] = {"outputs": outputs}
         return done
@@ -167,7 +167,7 @@ class Machine:
                 "inputs": inputs,
                 "github": self.github,
                 "runner": {"temp": str(self.temporary)},
-                "steps": {key: {"outputs": told} for key, told in outputs.items()},
+                "steps": {key: {"outputs": outcome} for key, outcome in outputs.items()},
             }
             condition = str(step.get("if", "")).strip()
             if self.failed and "always()" not in condition:
@@ -177,10 +177,10 @@ class Machine:
             variables = {key: filled(one, context) for key, one in step.get("env", {}).items()}
             given = {key: filled(one, context) for key, one in step.get("with", {}).items()}
             if "run" in step:
-                code, told = self._run(filled(step["run"], context), variables, action, number)
+                code, outcome = self._run(filled(step["run"], context), variables, action, number)
             else:
-                code, told = self._use(step["uses"], given)
-            outputs[step.get("id", number)] = told
+                code, outcome = self._use(step["uses"], given)
+            outputs[step.get("id", number)] = outcome
             self.failed |= code != 0 and not step.get("continue-on-error")
         return outputs
 
@@ -231,12 +231,12 @@ class Machine:
         name = uses.partition("@")[0]
         if name.endswith("/fuzzfarm") or name == "./":
             root = self.workspace if name == "./" else ROOT
-            told = yaml.safe_load((root / "action.yml").read_text(encoding="utf-8"))
-            inputs = {key: one.get("default", "") for key, one in told["inputs"].items()}
-            outputs = self.steps(told["runs"]["steps"], {**inputs, **given}, root)
+            manifest = yaml.safe_load((root / "action.yml").read_text(encoding="utf-8"))
+            inputs = {key: one.get("default", "") for key, one in manifest["inputs"].items()}
+            outputs = self.steps(manifest["runs"]["steps"], {**inputs, **given}, root)
             context = {"steps": {key: {"outputs": one} for key, one in outputs.items()}}
             self.outputs = {
-                key: filled(one["value"], context) for key, one in told["outputs"].items()
+                key: filled(one["value"], context) for key, one in manifest["outputs"].items()
             }
             return int(self.failed), self.outputs
         stand_in = getattr(self, f"_{name.partition('/')[2].replace('/', '_').replace('-', '_')}")

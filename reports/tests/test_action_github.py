@@ -39,10 +39,10 @@ def variables(server, folder: pathlib.Path, **inputs: str) -> dict[str, str]:
 def test_the_cache_entry_of_another_job_is_discarded(key, is_own, tmp_path) -> None:
     with serving(private=True) as server:
         environment = variables(server, tmp_path, name="kv", cache_key=key)
-        asked = read(environment)
-        asked.kept.mkdir(parents=True)
-        assert lookup.outputs(asked, environment)["private"] == "true"
-    assert asked.kept.exists() == is_own
+        inputs = read(environment)
+        inputs.kept.mkdir(parents=True)
+        assert lookup.outputs(inputs, environment)["private"] == "true"
+    assert inputs.kept.exists() == is_own
 
 
 @pytest.mark.parametrize(("corpus", "earlier"), [("cache", ""), ("artifact", "yes")])
@@ -81,8 +81,8 @@ def test_a_budget_fits_into_the_job(runner, minutes, tmp_path, monkeypatch) -> N
     [("", False), ("mine tests/test_x.py --executions 9", False), ("resp", False), ("kv", True)],
 )
 def test_subjects_are_installed_only_on_demand(select, needed, tmp_path) -> None:
-    asked = read({"FUZZFARM_SELECT": select, "RUNNER_TEMP": str(tmp_path)})
-    assert subjects.are_needed(asked) == needed
+    inputs = read({"FUZZFARM_SELECT": select, "RUNNER_TEMP": str(tmp_path)})
+    assert subjects.are_needed(inputs) == needed
 
 
 def test_a_described_target_stays_sensitive(tmp_path: pathlib.Path, monkeypatch) -> None:

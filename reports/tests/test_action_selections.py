@@ -66,8 +66,8 @@ def write(folder, files):
 )
 def test_python_code_in_a_selection_is_recognized(server, mode, select, files, has_python):
     write(server, files)
-    asked = read({"FUZZFARM_SELECT": select, "FUZZFARM_MODE": mode})
-    assert native.contents(asked).has_python == has_python
+    inputs = read({"FUZZFARM_SELECT": select, "FUZZFARM_MODE": mode})
+    assert native.contents(inputs).has_python == has_python
 
 
 def test_the_build_cache_follows_the_dependencies_and_not_the_sources(server):
@@ -82,8 +82,8 @@ def test_the_build_cache_follows_the_dependencies_and_not_the_sources(server):
 def test_a_native_job_has_time_for_its_build(server):
     job, *_ = jobs.plan(discover(), jobs.Settings(minutes=10))
     assert job.timeout_minutes == 10 + 15 + 60
-    asked = read({"FUZZFARM_MINUTES": "300"})
-    assert within_job_limit(asked, {}, print, builds=True).minutes == 360 - 15 - 60
+    inputs = read({"FUZZFARM_MINUTES": "300"})
+    assert within_job_limit(inputs, {}, print, builds=True).minutes == 360 - 15 - 60
 
 
 def test_the_gate_counts_a_lock_file_only_if_it_is_tracked(server):
@@ -105,7 +105,7 @@ def names_of(name, folder):
 
 
 def test_each_name_gets_its_own_valid_artifact_and_cache_key(tmp_path):
-    found = {mark: names_of(f"a{mark}b", tmp_path) for mark in '-/\\:"<>*?,\n'}
+    found = {character: names_of(f"a{character}b", tmp_path) for character in '-/\\:"<>*?,\n'}
     assert found["-"] == {"job": "a-b", "artifact": "fuzzfarm-a-b"}
     assert found["/"]["job"] == "a/b"  # its cache entries stay valid
     assert len({it["artifact"] for it in found.values()}) == len(found)
@@ -114,9 +114,9 @@ def test_each_name_gets_its_own_valid_artifact_and_cache_key(tmp_path):
 
 
 def test_an_artifact_is_known_by_the_name_of_its_job(tmp_path):
-    asked = read({"RUNNER_TEMP": str(tmp_path)})
-    write(asked.arrived, {f"fuzzfarm-a-b-1/{artifacts.NAME}": "a/b"})
-    assert list(artifacts.arrived(asked)) == ["a/b"]
+    inputs = read({"RUNNER_TEMP": str(tmp_path)})
+    write(inputs.arrived, {f"fuzzfarm-a-b-1/{artifacts.NAME}": "a/b"})
+    assert list(artifacts.arrived(inputs)) == ["a/b"]
 
 
 @pytest.mark.nightly

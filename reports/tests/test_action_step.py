@@ -8,6 +8,6 @@ from fuzzfarm.reports.action.step import keep
 def test_a_corpus_that_cannot_be_kept_is_no_success(tmp_path) -> None:
     (tmp_path / "file").write_text("no folder", encoding="utf-8")
     for place, is_kept in (("cache", True), (str(tmp_path / "file" / "corpus"), False)):
-        asked = ActionInputs((), "hunt", None, place, "all", tmp_path)
-        assert (keep(asked, open_home(asked.home)) == 0) == is_kept, place
-        assert (asked.kept / "crashes").is_dir()
+        inputs = ActionInputs((), "hunt", None, place, "all", tmp_path)
+        assert (keep(inputs, open_home(inputs.home)) == 0) == is_kept, place
+        assert (inputs.kept / "crashes").is_dir()

@@ -88,7 +88,7 @@ def test_the_usual_starts_can_be_measured() -> None:
 
 
 @pytest.mark.parametrize(
-    ("selection", "said"),
+    ("selection", "expected"),
     [
         ("resp", "'resp' selects "),
         ("scheduler:parse", "does not take bytes"),
@@ -97,13 +97,13 @@ def test_the_usual_starts_can_be_measured() -> None:
     ],
 )
 def test_a_start_that_cannot_be_measured_is_rejected(
-    tmp_path: pathlib.Path, selection: str, said: str
+    tmp_path: pathlib.Path, selection: str, expected: str
 ) -> None:
     """The one-line error comes before any measurement."""
     farm = Farm(tmp_path / "home", tmp_path)
     done = farm.fuzz("bench", "start", "canary:sing", selection)
     assert done.code == 2
-    assert said in done.line
+    assert expected in done.line
 
 
 @pytest.mark.nightly

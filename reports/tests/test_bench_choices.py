@@ -190,8 +190,10 @@ def test_speed_is_the_number_of_test_cases_in_the_time_that_was_used() -> None:
         "hypothesis": (Result(None, 1000), Result(None, 1000)),
         "atheris": (Result(None, 0), Result(None, 0)),
     }
-    (said,) = verdicts.speeds([Row("case", "", 8.0, sides)])
-    assert said.startswith("hypothesis: fuzzfarm runs 1.60 times as many test cases per CPU second")
+    (expected,) = verdicts.speeds([Row("case", "", 8.0, sides)])
+    assert expected.startswith(
+        "hypothesis: fuzzfarm runs 1.60 times as many test cases per CPU second"
+    )
 
 
 @pytest.mark.parametrize(
@@ -204,22 +206,22 @@ def test_the_command_runs_both_sides_of_a_case(rival: str, tmp_path: pathlib.Pat
     path = tmp_path / "results.json"
     arguments = ["--seconds", "2", "--seeds", "1", "--only", "script", "--against", rival]
     arguments += ["--output", str(path), "--home", str(tmp_path / "home")]
-    told = CliRunner().invoke(command, arguments, standalone_mode=False)
-    assert told.exception is None, told.output
+    result = CliRunner().invoke(command, arguments, standalone_mode=False)
+    assert result.exception is None, result.output
     record = json.loads(path.read_text(encoding="utf-8"))
     (row,) = record["rows"]
     assert set(row["sides"]) == {OURS, rival}
     assert all(results[0]["executions"] > 0 for results in row["sides"].values()), row
-    assert told.return_value == (0 if record["reached"] else 1)
-    assert "script" in told.output
+    assert result.return_value == (0 if record["reached"] else 1)
+    assert "script" in result.output
 
 
 def test_unknown_names_are_rejected() -> None:
     """The error lists the valid names."""
-    for arguments, said in (
+    for arguments, expected in (
         (["--only", "nothing"], "matches no case"),
         (["--against", "afl"], "choose from hypothesis"),
         (["--seconds", "0"], "at least"),
     ):
-        told = CliRunner().invoke(command, arguments, standalone_mode=False)
-        assert said in str(told.exception)
+        result = CliRunner().invoke(command, arguments, standalone_mode=False)
+        assert expected in str(result.exception)

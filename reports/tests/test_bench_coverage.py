@@ -17,8 +17,8 @@ def test_each_side_has_its_branches_and_its_ratio(tmp_path: pathlib.Path) -> Non
     farm = Farm(home=tmp_path / "home", project=tmp_path)
     done = farm.fuzz("bench", "coverage", "--seconds", "4", "--only", "pymysql")
     row = next(line for line in done.stdout.splitlines() if line.startswith("pymysql/protocol.py"))
-    told = [float(number.replace(",", "")) for number in re.findall(r"[\d.,]+", row[20:])]
-    everything, ours, plain, to_plain, seeded, to_seeded = told
+    figures = [float(number.replace(",", "")) for number in re.findall(r"[\d.,]+", row[20:])]
+    everything, ours, plain, to_plain, seeded, to_seeded = figures
     assert 0 < ours <= everything
     assert to_plain == pytest.approx(ours / max(plain, 1), abs=0.006)
     assert to_seeded == pytest.approx(ours / max(seeded, 1), abs=0.006)

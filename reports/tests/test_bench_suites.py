@@ -83,17 +83,17 @@ def test_pytest_is_run_again_until_it_fails(
 
 
 @pytest.mark.parametrize(
-    ("arguments", "said"),
+    ("arguments", "expected"),
     [
         (["--only", "nosuch"], "choose from hpack_septet"),
         (["--seconds", "1"], "--seconds must be at least 5"),
     ],
 )
-def test_bad_options_are_named(arguments: list[str], said: str) -> None:
+def test_bad_options_are_named(arguments: list[str], expected: str) -> None:
     """One line lists the valid choices."""
     done = CliRunner().invoke(command, arguments)
     assert isinstance(done.exception, FarmError)
-    assert said in str(done.exception)
+    assert expected in str(done.exception)
 
 
 @pytest.mark.nightly

@@ -37,7 +37,7 @@ def found(name, *, new=True):
     return events.CrashFound(name, new, "confirmed", "3/3", "oracle", "t", 1, f"fuzz replay {name}")
 
 
-def told(name):
+def description_of(name):
     return events.CrashTold(name, "t", "", "", "", ("'x'",), 1, f"fuzz replay {name}")
 
 
@@ -49,7 +49,7 @@ def summarized(run, groups, **options):
     record = summary.RunRecord()
     for name in (*run.new_crashes, *run.known_crashes):
         record.note(JOB, found(name, new=name in run.new_crashes))
-        record.note(JOB, told(name))
+        record.note(JOB, description_of(name))
     for group in groups:
         record.note("", group)
     return "\n".join(summary.crashes(record, run, **options))

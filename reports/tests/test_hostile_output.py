@@ -219,10 +219,10 @@ def test_mistakes_and_our_own_tracebacks_are_guarded(command: Command) -> None:
 
 @pytest.mark.usefixtures("command")
 def test_the_action_uploads_no_secret(ids: dict[str, str], tmp_path: pathlib.Path) -> None:
-    asked = read({"RUNNER_TEMP": str(tmp_path), "FUZZFARM_CORPUS": "none"})
-    step.keep(asked, Home(pathlib.Path(".fuzz")))
+    inputs = read({"RUNNER_TEMP": str(tmp_path), "FUZZFARM_CORPUS": "none"})
+    step.keep(inputs, Home(pathlib.Path(".fuzz")))
     assert leaking_files(tmp_path) == []
-    assert {crash.id for crash in store.crashes(Home(asked.kept))} == {ids["##[a"], ids["viol"]}
+    assert {crash.id for crash in store.crashes(Home(inputs.kept))} == {ids["##[a"], ids["viol"]}
 
 
 def test_the_commands_of_the_action_carry_text_as_data(capsys: pytest.CaptureFixture[str]) -> None:

@@ -35,10 +35,10 @@ def crash_with(text: str) -> Crash:
 
 def run_report(text: str) -> str:
     found = events.CrashFound("crash-1", True, text, text, text, text, 9, text)
-    said = [events.RunStarted((text,), (text,), 60.0, 7, 2, text), events.JobStarted(1, 0, text)]
-    said += [found, events.Noticed(text), events.JobRefused(text, 3)]
-    said += [events.WorkerDied(1, text, None), events.RunFinished(text, 1, (), (), (), 1.0)]
-    return markdown(fold(text, journal([(text, it) for it in said])), {})
+    logged = [events.RunStarted((text,), (text,), 60.0, 7, 2, text), events.JobStarted(1, 0, text)]
+    logged += [found, events.Noticed(text), events.JobRefused(text, 3)]
+    logged += [events.WorkerDied(1, text, None), events.RunFinished(text, 1, (), (), (), 1.0)]
+    return markdown(fold(text, journal([(text, it) for it in logged])), {})
 
 
 def comments(text: str) -> str:

@@ -35,7 +35,7 @@ def ended(code: int, *new: str, reason: str = "budget") -> RunFinished:
     return RunFinished(reason, code, new, (), (), 12.0)
 
 
-def told(*events) -> list[bytes]:
+def log_lines(*events) -> list[bytes]:
     return [f"{to_json(Envelope('r', 1.0, 'kv:x', event))}\n".encode() for event in events]
 
 
@@ -55,7 +55,7 @@ STORMED = SuiteTestFinished("storm", 1, 9.0, 0, (), "1,000,000 keys")
     ],
 )
 def test_a_job_matches_its_event_log(job, events, state, cells) -> None:
-    one = result(job, None if events is None else fold("r", told(*events)))
+    one = result(job, None if events is None else fold("r", log_lines(*events)))
     assert one.state == state
     line = table.text([one]).splitlines()[1]
     assert line.split("  ")[0] == job.name
@@ -65,8 +65,10 @@ def test_a_job_matches_its_event_log(job, events, state, cells) -> None:
 
 
 def test_a_page_shows_what_failed_first_and_nothing_in_it_is_live() -> None:
-    wrong = result(STORM, fold("r", told(RUN, STORMED._replace(note="<b>|"), ended(1, "crash-1"))))
-    right = result(HUNT, fold("r", told(RUN, WORK, ended(0))))
+    wrong = result(
+        STORM, fold("r", log_lines(RUN, STORMED._replace(note="<b>|"), ended(1, "crash-1")))
+    )
+    right = result(HUNT, fold("r", log_lines(RUN, WORK, ended(0))))
     page = table.markdown([right, wrong], {"kv-stress": "[log](https://x.example)"})
     rows = [line for line in page.splitlines() if line.startswith("| kv")]
     assert [row.split()[1] for row in rows] == ["kv-stress", "kv"]
@@ -107,9 +109,9 @@ def project(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> pathlib.
 
 def test_a_nightly_run_has_all_that_the_project_offers(project: pathlib.Path) -> None:
     """The test uses a separate process, because discovery imports the targets' packages."""
-    told = json.loads(Farm(project, project).fuzz("matrix", "--json").stdout)["include"]
-    assert [job["select"] for job in told] == ["quiet", "tests/test_x.py"]
-    assert all(job["timeout_minutes"] > job["minutes"] for job in told)
+    matrix = json.loads(Farm(project, project).fuzz("matrix", "--json").stdout)["include"]
+    assert [job["select"] for job in matrix] == ["quiet", "tests/test_x.py"]
+    assert all(job["timeout_minutes"] > job["minutes"] for job in matrix)
 
 
 SUITE = '''"""Scenarios."""
@@ -145,7 +147,7 @@ def test_a_nightly_run_is_executed_and_reported(
 
 
 @pytest.mark.parametrize(
-    ("text", "said"),
+    ("text", "expected"),
     [
         ("minutes = 0", "minutes = 0: give a number above 0"),
         ("total_minutes = -1", "total_minutes = -1: give a number above 0"),
@@ -153,10 +155,10 @@ def test_a_nightly_run_is_executed_and_reported(
         ("hours = 1", "has the unknown key 'hours': use select, minutes, total_minutes"),
     ],
 )
-def test_a_wrong_table_is_reported(project: pathlib.Path, text: str, said: str) -> None:
+def test_a_wrong_table_is_reported(project: pathlib.Path, text: str, expected: str) -> None:
     file = project / "pyproject.toml"
     file.write_text(f"{file.read_text()}\n[tool.fuzzfarm.nightly]\n{text}\n", encoding="utf-8")
-    with pytest.raises(FarmError, match=said):
+    with pytest.raises(FarmError, match=expected):
         settings()
 
 

@@ -154,14 +154,14 @@ def test_damage_is_reported_with_the_rest(home):
     journal.write_text(journal.read_text().replace("0.4", "NaN")[:-20])
     (home.run("other") / "events.jsonl").mkdir(parents=True)
     page = built(home).read_text()
-    for told in (
+    for expected in (
         f"{broken.id} cannot be read",
         "truncated",
         "is nan",
         "not a regular file",
         whole.id,
     ):
-        assert told in page
+        assert expected in page
 
 
 def test_coverage_is_shown_with_its_time_or_with_the_command_that_measures_it(home):

@@ -329,7 +329,7 @@ def test_each_of_several_keys_decrypts(tmp_path) -> None:
 @pytest.mark.parametrize("state", ["flaky", "unconfirmed", "killed"])
 def test_no_message_of_an_affected_check_is_published(state) -> None:
     text, crash = "Marker", "crash-0123456789ab"
-    said = [
+    logged = [
         events.Noticed(text),
         events.WorkerDied(1, "SIGSEGV", text),
         events.AttemptBlocked("write", text, "write", text, 6, text),
@@ -340,12 +340,12 @@ def test_no_message_of_an_affected_check_is_published(state) -> None:
         events.JobFinished(1, 1, 1, 1, 1, 1.0, 1.0, 0.0, None, 0, 0, note=text),
     ]
     if state != "killed":
-        said += [
+        logged += [
             events.CrashFound(crash, True, state, "", "death", text, 6, "fuzz replay"),
             events.CrashTold(crash, text, text, text, text, (text,), 6, "fuzz replay"),
             events.RunFinished("budget", 0, (), (), (crash,), 1.0),
         ]
-    entries = [events.Envelope("run", 0.0, "image:decode@own#2", event) for event in said]
+    entries = [events.Envelope("run", 0.0, "image:decode@own#2", event) for event in logged]
     log = public_events.screen(entries, public=())
     assert text.encode() not in log.text()
     assert log.affected == {"image:decode"}

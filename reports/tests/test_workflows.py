@@ -53,8 +53,8 @@ def test_workflows_are_safe(tmp_path: pathlib.Path) -> None:
 
 @pytest.mark.parametrize("path", [ACTION, *WORKFLOWS], ids=lambda path: path.name)
 def test_workflow_scripts_are_sound(path: pathlib.Path) -> None:
-    told = yaml.safe_load(path.read_text(encoding="utf-8"))
-    parts = told["jobs"].values() if "jobs" in told else [told["runs"]]
+    workflow = yaml.safe_load(path.read_text(encoding="utf-8"))
+    parts = workflow["jobs"].values() if "jobs" in workflow else [workflow["runs"]]
     scripts = [step["run"] for part in parts for step in part["steps"] if "run" in step]
     assert scripts
     # Expressions are not shell code. The test above rejects any in `run` as an injection.

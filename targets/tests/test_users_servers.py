@@ -134,6 +134,6 @@ def test_load_that_could_evict_is_rejected_in_one_line(tmp_path, cache) -> None:
     before, farm = cache.snapshot(), Farm(tmp_path / "home", tmp_path)
     done = run(farm, "kv:stress@staging", "--scale", "0.2")
     assert (done.code, farm.crashes, cache.snapshot()) == (2, {}, before)
-    told = " ".join((done.stdout + done.stderr).split())
-    assert "scenario storm could evict your keys" in told
-    assert "raise maxmemory or use another server, or lower --scale" in told
+    output = " ".join((done.stdout + done.stderr).split())
+    assert "scenario storm could evict your keys" in output
+    assert "raise maxmemory or use another server, or lower --scale" in output

@@ -11,7 +11,7 @@ import textwrap
 
 from fuzzfarm.harness.crashes.crash import Occurrence
 from fuzzfarm.harness.failures.failure import Failure, Frame
-from fuzzfarm.harness.tests.farm import places_of_code
+from fuzzfarm.harness.tests.farm import bytecode_settings
 
 BROKEN = """
     '''Reads what its first letter says.'''
@@ -211,15 +211,15 @@ def pytest_output(
     tests: list[pathlib.Path], version: pathlib.Path, bare: pathlib.Path | None
 ) -> str:
     """Return pytest's output for one version of the package, without fuzzfarm if `bare` is set."""
-    places = [version] if bare is None else [bare, version]
+    folders = [version] if bare is None else [bare, version]
     done = subprocess.run(
         [sys.executable, "-P", "-m", "pytest", "-rA", "-q", "-p", "no:cacheprovider", *tests],
         cwd=version,
         env={
             "PATH": os.environ["PATH"],
-            "PYTHONPATH": os.pathsep.join(map(str, places)),
+            "PYTHONPATH": os.pathsep.join(map(str, folders)),
             "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1",
-            **places_of_code(),
+            **bytecode_settings(),
         },
         stdin=subprocess.DEVNULL,
         capture_output=True,

@@ -52,7 +52,7 @@ def thread(number: int, *owners: str, **changes: object) -> Thread:
     return dataclasses.replace(made, **changes)  # type: ignore[arg-type]
 
 
-def said(*texts: str, author: str = BOT, association: str = "NONE") -> tuple[Comment, ...]:
+def comments_with(*texts: str, author: str = BOT, association: str = "NONE") -> tuple[Comment, ...]:
     """Return comments, in order."""
     return tuple(
         Comment(at, text, author, association, 1_960_000_000.0) for at, text in enumerate(texts)

@@ -26,7 +26,7 @@ from fuzzfarm.triage.tests.github_state import (
     SECONDARY,
     TOKEN,
     Answer,
-    Asked,
+    ApiRequest,
     GitHub,
     planned,
     sometimes,
@@ -82,7 +82,7 @@ class _Handler(http.server.BaseHTTPRequestHandler):
             status = "failed" if hub.sarif_errors else "complete"
             return 200, {"processing_status": status, "errors": hub.sarif_errors or None}, {}
         if path == "/graphql" and token in hub.tokens:  # the description is of REST only
-            return hub.graph(Asked(query, body, hub.tokens[token], path))
+            return hub.graph(ApiRequest(query, body, hub.tokens[token], path))
         route = hub.description.route(self.command, path)
         if route is None:
             hub.description.violations.append(f"{self.command} {path} is not described")
@@ -96,7 +96,9 @@ class _Handler(http.server.BaseHTTPRequestHandler):
             elif operation == "users/get-authenticated":
                 answer = hub.who(hub.tokens[token])
             else:
-                answer = hub.answer(operation, names, Asked(query, body, hub.tokens[token], path))
+                answer = hub.answer(
+                    operation, names, ApiRequest(query, body, hub.tokens[token], path)
+                )
             hub.description.check_answer(operation, answer[0], answer[1])
         return answer
 

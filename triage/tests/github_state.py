@@ -109,7 +109,7 @@ class GitHub:
         reading = ("GET", "POST /graphql")
         return [request for request in self.requests if not request.startswith(reading)]
 
-    def answer(self, operation: str, names: tuple[str, ...], asked: Asked) -> Answer:
+    def answer(self, operation: str, names: tuple[str, ...], asked: ApiRequest) -> Answer:
         """Perform one operation, and return its response."""
         with self.lock:
             if f"{names[0]}/{names[1]}".casefold() != self.repo.casefold():
@@ -147,7 +147,7 @@ class GitHub:
             return self.error(403, "Resource not accessible by integration")
         return 200, {**self.description.example("public-user"), "login": login}, {}
 
-    def graph(self, asked: Asked) -> Answer:
+    def graph(self, asked: ApiRequest) -> Answer:
         """Answer the GraphQL queries of `triage file`, and no others."""
         query, about = asked.body["query"], asked.body["variables"]
         if "viewer { login }" in query:
@@ -179,15 +179,15 @@ class GitHub:
         """Return the comments of an issue."""
         return [one for one in self.comments.values() if one["issue_url"].endswith(f"/{number}")]
 
-    def says(self, number: int, body: str, login: str = "octo") -> None:
+    def add_comment(self, number: int, body: str, login: str = "octo") -> None:
         """Add a comment as a user."""
         with self.lock:
-            self._comment(self.issues[number], Asked({}, {"body": body}, login))
+            self._comment(self.issues[number], ApiRequest({}, {"body": body}, login))
 
     def create(self, title: str, login: str) -> int:
         """File an issue as a user, and return its number."""
         with self.lock:
-            _, issue, _ = self._create(Asked({}, {"title": title, "body": title}, login))
+            _, issue, _ = self._create(ApiRequest({}, {"title": title, "body": title}, login))
         number: int = issue["number"]
         return number
 
@@ -220,7 +220,7 @@ class GitHub:
         assert query.get("sort", "created") == "created"
         return sorted(found, key=_number, reverse=query.get("direction", "desc") == "desc")
 
-    def _page(self, items: list[dict[str, Any]], asked: Asked) -> Answer:
+    def _page(self, items: list[dict[str, Any]], asked: ApiRequest) -> Answer:
         size, page = int(asked.query.get("per_page", 30)), int(asked.query.get("page", 1))
         assert 1 <= size <= 100
         last = max(1, -(-len(items) // size))
@@ -248,7 +248,7 @@ class GitHub:
         errors = [{**why, "message": message} if message else why]
         return self.error(422, "Validation Failed", errors=errors)
 
-    def _create(self, asked: Asked) -> Answer:
+    def _create(self, asked: ApiRequest) -> Answer:
         if not self.has_issues:
             return self.error(410, "Issues are disabled for this repo")
         wrong = self._content("Issue", asked.body)
@@ -305,7 +305,7 @@ class GitHub:
         self.issues[issue["number"]] = {**issue, **changes}
         return 200, self.issues[issue["number"]], {}
 
-    def _comment(self, issue: dict[str, Any], asked: Asked) -> Answer:
+    def _comment(self, issue: dict[str, Any], asked: ApiRequest) -> Answer:
         wrong = self._content("IssueComment", asked.body)
         if wrong:
             return wrong
@@ -326,7 +326,7 @@ class GitHub:
         self.issues[number] = {**issue, "comments": issue["comments"] + 1}
         return 201, comment, {}
 
-    def _edit_comment(self, number: int, asked: Asked) -> Answer:
+    def _edit_comment(self, number: int, asked: ApiRequest) -> Answer:
         if number not in self.comments:
             return self.error(404, "Not Found")
         author = self.comments[number]["user"]["login"]
@@ -345,7 +345,7 @@ class GitHub:
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Asked:
+class ApiRequest:
     """One request: its query, JSON body, login and path."""
 
     query: Mapping[str, str]

@@ -40,11 +40,11 @@ def ids(home: Home) -> list[str]:
     return [crash.id for crash in sorted(found, key=lambda crash: len(crash.data))]
 
 
-def check(ended: Ended, told: str) -> None:
+def check(ended: Ended, context: str) -> None:
     """Check that a command ended cleanly, whatever its result."""
-    assert ended.code in (0, 1, 2, 3), f"{told}: {ended.code}\n{ended.stderr}"
-    assert "Traceback (most recent call last)" not in ended.stderr, told
-    assert ended.wall_s < TIME_S, told
-    assert ended.peak_mib < MEMORY_MIB, told
+    assert ended.code in (0, 1, 2, 3), f"{context}: {ended.code}\n{ended.stderr}"
+    assert "Traceback (most recent call last)" not in ended.stderr, context
+    assert ended.wall_s < TIME_S, context
+    assert ended.peak_mib < MEMORY_MIB, context
     odd = {letter for letter in ended.stdout + ended.stderr if not letter.isprintable()}
-    assert odd <= set(PRINTED), told
+    assert odd <= set(PRINTED), context

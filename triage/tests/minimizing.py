@@ -225,13 +225,15 @@ def minimized(
     job: Job,
     data: bytes,
     options: Options | None = None,
-    mark: str = "",
-    tell: Reporter = lambda _: None,
+    fingerprint: str = "",
+    report: Reporter = lambda _: None,
 ) -> Result:
     """Minimize `data`, and clean up afterwards."""
     with tempfile.TemporaryDirectory() as name:
         folder = pathlib.Path(name, "work")
-        return minimize_job(job, data, folder, mark or None, options or Options(seconds=30), tell)
+        return minimize_job(
+            job, data, folder, fingerprint or None, options or Options(seconds=30), report
+        )
 
 
 def clock_until(reached: Callable[[], object], then_s: float) -> Callable[[], float]:

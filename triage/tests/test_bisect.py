@@ -173,7 +173,7 @@ def test_the_search_can_be_bounded(
 
 
 @pytest.mark.parametrize(
-    ("arguments", "said"),
+    ("arguments", "expected"),
     [
         (["--good", "9.9"], "'9.9' is not a released version of fizz"),
         (["--bad", "nonsense"], "'nonsense' is not a released version of fizz"),
@@ -190,14 +190,14 @@ def test_an_impossible_request_is_reported_in_one_line(
     project: pathlib.Path,
     capsys: pytest.CaptureFixture[str],
     arguments: list[str],
-    said: str,
+    expected: str,
 ) -> None:
     """The exit code is 2, the line gives the valid choices, and nothing is stored."""
     crash = found(home, project)
     code, out, err = ran(capsys, crash.id, *arguments)
     assert code == 2
     assert out == ""
-    assert said in err.splitlines()[-1]
+    assert expected in err.splitlines()[-1]
     assert crashes.load(home, crash.id).bisections == {}
 
 

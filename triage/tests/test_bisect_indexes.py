@@ -154,12 +154,12 @@ def test_a_login_that_is_missing_or_wrong_is_one_line(
     monkeypatch.setenv("UV_DEFAULT_INDEX", shelf.url("open"))
     with pytest.raises(MissingError) as refused:
         released("fizz")
-    said = str(refused.value)
-    assert "requires a login, or rejects the configured one" in said
-    assert "UV_INDEX_NAME_USERNAME" in said
-    assert f"{shelf.address}/closed" in said
-    assert "somebody" not in said
-    assert "\n" not in said
+    message = str(refused.value)
+    assert "requires a login, or rejects the configured one" in message
+    assert "UV_INDEX_NAME_USERNAME" in message
+    assert f"{shelf.address}/closed" in message
+    assert "somebody" not in message
+    assert "\n" not in message
 
 
 def test_settings_that_uv_would_not_read_do_not_count(

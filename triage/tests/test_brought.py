@@ -83,10 +83,10 @@ def test_doubts_are_reported(text, why):
 
 
 def test_related_errors_of_one_function_are_probably_the_same():
-    told = [("AttributeError", 3), ("TypeError", 5), ("KeyError", 6), ("TypeError", 40)]
+    errors = [("AttributeError", 3), ("TypeError", 5), ("KeyError", 6), ("TypeError", 40)]
     first, second, *others = (
         store.of(store.Occurrence("t", "c", "s", "p", None, failure, ("shop",), b"", "r", at))
-        for error, at in told
+        for error, at in errors
         for failure in [read(trace(f"{error}: x", f"use{at}(a)", at=at))]
     )
     others.append(dataclasses.replace(second, package="another"))

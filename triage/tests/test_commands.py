@@ -157,17 +157,17 @@ def test_big_inputs_and_silent_deaths(home: Home, capsys: pytest.CaptureFixture[
 
 
 @pytest.mark.parametrize(
-    ("args", "told"),
+    ("args", "expected"),
     [
         (["show", "crash-123"], "no crash 'crash-123'"),
         (["list", "--home", "/nowhere/at/all"], "cannot be read: No such file or directory"),
     ],
 )
 def test_mistakes_are_one_line(
-    home: Home, capsys: pytest.CaptureFixture[str], args: list[str], told: str
+    home: Home, capsys: pytest.CaptureFixture[str], args: list[str], expected: str
 ) -> None:
     """The exit code is 2, and the line gives the problem and the next step."""
     code, out, err = ran(capsys, *args)
     assert (code, out) == (2, "")
-    assert told in err
+    assert expected in err
     assert err.count("\n") == 1

@@ -123,13 +123,13 @@ def test_a_nondeterministic_crash_is_flaky_with_a_suspected_cause(
     home = open_home(farm.home)
     import_one(home, farm, data)
     (made_up,) = crashes(home)
-    told = ""
+    output = ""
     for _ in range(30):  # repeat until some replays fail, which is random
         for crash in [item for item in crashes(home) if item.id != made_up.id] or [made_up]:
-            told = farm.triage("verify", crash.id, "--times", "6").stdout
-        if f"flaky (the result {reason}" in told:
+            output = farm.triage("verify", crash.id, "--times", "6").stdout
+        if f"flaky (the result {reason}" in output:
             return
-    raise AssertionError(told)
+    raise AssertionError(output)
 
 
 def import_one(home: Home, farm: Farm, data: bytes) -> None:

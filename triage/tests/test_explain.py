@@ -79,15 +79,15 @@ failures = st.builds(
 @given(failures, failures)
 def test_the_answer_is_that_of_the_fingerprint(one: Failure, other: Failure) -> None:
     """Two failures are reported as the same exactly if their fingerprints are equal."""
-    told = explain(Side("a", one), Side("b", other))
-    assert told.same == (fingerprint(one, ()) == fingerprint(other, ()))
-    assert all(line.isprintable() for line in lines(told))
-    assert json.loads(json.dumps(to_json(told)))["same"] == told.same
+    explanation = explain(Side("a", one), Side("b", other))
+    assert explanation.same == (fingerprint(one, ()) == fingerprint(other, ()))
+    assert all(line.isprintable() for line in lines(explanation))
+    assert json.loads(json.dumps(to_json(explanation)))["same"] == explanation.same
 
 
 def test_the_output_shows_which_parts_differ_and_which_were_ignored() -> None:
     """The parts are shown side by side, followed by the ignored errors and calls with reasons."""
-    told = "\n".join(lines(explain(Side("one", WRAPPED, ("rows",)), Side("other", OTHER))))
+    explanation = "\n".join(lines(explain(Side("one", WRAPPED, ("rows",)), Side("other", OTHER))))
     for part in (
         "different crashes: type differs",
         "≠ type     IndexError",
@@ -100,7 +100,7 @@ def test_the_output_shows_which_parts_differ_and_which_were_ignored() -> None:
         "- rows.py:9 in rows.counted.wrapper (decorator)",
         "+ rows.py:7 in rows.Rows.item: self.cells[at]",
     ):
-        assert part in told
+        assert part in explanation
 
 
 def test_crashes_and_files_are_compared(
@@ -127,22 +127,22 @@ def test_json_has_everything(
     file = tmp_path / "trace.txt"
     file.write_text(TEXT.replace("IndexError", "KeyError"), encoding="utf-8")
     code, out, err = ran(capsys, "--json", crash.id, str(file))
-    told = json.loads(out)
-    assert (code, err, told["differ"]) == (1, "", ["type"])
-    assert [error["type"] for error in told["a"]["errors"]] == ["rows.Bad", "IndexError"]
-    assert [call["counts"] for call in told["a"]["calls"]] == [False, False, True]
-    assert told["b"]["fingerprint"] == "v2|exception|KeyError|rows|.cells[_]"
+    explanation = json.loads(out)
+    assert (code, err, explanation["differ"]) == (1, "", ["type"])
+    assert [error["type"] for error in explanation["a"]["errors"]] == ["rows.Bad", "IndexError"]
+    assert [call["counts"] for call in explanation["a"]["calls"]] == [False, False, True]
+    assert explanation["b"]["fingerprint"] == "v2|exception|KeyError|rows|.cells[_]"
 
 
 @pytest.mark.parametrize(
-    ("name", "told"), [("crash-0123", "no crash"), ("empty.txt", "no complete traceback")]
+    ("name", "expected"), [("crash-0123", "no crash"), ("empty.txt", "no complete traceback")]
 )
 def test_mistakes_are_one_line(
-    home: Home, tmp_path: Path, capsys: pytest.CaptureFixture[str], name: str, told: str
+    home: Home, tmp_path: Path, capsys: pytest.CaptureFixture[str], name: str, expected: str
 ) -> None:
     """The exit code is 2, and the line gives the problem."""
     (tmp_path / "empty.txt").write_bytes(b"")
     given_name = str(tmp_path / name) if name.endswith(".txt") else name
     code, out, err = ran(capsys, given_name, given_name)
     assert (code, out, err.count("\n")) == (2, "", 1)
-    assert told in err
+    assert expected in err

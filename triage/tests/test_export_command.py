@@ -140,7 +140,7 @@ def test_mistakes_are_one_line(home: Home, export: Export) -> None:
     """The line names the bad value and the fix."""
     stored(home)
     stored(home, "odd")
-    for args, told in (
+    for args, expected in (
         (["crash-ffff", "--format", "json"], "no crash 'crash-ffff'"),
         (["--format", "pytest"], "2 tests do not fit into one file"),
         (["--format", "pytest", "--state", "fixed"], "there is no crash to export as a test"),
@@ -151,6 +151,6 @@ def test_mistakes_are_one_line(home: Home, export: Export) -> None:
     ):
         code, out, err = export(*args)
         assert (code, out) == (2, "")
-        assert told in err.splitlines()[-1]
+        assert expected in err.splitlines()[-1]
     assert export("--format", "yaml")[0] == 2
     assert export()[0] == 2

@@ -92,16 +92,16 @@ def test_the_farms_own_subjects_are_copied(
     ended = run_pytest(tests, project / "mended", project / "bare")
     assert set(ended.values()) == {"FAILED"}
     assert len(ended) == 3
-    told = " ".join(tests[0].read_text(encoding="utf-8").split())
-    assert "The subject is not from a package, so a snapshot of its code is copied below." in told
+    source = " ".join(tests[0].read_text(encoding="utf-8").split())
+    assert "The subject is not from a package, so a snapshot of its code is copied below." in source
 
 
 def test_a_plain_target_makes_a_plain_test(registry: Registry) -> None:
     """The file has no unneeded scaffolding, and reads like a handwritten test."""
     text = pytest_file(of(occurrence("error")), registry)
     assert len(text.splitlines()) < 100
-    for told in ("frail==1.0", "Seen in frail 1.0", "fuzz replay crash-", 'DATA = b"E"'):
-        assert told in text
+    for expected in ("frail==1.0", "Seen in frail 1.0", "fuzz replay crash-", 'DATA = b"E"'):
+        assert expected in text
     for machinery in ("import sys", "importlib", "subprocess", "SOURCES"):
         assert machinery not in text
     names = [node.name for node in ast.parse(text).body if isinstance(node, ast.FunctionDef)]
@@ -148,23 +148,23 @@ def test_a_crash_that_cannot_become_a_test_is_reported(
     registry: Registry, project: pathlib.Path, tmp_path: pathlib.Path
 ) -> None:
     """One line names the crash, or the module that prevents the export."""
-    for part, told in (
+    for part, expected in (
         ("target", "target 'gone' was not found"),
         ("check", "no longer has the check or subject of frail:gone@frail==1.0"),
         ("subject", "no longer has the check or subject of frail:read@gone==1.0"),
     ):
         changes: dict[str, Any] = {part: "gone"}
         crash = of(dataclasses.replace(occurrence("error"), **changes))
-        with pytest.raises(FarmError, match=told):
+        with pytest.raises(FarmError, match=expected):
             pytest_file(crash, registry)
     reads = Split("", check="DATA = open(__file__).read()\n\ndef check(a, b):\n    return DATA\n")
     lacks = Split("", check="from .rules import absent\n\ndef check(a, b):\n    absent()\n")
     bad = discover(write_splits(tmp_path, {"reads": reads, "lacks": lacks}, "probes_bad"))
-    for name, told in (
+    for name, expected in (
         ("reads", r"probes_bad\.reads\.check reads files from its own folder \(__file__\)"),
         ("lacks", r"needs 'absent', which the source of probes_bad\.lacks\.rules does not define"),
     ):
-        with pytest.raises(FarmError, match=told):
+        with pytest.raises(FarmError, match=expected):
             pytest_file(of(dataclasses.replace(occurrence("error"), target=name)), bad)
 
 

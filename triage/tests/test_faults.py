@@ -80,11 +80,11 @@ def test_a_fault_is_found_or_called_missed(farm: Farm) -> None:
     """The detectable bug is found with a small input. The undetectable one causes exit code 1."""
     done = farm.fuzz("faults", "lengths", "--executions", "20000", "--json")
     assert done.code == 1
-    said = rows(done)
-    assert said["greedy"]["found"] is True
-    assert bytes.fromhex(str(said["greedy"]["input"])).startswith(b"G")
-    assert said["greedy"]["check"] == "read"
-    assert said["silent"]["found"] is False
+    reported = rows(done)
+    assert reported["greedy"]["found"] is True
+    assert bytes.fromhex(str(reported["greedy"]["input"])).startswith(b"G")
+    assert reported["greedy"]["check"] == "read"
+    assert reported["silent"]["found"] is False
     assert "1 of 2 injected bugs found" in done.stderr
 
 
@@ -102,7 +102,7 @@ def test_a_run_with_a_fault_keeps_it_apart(farm: Farm) -> None:
 
 
 @pytest.mark.parametrize(
-    ("arguments", "said"),
+    ("arguments", "expected"),
     [
         (["faults", "nothing"], "has no bugs to inject"),
         (
@@ -115,12 +115,12 @@ def test_a_run_with_a_fault_keeps_it_apart(farm: Farm) -> None:
     ],
 )
 def test_a_bug_that_cannot_be_injected_is_reported(
-    farm: Farm, arguments: list[str], said: str
+    farm: Farm, arguments: list[str], expected: str
 ) -> None:
     """One line names the bad value and the valid ones."""
     done = farm.fuzz(*arguments)
     assert done.code == 2
-    assert said in done.stderr.splitlines()[-1]
+    assert expected in done.stderr.splitlines()[-1]
 
 
 def test_a_fault_is_injected_for_a_while_only() -> None:

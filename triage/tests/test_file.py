@@ -50,7 +50,7 @@ def test_a_crash_becomes_a_complete_issue(desk: Desk) -> None:
         "fuzz: resp",
         "fuzz: exception",
     }
-    for said in (
+    for expected in (
         f"<!-- fuzzfarm {crash.id} -->",
         "only documented errors are raised",
         "00000000  24 2d 30 0d 0a",
@@ -63,7 +63,7 @@ def test_a_crash_becomes_a_complete_issue(desk: Desk) -> None:
         "seen: once in 1 run",
         f"def test_{crash.id.replace('-', '_')}(",
     ):
-        assert said in issue["body"]
+        assert expected in issue["body"]
     noted = load(desk.home, crash.id)
     assert (noted.state, noted.issues["octo/hello"].number) == ("filed", 1)
 
@@ -83,9 +83,9 @@ def test_a_dry_run_changes_nothing_anywhere(desk: Desk, monkeypatch: pytest.Monk
     ]
     assert "dry run, nothing was changed" in err
     monkeypatch.delenv("GITHUB_TOKEN")
-    asked = len(desk.hub.requests)
+    request_count = len(desk.hub.requests)
     code, out, err = desk.file(yes=False)
-    assert (code, len(desk.hub.requests)) == (0, asked)
+    assert (code, len(desk.hub.requests)) == (0, request_count)
     assert "filed as http" in out
     assert "existing issues were not checked" in err
     assert (desk.hub.writes, sorted((path, path.read_bytes()) for path in _files(desk))) == (
@@ -102,9 +102,9 @@ def test_a_dry_run_shows_the_issue_and_the_comment_that_are_then_sent(
     (planned,) = json.loads(desk.file("--json", yes=False)[1])["actions"]
     with monkeypatch.context() as offline:
         offline.delenv("GITHUB_TOKEN")
-        asked = len(desk.hub.requests)
+        request_count = len(desk.hub.requests)
         shown = desk.file("--show", yes=False)[1]
-        assert len(desk.hub.requests) == asked
+        assert len(desk.hub.requests) == request_count
     assert (desk.file("--show")[0], desk.ours) == (2, [])
     desk.file()
     issue = desk.hub.issues[1]
@@ -184,7 +184,7 @@ def test_updates_of_a_duplicate_go_to_the_original(desk: Desk) -> None:
     desk.seen(1)
     desk.file()
     target = desk.hub.create("It hurts", "octo")
-    desk.hub.says(1, f"Duplicate of #{target}")
+    desk.hub.add_comment(1, f"Duplicate of #{target}")
     desk.close(1, "duplicate")
     desk.seen(1, run="night-2")
     for _ in range(2):

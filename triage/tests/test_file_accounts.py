@@ -14,7 +14,7 @@ __all__ = ["hub"]
 
 OTHER = TOKEN[::-1]
 """The token of a second account."""
-NIGHTS, MACHINES, BUGS, SIGHTINGS = 3, 8, 17, 1000
+NIGHTS, MACHINES, BUGS, OCCURRENCES = 3, 8, 17, 1000
 
 
 class Farm:
@@ -57,7 +57,7 @@ def test_two_accounts_and_eight_machines_file_each_bug_once(
     """
     hub.associations = {"other-bot": "COLLABORATOR"}
     farm = Farm(hub, tmp_path, MACHINES, monkeypatch, capsys)
-    seen = Counter(at % (NIGHTS * MACHINES * BUGS) for at in range(SIGHTINGS))
+    seen = Counter(at % (NIGHTS * MACHINES * BUGS) for at in range(OCCURRENCES))
     figures = []
     for night in range(NIGHTS):
         done: Counter[str] = Counter()
@@ -72,14 +72,14 @@ def test_two_accounts_and_eight_machines_file_each_bug_once(
         assert farm.file(machine) == {"skip": BUGS}
     assert len(hub.writes) == writes
     with capsys.disabled():
-        print(f"\n{SIGHTINGS} sightings; by night: done, issues, comments: {figures}")
+        print(f"\n{OCCURRENCES} sightings; by night: done, issues, comments: {figures}")
     assert [issues for _, issues, _ in figures] == [BUGS] * NIGHTS
     assert farm.comments() == {
         (number, login): 1 for number in hub.issues for login in hub.tokens.values()
     }
-    said = [[comment["body"] for comment in hub.comments_of(number)] for number in hub.issues]
-    counts = [max(int(text.split("**Seen ")[1].split()[0]) for text in texts) for texts in said]
-    assert sum(counts) == SIGHTINGS
+    bodies = [[comment["body"] for comment in hub.comments_of(number)] for number in hub.issues]
+    counts = [max(int(text.split("**Seen ")[1].split()[0]) for text in texts) for texts in bodies]
+    assert sum(counts) == OCCURRENCES
 
 
 @pytest.mark.parametrize("role", ["NONE", "CONTRIBUTOR", "COLLABORATOR", "OWNER"])
@@ -141,7 +141,7 @@ def test_a_comment_of_a_stranger_is_neither_believed_nor_edited(
         desk.seen(run=f"night-{night}")
         farm.file(0)
         if night == 1:
-            hub.says(1, hub.comments_of(1)[0]["body"], "mallory")
+            hub.add_comment(1, hub.comments_of(1)[0]["body"], "mallory")
     ours, copied = hub.comments_of(1)
     assert "**Seen 3 times**" in ours["body"]
     assert "**Seen 2 times**" in copied["body"]

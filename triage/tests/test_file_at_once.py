@@ -73,7 +73,7 @@ class Night:
         assert [code for code, _, _ in results] == [0] * processes, results
         return Counter(line.split()[0] for _, out, _ in results for line in out.splitlines())
 
-    def said_again(self) -> None:
+    def file_again(self) -> None:
         """Let the machines that raced file again, one after another."""
         if self.case.apart:
             for home in self.homes:
@@ -104,12 +104,12 @@ class Night:
             texts = [comment["body"] for comment in self.hub.comments_of(number)]
             counting = [text for text in texts if markers.counts(text, crash)]
             assert len(counting) <= 1
-            said = occurrences.Tally()
+            tally = occurrences.Tally()
             for text in (str(issue["body"]), *counting):
-                said = occurrences.joined(
-                    said, occurrences.from_record(markers.read_facts(text, crash))
+                tally = occurrences.joined(
+                    tally, occurrences.from_record(markers.read_facts(text, crash))
                 )
-            total += said.count
+            total += tally.count
         return total
 
     def steps(self) -> Counter[str]:
@@ -135,7 +135,7 @@ def first_night(night: Night) -> Counter[str]:
     assert len(hub.issues) == case.bugs + len(healed)
     assert case.apart or not healed
     assert night.counted() <= night.recorded  # in a race, the later edit overwrites the earlier
-    night.said_again()
+    night.file_again()
     assert night.counted() == night.recorded
     return done
 
@@ -147,7 +147,7 @@ def second_night(night: Night) -> Counter[str]:
     done = night.filed(night.case.processes)
     assert (done["create"], night.states()) == (0, {"open": bugs})
     assert done["update"] >= bugs
-    night.said_again()
+    night.file_again()
     assert night.counted() == night.recorded
     return done
 

@@ -43,7 +43,7 @@ def test_the_link_counts_more_than_a_guess_in_a_comment(desk: Desk) -> None:
     desk.seen()
     desk.file()
     guess, original = (desk.hub.create(title, "octo") for title in ("a", "b"))
-    desk.hub.says(1, f"Possible duplicate of #{guess}")
+    desk.hub.add_comment(1, f"Possible duplicate of #{guess}")
     desk.repeats(1, original)
     desk.seen(run="night-2")
     desk.file()
@@ -57,8 +57,10 @@ def test_a_duplicate_is_named_in_the_issue_too(desk: Desk) -> None:
     original = desk.hub.create("It hurts", "octo")
     other = desk.hub.create("It is fine", "octo")
     text = desk.hub.issues[1]["body"]
-    said = f"Duplicate of #{original}\n\n{text}\n\n```\nValueError: duplicate of #{other}\n```\n"
-    desk.hub.issues[1]["body"] = said
+    issue_body = (
+        f"Duplicate of #{original}\n\n{text}\n\n```\nValueError: duplicate of #{other}\n```\n"
+    )
+    desk.hub.issues[1]["body"] = issue_body
     desk.close(1, "duplicate")
     desk.seen(run="night-2")
     desk.file()
@@ -112,7 +114,9 @@ def test_any_repository_name_that_github_allows_works(hub: GitHub, desk: Desk, r
     another.file("--repo", repo)  # it is found by its label, not by the home's note
     assert (len(hub.issues), len(hub.comments)) == (1, 1)
     original = hub.create("It hurts", "octo")
-    hub.says(1, f"Duplicate of {hub.url}/{repo}/issues/{original}", repo.split("/", maxsplit=1)[0])
+    hub.add_comment(
+        1, f"Duplicate of {hub.url}/{repo}/issues/{original}", repo.split("/", maxsplit=1)[0]
+    )
     desk.close(1, "duplicate")
     desk.seen(run="night-9")
     assert desk.file("--repo", repo)[1].split()[2] == f"#{original}"

@@ -80,10 +80,10 @@ def test_a_rejection_is_one_line_and_leaves_nothing_half_filed(
     for bug in range(2):
         desk.seen(bug)
     desk.hub.faults = planned((where, fault))
-    said = desk.file("--seconds", "5")
-    assert said[0] == code, said
-    assert words in said[2]
-    assert len(said[2].splitlines()) == 1
+    result = desk.file("--seconds", "5")
+    assert result[0] == code, result
+    assert words in result[2]
+    assert len(result[2].splitlines()) == 1
     assert desk.ours == []
     assert desk.file()[0] == 0
     assert desk.ours == [(1, "open"), (2, "open")]

@@ -68,10 +68,10 @@ def test_an_invalid_test_case_is_not_smaller() -> None:
 
 def outlines_of(case: Case) -> Outlines:
     def outline(data: bytes, _spare: bool) -> Any:
-        said: list[Any] = []
+        described: list[Any] = []
         with contextlib.suppress(ValueError):
-            case.describe(data, said.append)
-        return said[-1]
+            case.describe(data, described.append)
+        return described[-1]
 
     return outline
 
@@ -125,12 +125,13 @@ def test_one_step_takes_the_place_of_several(total, must_open, rules, left) -> N
     steps = [one for number in rules for one in (number, False, False)]
     data = cases.dumps((False, 0, *steps[:-1], True))
     assert shows(data)
-    said: list[Any] = []
+    described: list[Any] = []
     with pytest.raises(ValueError, match="reached"):
         case.describe(
-            reduce(Search(Calling(shows), data, order=cases.order), cases.passes()), said.append
+            reduce(Search(Calling(shows), data, order=cases.order), cases.passes()),
+            described.append,
         )
-    assert [line.removeprefix("state.") for line in said[2:-2]] == left
+    assert [line.removeprefix("state.") for line in described[2:-2]] == left
 
 
 def test_items_of_lists_are_left_out_in_few_tries() -> None:

@@ -25,7 +25,15 @@ from fuzzfarm.triage.github.actions import (
 from fuzzfarm.triage.github.body import TargetContent
 from fuzzfarm.triage.github.decisions import plan
 from fuzzfarm.triage.github.threads import LABEL, Comment, Thread, View, is_decided
-from fuzzfarm.triage.tests.github_cases import CLOSED, NOW_S, OLD, crash, said, thread, view
+from fuzzfarm.triage.tests.github_cases import (
+    CLOSED,
+    NOW_S,
+    OLD,
+    comments_with,
+    crash,
+    thread,
+    view,
+)
 
 BOT = "farm-bot"
 
@@ -90,7 +98,7 @@ threads = st.builds(
         is_open=is_open,
         reason=reason,
         closed_s=None if is_open else 1_950_000_000.0,
-        comments=said(*comments, association="OWNER"),
+        comments=comments_with(*comments, association="OWNER"),
     ),
     st.integers(1, 9),
     st.sampled_from([(crash(bug).id,) for bug in range(4)] + [(OLD,), (OLD, crash(1).id)]),

@@ -29,8 +29,8 @@ from fuzzfarm.triage.tests.github_cases import (
     OLD,
     REPO,
     RULES,
+    comments_with,
     crash,
-    said,
     thread,
     view,
 )
@@ -62,14 +62,14 @@ def test_an_issue_in_the_wording_of_an_older_version_is_still_updated() -> None:
     """The data file holds an issue and two comments exactly as an earlier release wrote them."""
     old = json.loads((pathlib.Path(__file__).parent / "data" / "old-issue.json").read_bytes())
     one = crash()
-    filed = thread(7, one.id, body=old["body"], comments=said(old["occurrences"]))
+    filed = thread(7, one.id, body=old["body"], comments=comments_with(old["occurrences"]))
     assert why(one, filed) == "nothing new"
     runs = {**one.runs, "night-2": Seen(5, 1_950_000_000.0, 1_950_000_000.0, ("5.0.1",))}
     (update,) = plan([Candidate(crash(runs=runs))], view(filed), RULES)
     assert isinstance(update, Update)
     assert update.comment is not None
     assert (update.comment.body, update.total.count) == (old["occurrences"], 6)
-    closed = dataclasses.replace(filed, comments=said(old["closed"]), **CLOSED)
+    closed = dataclasses.replace(filed, comments=comments_with(old["closed"]), **CLOSED)
     assert decided(crash(0, *FIXED), closed) == ["Skip"]
     assert decided(crash(0, *BACK), closed) == ["Reopen"]
 
@@ -96,7 +96,9 @@ def test_a_strangers_marker_is_ignored() -> None:
     """Anyone can copy a marker into an issue or comment, but only triagers can set labels."""
     one = crash()
     assert decided(one, thread(7, one.id, labels=frozenset())) == ["Create"]
-    forged = said(markers.step("closed", one.id, "5.0.3"), "Duplicate of #3", author="mallory")
+    forged = comments_with(
+        markers.step("closed", one.id, "5.0.3"), "Duplicate of #3", author="mallory"
+    )
     assert decided(one, thread(7, one.id, comments=forged)) == ["Skip"]
     duplicate = thread(7, one.id, labels=frozenset({LABEL, "duplicate"}), comments=forged)
     assert "without `Duplicate of" in why(one, duplicate)
@@ -122,7 +124,7 @@ def test_new_occurrences_edit_one_comment() -> None:
     (first,) = plan([Candidate(later)], view(thread(7, one.id)), RULES)
     assert isinstance(first, Update)
     assert (first.comment, first.total.count) == (None, 6)
-    comments = said("hello", body.tally(one, first.total))
+    comments = comments_with("hello", body.tally(one, first.total))
     assert decided(later, thread(7, one.id, comments=comments)) == ["Skip"]
     runs = {"other-home": Seen(2, 1_950_000_000.0, 1_950_000_000.0, ("5.0.1",))}
     other = dataclasses.replace(one, runs=runs)
@@ -144,7 +146,7 @@ def test_fixed_is_closed_after_enough_replays() -> None:
         why(one, thread(7, one.id), rules=more)
         == "fixed, but only 3 of the 4 replays needed for closing have passed"
     )
-    step = said(body.closed(one, one.trials["5.0.2 passed"]))
+    step = comments_with(body.closed(one, one.trials["5.0.2 passed"]))
     assert decided(one, thread(7, one.id, comments=step, **CLOSED)) == ["Skip"]
     reopened = thread(7, one.id, comments=step, reason="reopened")
     assert why(one, reopened) == "someone reopened the issue"
@@ -157,10 +159,10 @@ def test_a_regression_opens_it_again() -> None:
     """This happens once per version. If a user closes it again, only a newer failure reopens it."""
     one = crash(0, *BACK)
     closing = body.closed(one, Trial("5.0.2", 1.0, 0, 3))
-    closed = thread(7, one.id, comments=said(closing), **CLOSED)
+    closed = thread(7, one.id, comments=comments_with(closing), **CLOSED)
     assert decided(one, closed) == ["Reopen"]
     opening = body.reopened(one, one.trials["5.0.3 failed"])
-    again = dataclasses.replace(closed, comments=said(closing, opening))
+    again = dataclasses.replace(closed, comments=comments_with(closing, opening))
     assert decided(one, again) == ["Skip"]
     newer = tried(one, Trial("5.0.4", NOW_S, 3, 3))
     assert decided(newer, again) == ["Reopen"]
@@ -169,7 +171,7 @@ def test_a_regression_opens_it_again() -> None:
 
 def test_a_home_that_never_saw_the_fix_sees_the_regression() -> None:
     """Another machine closed the issue as fixed in 5.0.2. This one sees a newer version fail."""
-    closing = said(body.closed(crash(), Trial("5.0.2", 1.0, 0, 3)))
+    closing = comments_with(body.closed(crash(), Trial("5.0.2", 1.0, 0, 3)))
     older = crash(0, ("5.0.0", 3, 1_990_000_000.0))
     newer = crash(0, ("5.0.3", 3, 1_990_000_000.0))
     assert decided(older, thread(7, older.id, comments=closing, **CLOSED)) == ["Skip"]
@@ -212,14 +214,14 @@ def test_not_planned_stays_closed() -> None:
 def test_updates_of_a_duplicate_go_to_the_original(word: str) -> None:
     """The original is neither opened nor closed, and the duplicate is not reopened."""
     one = crash(0, *BACK, runs={"new": Seen(9, 1.0, 2e9, ("5.0.3",))})
-    comments = said(word, author="octo", association="OWNER")
+    comments = comments_with(word, author="octo", association="OWNER")
     duplicate = thread(7, one.id, comments=comments, **(CLOSED | {"reason": "duplicate"}))
     assert place(one, view(duplicate)).unread == 12
     target = thread(12, labels=frozenset({"bug"}), author="octo", body="it hurts", is_open=False)
     (update,) = plan([Candidate(one)], view(duplicate, target), RULES)
     assert isinstance(update, Update)
     assert update.thread.number == 12
-    counted = dataclasses.replace(target, comments=said(body.tally(one, update.total)))
+    counted = dataclasses.replace(target, comments=comments_with(body.tally(one, update.total)))
     assert decided(one, duplicate, counted) == ["Skip"]
     ruled = dataclasses.replace(target, labels=frozenset({"wontfix"}))
     assert "labelled wontfix" in why(one, duplicate, ruled)
@@ -231,7 +233,7 @@ def test_a_duplicate_that_leads_nowhere_is_left_alone() -> None:
     labels = frozenset({LABEL, "duplicate"})
 
     def marked(number: int, text: str, *owners: str) -> Thread:
-        word = said(text, association="OWNER")
+        word = comments_with(text, association="OWNER")
         return thread(number, *owners, labels=labels, comments=word)
 
     assert "does not lead to an existing original" in why(one, marked(7, "Duplicate of #7", one.id))

@@ -100,8 +100,8 @@ def test_nothing_of_a_crash_gets_out_of_code(
     crash = of(seen)
     content_of = TargetContent(((message, message),), test=test)
     text = body.issue(crash, content_of)
-    said = OWN_HTML.sub("", outside(text))
-    assert not re.search(r"@|(?<!\w)#\d|http|<|>|!\w+!|Duplicate of|octocat", said), said
+    prose = OWN_HTML.sub("", outside(text))
+    assert not re.search(r"@|(?<!\w)#\d|http|<|>|!\w+!|Duplicate of|octocat", prose), prose
     assert markers.owners(text) == {crash.id}
     assert markers.owners(body.title(crash)) == frozenset()
 

@@ -64,8 +64,8 @@ def test_a_limit_is_waited_for_as_long_as_github_specifies() -> None:
     Without either, it starts at a minute and doubles.
     """
     clock = Clock()
-    asked = refusal(429, "slow down", **{"Retry-After": "17"})
-    assert patience(clock).attempt("x", after([asked])) == "done"
+    limited = refusal(429, "slow down", **{"Retry-After": "17"})
+    assert patience(clock).attempt("x", after([limited])) == "done"
     assert 17 <= clock.slept[-1] <= 18
     reset = {
         "X-RateLimit-Remaining": "0",

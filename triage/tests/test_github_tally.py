@@ -38,10 +38,12 @@ def test_joining_is_a_union(a: Tally, b: Tally, c: Tally) -> None:
 @given(tallies)
 def test_facts_survive_a_comment(one: Tally) -> None:
     """Any facts survive a round trip through a hidden marker."""
-    said = markers.facts("crash-0123456789ab", occurrences.to_record(one))
-    assert said.count("-->") == 1
-    assert "\n" not in said
-    assert occurrences.from_record(markers.read_facts(f"x\n{said}\ny", "crash-0123456789ab")) == one
+    marker = markers.facts("crash-0123456789ab", occurrences.to_record(one))
+    assert marker.count("-->") == 1
+    assert "\n" not in marker
+    assert (
+        occurrences.from_record(markers.read_facts(f"x\n{marker}\ny", "crash-0123456789ab")) == one
+    )
 
 
 @given(

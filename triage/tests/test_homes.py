@@ -106,10 +106,10 @@ def known_crashes(home: Home) -> list[Crash]:
 
 def imported(root: Path, sources: Iterable[Home]) -> Home:
     """Return a state directory into which the sources were imported in this order."""
-    home, told = open_home(root), io.StringIO()
+    home, output = open_home(root), io.StringIO()
     args = ["import", *(str(source.root) for source in sources), "--home", str(home.root)]
-    with contextlib.redirect_stdout(told), contextlib.redirect_stderr(told):
-        assert exit_status.run(triage, args) == 0, told.getvalue()
+    with contextlib.redirect_stdout(output), contextlib.redirect_stderr(output):
+        assert exit_status.run(triage, args) == 0, output.getvalue()
     return home
 
 

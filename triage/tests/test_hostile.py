@@ -143,12 +143,12 @@ def test_a_damaged_crash_is_one_line(damaged: dict[str, Damaged], how: str) -> N
     is_newer = how in ("another format", "newer")  # the whole state directory is then rejected
     assert result.named
     for command, ended in (*result.named, *result.over_all):
-        told = f"{' '.join(command)}\n{ended.stdout}{ended.stderr}"
-        check(ended, told)
+        context = f"{' '.join(command)}\n{ended.stdout}{ended.stderr}"
+        check(ended, context)
         lines = [line for line in ended.stderr.splitlines() if bad in line]
-        assert len(lines) == 1, told
-        assert "cannot be read" in lines[0] or command[0] == "import" or is_newer, told
-        assert len(lines[0]) < 600, told
+        assert len(lines) == 1, context
+        assert "cannot be read" in lines[0] or command[0] == "import" or is_newer, context
+        assert len(lines[0]) < 600, context
     for command, ended in result.named:
         assert (ended.code, ended.stdout) == (2, ""), command
         assert ended.stderr.count("\n") == 1, command
@@ -244,8 +244,8 @@ def test_garbage_files_are_rejected(
     """Every subcommand that reads files names the file in one line, and exits with code 2."""
     assert {"fingerprint", "import"} <= {command[0] for command, _ in refused[kind]}
     for command, ended in refused[kind]:
-        told = f"{command}\n{ended.stdout}{ended.stderr}"
-        check(ended, told)
-        assert ended.code == 2, told
-        assert "garbage \\x1b[31m\\u202e" in ended.stderr, told
-        assert ended.stderr.count("\n") == 1, told
+        context = f"{command}\n{ended.stdout}{ended.stderr}"
+        check(ended, context)
+        assert ended.code == 2, context
+        assert "garbage \\x1b[31m\\u202e" in ended.stderr, context
+        assert ended.stderr.count("\n") == 1, context

@@ -46,7 +46,7 @@ QUOTES = {
 ALL = "all of them"
 
 
-def told_in(text: str) -> Occurrence:
+def occurrence_with(text: str) -> Occurrence:
     """Return an occurrence with this text in every field that a subject controls."""
     frames = (
         Frame("examples.once.subject", text, 5, f"/{text}/{text}.py"),
@@ -75,7 +75,7 @@ def shown(
     for language in (*QUOTES, ALL):
         home = new_home(tmp_path_factory.mktemp("homes") / "home")
         first, root = ids(home)[0], str(home.root)
-        crash, _ = record(home, told_in(QUOTES.get(language, "".join(QUOTES.values()))))
+        crash, _ = record(home, occurrence_with(QUOTES.get(language, "".join(QUOTES.values()))))
         chosen = [verb for verb in verbs() if verb not in RUNNING or language == ALL]
         commands[language] = [
             *(one for verb in chosen for one in of_crash(verb, crash.id, first, home.root)),
@@ -100,8 +100,8 @@ def test_texts_of_a_subject_are_harmless(
 ) -> None:
     """Any text is shown or escaped, never raw, and JSON output stays valid."""
     for command, ended in shown[language]:
-        told = f"{' '.join(command)}\n{ended.stdout}{ended.stderr}"
-        check(ended, told)
+        context = f"{' '.join(command)}\n{ended.stdout}{ended.stderr}"
+        check(ended, context)
         if {"--json", "json", "sarif"} & {*command} and ended.stdout:
             json.loads(ended.stdout, parse_constant=_refuse)
 

@@ -52,18 +52,18 @@ def _with_facts(crash: Crash) -> Crash:
     )
 
 
-def places(value: object, at: tuple[Any, ...] = ()) -> Iterator[tuple[Any, ...]]:
+def value_paths(value: object, at: tuple[Any, ...] = ()) -> Iterator[tuple[Any, ...]]:
     """Yield the path to every value in a JSON document."""
     yield at
     if isinstance(value, dict | list):
         for key in value if isinstance(value, dict) else range(len(value)):
-            yield from places(value[key], (*at, key))
+            yield from value_paths(value[key], (*at, key))
 
 
 def variants(record: dict[str, Any]) -> Iterator[str]:
     """Yield JSON documents that differ from a valid one in one or two values, each in turn."""
     rng = random.Random(SEED)
-    ways = [way for way in places(record) if way]
+    ways = [way for way in value_paths(record) if way]
     rng.shuffle(ways)
     for number in range(VARIANTS):
         changed: Any = copy.deepcopy(record)
@@ -108,13 +108,13 @@ def test_no_value_breaks_a_subcommand(tmp_path: Path) -> None:
 
 
 def _check(command: list[str], ended: Ended) -> None:
-    told = f"{' '.join(command)}\n{ended.stdout[:2000]}{ended.stderr}"
-    assert ended.code in (0, 1, 2, 3), told
-    assert "Traceback (most recent call last)" not in ended.stderr, told
-    assert all(letter.isprintable() or letter in "\n\t" for letter in ended.stdout), told
-    assert all(letter.isprintable() or letter == "\n" for letter in ended.stderr), told
-    assert ended.wall_s < 10, told
-    assert ended.peak_mib < 400, told
+    context = f"{' '.join(command)}\n{ended.stdout[:2000]}{ended.stderr}"
+    assert ended.code in (0, 1, 2, 3), context
+    assert "Traceback (most recent call last)" not in ended.stderr, context
+    assert all(letter.isprintable() or letter in "\n\t" for letter in ended.stdout), context
+    assert all(letter.isprintable() or letter == "\n" for letter in ended.stderr), context
+    assert ended.wall_s < 10, context
+    assert ended.peak_mib < 400, context
     if {"--json", "json", "sarif"} & {*command} and ended.stdout:
         json.loads(ended.stdout, parse_constant=_refuse)
 

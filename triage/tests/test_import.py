@@ -353,7 +353,7 @@ def test_files_of_killed_imports_are_removed(
 
 
 @pytest.mark.parametrize(
-    ("args", "told"),
+    ("args", "expected"),
     [
         (["nowhere"], "nowhere cannot be read: No such file or directory"),
         (["."], "nothing to import: it contains no"),
@@ -370,7 +370,7 @@ def test_mistakes_are_one_line(
     monkeypatch: pytest.MonkeyPatch,
     capsys: pytest.CaptureFixture[str],
     args: list[str],
-    told: str,
+    expected: str,
 ) -> None:
     """The exit code is 2, and the line gives the problem and the next step."""
     (tmp_path / "here").mkdir()
@@ -378,7 +378,7 @@ def test_mistakes_are_one_line(
     Path("note.txt").write_text("a note")
     code, _, err = ran(capsys, "import", *args)
     assert code == 2
-    assert told in err
+    assert expected in err
     assert err.count("\n") == 1
 
 

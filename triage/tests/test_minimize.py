@@ -73,9 +73,9 @@ def test_other_crashes_are_kept_and_never_accepted(home: pathlib.Path) -> None:
     result = minimized(job_of("two:read", home), b"CCCAAABBB" * 100)
     assert result.data == b"AB"
     assert {other.data for other in result.others} == {b"A", b"C"}
-    marks = {other.fingerprint for other in result.others}
-    assert len(marks) == 2
-    assert result.fingerprint not in marks
+    fingerprints = {other.fingerprint for other in result.others}
+    assert len(fingerprints) == 2
+    assert result.fingerprint not in fingerprints
 
 
 def test_another_symptom_will_do_where_there_is_one_bug(home: pathlib.Path) -> None:
@@ -141,18 +141,18 @@ def test_the_time_limit_holds_and_progress_is_kept(home: pathlib.Path) -> None:
     job = job_of("tardy:read", home)
 
     def limited(resume: bytes | None) -> tuple[Result, list[Progress]]:
-        told: list[Progress] = []
-        clock = clock_until(lambda: told, 1.6)
+        reports: list[Progress] = []
+        clock = clock_until(lambda: reports, 1.6)
         options = Options(seconds=1.5, replays=1, resume=resume, clock=clock)
-        return minimized(job, NOISE, options, tell=told.append), told
+        return minimized(job, NOISE, options, report=reports.append), reports
 
-    first, told = limited(None)
-    assert [progress.data for progress in told] == [first.data]
+    first, reports = limited(None)
+    assert [progress.data for progress in reports] == [first.data]
     assert not first.complete
     assert first.failed
     assert len(first.data) < len(NOISE)
-    second, told = limited(first.data)
-    assert [progress.data for progress in told] == [second.data]
+    second, reports = limited(first.data)
+    assert [progress.data for progress in reports] == [second.data]
     assert second.failed
     assert len(second.data) < len(first.data)
     ignored, _ = limited(b"B")
@@ -165,7 +165,7 @@ def test_an_input_that_does_not_fail_is_left_alone(home: pathlib.Path) -> None:
     job = job_of("never:read", home)
     passes = minimized(job, b"nothing")
     assert (passes.reproducible, passes.failure, passes.tries) == (False, None, 3)
-    another = minimized(job, b"never", mark="v0|exception|KeyError|elsewhere")
+    another = minimized(job, b"never", fingerprint="v0|exception|KeyError|elsewhere")
     assert (another.reproducible, another.data) == (False, b"never")
     assert another.failure is not None
     assert another.failure.type == "ValueError"

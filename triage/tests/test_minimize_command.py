@@ -92,8 +92,8 @@ def test_the_small_input_takes_the_place_of_the_first(
     assert all(item.state == "confirmed" for item in others if item.id != crash.id)
     # Progress is printed too if minimization takes longer than a second.
     rest = [line for line in err.splitlines() if not line.startswith(f"{len(data)} → ")]
-    said = {line.removeprefix("also found while minimizing: ") for line in rest}
-    assert said == {item.id for item in others} - {crash.id}
+    printed = {line.removeprefix("also found while minimizing: ") for line in rest}
+    assert printed == {item.id for item in others} - {crash.id}
 
 
 def test_a_second_time_changes_nothing(home: Home, capsys: pytest.CaptureFixture[str]) -> None:
@@ -102,10 +102,14 @@ def test_a_second_time_changes_nothing(home: Home, capsys: pytest.CaptureFixture
     assert ran(capsys, crash.id)[0] == 0
     before = crashes.load(home, crash.id)
     code, out, _ = ran(capsys, crash.id, "--json", "--parallel", "1")
-    said = json.loads(out)
+    printed = json.loads(out)
     assert code == 0
-    assert (said["original_bytes"], said["size_bytes"]) == (len(NOISE) + 2, 2)
-    assert (said["input"], said["state"], said["complete"]) == (b"AB".hex(), "minimized", True)
+    assert (printed["original_bytes"], printed["size_bytes"]) == (len(NOISE) + 2, 2)
+    assert (printed["input"], printed["state"], printed["complete"]) == (
+        b"AB".hex(),
+        "minimized",
+        True,
+    )
     after = crashes.load(home, crash.id)
     assert (after.data, after.example.original_bytes) == (b"AB", before.example.original_bytes)
 
@@ -212,7 +216,7 @@ def test_a_part_that_was_split_off_stays_a_part(
 
 
 @pytest.mark.parametrize(
-    ("arguments", "said"),
+    ("arguments", "expected"),
     [
         (["--seconds", "0"], "--seconds 0: give a number above 0"),
         (["--seconds", "nan"], "--seconds nan: give a number above 0"),
@@ -221,9 +225,9 @@ def test_a_part_that_was_split_off_stays_a_part(
     ],
 )
 def test_mistakes_are_one_line(
-    home: Home, capsys: pytest.CaptureFixture[str], arguments: list[str], said: str
+    home: Home, capsys: pytest.CaptureFixture[str], arguments: list[str], expected: str
 ) -> None:
     """The exit code is 2, and the line names the bad value and the valid ones."""
     code, out, err = ran(capsys, "crash-12", *arguments)
     assert (code, out, len(err.splitlines())) == (2, "", 1)
-    assert said in err
+    assert expected in err

@@ -186,15 +186,15 @@ def test_nothing_is_tried_twice() -> None:
 
 def test_only_smaller_cases_are_adopted() -> None:
     """Candidates are ordered by length, then by simplicity. The oracle sees only smaller ones."""
-    asked: list[bytes] = []
+    candidates: list[bytes] = []
 
     def shows(case: bytes) -> bool:
-        asked.append(case)
+        candidates.append(case)
         return True
 
     search = Search(Calling(shows), b"5b")
     assert search.first([b"5b", b"5c", b"\x00b", b"500", b"5a", b"0b"]) == 4
-    assert (search.current, asked) == (b"5a", [b"5a"])
+    assert (search.current, candidates) == (b"5a", [b"5a"])
     assert search.every([b"50", b"4", b"5b", b"3"]) == 2
     assert search.current == b"4"
 
@@ -219,27 +219,27 @@ class Words:
 
 def test_a_pass_works_through_a_format() -> None:
     """The pass proposes shapes and gets back their indices. Unwritable shapes are skipped."""
-    heard: list[object] = []
+    received: list[object] = []
 
     def pass_(problem: Any) -> None:
         words = problem.current
-        heard.append(words)
-        heard.append(problem.first([[*words, b"bad"], [b"bad"], words, words[1:], words[2:]]))
-        heard.append(problem.current)
-        heard.append(problem.every([problem.current[:-1], [b"bad"], [b"x"]]))
-        heard.append((problem.current, problem.size(problem.current)))
+        received.append(words)
+        received.append(problem.first([[*words, b"bad"], [b"bad"], words, words[1:], words[2:]]))
+        received.append(problem.current)
+        received.append(problem.every([problem.current[:-1], [b"bad"], [b"x"]]))
+        received.append((problem.current, problem.size(problem.current)))
 
     assert after(compose(Words(), pass_), b"a b c d", lambda case: b"c" in case) == b"b c"
-    assert heard == [
+    assert received == [
         [b"a", b"b", b"c", b"d"],
         3,
         [b"b", b"c", b"d"],
         1,
         ([b"b", b"c"], 3),
     ]
-    heard.clear()
+    received.clear()
     assert after(compose(Words(), pass_), b"one", lambda _: True) == b"one"
-    assert heard == []
+    assert received == []
 
 
 def test_a_pass_has_a_name() -> None:

@@ -135,8 +135,8 @@ def test_escaped_texts_are_read(line: str) -> None:
 def test_any_text_is_harmless(lines: list[str]) -> None:
     """Text that only resembles a layout causes no error."""
     assert isinstance(as_printed(["E   x", *lines]), list)
-    mark = r"(most recent call last):\n"
-    assert isinstance(unescaped([f"{line}{mark}{line}" for line in lines]), list)
+    header = r"(most recent call last):\n"
+    assert isinstance(unescaped([f"{line}{header}{line}" for line in lines]), list)
 
 
 @pytest.mark.parametrize(
@@ -145,8 +145,8 @@ def test_any_text_is_harmless(lines: list[str]) -> None:
 )
 def test_hostile_text_costs_little(part: str) -> None:
     """Megabytes of text that resembles the start of a traceback are parsed quickly."""
-    mark = "(most recent call last):\\n"
-    for text in (part * 200_000, f"{mark}{part * 100_000}{mark}", f"E   x\n{part * 100_000}"):
+    header = "(most recent call last):\\n"
+    for text in (part * 200_000, f"{header}{part * 100_000}{header}", f"E   x\n{part * 100_000}"):
         began = time.process_time()
         read(text)
         assert time.process_time() - began < 5

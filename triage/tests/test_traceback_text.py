@@ -169,48 +169,51 @@ def failed(folder: Path, source: str) -> str:
 
 
 @pytest.fixture(scope="module")
-def told(tmp_path_factory: pytest.TempPathFactory) -> dict[str, str]:
+def tracebacks(tmp_path_factory: pytest.TempPathFactory) -> dict[str, str]:
     """Return the traceback of each bug."""
     folder = tmp_path_factory.mktemp("bugs")
     return {bug: failed(folder, source) for bug, source in BUGS.items()}
 
 
 @pytest.mark.parametrize("bug", BUGS)
-def test_a_real_traceback_is_named(told: dict[str, str], bug: str) -> None:
+def test_a_real_traceback_is_named(tracebacks: dict[str, str], bug: str) -> None:
     """Each form that an interpreter prints is read with its type, functions and chain."""
-    assert name(told[bug]) == NAMES[bug]
+    assert name(tracebacks[bug]) == NAMES[bug]
 
 
 @pytest.mark.parametrize("bug", ["plain", "chained", "group", "native"])
-def test_shifted_lines_change_nothing(told: dict[str, str], tmp_path: Path, bug: str) -> None:
+def test_shifted_lines_change_nothing(tracebacks: dict[str, str], tmp_path: Path, bug: str) -> None:
     """A bug that moves down in its file keeps its fingerprint."""
-    assert name(failed(tmp_path, "# a comment\n" * 30 + BUGS[bug])) == name(told[bug])
+    assert name(failed(tmp_path, "# a comment\n" * 30 + BUGS[bug])) == name(tracebacks[bug])
 
 
-def test_different_bugs_differ(told: dict[str, str]) -> None:
+def test_different_bugs_differ(tracebacks: dict[str, str]) -> None:
     """No two injected bugs share a fingerprint."""
-    assert len({name(text) for text in told.values()}) == len(BUGS)
+    assert len({name(text) for text in tracebacks.values()}) == len(BUGS)
 
 
 @pytest.mark.parametrize("shape", SHAPES)
 @pytest.mark.parametrize("bug", BUGS)
-def test_log_prefixes_change_nothing(told: dict[str, str], bug: str, shape: str) -> None:
+def test_log_prefixes_change_nothing(tracebacks: dict[str, str], bug: str, shape: str) -> None:
     """Line prefixes and surrounding log entries are not part of the failure."""
-    lines = ["starting", "", *told[bug].splitlines(), "going on", "Done: all"]
+    lines = ["starting", "", *tracebacks[bug].splitlines(), "going on", "Done: all"]
     logged = "\n".join(shape.format(at=at % 60, text=text) for at, text in enumerate(lines))
     assert name(logged) == NAMES[bug]
 
 
 @pytest.mark.parametrize("bug", BUGS)
-def test_the_last_complete_one_counts(told: dict[str, str], bug: str) -> None:
+def test_the_last_complete_one_counts(tracebacks: dict[str, str], bug: str) -> None:
     """Earlier failures and one that was cut off do not hide the last complete one."""
     begun = 'Traceback (most recent call last):\n  File "a.py", line 1, in f\n'
-    assert name(f"{told['silent']}\nlog\n{told['plain']}\n{told[bug]}\n{begun}") == NAMES[bug]
+    assert (
+        name(f"{tracebacks['silent']}\nlog\n{tracebacks['plain']}\n{tracebacks[bug]}\n{begun}")
+        == NAMES[bug]
+    )
 
 
-def test_a_prefix_on_the_first_line_only(told: dict[str, str]) -> None:
+def test_a_prefix_on_the_first_line_only(tracebacks: dict[str, str]) -> None:
     """A log message may share a line with the start of the traceback."""
-    assert name("ERROR: boom " + told["plain"]) == NAMES["plain"]
+    assert name("ERROR: boom " + tracebacks["plain"]) == NAMES["plain"]
 
 
 THREADS = """Timeout (0:00:01)!
@@ -293,7 +296,7 @@ def test_a_timer_of_the_driver_indicates_a_hang(error: str) -> None:
     assert own == f"v2|exception|{error.rpartition('.')[2]}|lexer.skip|_"
 
 
-def test_a_dead_child_names_the_failure_that_its_parent_reports(told: dict[str, str]) -> None:
+def test_a_dead_child_names_the_failure_that_its_parent_reports(tracebacks: dict[str, str]) -> None:
     """The driver's traceback after a native crash only reports that crash."""
     parent = """Traceback (most recent call last):
   File "/app/drive.py", line 9, in <module>
@@ -302,8 +305,8 @@ def test_a_dead_child_names_the_failure_that_its_parent_reports(told: dict[str, 
     return self.__get_result()
 concurrent.futures.process.BrokenProcessPool: terminated abruptly
 """
-    assert name(told["native"] + parent) == NAMES["native"]
-    assert name(told["native"] + parent + told["plain"]) == NAMES["plain"]
+    assert name(tracebacks["native"] + parent) == NAMES["native"]
+    assert name(tracebacks["native"] + parent + tracebacks["plain"]) == NAMES["plain"]
 
 
 def test_folders_may_be_named_like_our_packages() -> None:
@@ -337,12 +340,12 @@ def test_a_long_chain_keeps_both_ends(size: int) -> None:
 
 
 def test_the_command_names_every_file(
-    told: dict[str, str], tmp_path: Path, capsys: pytest.CaptureFixture[str]
+    tracebacks: dict[str, str], tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     """Each file gets one line, in order. A failure at the end of a huge log is found."""
     huge, clean = tmp_path / "huge.log", tmp_path / "clean.txt"
-    huge.write_text("INFO nothing\n" * (MAX_BYTES // 12) + told["plain"], encoding="utf-8")
-    clean.write_text(told["native"], encoding="utf-8")
+    huge.write_text("INFO nothing\n" * (MAX_BYTES // 12) + tracebacks["plain"], encoding="utf-8")
+    clean.write_text(tracebacks["native"], encoding="utf-8")
     code = exit_status.run(triage, ["fingerprint", str(huge), str(clean)])
     assert capsys.readouterr().out.splitlines() == [
         f"{huge}\t{NAMES['plain']}",
@@ -366,12 +369,12 @@ def test_files_without_a_failure_are_named(
 
 
 def test_the_log_of_a_dead_server_is_named_by_its_last_message(
-    told: dict[str, str], tmp_path: Path, capsys: pytest.CaptureFixture[str]
+    tracebacks: dict[str, str], tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     """This applies if the log has no failure. The given cause of death must be valid."""
     words, failed = tmp_path / "words.log", tmp_path / "failed.log"
     words.write_text("12:00:01 [77] listening\n12:00:02 [77] FATAL: no slot for 'x' left\n")
-    failed.write_text(told["plain"], encoding="utf-8")
+    failed.write_text(tracebacks["plain"], encoding="utf-8")
     assert (
         exit_status.run(triage, ["fingerprint", "--died", "exit 3", str(words), str(failed)]) == 0
     )

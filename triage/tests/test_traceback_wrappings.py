@@ -61,8 +61,8 @@ def unmarked(error) -> str:
 
 def boxed(error, width=140) -> str:
     file = io.StringIO()
-    told = Traceback.from_exception(type(error), error, error.__traceback__, width=width)
-    Console(file=file, width=width).print(told)
+    rendered = Traceback.from_exception(type(error), error, error.__traceback__, width=width)
+    Console(file=file, width=width).print(rendered)
     return file.getvalue()
 
 
@@ -85,7 +85,7 @@ def docker(at: int, line: str) -> str:
     return "".join(f"{json.dumps(record)}\n" for record in records)
 
 
-MARKS = (
+PREFIXES = (
     str,
     each_line(lambda at, line: f"2026-01-02T03:04:{at % 60:02}.{at}Z {line}\n"),
     each_line(lambda _, line: f"      {line}\n"),
@@ -106,7 +106,9 @@ RECORDS = (
     lambda text: table(text, ";"),
 )
 WRAPPINGS = st.tuples(
-    *map(st.sampled_from, (BUGS, (plain, unmarked, boxed), MARKS, RECORDS, ("\n", "\r\n", "\r"))),
+    *map(
+        st.sampled_from, (BUGS, (plain, unmarked, boxed), PREFIXES, RECORDS, ("\n", "\r\n", "\r"))
+    ),
     st.sampled_from(("utf-8", "utf-8-sig", "utf-16", "utf-32")),
     st.sampled_from((bytes, gzip.compress, bz2.compress, lambda it: lzma.compress(it, preset=0))),
 )
@@ -137,12 +139,16 @@ def test_the_layout_of_a_tool(errors, path) -> None:
 
 def test_a_cloud_function_and_a_shell_move_lines(errors) -> None:
     head, *calls, error = plain(errors["key"]).splitlines()
-    kind, _, said = error.partition(": ")
+    kind, _, message = error.partition(": ")
     noise = ["At line:1 char:1", "+ python ledger.py", "    + CategoryInfo   : NotSpecified", ""]
     texts = (
         "\r".join([f"[ERROR] {error}", head, *calls]).replace("  ", "\xa0\xa0") + "\nEND",
         json.dumps(
-            {"errorType": kind, "errorMessage": said, "stackTrace": [f"{one}\n" for one in calls]}
+            {
+                "errorType": kind,
+                "errorMessage": message,
+                "stackTrace": [f"{one}\n" for one in calls],
+            }
         ),
         "\n".join([f"python : {head}", *noise, *calls, error]),
     )

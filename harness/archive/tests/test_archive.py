@@ -174,11 +174,13 @@ def test_a_damaged_pack_is_named_and_the_rest_restored(
     damage(first, way)
     new = open_home(place.parent / "new")
     code = exit_status.run(fuzz, ["corpus", "pull", str(place), "--home", str(new.root), "--json"])
-    said = capsys.readouterr()
-    record = json.loads(said.out)
+    printed = capsys.readouterr()
+    record = json.loads(printed.out)
     assert code == record["exit_code"] == exit_status.SHRUNK == 4
-    assert [line for line in said.err.splitlines() if first.name[:12] in line] == record["problems"]
-    assert f"only {record['restored']} of {record['expected']} inputs were restored" in said.err
+    assert [line for line in printed.err.splitlines() if first.name[:12] in line] == record[
+        "problems"
+    ]
+    assert f"only {record['restored']} of {record['expected']} inputs were restored" in printed.err
     assert record["expected"] == 120
     assert 20 <= record["restored"] < 120
     assert record["restored"] + record["lost"] + record["shrunk"] == 120
@@ -338,7 +340,7 @@ def test_a_missing_package_is_named(
 
 
 @pytest.mark.parametrize(
-    ("arguments", "said"),
+    ("arguments", "expected"),
     [
         (["pull", "gs://bucket/x"], "a corpus remote must be a folder or s3://BUCKET/PREFIX"),
         (["pull", ""], "a corpus remote must be a folder"),
@@ -354,7 +356,7 @@ def test_an_invalid_remote_is_reported_in_one_line(
     capsys: pytest.CaptureFixture[str],
     monkeypatch: pytest.MonkeyPatch,
     arguments: list[str],
-    said: str,
+    expected: str,
 ) -> None:
     """The exit code is 2, and no request is made."""
     for name in ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"):
@@ -363,7 +365,7 @@ def test_an_invalid_remote_is_reported_in_one_line(
     given = [word.replace("{home}", str(home.root)) for word in arguments]
     assert exit_status.run(fuzz, ["corpus", *given, "--home", str(home.root)]) == 2
     (line,) = capsys.readouterr().err.splitlines()
-    assert said in line
+    assert expected in line
 
 
 def test_a_pull_reports_all_its_figures() -> None:

@@ -122,14 +122,14 @@ def test_two_writers_lose_nothing_in_a_bucket(server: Server, tmp_path: pathlib.
 
 
 @pytest.mark.parametrize(
-    ("place", "key", "said"),
+    ("place", "key", "expected"),
     [
         ("s3://nowhere/x", LOGIN["AWS_SECRET_ACCESS_KEY"], "there is no bucket nowhere"),
         ("s3://corpora/x", "wrong", "the credentials were rejected"),
     ],
 )
 def test_a_server_that_rejects_is_reported_in_one_line(
-    server: Server, capsys: pytest.CaptureFixture[str], place: str, key: str, said: str
+    server: Server, capsys: pytest.CaptureFixture[str], place: str, key: str, expected: str
 ) -> None:
     """A push exits with code 2. A pull exits with code 4, even the first one."""
     os.environ["AWS_SECRET_ACCESS_KEY"] = key  # the server's fixture restores it
@@ -137,9 +137,9 @@ def test_a_server_that_rejects_is_reported_in_one_line(
     stock(home, PARSE, some(1, 1))
     assert exit_status.run(fuzz, ["corpus", "push", place, "--home", str(home.root)]) == 2
     (line,) = capsys.readouterr().err.splitlines()
-    assert said in line
+    assert expected in line
     assert server.address in line
     assert (
         exit_status.run(fuzz, ["corpus", "pull", place, "--first", "--home", str(home.root)]) == 4
     )
-    assert said in capsys.readouterr().err.splitlines()[0]
+    assert expected in capsys.readouterr().err.splitlines()[0]

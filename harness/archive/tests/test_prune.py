@@ -105,8 +105,8 @@ def test_merge_brings_all_homes_together(
     (local_corpus.folder(homes[1], TOTAL) / sha256(some(3, 3)[0])).write_bytes(b"damaged")
     paths = [str(home.root) for home in homes]
     assert exit_status.run(fuzz, ["corpus", "merge", *paths[:2], "--home", paths[2], "--json"]) == 0
-    said = json.loads(capsys.readouterr().out)
-    assert [(one["inputs"], one["new"], one["left_out"]) for one in said] == [
+    stats = json.loads(capsys.readouterr().out)
+    assert [(one["inputs"], one["new"], one["left_out"]) for one in stats] == [
         (10, 10, 0),
         (18, 7, 1),
     ]
@@ -114,9 +114,9 @@ def test_merge_brings_all_homes_together(
         PARSE: 15,
         TOTAL: 2,
     }
-    told = local_corpus.read_indexes(homes[2], PARSE)
-    assert [told["redis"][sha256(data)] for data in some(10, 1)] == [NEEDED] * 10
-    assert set(told["hiredis"].values()) == {NEEDED}
+    indexes = local_corpus.read_indexes(homes[2], PARSE)
+    assert [indexes["redis"][sha256(data)] for data in some(10, 1)] == [NEEDED] * 10
+    assert set(indexes["hiredis"].values()) == {NEEDED}
     assert exit_status.run(fuzz, ["corpus", "merge", *paths[:2], "--home", paths[2]]) == 0
     assert ", 0 of them new" in capsys.readouterr().out
 
@@ -128,11 +128,14 @@ def test_merge_accepts_only_state_directories(
     good, empty = open_home(tmp_path / "good"), tmp_path / "empty"
     stock(good, PARSE, some(1, 1))
     empty.mkdir()
-    for wrong, said in ((empty, "is not a state directory"), (tmp_path / "gone", "cannot be read")):
+    for wrong, expected in (
+        (empty, "is not a state directory"),
+        (tmp_path / "gone", "cannot be read"),
+    ):
         new = ["--home", str(tmp_path / "new")]
         assert exit_status.run(fuzz, ["corpus", "merge", str(good.root), str(wrong), *new]) == 2
         (line,) = capsys.readouterr().err.splitlines()
-        assert said in line
+        assert expected in line
     assert not (tmp_path / "new").exists()
 
 

@@ -59,7 +59,7 @@ MISTAKES: list[tuple[list[str], int, list[str]]] = [
 
 
 @pytest.fixture(scope="module")
-def told(shared: Farm) -> dict[tuple[str, ...], Done]:
+def results(shared: Farm) -> dict[tuple[str, ...], Done]:
     """Run each command line and return its result.
 
     Check that no run starts and no state is lost.
@@ -77,10 +77,10 @@ def told(shared: Farm) -> dict[tuple[str, ...], Done]:
     ids=[" ".join(item[0]) or "empty" for item in MISTAKES],
 )
 def test_a_mistake_is_reported_in_one_line(
-    told: dict[tuple[str, ...], Done], arguments: list[str], code: int, words: list[str]
+    results: dict[tuple[str, ...], Done], arguments: list[str], code: int, words: list[str]
 ) -> None:
     """The line goes to stderr, and names the bad value and the fix."""
-    done = told[tuple(arguments)]
+    done = results[tuple(arguments)]
     assert done.code == code, done.stderr
     assert done.line.startswith("fuzz: ")
     assert done.stdout == ""

@@ -13,7 +13,7 @@ from click.testing import CliRunner, Result
 from fuzzfarm import check_contract
 from fuzzfarm.harness import scaffold
 from fuzzfarm.harness.commands.new import command
-from fuzzfarm.harness.tests.farm import places_of_code
+from fuzzfarm.harness.tests.farm import bytecode_settings
 from fuzzfarm.harness.tests.lean import FEW_PLUGINS
 from fuzzfarm.targets.discovery import contract, registry, selection
 from fuzzfarm.targets.support.errors import FarmError
@@ -53,7 +53,7 @@ def passes(*tool: str) -> None:
         text=True,
         check=False,
         timeout=60,
-        env={"PYTHONPATH": str(ROOT), "PATH": "", **FEW_PLUGINS, **places_of_code()},
+        env={"PYTHONPATH": str(ROOT), "PATH": "", **FEW_PLUGINS, **bytecode_settings()},
     )
     assert done.returncode == 0, done.stdout + done.stderr
 

@@ -24,7 +24,7 @@ def search(needed: set[str], evidence: str = "") -> tuple[set[str], int]:
     """Return the result for a failure that needs these exclusions, and the experiments it took."""
 
     def helps(names: tuple[str, ...]) -> bool:
-        wholes = tuple(f"{name}{mark}" for name in names for mark in ":.")
+        wholes = tuple(f"{name}{separator}" for name in names for separator in ":.")
         return all(one in names or one.startswith(wholes) for one in needed)
 
     found = Search(Candidates.read(listing(40, 30), evidence))

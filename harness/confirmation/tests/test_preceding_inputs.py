@@ -44,14 +44,14 @@ def python(folder: pathlib.Path, *arguments: str) -> "subprocess.CompletedProces
 
 def ask(needed: set[bytes], earlier: list[bytes], data: bytes) -> tuple[bytes | None, int]:
     """Return the result of `shortest` when just these inputs are needed, and its trial count."""
-    search, asked = shortest(earlier, data), 0
+    search, trials = shortest(earlier, data), 0
     try:
         row = next(search)
         while True:
-            asked += 1
+            trials += 1
             row = search.send(needed <= set(input_sequences.split(row)[:-1]))
     except StopIteration as end:
-        return end.value, asked
+        return end.value, trials
 
 
 def test_a_sequence_of_inputs_is_minimized() -> None:
@@ -60,9 +60,9 @@ def test_a_sequence_of_inputs_is_minimized() -> None:
     An input that fails alone gets no sequence, nor does one that no earlier input makes fail.
     """
     many = [b"%d" % number for number in range(1000)]
-    found, asked = ask({b"3", b"998"}, many, b"x")
+    found, trials = ask({b"3", b"998"}, many, b"x")
     assert found == input_sequences.joined([b"3", b"998", b"x"])
-    assert asked < MOST_TRIES
+    assert trials < MOST_TRIES
     assert ask({b"other"}, many, b"x") == (None, 1)
     assert ask(set(), many, b"x")[0] is None
     assert ask(set(), [], b"x") == (None, 0)

@@ -75,12 +75,12 @@ def test_verify_distinguishes_a_fix_from_luck(rows: Farm) -> None:
 def test_a_replay_reports_its_result_as_json(rows: Farm) -> None:
     """The output is one JSON object with the first failure."""
     (crash,) = rows.crashes
-    told = json.loads(rows.fuzz("replay", crash, "--times", "2", "--json").stdout)
-    assert (told["failed"], told["tries"], told["same"]) == (2, 2, True)
-    assert told["title"].startswith("ValueError in examples.rows.subject.make")
+    result = json.loads(rows.fuzz("replay", crash, "--times", "2", "--json").stdout)
+    assert (result["failed"], result["tries"], result["same"]) == (2, 2, True)
+    assert result["title"].startswith("ValueError in examples.rows.subject.make")
     write(rows, MENDED)
-    told = json.loads(rows.fuzz("replay", crash, "--json").stdout)
-    assert (told["failed"], told["tries"], told["trace"]) == (0, 1, None)
+    result = json.loads(rows.fuzz("replay", crash, "--json").stdout)
+    assert (result["failed"], result["tries"], result["trace"]) == (0, 1, None)
 
 
 def test_which_crashes_fail_a_run_can_be_chosen(rows: Farm) -> None:

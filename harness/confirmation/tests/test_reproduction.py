@@ -23,8 +23,8 @@ def test_new_crashes_go_first_and_a_much_smaller_input_is_always_tried(tmp_path)
     [job], _ = make_jobs(["canary"], discover(), home, (), 1)
     trials = Trials(tmp_path / "trials", 1)
     findings = Findings(home, "run", trials)
-    for mark, size in zip("aaaaaab", (30, 29, 28, 27, 26, 5, 40), strict=True):
-        findings.suspect(job, mark, Failure("exception", "Error"), b"EX".ljust(size))
+    for fingerprint, size in zip("aaaaaab", (30, 29, 28, 27, 26, 5, 40), strict=True):
+        findings.suspect(job, fingerprint, Failure("exception", "Error"), b"EX".ljust(size))
     assert [len(one.suspect.data) for one in verdicts_of(trials)] == [30, 40, 29, 28, 27, 5]
 
 

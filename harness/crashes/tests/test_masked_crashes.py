@@ -128,10 +128,10 @@ def test_the_blob_of_a_test_case_with_a_secret_is_masked() -> None:
 def test_events_are_masked_when_they_are_written_or_read(
     event: Noticed | SuiteTestFinished,
 ) -> None:
-    said = Envelope("run-1", 1.0, f"job {TOKEN}", event)
-    old = to_json(said)
+    envelope = Envelope("run-1", 1.0, f"job {TOKEN}", event)
+    old = to_json(envelope)
     with environment(**SECRETS):
-        assert not leaks(to_json(said) + repr(from_json(old)))
+        assert not leaks(to_json(envelope) + repr(from_json(old)))
         assert type(from_json(old).event) is type(event)
 
 

@@ -116,8 +116,8 @@ def test_an_export_points_at_the_project(home: Home) -> None:
     """SARIF has the line that the summary shows, and not the library's."""
     done = Farm(home.root, home.root).triage("export", "--format", "sarif")
     (run,) = json.loads(done.stdout)["runs"]
-    places = [result["locations"][0]["physicalLocation"] for result in run["results"]]
-    files = [place["artifactLocation"]["uri"].rpartition("/")[2] for place in places]
+    locations = [result["locations"][0]["physicalLocation"] for result in run["results"]]
+    files = [place["artifactLocation"]["uri"].rpartition("/")[2] for place in locations]
     assert files == ["stock.py"] * 3
 
 

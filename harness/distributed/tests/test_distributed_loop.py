@@ -54,12 +54,12 @@ class Cluster:
         figures = (1000 * (order.number + 1), 300.0, 50, 60, 5, 0, 0.0, active_s)
         kinds = (events.JobStarted(1, 0, None), events.JobReady(0.1), events.Progress(*figures))
         final = events.JobFinished(figures[0], 50, 60, 5, 0, active_s, 1.0, 0.0, None, 0, 0)
-        said = [(job, event) for job in order.weights for event in kinds]
+        pending = [(job, event) for job in order.weights for event in kinds]
         self.held[name] = order.weights or self.held.get(name, ())
-        said += [(job, final) for job in (self.held[name] if order.is_last else ended)]
+        pending += [(job, final) for job in (self.held[name] if order.is_last else ended)]
         if order.is_last:
-            said.append((None, events.RunFinished("budget", 0, (), (), (), 1.0)))
-        lines = [events.to_json(events.Envelope("node", 1.0, *one)) for one in said]
+            pending.append((None, events.RunFinished("budget", 0, (), (), (), 1.0)))
+        lines = [events.to_json(events.Envelope("node", 1.0, *one)) for one in pending]
         return encode_report(Report(order.number, lines, ended, order.is_last))
 
     def survey(self, call):
@@ -71,7 +71,7 @@ class Cluster:
     deliver = survey
 
     def of(self, kind):
-        return [said.event for said in self.said if isinstance(said.event, kind)]
+        return [it.event for it in self.envelopes if isinstance(it.event, kind)]
 
 
 def inline_thread(target, args, daemon):
@@ -93,9 +93,9 @@ def run(tmp_path, monkeypatch):
             with contextlib.closing(Hub(plan)) as hub:
                 parts = loop.Parts(cluster, cluster, hub, Merger(plan, hub))
                 coordinator = loop.Coordinator(parts, cluster.stop, jobs, cluster.clock)
-                cluster.said = list(coordinator.events())
-        assert isinstance(cluster.said[0].event, events.RunStarted)
-        return cluster.said[-1].event[:2]
+                cluster.envelopes = list(coordinator.events())
+        assert isinstance(cluster.envelopes[0].event, events.RunStarted)
+        return cluster.envelopes[-1].event[:2]
 
     return run
 
@@ -121,12 +121,12 @@ def test_a_lost_node_is_named_and_is_used_again_when_it_answers(run, capsys):
     assert cluster.of(events.NodeLost) == [("secret-host", "it did not answer")]
     assert sorted(it.node for it in cluster.of(events.NodeJoined)) == ["a", *["secret-host"] * 2]
     console = Console()
-    for said in cluster.said:
-        console.receive(said)
+    for envelope in cluster.envelopes:
+        console.receive(envelope)
     printed = capsys.readouterr()
     assert "node secret-host was lost: it did not answer" in printed.err
     assert "2 nodes with 8 cores took part; lost and back: secret-host" in printed.out
-    assert b"secret-host" not in screen(cluster.said, ()).text()
+    assert b"secret-host" not in screen(cluster.envelopes, ()).text()
 
 
 def test_a_finite_job_moves_to_a_node_that_joins_after_its_node_is_lost(run):
@@ -157,7 +157,7 @@ def test_a_job_that_no_node_can_run_is_rejected_at_once(run, selection, code):
     cluster.missing = {name: {OTHER: "it lacks hiredis"} for name in "ab"}
     assert run(cluster, (JOB, selection), seconds=200) == ("budget", code)
     assert cluster.of(events.JobRefused) == [("no node can run it: it lacks hiredis", 3)]
-    kinds = [type(said.event) for said in cluster.said]
+    kinds = [type(envelope.event) for envelope in cluster.envelopes]
     assert kinds.index(events.JobRefused) < kinds.index(events.JobFinished)
     assert not any(OTHER in order.weights for _, order in cluster.orders)
 
@@ -190,7 +190,7 @@ def test_a_run_that_loses_its_cluster_keeps_its_results_and_fails(run, lost):
     assert [end.executions for end in cluster.of(events.JobFinished)] == [3000]
     assert len(cluster.of(events.NodeLost)) == (lost == "nodes")
     assert cluster.now_s < 2 * loop.ABSENCE_S
-    assert b"secret-host" not in screen(cluster.said, ()).text()
+    assert b"secret-host" not in screen(cluster.envelopes, ()).text()
 
 
 def test_an_interrupted_run_collects_the_last_reports(run):

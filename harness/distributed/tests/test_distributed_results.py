@@ -63,7 +63,7 @@ class Cluster:
 
     def __init__(self, folder, plan):
         self.folder, self.plan, self.home = folder, plan, plan.home
-        self.homes, self.nodes, self.said, self.now_s = {}, {}, [], 0.0
+        self.homes, self.nodes, self.envelopes, self.now_s = {}, {}, [], 0.0
 
     def start(self):
         self.hub = Hub(self.plan, lambda: self.now_s)
@@ -80,7 +80,7 @@ class Cluster:
     def slice(self, name, lines=()):
         self.node(name)
         problems = self.hub.take(name, self.nodes[name].give())
-        self.said += self.merger.take(name, lines)
+        self.envelopes += self.merger.take(name, lines)
         self.nodes[name].take(self.hub.give(name, [JOB]))
         return problems
 
@@ -98,12 +98,12 @@ class Cluster:
         return crash, line(found)
 
     def finish(self, reason="budget"):
-        self.said += self.merger.finish(reason)
+        self.envelopes += self.merger.finish(reason)
         self.hub.close()
-        return self.said[-1].event
+        return self.envelopes[-1].event
 
     def all(self, kind):
-        return [said.event for said in self.said if isinstance(said.event, kind)]
+        return [envelope.event for envelope in self.envelopes if isinstance(envelope.event, kind)]
 
 
 @pytest.fixture
@@ -299,12 +299,12 @@ def test_lanes_restarts_and_lost_nodes_add_up(cluster):
     crash, _ = cluster.crash(cluster.node("b"))
     cluster.slice("b", [*BEGUN, line(progress(3))])
     cluster.merger.lose("b")
-    assert [said.event.executions for said in cluster.merger.tick()] == [133]
+    assert [envelope.event.executions for envelope in cluster.merger.tick()] == [133]
     assert cluster.finish().new_crashes == (crash.id,)
     (end,) = cluster.all(events.JobFinished)
     assert (end.executions, end.active_s, end.edges, end.crashes) == (133, 8.0, 50, 1)
     assert len(cluster.all(events.CrashTold)) == 1
-    assert {said.run for said in cluster.said} == {cluster.plan.options.run}
+    assert {envelope.run for envelope in cluster.envelopes} == {cluster.plan.options.run}
 
 
 BLIND = line(events.JobNotTested("blind", "no branch was reached", ""))
@@ -342,8 +342,10 @@ def test_the_log_does_not_grow_with_the_nodes(cluster):
     for number in range(30):
         notice = line(events.Noticed(f"process {number} was slow"))
         death = line(events.WorkerDied(number, "SIGSEGV", None))
-        cluster.said += cluster.merger.take(str(number), [*BEGUN, notice, death, line(progress(1))])
-        lengths.append(len(cluster.said))
+        cluster.envelopes += cluster.merger.take(
+            str(number), [*BEGUN, notice, death, line(progress(1))]
+        )
+        lengths.append(len(cluster.envelopes))
     assert set(lengths) == {4}
 
 
@@ -357,9 +359,9 @@ def test_no_field_of_an_event_is_trusted(cluster):
         record = json.loads(line(event))
         lines += [json.dumps({**record, field: value}) for field in record for value in values]
     cluster.slice("a", [*BEGUN, *lines])
-    cluster.said += cluster.merger.tick()
+    cluster.envelopes += cluster.merger.tick()
     assert cluster.finish().exit_code == 3
-    log = [events.to_json(said) for said in cluster.said]
+    log = [events.to_json(envelope) for envelope in cluster.envelopes]
     assert not any("\\u001b" in text or len(text) > 20_000 for text in log)
     assert sum("invalid event" in text for text in log) == 1
 

@@ -14,7 +14,7 @@ from fuzzfarm.harness.events.event_log import NAME, Journal
 from fuzzfarm.harness.events.events import Envelope, Noticed, from_json
 from fuzzfarm.harness.tests.farm import ROOT
 
-SAID = [
+ENVELOPES = [
     Envelope("r", float(number), None, Noticed(f"line {number}\n ñ \udcff")) for number in range(3)
 ]
 
@@ -24,19 +24,19 @@ def test_events_are_on_disk_once_they_are_received(tmp_path: Path) -> None:
     folder = tmp_path / "runs" / "r"
     with Journal(folder) as journal:
         assert journal.path == folder / NAME
-        for count, said in enumerate(SAID, 1):
-            journal.receive(said)
+        for count, envelope in enumerate(ENVELOPES, 1):
+            journal.receive(envelope)
             lines = journal.path.read_text(encoding="utf-8").splitlines()
-            assert [from_json(line) for line in lines] == SAID[:count]
+            assert [from_json(line) for line in lines] == ENVELOPES[:count]
 
 
 def test_an_event_log_is_appended_to(tmp_path: Path) -> None:
     """Reopening the log loses nothing."""
-    for said in SAID:
+    for envelope in ENVELOPES:
         with Journal(tmp_path) as journal:
-            journal.receive(said)
+            journal.receive(envelope)
     lines = (tmp_path / NAME).read_text(encoding="utf-8").splitlines()
-    assert [from_json(line) for line in lines] == SAID
+    assert [from_json(line) for line in lines] == ENVELOPES
 
 
 def test_an_event_log_survives_the_death_of_its_writer(tmp_path: Path) -> None:
@@ -62,4 +62,4 @@ def test_a_closed_event_log_rejects_events(tmp_path: Path) -> None:
     with Journal(tmp_path) as journal:
         pass
     with pytest.raises(ValueError):
-        journal.receive(SAID[0])
+        journal.receive(ENVELOPES[0])

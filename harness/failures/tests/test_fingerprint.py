@@ -186,8 +186,8 @@ def test_hang_is_where_most_of_its_stack_is() -> None:
         assert fingerprint(hang, OWN) == "v2|hang|Hang|reader"
         busy = dataclasses.replace(hang, chain=(failed("skip"),))
         assert fingerprint(busy, OWN) == fingerprint(hang, OWN)
-        told = Failure("exception", "RuntimeError", frames=way, chain=(hang,))
-        assert fingerprint(told, OWN) == fingerprint(hang, OWN)
+        wrapped = Failure("exception", "RuntimeError", frames=way, chain=(hang,))
+        assert fingerprint(wrapped, OWN) == fingerprint(hang, OWN)
 
 
 def test_memory_runs_out_anywhere() -> None:

@@ -81,13 +81,13 @@ def test_output_that_cannot_be_read_back_is_one_crash(kind: str) -> None:
     """The reader's message does not matter. Writer errors and undocumented errors stay separate."""
     subject = module("library.core", SUBJECT)
     check = module("targets_of_mine.parse", CHECKS[kind]).check
-    marks = {}
+    fingerprints = {}
     for value in (1, 2, 3, 13, 14):
         with pytest.raises(ValueError, match=r".") as raised:
             check(f"[{value}]", subject)
         failure = from_exception(raised.value)
         assert from_record(to_record(failure)) == failure
-        marks[value] = fingerprint(failure, ("library",))
-    assert marks[1] == marks[2]
-    assert len(set(marks.values())) == 4, marks
-    assert "Refused" in marks[1]
+        fingerprints[value] = fingerprint(failure, ("library",))
+    assert fingerprints[1] == fingerprints[2]
+    assert len(set(fingerprints.values())) == 4, fingerprints
+    assert "Refused" in fingerprints[1]

@@ -57,14 +57,14 @@ def test_the_call_path_does_not_matter(way: list[Frame], last: Frame, around: li
     plain = Failure("exception", "KeyError", frames=(last,))
     called = dataclasses.replace(plain, frames=(*way, last))
     assert fingerprint(plain, OWN) == fingerprint(called, OWN)
-    told = Failure(
+    wrapped = Failure(
         "exception",
         "subject.Error",
         frames=tuple(around),
         chain=(dataclasses.replace(called, via="cause"),),
     )
-    assert fingerprint(plain, OWN) == fingerprint(told, OWN)
-    group = Failure("exception", "ExceptionGroup", frames=tuple(around), members=(told,))
+    assert fingerprint(plain, OWN) == fingerprint(wrapped, OWN)
+    group = Failure("exception", "ExceptionGroup", frames=tuple(around), members=(wrapped,))
     assert fingerprint(plain, OWN) == fingerprint(group, OWN)
 
 

@@ -151,7 +151,7 @@ def test_a_gate_without_time_gives_no_verdict(tmp_path: pathlib.Path) -> None:
 
 
 @pytest.mark.parametrize(
-    ("arguments", "told"),
+    ("arguments", "expected"),
     [
         (("--base", "nowhere"), "--base nowhere: this commit does not exist here"),
         (("--executions", "0"), "--executions 0: give a number of 1 or more"),
@@ -160,9 +160,9 @@ def test_a_gate_without_time_gives_no_verdict(tmp_path: pathlib.Path) -> None:
     ],
 )
 def test_bad_input_is_one_line(
-    arguments: tuple[str, ...], told: str, tmp_path: pathlib.Path
+    arguments: tuple[str, ...], expected: str, tmp_path: pathlib.Path
 ) -> None:
     """The line names the bad value and the fix."""
     done = _farm(tmp_path, failing=Example(FAILING)).fuzz("gate", *arguments)
     assert done.code == 2
-    assert told in done.line
+    assert expected in done.line

@@ -161,8 +161,8 @@ def test_the_base_is_the_merge_base_of_the_branch(tmp_path: pathlib.Path) -> Non
 
     git(tmp_path, "clone", "--quiet", "--depth", "1", f"file://{there}", str(shallow))
     git(shallow, "remote", "set-head", "origin", "--delete")
-    for asked in (None, "HEAD~1"):
-        assert "this shallow clone does not have" in changes(shallow, asked, {}).unknown
+    for revision in (None, "HEAD~1"):
+        assert "this shallow clone does not have" in changes(shallow, revision, {}).unknown
     assert "no git repository" in changes(tmp_path, None, {"GIT_DIR": "/"}).unknown
 
 

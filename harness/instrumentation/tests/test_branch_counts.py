@@ -61,7 +61,7 @@ def loaded(hooks: patch_cache.Hooks) -> types.SimpleNamespace:
     return types.SimpleNamespace(**names)
 
 
-class Told:
+class CounterReader:
     """A reader of libFuzzer's counters after a call. `subject` counts its own branches."""
 
     def __init__(self) -> None:
@@ -78,45 +78,45 @@ class Told:
 
 
 @pytest.fixture
-def told() -> Iterator[Told]:
+def reader() -> Iterator[CounterReader]:
     """Yield the counters of a new subject."""
-    yield Told()
+    yield CounterReader()
     branch_counts.begin(0)
 
 
 @pytest.mark.parametrize("number", [0, 1, 4, 30])
-def test_branch_counts_match_those_of_atheris(told, monkeypatch, number: int) -> None:
+def test_branch_counts_match_those_of_atheris(reader, monkeypatch, number: int) -> None:
     trail: list[int] = []
     monkeypatch.setattr(atheris, "_trace_branch", trail.append)
     called = loaded(patch_cache.CALLS)
     trail.clear()
     called.work(number)
     expected = sorted(collections.Counter(trail).values())
-    assert sorted(filter(None, told(told.subject.work, number))) == expected
+    assert sorted(filter(None, reader(reader.subject.work, number))) == expected
 
 
-def test_counters_keep_their_places(told) -> None:
+def test_counters_keep_their_places(reader) -> None:
     """Counters of newly reached branches are appended, and those of other branches are 0."""
-    few = told(told.subject.deep, 2)
-    told(told.subject.work, 9)
-    assert told(told.subject.deep, 2) == few
-    assert not any(told(lambda number: number, 2))
+    few = reader(reader.subject.deep, 2)
+    reader(reader.subject.work, 9)
+    assert reader(reader.subject.deep, 2) == few
+    assert not any(reader(lambda number: number, 2))
 
 
-def test_branch_counts_saturate_at_255(told) -> None:
-    assert max(told(told.subject.deep, 254)) == 255
-    assert max(told(told.subject.deep, 700)) == 255
+def test_branch_counts_saturate_at_255(reader) -> None:
+    assert max(reader(reader.subject.deep, 254)) == 255
+    assert max(reader(reader.subject.deep, 700)) == 255
 
 
-def test_a_subject_may_hash_and_store_its_code(told) -> None:
-    codes = {told.subject.deep.__code__, told.subject.work.__code__}
+def test_a_subject_may_hash_and_store_its_code(reader) -> None:
+    codes = {reader.subject.deep.__code__, reader.subject.work.__code__}
     assert len(codes) == 2
-    constants = told.subject.deep.__code__.co_consts
+    constants = reader.subject.deep.__code__.co_consts
     own = next(one for one in constants if type(one) is branch_counts.Branch)
     assert pickle.loads(pickle.dumps(own)) is own
 
 
-def test_many_branches_of_small_and_large_files_have_a_counter_each(told) -> None:
+def test_many_branches_of_small_and_large_files_have_a_counter_each(reader) -> None:
     """The branches are reached one by one, and fill all the counters of their files."""
 
     def module(size: int) -> Call:
@@ -128,7 +128,7 @@ def test_many_branches_of_small_and_large_files_have_a_counter_each(told) -> Non
         return names["pick"]
 
     calls = [(pick, n) for size in (2, 40, 7) for pick in [module(size)] for n in range(size + 1)]
-    first = [bytes(told(*call)) for call in calls]
+    first = [bytes(reader(*call)) for call in calls]
     assert len(set(first)) == len(calls)
-    assert [bytes(told(*call)) for call in calls[::-9]] == first[::-9]
+    assert [bytes(reader(*call)) for call in calls[::-9]] == first[::-9]
     assert branch_counts.reached() > 3 * branch_counts.GROUP

@@ -22,7 +22,7 @@ print(wanted.__spec__.cached, wanted.told)
 """
 
 
-def told(folder: pathlib.Path, **variables: str) -> tuple[pathlib.Path, str]:
+def imported(folder: pathlib.Path, **variables: str) -> tuple[pathlib.Path, str]:
     """Return the bytecode path and the value of the module `wanted` in a fresh process."""
     environment = {"PATH": os.environ["PATH"], "XDG_CACHE_HOME": str(folder / "cache"), **variables}
     environment["PYTHONPATH"] = f"{ROOT}:{folder}"
@@ -52,23 +52,23 @@ def test_code_is_kept_where_python_may_write_none(source: pathlib.Path) -> None:
 
     An edited source is recompiled.
     """
-    place, word = told(source.parent, PYTHONDONTWRITEBYTECODE="1")
+    place, word = imported(source.parent, PYTHONDONTWRITEBYTECODE="1")
     assert word == "one"
     assert place.is_relative_to(source.parent / "cache" / "fuzzfarm")
     assert place.is_file()
     assert not (source.parent / "__pycache__").exists()
     source.write_text("told = 'another'\n", encoding="utf-8")
-    assert told(source.parent, PYTHONDONTWRITEBYTECODE="1") == (place, "another")
+    assert imported(source.parent, PYTHONDONTWRITEBYTECODE="1") == (place, "another")
 
 
 def test_bytecode_next_to_the_sources_is_read(source: pathlib.Path) -> None:
     """An installation is not recompiled, but bytecode that does not match its source is ignored."""
-    place, _ = told(source.parent)
+    place, _ = imported(source.parent)
     assert place.parent == source.parent / "__pycache__"
     before = place.read_bytes()
-    assert told(source.parent, PYTHONDONTWRITEBYTECODE="1") == (place, "one")
+    assert imported(source.parent, PYTHONDONTWRITEBYTECODE="1") == (place, "one")
     source.write_text("told = 'another'\n", encoding="utf-8")
-    kept, word = told(source.parent, PYTHONDONTWRITEBYTECODE="1")
+    kept, word = imported(source.parent, PYTHONDONTWRITEBYTECODE="1")
     assert word == "another"
     assert kept.is_relative_to(source.parent / "cache")
     assert place.read_bytes() == before
@@ -77,7 +77,7 @@ def test_bytecode_next_to_the_sources_is_read(source: pathlib.Path) -> None:
 def test_a_cache_folder_that_the_user_chose_is_used(source: pathlib.Path) -> None:
     """`PYTHONPYCACHEPREFIX` overrides all other settings."""
     prefix = source.parent / "prefix"
-    place, _ = told(source.parent, PYTHONPYCACHEPREFIX=str(prefix))
+    place, _ = imported(source.parent, PYTHONPYCACHEPREFIX=str(prefix))
     assert place.is_relative_to(prefix)
     assert not (source.parent / "cache").exists()
 

@@ -28,7 +28,7 @@ def subject(
     return Subject("m:a", "s", package, requires=requires, pins=types.MappingProxyType(pins or {}))
 
 
-def says(python: pathlib.Path, program: str) -> str:
+def output_of(python: pathlib.Path, program: str) -> str:
     """Return the program's output in that environment, without the caller's import paths."""
     environ = {key: value for key, value in os.environ.items() if key != "PYTHONPATH"}
     done = subprocess.run(
@@ -73,18 +73,18 @@ def test_an_environment_is_made_once(envs: pathlib.Path) -> None:
 def test_a_worker_finds_what_it_imports(envs: pathlib.Path) -> None:
     """The worker sees the pinned version, fuzzfarm's packages and the engine, but nothing else."""
     python = environments.prepare(envs, subject(), PINNED).python
-    assert says(python, "import sqlparse; print(sqlparse.__version__)") == PINNED
+    assert output_of(python, "import sqlparse; print(sqlparse.__version__)") == PINNED
     rooms = "import fuzzfarm.harness.protocol.spec, fuzzfarm.corpus"
-    assert says(python, f"{rooms}; print('fine')") == "fine"
+    assert output_of(python, f"{rooms}; print('fine')") == "fine"
     discovered = (
         "from fuzzfarm.targets.discovery import registry; print(len(registry.discover().broken))"
     )
-    assert says(python, discovered) == "0"
+    assert output_of(python, discovered) == "0"
     if importlib.util.find_spec("atheris") is not None:
-        assert says(python, "import atheris; print(callable(atheris.Setup))") == "True"
+        assert output_of(python, "import atheris; print(callable(atheris.Setup))") == "True"
     for absent in ("click", "packaging", "hiredis", "redis", "rich"):
-        assert f"No module named '{absent}'" in says(python, f"import {absent}")
-    order = says(python, "import sys; print(*sys.path[-2:])").split()
+        assert f"No module named '{absent}'" in output_of(python, f"import {absent}")
+    order = output_of(python, "import sys; print(*sys.path[-2:])").split()
     assert [pathlib.Path(path).name for path in order] == ["site-packages", "bring"]
 
 
@@ -94,7 +94,7 @@ def test_further_packages_are_brought_along(envs: pathlib.Path, tmp_path: pathli
     (tmp_path / "brought_q" / "__init__.py").write_text("X = 7\n", encoding="utf-8")
     made = environments.prepare(envs, subject(), PINNED, brings=(tmp_path / "brought_q",))
     assert not made.created
-    assert says(made.python, "import brought_q; print(brought_q.X)") == "7"
+    assert output_of(made.python, "import brought_q; print(brought_q.X)") == "7"
 
 
 def test_links_follow_a_farm_that_moved(envs: pathlib.Path) -> None:
@@ -168,14 +168,14 @@ def test_concurrent_processes_build_an_environment_once(tmp_path: pathlib.Path) 
 
 
 @pytest.mark.parametrize(
-    ("version", "with_", "said"),
+    ("version", "with_", "expected"),
     [
         ("0.0.99", (), "no version of sqlparse==0.0.99"),
         (PINNED, ("packaging>99",), "packaging>99"),
     ],
 )
 def test_a_failed_installation_is_reported(
-    tmp_path: pathlib.Path, version: str, with_: tuple[str, ...], said: str
+    tmp_path: pathlib.Path, version: str, with_: tuple[str, ...], expected: str
 ) -> None:
     """One line gives the requirement, uv's reason and the fix. No files are left."""
     with pytest.raises(MissingError) as caught:
@@ -183,14 +183,14 @@ def test_a_failed_installation_is_reported(
     line = str(caught.value)
     assert caught.value.exit_code == 3
     assert line.startswith("cannot install ")
-    assert said in line
+    assert expected in line
     assert "--with REQUIREMENT" in line
     assert "\n" not in line
     assert [path for path in tmp_path.iterdir() if path.is_dir()] == []
 
 
 @pytest.mark.parametrize(
-    ("with_", "said"),
+    ("with_", "expected"),
     [
         ("two words", "malformed requirement 'two words'"),
         ("x==", "malformed requirement"),
@@ -200,17 +200,19 @@ def test_a_failed_installation_is_reported(
         ("SQLParse<1", "names the subject's own package, which is pinned to 0.5.0"),
     ],
 )
-def test_a_malformed_requirement_is_reported(tmp_path: pathlib.Path, with_: str, said: str) -> None:
+def test_a_malformed_requirement_is_reported(
+    tmp_path: pathlib.Path, with_: str, expected: str
+) -> None:
     """The error comes before anything is built."""
     with pytest.raises(FarmError) as caught:
         environments.prepare(tmp_path / "envs", subject(), PINNED, (with_,))
     assert type(caught.value) is FarmError
-    assert said in str(caught.value)
+    assert expected in str(caught.value)
     assert not (tmp_path / "envs").exists()
 
 
 @pytest.mark.parametrize(
-    ("asked", "version", "with_", "wanted"),
+    ("requested", "version", "with_", "wanted"),
     [
         (subject("a", ("a>=5", "program:sh")), "4", (), ["a==4"]),
         (subject("a", ("a[x]>=5",)), "4", (), ["a[x]==4"]),
@@ -225,10 +227,10 @@ def test_a_malformed_requirement_is_reported(tmp_path: pathlib.Path, with_: str,
     ],
 )
 def test_precedence_of_requirements(
-    asked: Subject, version: str | None, with_: tuple[str, ...], wanted: list[str]
+    requested: Subject, version: str | None, with_: tuple[str, ...], wanted: list[str]
 ) -> None:
     """The order is the pinned version, `--with`, the subject's own pins, then its requirements."""
-    assert list(environments.wanted_requirements(asked, version, with_)) == wanted
+    assert list(environments.wanted_requirements(requested, version, with_)) == wanted
 
 
 def test_the_name_of_an_environment_describes_its_content() -> None:
@@ -247,7 +249,7 @@ def test_a_malformed_range_is_reported() -> None:
 
 
 @pytest.mark.parametrize(
-    ("stderr", "said"),
+    ("stderr", "expected"),
     [
         (
             "  × No solution found when resolving dependencies:\n"
@@ -269,9 +271,9 @@ def test_a_malformed_range_is_reported() -> None:
         ("error: " + "x" * 999, "x" * 399 + "…"),
     ],
 )
-def test_uvs_reason_fits_into_a_line(stderr: str, said: str) -> None:
+def test_uvs_reason_fits_into_a_line(stderr: str, expected: str) -> None:
     """Boxes, warnings and logs are removed, for old and new versions of uv."""
-    assert environments.essence(stderr) == said
+    assert environments.essence(stderr) == expected
 
 
 def test_linked_packages_are_compiled_once_for_all_environments(envs: pathlib.Path) -> None:
@@ -281,7 +283,7 @@ def test_linked_packages_are_compiled_once_for_all_environments(envs: pathlib.Pa
         "from fuzzfarm.harness.instrumentation import code_cache as bytecode; bytecode.keep(); "
         "import sortedcontainers as brought; print(brought.__file__, brought.__cached__)"
     )
-    source, kept = says(environments.prepare(envs, subject(), PINNED).python, code).split()
+    source, kept = output_of(environments.prepare(envs, subject(), PINNED).python, code).split()
     assert str(envs) in source
     assert str(envs) not in kept
     assert pathlib.Path(kept).is_file()

@@ -90,7 +90,7 @@ def working(prepared: Prepared, project: pathlib.Path, *jobs: str) -> Iterator[t
         yield tuple(workers)
 
 
-def hear_until(worker: Worker, kind: type[Envelope]) -> Envelope:
+def receive_until(worker: Worker, kind: type[Envelope]) -> Envelope:
     """Return the next message of that kind, and skip any others."""
     while True:
         for message in receive(worker):
@@ -108,14 +108,14 @@ def test_a_subject_is_imported_once_for_all_jobs(
     """Each worker has its own process and process group."""
     project = write_project(tmp_path, {"counts": Example(COUNTS)})
     with working(prepared, project, "one", "two") as (one, two):
-        hear_until(one, Ready)
-        hear_until(two, Ready)
+        receive_until(one, Ready)
+        receive_until(two, Ready)
         assert imports(project, "counts") == [str(prepared.pid)]
         assert len({one.pid, two.pid, prepared.pid}) == 3
         assert (os.getpgid(one.pid), os.getpgid(two.pid)) == (one.pid, two.pid)
         one.ask_to_stop()
         assert one.wait(10.0)
-        assert hear_until(one, Ended).code == 0
+        assert receive_until(one, Ended).code == 0
         assert one.ended() == 0
         assert two.ended() is None
 
@@ -125,12 +125,12 @@ def test_a_new_fork_continues_after_a_crash(prepared: Prepared, tmp_path: pathli
     example = Example(DIES, seeds=(b"dies",))
     project = write_project(tmp_path, {"counts": example})
     with working(prepared, project, "one") as (worker,):
-        died = hear_until(worker, Died)
+        died = receive_until(worker, Died)
         assert died.code == -signal.SIGABRT
         assert worker.ended() is None
         worker.request({"inputs": [], "seeds": [], "seed": 2})
-        assert hear_until(worker, Begun).pid != died.pid
-        hear_until(worker, Ready)
+        assert receive_until(worker, Begun).pid != died.pid
+        receive_until(worker, Ready)
         assert imports(project, "counts") == [str(prepared.pid)]
 
 
@@ -140,9 +140,9 @@ def test_a_subject_with_threads_has_a_process_for_each_job(
     """A fork would lose the threads. Jobs that were requested too late go to another process."""
     project = write_project(tmp_path, {"threads": Example(THREADS)})
     with working(prepared, project, "one", "two") as (one, two):
-        hear_until(one, Ready)
+        receive_until(one, Ready)
         assert one.pid == prepared.pid
-        hear_until(two, Apart)
+        receive_until(two, Apart)
         assert two.ended() == 0
         with pytest.raises(ConnectionError):
             begin(prepared, project, "threads", "three")
@@ -155,14 +155,14 @@ def test_a_job_that_starts_threads_later_is_sent_elsewhere(
     """Running workers continue. After a crash, they too restart in a new process."""
     project = write_project(tmp_path, {"late": Example(LATE)})
     with working(prepared, project, "one", "two") as (one, two):
-        hear_until(one, Ready)
-        hear_until(two, Apart)
+        receive_until(one, Ready)
+        receive_until(two, Apart)
         assert two.ended() == 0
         with pytest.raises(ConnectionError):
             begin(prepared, project, "late", "three")
         assert one.ended() is None
         os.kill(one.pid, signal.SIGKILL)
-        hear_until(one, Died)
+        receive_until(one, Died)
         one.request({"seed": 2})
         assert one.ended() == 0
 
@@ -173,7 +173,7 @@ def test_workers_end_with_their_prepared_process(
     """No process is left, however the fork server ends."""
     project = write_project(tmp_path, {"counts": Example(COUNTS)})
     with working(prepared, project, "one") as (worker,):
-        hear_until(worker, Ready)
+        receive_until(worker, Ready)
         os.kill(prepared.pid, signal.SIGKILL)
         assert gone(worker.pid, 5.0)
         assert worker.wait(5.0)

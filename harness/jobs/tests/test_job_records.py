@@ -14,7 +14,7 @@ from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import records
 from fuzzfarm.harness.jobs.interpreter import Environment
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.tests.farm import LIMIT_S, ROOT, places_of_code
+from fuzzfarm.harness.tests.farm import LIMIT_S, ROOT, bytecode_settings
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.discovery.selection import select
 from fuzzfarm.targets.support.errors import FarmError
@@ -42,7 +42,7 @@ def python(code: str, argument: str, folder: pathlib.Path) -> str:
     return subprocess.check_output(
         [sys.executable, "-P", "-c", code, argument],
         cwd=folder,
-        env={"PYTHONPATH": str(ROOT), "FUZZ_SANDBOX": "off", **places_of_code()},
+        env={"PYTHONPATH": str(ROOT), "FUZZ_SANDBOX": "off", **bytecode_settings()},
         text=True,
         timeout=LIMIT_S,
     )

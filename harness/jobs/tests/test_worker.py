@@ -75,7 +75,7 @@ def spec(folder: Path) -> Spec:
 def canary(folder: Path) -> Worker:
     """Start the real engine on the canary."""
     (folder / "corpus").mkdir(parents=True)
-    told = Spec(
+    spec = Spec(
         "canary:sing",
         "fuzzfarm.targets.canary",
         "sing",
@@ -83,7 +83,7 @@ def canary(folder: Path) -> Worker:
         str(folder / "job"),
         corpus=str(folder / "corpus"),
     )
-    return Worker(PythonProgram(WORKER, Path(sys.executable)), told)
+    return Worker(PythonProgram(WORKER, Path(sys.executable)), spec)
 
 
 def texts(worker: Worker, count: int = 1) -> list[str]:
@@ -95,13 +95,13 @@ def texts(worker: Worker, count: int = 1) -> list[str]:
 
 def receive(worker: Worker, count: int = 1) -> list[Message]:
     """Return at least `count` messages."""
-    heard: list[Message] = []
+    received: list[Message] = []
     end_s = time.monotonic() + LIMIT_S
-    while len(heard) < count:
+    while len(received) < count:
         assert select.select([worker.fds[0]], [], [], max(end_s - time.monotonic(), 0))[0]
         assert time.monotonic() < end_s  # an ended worker sends nothing more
-        heard += worker.messages()
-    return heard
+        received += worker.messages()
+    return received
 
 
 def open_fds() -> list[str]:
@@ -241,18 +241,18 @@ def test_a_line_without_end_is_dropped() -> None:
     """
     pipe = Pipe()
     os.set_blocking(pipe.child_fd, False)
-    heard: list[bytes] = []
+    received: list[bytes] = []
     rest = memoryview(b"first\n" + b"x" * (MAX_LINE_BYTES + 10 * READ_BYTES) + b"tail\nlast\n")
     while rest:
         with contextlib.suppress(BlockingIOError):
             while rest:
                 rest = rest[os.write(pipe.child_fd, rest[: 1 << 20]) :]
-        heard += pipe.lines()
-    heard += pipe.lines()
+        received += pipe.lines()
+    received += pipe.lines()
     pipe.close_child()
     assert pipe.lines() == []
     pipe.close()
-    assert heard == [b"first", b"last"]
+    assert received == [b"first", b"last"]
 
 
 def test_a_child_that_writes_endlessly_does_not_block_the_supervisor(start: Start) -> None:
@@ -403,8 +403,8 @@ def test_a_worker_starts_without_leaks(start: Start) -> None:
     first = start(f"say()\n{FOREVER}")
     second = start("say(' '.join(os.listdir('/proc/self/fd')))")
     (fds,) = texts(second)
-    told = json.loads((second.folder / "spec.json").read_text())
-    wanted = {"0", "1", "2", str(told["event_fd"]), str(told["stats_fd"])}
+    spec = json.loads((second.folder / "spec.json").read_text())
+    wanted = {"0", "1", "2", str(spec["event_fd"]), str(spec["stats_fd"])}
     assert len(set(fds.split()) - wanted) == 1  # the listing itself
     for worker in (first, second):
         worker.close()

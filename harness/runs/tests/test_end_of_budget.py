@@ -69,13 +69,13 @@ def farm(tmp_path):
     assert farm.wait_until_alone(10.0) == []
 
 
-def mark_of(farm):
+def marker_file(farm):
     return farm.project.with_name("marks") / "failed"
 
 
 def run_until_marked(farm, *arguments, overtime_s=120):
     """Run with a budget that ends as soon as the code under test has created the mark."""
-    code = ENDING.format(mark=str(mark_of(farm)), overtime_s=overtime_s)
+    code = ENDING.format(mark=str(marker_file(farm)), overtime_s=overtime_s)
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(farms, "COMMAND", code.replace("{", "{{").replace("}", "}}"))
         return farm.fuzz("run", *arguments, "--seeds", "seeds", "--jobs", "1", "--minutes", "4")
@@ -86,7 +86,7 @@ def harness(farm, body):
 import pathlib, sys, time
 import atheris
 
-MARK = pathlib.Path({str(mark_of(farm))!r})
+MARK = pathlib.Path({str(marker_file(farm))!r})
 
 def test(data):
     if data == b"the first":
@@ -103,7 +103,7 @@ atheris.Fuzz()
 def binary(farm):
     require("clang")
     (farm.project / "slow.c").write_text(SLOW_START)
-    flags = ["-g", "-fsanitize=fuzzer,address", f'-DMARK="{mark_of(farm)}"']
+    flags = ["-g", "-fsanitize=fuzzer,address", f'-DMARK="{marker_file(farm)}"']
     subprocess.run(["clang", *flags, "slow.c", "-o", "slow"], cwd=farm.project, check=True)
     return "./slow"
 
@@ -130,7 +130,7 @@ def test_a_native_crash_without_time_for_a_replay_is_stored_under_its_real_name(
 
 def test_the_next_run_confirms_an_unconfirmed_crash(farm):
     # Only the replay is slow and ends the budget, because it comes after the worker's failure.
-    seen = mark_of(farm).with_name("seen")
+    seen = marker_file(farm).with_name("seen")
     body = f"if pathlib.Path('{seen}').exists(): MARK.touch(); time.sleep(3)\n"
     selection = harness(farm, f"{body}pathlib.Path('{seen}').touch()\nraise KeyError")
     assert run_until_marked(farm, selection, overtime_s=0).code == 1

@@ -62,10 +62,10 @@ def test_an_unknown_chance_has_a_reason(past, doubt, reason):
 
 
 def test_the_lanes_of_a_check_get_one_line():
-    end, heard = estimate.estimated(END, history(20_000, 4000)), RunRecord()
+    end, record = estimate.estimated(END, history(20_000, 4000)), RunRecord()
     for job in ("a:b", "a:c", "a:b#2"):
-        heard.note(job, end if "b" in job else END._replace(edges=0, no_estimate="of this"))
-    lines = list(summary(heard, RunFinished("budget", 0, (), (), (), 1.0)))
+        record.note(job, end if "b" in job else END._replace(edges=0, no_estimate="of this"))
+    lines = list(summary(record, RunFinished("budget", 0, (), (), (), 1.0)))
     assert [line.split(": ")[0] for line in lines[:5:2]] == ["a:b", "a:b#2", "  last new branch"]
     assert lines[4].startswith("  last new branch: 16 s ago; chance of a new branch: about ")
     assert lines[4].endswith(" in another 60 s (20 s so far, with 2 workers and any earlier runs)")

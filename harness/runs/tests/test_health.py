@@ -107,12 +107,12 @@ def test_most_means_more_than_half(facts, reason):
 
 
 def test_omissions_are_named_once_for_each_reason():
-    heard = RunRecord()
+    record = RunRecord()
     for number in range(10):
-        heard.note("job", SuiteTestFinished(f"t{number}", 0, 0.0, 0, (), "skipped: no GPU"))
+        record.note("job", SuiteTestFinished(f"t{number}", 0, 0.0, 0, (), "skipped: no GPU"))
     for job in ("job", "job#2"):
-        heard.note(job, LeftOut("package", ("fast",), "it is compiled"))
-    lines = list(summary(heard, RunFinished("budget", 3, (), (), (), 1.0)))
+        record.note(job, LeftOut("package", ("fast",), "it is compiled"))
+    lines = list(summary(record, RunFinished("budget", 3, (), (), (), 1.0)))
     assert [line for line in lines if "GPU" in line or "compiled" in line] == [
         "10 tests were left out (t0, t1, t2, t3, t4, t5, t6, t7 and 2 more): skipped: no GPU",
         "1 package was not instrumented (fast): it is compiled",

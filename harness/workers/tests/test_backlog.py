@@ -214,12 +214,12 @@ def test_mutations_begin_before_a_large_corpus_was_run(backlog: Backlog) -> None
     before = before[: before.index(b"mutation")]
     assert 1 < sum(data.startswith(b"stored") for data in before) <= FIRST_S / COST_S + 1
     reach(process, lambda: not backlog.open)
-    told = stop(process)
+    output = stop(process)
     left = [path.read_bytes() for path in backlog.folder.iterdir()]
     found, needed = {data[-3:] for data in left if b" n" in data}, needed_ends()
     assert needed <= found <= {*needed, b"n%02d" % NEEDS}, "a mutation may reach the last branch"
     assert len([data for data in left if re.fullmatch(rb"stored \w+", data)]) <= 1
-    assert re.search(r"corpus minimized: \d+ of \d+ inputs removed as redundant", told)
+    assert re.search(r"corpus minimized: \d+ of \d+ inputs removed as redundant", output)
 
 
 def test_a_killed_run_is_resumed(backlog: Backlog) -> None:
@@ -310,8 +310,8 @@ def test_a_damaged_input_is_not_run_but_named(backlog: Backlog) -> None:
     (backlog.folder / name).write_bytes(b"stored rotten")
     process = backlog.start()
     reach(process, lambda: not (backlog.folder / name).exists())
-    told = stop(process)
-    assert f"{name}: its content does not match the hash in its name; moved to" in told
+    output = stop(process)
+    assert f"{name}: its content does not match the hash in its name; moved to" in output
     assert name_of(b"stored rotten") not in backlog.runs()
 
 

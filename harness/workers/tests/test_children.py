@@ -25,7 +25,7 @@ from fuzzfarm.harness.protocol import last_input
 from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.messages import InternalError, Occurrence, from_line
 from fuzzfarm.harness.protocol.spec import Spec
-from fuzzfarm.harness.tests.farm import ROOT, Example, places_of_code, write_project
+from fuzzfarm.harness.tests.farm import ROOT, Example, bytecode_settings, write_project
 from fuzzfarm.harness.workers.failure_recorder import IMPROVEMENTS, FailureRecorder
 
 
@@ -33,7 +33,7 @@ def python(code: str, *arguments: str) -> subprocess.CompletedProcess[str]:
     """Run code in a fresh interpreter that can import fuzzfarm."""
     return subprocess.run(
         [sys.executable, "-c", textwrap.dedent(code), *arguments],
-        env={"PATH": os.environ["PATH"], "PYTHONPATH": str(ROOT), **places_of_code()},
+        env={"PATH": os.environ["PATH"], "PYTHONPATH": str(ROOT), **bytecode_settings()},
         capture_output=True,
         text=True,
         timeout=30,
@@ -136,7 +136,7 @@ def test_a_child_of_process_one_lives() -> None:
 # channel and failure recorder
 
 
-class Heard:
+class RecordedChannel:
     """A channel whose lines are read back."""
 
     def __init__(self) -> None:
@@ -156,9 +156,9 @@ class Heard:
 
 
 @pytest.fixture
-def heard() -> Iterator[Heard]:
+def recorded() -> Iterator[RecordedChannel]:
     """Yield a channel whose messages can be read back."""
-    made = Heard()
+    made = RecordedChannel()
     yield made
     made.close()
 
@@ -179,12 +179,12 @@ def keep(recorder: FailureRecorder, data: bytes) -> None:
         recorder.keep(error, data)
 
 
-def test_a_failure_is_kept_once_and_then_counted(tmp_path: Path, heard: Heard) -> None:
+def test_a_failure_is_kept_once_and_then_counted(tmp_path: Path, recorded: RecordedChannel) -> None:
     """Each fingerprint is reported once, with its input in a file. Repeats are only counted."""
-    recorder = FailureRecorder(heard.channel, tmp_path, (__name__,))
+    recorder = FailureRecorder(recorded.channel, tmp_path, (__name__,))
     for data in (b"a12", b"a34", b"x12", b"a56", b"x34"):
         keep(recorder, data)
-    first, second = heard.messages()
+    first, second = recorded.messages()
     assert isinstance(first, Occurrence)
     assert Path(first.input).read_bytes() == b"a12"
     assert Path(second.input).read_bytes() == b"x12"
@@ -194,19 +194,19 @@ def test_a_failure_is_kept_once_and_then_counted(tmp_path: Path, heard: Heard) -
     assert recorder.take_counts() == {}
 
 
-def test_smaller_inputs_are_kept_a_few_times(tmp_path: Path, heard: Heard) -> None:
+def test_smaller_inputs_are_kept_a_few_times(tmp_path: Path, recorded: RecordedChannel) -> None:
     """An input must be the smallest so far. After the first few, it must be a fifth smaller."""
-    recorder = FailureRecorder(heard.channel, tmp_path, (__name__,))
+    recorder = FailureRecorder(recorded.channel, tmp_path, (__name__,))
     sizes = range(60, 20, -1)
     for size in sizes:
         keep(recorder, b"a" * size)
         keep(recorder, b"a" * 61)
-    kept = [len(Path(message.input).read_bytes()) for message in heard.messages()]
+    kept = [len(Path(message.input).read_bytes()) for message in recorded.messages()]
     assert kept == [*sizes[: 1 + IMPROVEMENTS], 41, 32, 25]
     assert sum(recorder.take_counts().values()) == 2 * len(sizes)
 
 
-def test_a_line_is_sent_whole(heard: Heard) -> None:
+def test_a_line_is_sent_whole(recorded: RecordedChannel) -> None:
     """A line that exceeds the pipe's buffer arrives whole.
 
     If the reader is gone, the child exits quietly.

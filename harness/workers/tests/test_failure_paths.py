@@ -47,8 +47,8 @@ failures = st.builds(
 @given(failures, failures)
 def test_one_path_has_one_fingerprint(a: BaseException, b: BaseException) -> None:
     """Otherwise a second bug would be counted as the first, and lost."""
-    marks = {fingerprint(from_exception(error), (__name__,)) for error in (a, b)}
-    assert len(marks) == 1 or path_of(a) != path_of(b)
+    fingerprints = {fingerprint(from_exception(error), (__name__,)) for error in (a, b)}
+    assert len(fingerprints) == 1 or path_of(a) != path_of(b)
 
 
 def test_the_input_does_not_make_a_new_path() -> None:

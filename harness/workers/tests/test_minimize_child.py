@@ -101,9 +101,9 @@ class Child:
         order = TRY_APART if apart else TRY
         header = HEADER.pack(order, until, len(cases), len(body), self._number)
         self.worker.request_bytes(header + body)
-        said = self.receive(Tried)
-        assert said.batch == self._number
-        return said.found, said.tried
+        reply = self.receive(Tried)
+        assert reply.batch == self._number
+        return reply.found, reply.tried
 
     def receive(self, kind: type[Any]) -> Any:
         """Return the next message of this kind."""
@@ -144,15 +144,15 @@ def fingerprint_of(child: Child, case: bytes) -> str:
     child.want(Want(limit_s=0.3))
     child.others.clear()
     assert child.tried(case) == (None, 1)
-    ((_, mark),) = child.others
+    ((_, fingerprint),) = child.others
     child.others.clear()
-    return mark
+    return fingerprint
 
 
 def test_the_first_that_fails_as_wanted_is_found(child: Child) -> None:
     """Later candidates are not tried. Each different failure is reported once."""
-    mark = fingerprint_of(child, b"one")
-    child.want(Want(mark))
+    fingerprint = fingerprint_of(child, b"one")
+    child.want(Want(fingerprint))
     assert child.tried(b"", b"other", b"other", b"one", b"one") == (3, 4)
     assert [index for index, _ in child.others] == [1]
     assert child.tried(b"one", b"one", b"", b"one", until=False) == (2, 3)
@@ -222,8 +222,8 @@ def test_a_subject_that_cannot_be_loaded_is_rejected(
     """One line gives the reason, which also determines the exit code."""
     child = Child(tmp_path, project, "absent")
     try:
-        said = child.receive(Refused)
+        reply = child.receive(Refused)
     finally:
         child.worker.close()
-    assert said.exit_code == 3
-    assert "absent_package_q" in said.message
+    assert reply.exit_code == 3
+    assert "absent_package_q" in reply.message

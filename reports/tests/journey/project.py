@@ -78,7 +78,7 @@ class Project:
         process = subprocess.Popen(
             ["sh", "-c", command],
             cwd=self.folder,
-            env={"PATH": path, **inherited, **FEW_PLUGINS, **farm.places_of_code(), **variables},
+            env={"PATH": path, **inherited, **FEW_PLUGINS, **farm.bytecode_settings(), **variables},
             stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE,
             stderr=subprocess.PIPE,

@@ -72,7 +72,7 @@ def test_other_targets_do_not_know_the_server(project: pathlib.Path) -> None:
 
 
 @pytest.mark.parametrize(
-    ("text", "said"),
+    ("text", "expected"),
     [
         (
             STAGING + "datebase = 3\n",
@@ -94,7 +94,7 @@ def test_other_targets_do_not_know_the_server(project: pathlib.Path) -> None:
         ),
     ],
 )
-def test_a_malformed_entry_is_reported(project: pathlib.Path, text: str, said: str) -> None:
+def test_a_malformed_entry_is_reported(project: pathlib.Path, text: str, expected: str) -> None:
     project.write_text(text)
-    with pytest.raises(FarmError, match=said):
+    with pytest.raises(FarmError, match=expected):
         select(["kv@staging"], discover())

@@ -116,7 +116,7 @@ def test_a_good_target_has_no_problems(sample: Found) -> None:
 
 
 @pytest.mark.parametrize(
-    ("change", "said"),
+    ("change", "expected"),
     [
         ({"check": "sample_code:nothing"}, "has no 'nothing'"),
         ({"check": "sample_code:misfit"}, "seed good raises AttributeError"),
@@ -132,17 +132,17 @@ def test_a_good_target_has_no_problems(sample: Found) -> None:
     ],
 )
 def test_a_contract_violation_of_a_check_is_reported(
-    sample: Found, change: dict[str, object], said: str
+    sample: Found, change: dict[str, object], expected: str
 ) -> None:
     """The line names the check."""
-    told = contract.problems(changed(sample, **change))
-    assert told
-    assert all("\n" not in line for line in told)
-    assert said in told[0]
+    problems = contract.problems(changed(sample, **change))
+    assert problems
+    assert all("\n" not in line for line in problems)
+    assert expected in problems[0]
 
 
 @pytest.mark.parametrize(
-    ("change", "said"),
+    ("change", "expected"),
     [
         ({"adapter": "json:nothing"}, "json has no 'nothing'"),
         ({"adapter": "json:loads"}, "adapter raises TypeError"),
@@ -153,22 +153,24 @@ def test_a_contract_violation_of_a_check_is_reported(
     ],
 )
 def test_a_contract_violation_of_a_subject_is_reported(
-    sample: Found, change: dict[str, object], said: str
+    sample: Found, change: dict[str, object], expected: str
 ) -> None:
     """The line names the subject."""
-    told = contract.problems(with_subject(sample, **change))
-    assert said in told[0]
-    assert "sample@mine" in told[0]
+    problems = contract.problems(with_subject(sample, **change))
+    assert expected in problems[0]
+    assert "sample@mine" in problems[0]
 
 
-@pytest.mark.parametrize(("least", "told"), [(0, []), (-9, ["sample:fussy@mine did not finish"])])
-def test_an_endless_property_is_interrupted(sample: Found, least: int, told: list[str]) -> None:
+@pytest.mark.parametrize(
+    ("least", "expected"), [(0, []), (-9, ["sample:fussy@mine did not finish"])]
+)
+def test_an_endless_property_is_interrupted(sample: Found, least: int, expected: list[str]) -> None:
     """A hang of a non-default subject is a bug for a run to find."""
     vars(sys.modules["sample_code"])["numbers"] = lambda: st.integers(least, least + 5)
     fussy = Property("sample_code:numbers", "sample_code:endless", "it ends", timeout_s=0.05)
     target = dataclasses.replace(sample.target, checks={"fussy": fussy})
     found = contract.problems(dataclasses.replace(sample, target=target))
-    assert [line.partition(" within")[0] for line in found] == told
+    assert [line.partition(" within")[0] for line in found] == expected
 
 
 def test_a_failing_seed_is_reported_unless_on_purpose(sample: Found) -> None:
@@ -200,8 +202,8 @@ def test_a_missing_package_is_no_contract_violation(sample: Found) -> None:
 
 def test_names_and_docstring_are_checked(sample: Found) -> None:
     """A target without a summary, or with an odd name, cannot be listed or selected."""
-    told = contract.problems(dataclasses.replace(sample, name="Odd", summary=""))
-    assert [line.partition(":")[0] for line in told] == ["Odd", "sample"]
+    problems = contract.problems(dataclasses.replace(sample, name="Odd", summary=""))
+    assert [line.partition(":")[0] for line in problems] == ["Odd", "sample"]
 
 
 @pytest.mark.parametrize(
@@ -227,5 +229,5 @@ def test_a_malformed_dictionary_is_reported(sample: Found, line: str) -> None:
     with pytest.raises(ValueError, match="line 2"):
         dictionaries.entries(f'"fine"\n{line}\n')
     (sample.corpus / "dictionary.txt").write_text(f"{line}\n", encoding="utf-8")
-    (told,) = contract.problems(sample)
-    assert f"sample:fussy: dictionary {sample.corpus}/dictionary.txt: line 1" in told
+    (problems,) = contract.problems(sample)
+    assert f"sample:fussy: dictionary {sample.corpus}/dictionary.txt: line 1" in problems

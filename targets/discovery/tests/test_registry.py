@@ -167,7 +167,7 @@ BROKEN = {
 @pytest.mark.parametrize("name", BROKEN)
 def test_a_broken_target_stops_no_other(tmp_path: pathlib.Path, name: str) -> None:
     """One line gives the problem, its location and the fix."""
-    text, *said = BROKEN[name]
+    text, *expected = BROKEN[name]
     root = project(
         tmp_path,
         {
@@ -182,29 +182,31 @@ def test_a_broken_target_stops_no_other(tmp_path: pathlib.Path, name: str) -> No
     line = errors_of(known)[name]
     assert "\n" not in line
     assert f"mine.{name}" in line
-    for words in said:
+    for words in expected:
         assert words in line
 
 
 @pytest.mark.parametrize(
-    ("text", "said"),
+    ("text", "expected"),
     [
         ("[tool.fuzzfarm\n", "cannot be read"),
         ("[tool.fuzzfarm]\ntargets = 'mine'\n", 'must be a list of packages: ["my_fuzz_targets"]'),
         ("[tool]\nfuzzfarm = 3\n", "must be a table"),
     ],
 )
-def test_a_malformed_pyproject_is_reported(tmp_path: pathlib.Path, text: str, said: str) -> None:
+def test_a_malformed_pyproject_is_reported(
+    tmp_path: pathlib.Path, text: str, expected: str
+) -> None:
     """The farm's own targets are still there, and the line names the file."""
     known = registry.discover(put(tmp_path, {"pyproject.toml": text}))
     assert "canary" in known.found
     (line,) = errors_of(known).values()
-    assert said in line
+    assert expected in line
     assert str(tmp_path / "pyproject.toml") in line
 
 
 @pytest.mark.parametrize(
-    ("named", "said"),
+    ("named", "expected"),
     [
         ("fuzzfarm", "other than fuzzfarm"),
         ("not-a-name", "cannot hold targets"),
@@ -214,14 +216,14 @@ def test_a_malformed_pyproject_is_reported(tmp_path: pathlib.Path, text: str, sa
     ],
 )
 def test_a_package_that_holds_no_targets_is_reported(
-    tmp_path: pathlib.Path, named: str, said: str
+    tmp_path: pathlib.Path, named: str, expected: str
 ) -> None:
     """Any bad name in pyproject.toml gives one line, and the built-in targets remain."""
     files = {"half/__init__.py": "", "json/__init__.py": ""}
     known = registry.discover(project(tmp_path, files, f'["{named}"]'))
     assert "canary" in known.found
     (line,) = errors_of(known).values()
-    assert said in line
+    assert expected in line
 
 
 def test_two_targets_of_one_name_are_reported(tmp_path: pathlib.Path) -> None:
@@ -249,7 +251,7 @@ def test_a_reference_names_an_object() -> None:
 
 
 @pytest.mark.parametrize(
-    ("reference", "said"),
+    ("reference", "expected"),
     [
         ("json", "is not a reference"),
         ("json:", "is not a reference"),
@@ -261,12 +263,12 @@ def test_a_reference_names_an_object() -> None:
         ("nosuch_q.x:y", "no module 'nosuch_q'"),
     ],
 )
-def test_a_reference_that_leads_nowhere_is_reported(reference: str, said: str) -> None:
+def test_a_reference_that_leads_nowhere_is_reported(reference: str, expected: str) -> None:
     """It is reported as a user's mistake, not as a missing package."""
     with pytest.raises(FarmError, match=r".") as caught:
         references.load(reference, "check parse of mine")
     assert type(caught.value) is FarmError
-    assert said in str(caught.value)
+    assert expected in str(caught.value)
     assert "check parse of mine" in str(caught.value)
     assert reference in str(caught.value)
 

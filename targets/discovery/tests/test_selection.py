@@ -96,7 +96,7 @@ def test_a_name_selects_itself() -> None:
 
 
 @pytest.mark.parametrize(
-    ("text", "said"),
+    ("text", "expected"),
     [
         ("", "the selection is empty"),
         ("  ", "the selection is empty"),
@@ -116,17 +116,17 @@ def test_a_name_selects_itself() -> None:
         ("resp@redis-py==new", "'new' is not an exact version"),
     ],
 )
-def test_a_malformed_selection_is_reported(text: str, said: str) -> None:
+def test_a_malformed_selection_is_reported(text: str, expected: str) -> None:
     """One line gives the syntax and an example."""
     with pytest.raises(FarmError) as caught:
         names(text)
-    assert said in str(caught.value)
+    assert expected in str(caught.value)
     assert "e.g. resp" in str(caught.value)
     assert "\n" not in str(caught.value)
 
 
 @pytest.mark.parametrize(
-    ("text", "said"),
+    ("text", "expected"),
     [
         ("rsep", "unknown target 'rsep': did you mean resp?"),
         ("zzz", "choose from canary, cron, resp."),
@@ -136,16 +136,16 @@ def test_a_malformed_selection_is_reported(text: str, said: str) -> None:
         ("*:sing", "unknown check 'sing' of resp, cron"),
     ],
 )
-def test_an_unknown_name_is_reported_with_near_ones(text: str, said: str) -> None:
+def test_an_unknown_name_is_reported_with_near_ones(text: str, expected: str) -> None:
     """The message also explains how to list all names."""
     with pytest.raises(FarmError) as caught:
         names(text)
-    assert said in str(caught.value)
+    assert expected in str(caught.value)
     assert "'fuzz list' shows them all" in str(caught.value)
 
 
 @pytest.mark.parametrize(
-    ("text", "said"),
+    ("text", "expected"),
     [
         ("bad:check", "bad is broken: mend it"),
         ("nothing", "broken: bad is broken: mend it"),
@@ -154,15 +154,15 @@ def test_an_unknown_name_is_reported_with_near_ones(text: str, said: str) -> Non
         ("resp:encode@reference", "resp:encode applies only to redis-py, hiredis"),
     ],
 )
-def test_an_impossible_selection_is_reported(text: str, said: str) -> None:
+def test_an_impossible_selection_is_reported(text: str, expected: str) -> None:
     """The cases are broken targets, globs for the canary, impossible versions and mismatches."""
     with pytest.raises(FarmError) as caught:
         names(text)
-    assert said in str(caught.value)
+    assert expected in str(caught.value)
 
 
 @pytest.mark.parametrize(
-    ("address", "said"),
+    ("address", "expected"),
     [
         ("tcp://127.0.0.1:6379", "takes no subject with an argument: select a subject"),
         ("tcp://localhost:1", "takes no subject with an argument"),
@@ -175,11 +175,11 @@ def test_an_impossible_selection_is_reported(text: str, said: str) -> None:
         ("tcp://127.0.0.1:80/x", "malformed address"),
     ],
 )
-def test_an_address_is_understood_and_rejected(address: str, said: str) -> None:
+def test_an_address_is_understood_and_rejected(address: str, expected: str) -> None:
     """A check that cannot attach to a server rejects an address, so no other machine is fuzzed."""
     with pytest.raises(FarmError) as caught:
         names(f"resp:parse@{address}")
-    assert said in str(caught.value)
+    assert expected in str(caught.value)
 
 
 def test_an_address_is_parsed() -> None:

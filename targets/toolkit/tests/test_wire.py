@@ -115,7 +115,7 @@ def test_a_cycle_ends(graphs: None) -> None:
 
 
 @pytest.mark.parametrize(
-    ("name", "said"),
+    ("name", "expected"),
     [
         ("raises", "raises ValueError: no graph"),
         ("empty", "has no request at its root"),
@@ -124,8 +124,8 @@ def test_a_cycle_ends(graphs: None) -> None:
         ("gone", "has no 'gone'"),
     ],
 )
-def test_a_graph_that_cannot_be_used_is_reported(graphs: None, name: str, said: str) -> None:
-    with pytest.raises(FarmError, match=said):
+def test_a_graph_that_cannot_be_used_is_reported(graphs: None, name: str, expected: str) -> None:
+    with pytest.raises(FarmError, match=expected):
         first(name)
 
 
@@ -164,10 +164,10 @@ def test_a_line_that_is_no_message_is_named(line: bytes) -> None:
 
 
 @pytest.mark.parametrize(
-    ("code", "said"), [("while True: pass", "hangs"), ("input()", "sleeps over a request")]
+    ("code", "expected"), [("while True: pass", "hangs"), ("input()", "sleeps over a request")]
 )
 def test_a_process_that_does_not_answer_is_distinguished_from_a_slow_one(
-    code: str, said: str
+    code: str, expected: str
 ) -> None:
     """The process's activity decides, not the elapsed time."""
     with subprocess.Popen([sys.executable, "-c", code], stdin=subprocess.PIPE) as process:
@@ -177,7 +177,7 @@ def test_a_process_that_does_not_answer_is_distinguished_from_a_slow_one(
             threading.Event().wait(LOOK_S)
             looks.append(patience.look())
         process.kill()
-    assert looks[-1] == said
+    assert looks[-1] == expected
     assert len(looks) > 4
 
 

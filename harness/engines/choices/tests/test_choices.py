@@ -74,8 +74,8 @@ def test_steps_in_the_right_order_are_found(farm: Farm) -> None:
     assert "a dropped key was read" in crash(farm)["title"]
     done = farm.triage("minimize", crash(farm)["id"], "--seconds", "30")
     assert done.code == 0, done.stdout
-    told = farm.fuzz("replay", crash(farm)["id"]).stdout.splitlines()
-    steps = [line.partition("(")[0].removeprefix("state.") for line in told[2:8]]
+    lines = farm.fuzz("replay", crash(farm)["id"]).stdout.splitlines()
+    steps = [line.partition("(")[0].removeprefix("state.") for line in lines[2:8]]
     assert steps == ["open", "unlock", "put", "drop", "get", "teardown"]
 
 

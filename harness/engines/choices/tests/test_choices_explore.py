@@ -23,7 +23,7 @@ EQUAL, GREATER = OPERATORS.index(operator.eq), OPERATORS.index(operator.gt)
 
 def test_finalizers_may_compare_while_an_execution_is_judged() -> None:
     """The garbage collector can run finalizers at any allocation, including those of the search."""
-    feedback, places = Feedback(), itertools.count()
+    feedback, locations = Feedback(), itertools.count()
     compare = feedback.answers()[2]
     ended: list[int] = []
 
@@ -36,14 +36,14 @@ def test_finalizers_may_compare_while_an_execution_is_judged() -> None:
         def __del__(self) -> None:
             ended.append(1)
             if len(ended) < 5000:
-                compare(len(ended), 0, EQUAL, next(places), False)
+                compare(len(ended), 0, EQUAL, next(locations), False)
                 Last()
 
     @TERMS
     @given(st.integers())
     def leaves_garbage(number: int) -> None:
         for _ in range(20):
-            compare(number, 7, EQUAL, next(places), False)
+            compare(number, 7, EQUAL, next(locations), False)
         Last()
 
     def keep(error: BaseException, _data: object) -> None:

@@ -14,7 +14,7 @@ from fuzzfarm.harness.engines.choices.feedback import Feedback
 from fuzzfarm.harness.failures.failure import from_exception
 from fuzzfarm.harness.failures.fingerprint import fingerprint
 
-ASKED = (
+EXPRESSIONS = (
     '"b" in text',
     '"b" not in text',
     '"a" in text in ["abc"]',
@@ -52,7 +52,7 @@ def answer(expression: str, text: str, *, rewritten: bool) -> object:
     return names["result"]
 
 
-@pytest.mark.parametrize("expression", ASKED)
+@pytest.mark.parametrize("expression", EXPRESSIONS)
 def test_results_are_unchanged(expression: str) -> None:
     """Values, errors and error lines are the same with and without a worker that records them."""
     expected = answer(expression, "abc", rewritten=False)
@@ -122,13 +122,13 @@ def test_a_failure_inside_a_hook_is_named_after_the_original_expression(
     source = path.read_bytes()
     string_hooks.answer(*Feedback().answers())
     try:
-        marks = {
+        fingerprints = {
             fingerprint(from_exception(raised(tree, path)), ("subject",))
             for tree in (source, string_hooks.rewritten(source, str(path), wholly=True))
         }
     finally:
         string_hooks.answer()
-    assert len(marks) == 1, marks
+    assert len(fingerprints) == 1, fingerprints
 
 
 def raised(source: Any, path: pathlib.Path) -> Exception:

@@ -71,19 +71,19 @@ class Machine(RuleBasedStateMachine):
 def test_small_values_are_found_wherever_they_are() -> None:
     """Attributes, slots, containers and bundles count by value, or by size if they hold data."""
     facts = facts_of(Machine())
-    told = {fact.place: fact.value for fact in facts}
-    assert told["held.light"] == ("Light", "RED")
-    assert (told["held.names.0"], told["held.names.1"]) == ("loop", "if")
+    values = {fact.place: fact.value for fact in facts}
+    assert values["held.light"] == ("Light", "RED")
+    assert (values["held.names.0"], values["held.names.1"]) == ("loop", "if")
     assert {fact.value for fact in facts if fact.place == "held.votes.item"} == {
         "'left'",
         "'right'",
     }
-    assert told["held.table.a"] == 5
-    assert told["held.slotted.at"] == 3
-    assert told["held.text"] == ("str", 16 + (400).bit_length())
-    assert told["held.kind"] == ("type", "Slotted")
-    assert told["held.number"] == 57
-    assert not any(place.startswith(("rules", "bundles", "held.itself")) for place in told)
+    assert values["held.table.a"] == 5
+    assert values["held.slotted.at"] == 3
+    assert values["held.text"] == ("str", 16 + (400).bit_length())
+    assert values["held.kind"] == ("type", "Slotted")
+    assert values["held.number"] == 57
+    assert not any(place.startswith(("rules", "bundles", "held.itself")) for place in values)
     machine = Machine()
     machine.names_to_values["helds_0"] = Held()
     assert Fact("names_to_values.0.light", ("Light", "RED")) in facts_of(machine)

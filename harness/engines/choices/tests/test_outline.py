@@ -37,28 +37,28 @@ def machine(done):
 
 @pytest.mark.parametrize("seed", range(8))
 def test_any_steps_can_be_left_out(seed):
-    done, said = [], []
+    done, narrated = [], []
     check = Machine(machine=f"{__name__}:machine", summary="notes")
     case = cases.case_of(check, done, "notes")
     data = ConjectureData(random=random.Random(seed))
     case.execute(data)
     first, *whole = done
-    case.narrate(data.choices, said.append)
-    beginning, steps, *_ = said[-1]
+    case.narrate(data.choices, narrated.append)
+    beginning, steps, *_ = narrated[-1]
     case.replay(choices_from_bytes(beginning + b"".join(steps[:-1:3]) + steps[-1]))
     assert len(steps) == len(whole) > 10
     assert done == [first, *whole[:-1:3], whole[-1]]
 
 
 def test_spare_steps_differ_and_each_can_stand_alone(tmp_path):
-    done, said = [], []
+    done, narrated = [], []
     case = cases.case_of(Machine(machine=f"{__name__}:machine", summary="notes"), done, "notes")
     data = ConjectureData(random=random.Random(0))
     case.execute(data)
-    case.narrate(data.choices, said.append)
-    outlines.write(tmp_path, said[-1])
+    case.narrate(data.choices, narrated.append)
+    outlines.write(tmp_path, narrated[-1])
     assert outlines.read(tmp_path).spare == ()
-    outlines.write(tmp_path, said[-1], spare=True)
+    outlines.write(tmp_path, narrated[-1], spare=True)
     outline, taken = outlines.read(tmp_path), []
     for step in outline.spare:
         case.replay((*choices_from_bytes(outline.beginning + step)[:-1], True))
@@ -69,7 +69,7 @@ def test_spare_steps_differ_and_each_can_stand_alone(tmp_path):
 
 
 def test_any_item_of_a_list_can_be_left_out(tmp_path):
-    drawn, said = [], []
+    drawn, narrated = [], []
 
     @given(st.lists(st.lists(st.integers(), min_size=1), max_size=2))
     def test(rows):
@@ -77,8 +77,8 @@ def test_any_item_of_a_list_can_be_left_out(tmp_path):
 
     case = cases.of_test(test)
     choices = (True, True, 1, True, 2, False, True, True, 3, False, False)
-    case.narrate(choices, said.append)
-    outlines.write(tmp_path, said[-1])
+    case.narrate(choices, narrated.append)
+    outlines.write(tmp_path, narrated[-1])
     outline = outlines.read(tmp_path)
     assert choices_from_bytes(outline.beginning) == choices
     assert [len(items) for items in outline.lists] == [2, 2, 1]

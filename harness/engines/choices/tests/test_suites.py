@@ -92,8 +92,8 @@ def fuzzed(tmp_path_factory: pytest.TempPathFactory) -> tuple[Farm, Done]:
         """
         crashes = farm.crashes.values()
         others = [one for one in crashes if "falling" not in one["title"] and one["state"] != "new"]
-        told, last = pids("nothing.txt"), pids("falling.txt")[-1:]
-        had_turns = last == told[-1:] != [] and told.count(last[0]) > MANY
+        idle_pids, last = pids("nothing.txt"), pids("falling.txt")[-1:]
+        had_turns = last == idle_pids[-1:] != [] and idle_pids.count(last[0]) > MANY
         return had_turns and len(others) == len(FAILING) - 1
 
     done = farm.hunt(*arguments, deaths=2 * DEATHS, until=is_enough)
@@ -112,7 +112,9 @@ def farm(tmp_path: pathlib.Path) -> Iterator[Farm]:
 
 def crash_named(farm: Farm, title: str) -> str:
     """Return the ID of the crash whose title starts with this text."""
-    (found,) = [crash for crash, told in farm.crashes.items() if told["title"].startswith(title)]
+    (found,) = [
+        crash for crash, record in farm.crashes.items() if record["title"].startswith(title)
+    ]
     return found
 
 
@@ -122,29 +124,35 @@ def test_every_bug_of_the_suite_is_found_beyond_failures_and_deaths(
     """It has functions, parameters, fixtures, coroutines, methods, machines and a segfault."""
     farm, done = fuzzed
     assert done.code == 1, done.stdout + done.stderr
-    titles = [told["title"] for told in farm.crashes.values()]
+    titles = [record["title"] for record in farm.crashes.values()]
     for test, title in FAILING.items():
         assert any(found.startswith(title) for found in titles), f"{test}\n{done.stdout}"
     assert len(titles) == len(FAILING), done.stdout
-    assert {told["state"] for told in farm.crashes.values()} == {"confirmed"}
+    assert {record["state"] for record in farm.crashes.values()} == {"confirmed"}
 
 
 def test_every_test_is_named_in_the_summary(fuzzed: tuple[Farm, Done]) -> None:
     """The summary shows each test's work, or why it did none. Non-Hypothesis tests are omitted."""
     _, done = fuzzed
-    told = dict(re.findall(r"^tests/test_own\.py::(\S+): (.*)$", done.stdout, re.MULTILINE))
+    summaries = dict(re.findall(r"^tests/test_own\.py::(\S+): (.*)$", done.stdout, re.MULTILINE))
     for names, why in re.findall(r"^\d+ tests were left out \((.*?)\): (.*)$", done.stdout, re.M):
         if why.endswith(tuple(LEFT_OUT.values())):
-            told |= {name.partition("::")[2]: why for name in names.split(", ")}
-    assert set(told) == {*FAILING, *LEFT_OUT, "test_word[sesame]", "test_holds", "test_of_nothing"}
+            summaries |= {name.partition("::")[2]: why for name in names.split(", ")}
+    assert set(summaries) == {
+        *FAILING,
+        *LEFT_OUT,
+        "test_word[sesame]",
+        "test_holds",
+        "test_of_nothing",
+    }
     for test, why in LEFT_OUT.items():
-        assert told[test].endswith(why)
+        assert summaries[test].endswith(why)
     for test in FAILING.keys() - LEFT_OUT.keys():
-        assert told[test].endswith(", 1 distinct failure"), told
-    assert re.fullmatch(r"[\d,]+ executions in [\d.]+ s, \d+ features", told["test_holds"])
-    assert told["test_of_nothing"].endswith("rejected every test case")
-    idle = sum(not re.match(r"[\d,]+ executions", line) for line in told.values())
-    assert f"\n{idle} of {len(told)} tests ran no test case\n" in done.stdout
+        assert summaries[test].endswith(", 1 distinct failure"), summaries
+    assert re.fullmatch(r"[\d,]+ executions in [\d.]+ s, \d+ features", summaries["test_holds"])
+    assert summaries["test_of_nothing"].endswith("rejected every test case")
+    idle = sum(not re.match(r"[\d,]+ executions", line) for line in summaries.values())
+    assert f"\n{idle} of {len(summaries)} tests ran no test case\n" in done.stdout
 
 
 def test_fixtures_are_torn_down(fuzzed: tuple[Farm, Done]) -> None:
@@ -158,9 +166,9 @@ def test_fixtures_are_torn_down(fuzzed: tuple[Farm, Done]) -> None:
 def test_a_failure_is_reported_in_the_words_of_hypothesis(fuzzed: tuple[Farm, Done]) -> None:
     """The report has the arguments, and the lines to paste above the test."""
     farm, _ = fuzzed
-    told = farm.fuzz("replay", crash_named(farm, FAILING["test_deep"])).stdout
-    assert told.startswith("tests/test_own.py::test_deep\n@reproduce_failure(")
-    assert "@example(first=123456789, second=246913579)" in told
+    output = farm.fuzz("replay", crash_named(farm, FAILING["test_deep"])).stdout
+    assert output.startswith("tests/test_own.py::test_deep\n@reproduce_failure(")
+    assert "@example(first=123456789, second=246913579)" in output
     steps = farm.fuzz("replay", crash_named(farm, FAILING["TestLock::runTest"])).stdout
     assert "state.second(number=4711)\nstate.third()" in steps
 
@@ -168,7 +176,7 @@ def test_a_failure_is_reported_in_the_words_of_hypothesis(fuzzed: tuple[Farm, Do
 def test_plain_pytest_replays_what_was_found(fuzzed: tuple[Farm, Done]) -> None:
     """Failures go into the tests' own example database, so one test case each is enough."""
     farm, _ = fuzzed
-    told = subprocess.run(
+    output = subprocess.run(
         [
             sys.executable,
             "-m",
@@ -185,10 +193,10 @@ def test_plain_pytest_replays_what_was_found(fuzzed: tuple[Farm, Done]) -> None:
         check=False,
     ).stdout
     failed = {
-        line.split("::", 1)[1].split(" - ")[0] for line in told.splitlines() if "FAILED" in line
+        line.split("::", 1)[1].split(" - ")[0] for line in output.splitlines() if "FAILED" in line
     }
     behind = {"test_with_a_fixture_that_falls"}  # pytest reports it on the last test
-    assert failed == {*FAILING.keys() - LEFT_OUT.keys() - behind, "test_word[sesame]"}, told
+    assert failed == {*FAILING.keys() - LEFT_OUT.keys() - behind, "test_word[sesame]"}, output
 
 
 def test_a_test_case_is_minimized_by_its_choices(fuzzed: tuple[Farm, Done]) -> None:

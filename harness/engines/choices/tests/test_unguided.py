@@ -17,7 +17,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 from hypothesis.database import choices_from_bytes, choices_to_bytes
 
-from fuzzfarm.harness.tests.farm import COMMAND, FEW_PLUGINS, ROOT, Done, Farm, places_of_code
+from fuzzfarm.harness.tests.farm import COMMAND, FEW_PLUGINS, ROOT, Done, Farm, bytecode_settings
 from fuzzfarm.targets.support import stored_choices
 
 LINE = f"tests ran without coverage guidance on Hypothesis {hypothesis.__version__}, because"
@@ -181,7 +181,7 @@ class Changed(Farm):
         return subprocess.Popen(
             [sys.executable, "-P", "-c", COMMAND.format(room), *arguments],
             cwd=self.project,
-            env={**variables, "FUZZ_HOME": str(self.home), **FEW_PLUGINS, **places_of_code()},
+            env={**variables, "FUZZ_HOME": str(self.home), **FEW_PLUGINS, **bytecode_settings()},
             stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE,
             stderr=subprocess.PIPE,

@@ -106,8 +106,8 @@ def test_a_run_is_written_as_junit(farm: Farm, tmp_path: pathlib.Path) -> None:
     subprocess.run([sys.executable, "-c", code, SCHEMA, str(file)], check=True)
     (suite,) = top
     assert (suite.get("tests"), suite.get("failures")) == ("2", "1")
-    told = {case.get("name"): [part.tag for part in case] for case in suite}
-    assert told == {"calm": ["system-out"], "stormy": ["failure"]}
+    tags = {case.get("name"): [part.tag for part in case] for case in suite}
+    assert tags == {"calm": ["system-out"], "stormy": ["failure"]}
     assert "too much of it" in ElementTree.tostring(suite, encoding="unicode")
 
 

@@ -24,7 +24,7 @@ class Echo:
 
     def __init__(self, host) -> None:
         self.host = host
-        self.heard: list[tuple[bytes, str]] = []
+        self.received: list[tuple[bytes, str]] = []
         self.errors: list[int] = []
         self.socket = None
 
@@ -35,7 +35,7 @@ class Echo:
         pass
 
     def datagram_received(self, data, source) -> None:
-        self.heard.append((data, source[0]))
+        self.received.append((data, source[0]))
         if data.startswith(b"?"):
             self.socket.sendto(b"!" + data[1:], source)
 
@@ -70,8 +70,8 @@ def test_a_question_is_answered(world, pair) -> None:
     a, b, one, other = pair
     one.send(b"?x", "b")
     world.run(1.0)
-    assert other.heard == [(b"?x", a.address)]
-    assert one.heard == [(b"!x", b.address)]
+    assert other.received == [(b"?x", a.address)]
+    assert one.received == [(b"!x", b.address)]
 
 
 def test_a_link_is_cut_in_one_direction(world, pair) -> None:
@@ -79,11 +79,11 @@ def test_a_link_is_cut_in_one_direction(world, pair) -> None:
     world.network.cut([b.address], [a.address])
     one.send(b"?x", "b")
     world.run(1.0)
-    assert (len(other.heard), len(one.heard)) == (1, 0)
+    assert (len(other.received), len(one.received)) == (1, 0)
     world.network.heal()
     one.send(b"?y", "b")
     world.run(1.0)
-    assert one.heard == [(b"!y", b.address)]
+    assert one.received == [(b"!y", b.address)]
 
 
 def test_links_refuse_lose_double_and_delay(world, pair) -> None:
@@ -98,9 +98,9 @@ def test_links_refuse_lose_double_and_delay(world, pair) -> None:
     link.delay_s = 5.0
     one.send(b"5", "b")
     world.run(4.9)
-    assert [data for data, _ in other.heard] == [b"3", b"4", b"3"]
+    assert [data for data, _ in other.received] == [b"3", b"4", b"3"]
     world.run(0.2)
-    assert other.heard[-1][0] == b"5"
+    assert other.received[-1][0] == b"5"
 
 
 def test_a_datagram_has_a_limit_and_a_name_is_needed(world, pair) -> None:
@@ -119,8 +119,8 @@ def test_an_answer_reaches_the_next_life(world, pair) -> None:
     a.kill()
     later = a.start(Echo)
     world.run(3.0)
-    assert later.heard == [(b"!x", b.address)]
-    assert one.heard == []
+    assert later.received == [(b"!x", b.address)]
+    assert one.received == []
 
 
 def test_a_paused_host_catches_up(world, pair) -> None:
@@ -128,10 +128,10 @@ def test_a_paused_host_catches_up(world, pair) -> None:
     b.pause()
     one.send(b"?x", "b")
     world.run(60.0)
-    assert other.heard == one.heard == []
+    assert other.received == one.received == []
     b.resume()
     world.run(1.0)
-    assert one.heard == [(b"!x", b.address)]
+    assert one.received == [(b"!x", b.address)]
 
 
 def test_one_task_stands_still_while_others_go_on(world) -> None:
@@ -178,7 +178,7 @@ def test_a_host_that_dies_in_a_pause_stays_dead(world, pair) -> None:
     b.kill()
     b.resume()
     world.run(1.0)
-    assert other.heard == []
+    assert other.received == []
     assert not b.is_running
 
 
@@ -251,7 +251,7 @@ def test_bytes_arrive_in_order_after_a_partition(world) -> None:
 
     class Talker:
         def __init__(self, _host) -> None:
-            self.heard = b""
+            self.received = b""
 
         async def run(self) -> None:
             reader, writer = await asyncio.open_connection("server", 8080)
@@ -259,7 +259,7 @@ def test_bytes_arrive_in_order_after_a_partition(world) -> None:
                 writer.write(b"%d\n" % number)
                 await asyncio.sleep(0.3)
             writer.write_eof()
-            self.heard = await reader.read()
+            self.received = await reader.read()
             writer.close()
 
     server.start(Server)
@@ -269,7 +269,7 @@ def test_bytes_arrive_in_order_after_a_partition(world) -> None:
     world.run(1.0)
     world.network.heal()
     world.run(3.0)
-    assert talker.heard == b"".join(b"%d\n" % number for number in range(8))
+    assert talker.received == b"".join(b"%d\n" % number for number in range(8))
 
 
 def test_an_uncaught_error_of_a_program_is_raised(world) -> None:
@@ -345,7 +345,7 @@ def talk(world: World) -> str:
 
 
 def test_a_seed_gives_one_history_in_every_process() -> None:
-    told = set()
+    histories = set()
     for seed in ("1", "2"):
         done = subprocess.run(
             [sys.executable, "-c", HISTORY],
@@ -354,9 +354,9 @@ def test_a_seed_gives_one_history_in_every_process() -> None:
             text=True,
             check=True,
         )
-        told.add(done.stdout.strip())
-    assert told == {talk(World(seed=3))}
-    assert talk(World(seed=4)) not in told
+        histories.add(done.stdout.strip())
+    assert histories == {talk(World(seed=3))}
+    assert talk(World(seed=4)) not in histories
 
 
 @pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning")

@@ -37,20 +37,20 @@ def test_datagrams_go_over_loopback(world) -> None:
     one, other = a.start(Echo), b.start(Echo)
     assert world.waits(lambda: None not in (one.socket, other.socket), 10) is not None
     one.send(b"?x", "b")
-    assert world.waits(lambda: one.heard, 10) is not None
-    assert one.heard == [(b"!x", b.address)]
+    assert world.waits(lambda: one.received, 10) is not None
+    assert one.received == [(b"!x", b.address)]
     world.network.cut([a.address], [b.address])
     one.send(b"?lost", "b")
     other.send(b"last", "a")
-    assert world.waits(lambda: len(one.heard) > 1, 10) is not None
-    assert [data for data, _ in other.heard] == [b"?x"]
+    assert world.waits(lambda: len(one.received) > 1, 10) is not None
+    assert [data for data, _ in other.received] == [b"?x"]
     world.network.heal()
     b.pause()
     one.send(b"?y", "b")
     world.run(0.3)
-    assert len(one.heard) == 2
+    assert len(one.received) == 2
     b.resume()
-    assert world.waits(lambda: len(one.heard) > 2, 10) is not None
+    assert world.waits(lambda: len(one.received) > 2, 10) is not None
 
 
 def test_streams_end_with_their_server(world) -> None:
@@ -72,7 +72,7 @@ def test_sent_data_arrives_after_the_sender_dies(world) -> None:
     world.network.link(a.address, b.address).delay_s = 0.5
     one.send(b"late", "b")
     a.kill()
-    assert world.waits(lambda: other.heard, 10) is not None
+    assert world.waits(lambda: other.received, 10) is not None
 
 
 @pytest.mark.parametrize("kind", [ApartWorld], indirect=True)
@@ -81,13 +81,13 @@ def test_a_stream_is_affected_by_its_link(kind) -> None:
 
     class Talker:
         def __init__(self, _host) -> None:
-            self.heard: list[bytes] = []
+            self.received: list[bytes] = []
             self.writer = None
 
         async def run(self) -> None:
             reader, self.writer = await asyncio.open_connection("server", 8080)
             while line := await reader.readline():
-                self.heard.append(line)
+                self.received.append(line)
 
     with kind() as world:
         server, client = world.host("server"), world.host("client")
@@ -97,11 +97,11 @@ def test_a_stream_is_affected_by_its_link(kind) -> None:
         world.network.cut([client.address], [server.address])
         talker.writer.write(b"one\n")
         world.run(0.5)
-        assert talker.heard == []
+        assert talker.received == []
         world.network.heal()
         talker.writer.write(b"two\n")
-        assert world.waits(lambda: len(talker.heard) == 2, 20) is not None
-        assert talker.heard == [b"ONE\n", b"TWO\n"]
+        assert world.waits(lambda: len(talker.received) == 2, 20) is not None
+        assert talker.received == [b"ONE\n", b"TWO\n"]
 
 
 class Eager:
@@ -131,7 +131,9 @@ def test_whenever_a_world_ends_all_of_its_sockets_are_closed(
     monkeypatch, kind, is_killed_first
 ) -> None:
     complaints: list[object] = []
-    monkeypatch.setattr(sys, "unraisablehook", lambda told: complaints.append(told.exc_value))
+    monkeypatch.setattr(
+        sys, "unraisablehook", lambda unraisable: complaints.append(unraisable.exc_value)
+    )
 
     def sockets() -> int:
         open_now = pathlib.Path("/proc/self/fd").iterdir()
