@@ -1,6 +1,6 @@
-"""Many commands in one process of its own: what each printed, how and when it ended.
+"""Runs many commands in one child process, and records the output, exit code and time of each.
 
-Run as a program it reads command lines as JSON, one list a line, and answers each with one line.
+As a program, it reads one JSON list of arguments per line and answers each with one line.
 """
 
 from __future__ import annotations
@@ -23,17 +23,17 @@ from fuzzfarm.harness import exit_status
 from fuzzfarm.harness.tests.farm import ROOT, Done
 
 LIMIT_S = 120.0
-"""No barrage takes longer."""
+"""The time limit for a whole batch of commands."""
 GROUPS = {"fuzz": "fuzzfarm.harness.commands", "triage": "fuzzfarm.triage.cli"}
-"""Program → the module that its commands are in, under its name."""
+"""The module that defines each program's commands, under the program's name."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Ended(Done):
-    """One command's end."""
+    """The result of one command."""
 
     peak_mib: int
-    """Most memory that the process had up to then, in MiB."""
+    """The peak memory of the process so far, in MiB."""
 
 
 def run_all(
@@ -42,13 +42,15 @@ def run_all(
     commands: Sequence[Sequence[str]],
     home: pathlib.Path | None = None,
 ) -> list[Ended]:
-    """Run commands of `fuzz` or `triage`, one after the other, in a project; `home` is where they
-    look when they name none."""
-    told = {} if home is None else {"FUZZ_HOME": str(home)}
+    """Run `fuzz` or `triage` commands in a project, one after another.
+
+    `home` is the default state directory.
+    """
+    variables = {} if home is None else {"FUZZ_HOME": str(home)}
     done = subprocess.run(
         [sys.executable, "-P", "-m", __name__, program],
         cwd=project,
-        env={"PATH": os.environ["PATH"], "PYTHONPATH": str(ROOT), "COLUMNS": "80", **told},
+        env={"PATH": os.environ["PATH"], "PYTHONPATH": str(ROOT), "COLUMNS": "80", **variables},
         input="".join(f"{json.dumps(list(command))}\n" for command in commands),
         capture_output=True,
         text=True,
@@ -72,12 +74,12 @@ def _main(program: str) -> None:
 
 def _run(group: click.Command, command: list[str]) -> Ended:
     raw = [io.BytesIO(), io.BytesIO()]
-    told, erred = (io.TextIOWrapper(stream, encoding="utf-8") for stream in raw)
+    variables, erred = (io.TextIOWrapper(stream, encoding="utf-8") for stream in raw)
     began_s = time.monotonic()
-    with contextlib.redirect_stdout(told), contextlib.redirect_stderr(erred):
+    with contextlib.redirect_stdout(variables), contextlib.redirect_stderr(erred):
         code = exit_status.run(group, command)
     wall_s = time.monotonic() - began_s
-    told.flush()
+    variables.flush()
     erred.flush()
     texts = [stream.getvalue().decode("utf-8", "backslashreplace") for stream in raw]
     # Not ru_maxrss: that begins with the size of the process that forked this one.

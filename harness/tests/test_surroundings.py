@@ -1,4 +1,4 @@
-"""What the surroundings do to a command is told as that, and costs neither summary nor crashes."""
+"""Problems in a command's environment are reported, and lose neither summary nor crashes."""
 
 import resource
 import shutil
@@ -42,7 +42,7 @@ def test_newer_and_damaged_crashes_stay_as_they_are(farm, tmp_path):
     assert file.parent.name in farm.crashes
 
 
-def test_damaged_crashes_are_told_though_they_do_not_come_again(farm):
+def test_damaged_crashes_are_reported_even_if_they_do_not_recur(farm):
     for digit, text in enumerate(("", '{"example": {"selection": "other:check"}', "{\n}")):
         folder = farm.home / "crashes" / f"crash-{digit:012}"
         folder.mkdir(parents=True)

@@ -1,4 +1,4 @@
-"""Homes of any size for tests of pages, written as runs write them."""
+"""State directories of any size for the tests of pages, in the format that runs write."""
 
 import random
 
@@ -12,21 +12,21 @@ JOB = "resp:parse@redis-py"
 
 
 def crash(home, number, message="", data=b"", text="", check="resp:parse"):
-    """A stored crash with a place of its own, found `number` hours after the first."""
+    """Store a crash with its own location, found `number` hours after the first."""
     line = f"self.rows_{number}[at]"
     frames = (Frame("shop.cart", f"read_{number}", 7, "/srv/shop/cart.py", line, f"x = {line}"),)
     failure = Failure(
         "exception", "IndexError", message or f"row {number}", frames=frames, text=text
     )
     data = data or random.Random(number).randbytes(number % 50 + 1)
-    told = (*check.split(":"), "own", "shop", "1.0", failure, ("shop",), data, "run-000")
-    return store.record(home, store.Occurrence(*told, BEGIN_S + 3600 * number, failed=1, tries=1))[
-        0
-    ]
+    fields = (*check.split(":"), "own", "shop", "1.0", failure, ("shop",), data, "run-000")
+    return store.record(
+        home, store.Occurrence(*fields, BEGIN_S + 3600 * number, failed=1, tries=1)
+    )[0]
 
 
 def measurement(home, selection=JOB, code='if magic == b"RIFF":', crashes=()):
-    """A stored result of `fuzz coverage`, with twelve entries in each list."""
+    """Store a result of `fuzz coverage`, with twelve entries in each list."""
     place = ("shop/cart.py", "/srv/shop/cart.py", 7)
     blocker = results.Blocker(*place, "read", "if", "never true", code, 40, 41, ("Cart.fill",))
     uncalled = results.Uncalled("shop.checkout", *place, 3, 30)
@@ -35,9 +35,9 @@ def measurement(home, selection=JOB, code='if magic == b"RIFF":', crashes=()):
 
 
 def run(home, number, points=20, job=JOB, note="", fixed=()):
-    """The journal of a run `number` days after the first, with a hunt and a suite."""
+    """Write the event log of a run with a fuzz job and a suite, `number` days after the first."""
     name = f"run-{number:03}"
-    said = [
+    logged = [
         (None, events.RunStarted((job,), (job,), points, 1, 1, "fuzz run")),
         *((job, events.Progress(99 * at, 99, at, 2 * at, at, 0, 0, at)) for at in range(points)),
         (job, events.Noticed(note)),
@@ -49,6 +49,8 @@ def run(home, number, points=20, job=JOB, note="", fixed=()):
         (None, events.RunFinished("budget", 0, (), (), (), points, fixed_crashes=fixed)),
     ]
     home.run(name).mkdir()
-    lines = (events.to_json(events.Envelope(name, BEGIN_S + 86400 * number, *one)) for one in said)
+    lines = (
+        events.to_json(events.Envelope(name, BEGIN_S + 86400 * number, *one)) for one in logged
+    )
     (home.run(name) / "events.jsonl").write_text("\n".join(lines) + "\n")
     return home.run(name) / "events.jsonl"

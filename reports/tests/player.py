@@ -1,7 +1,7 @@
-"""Plays workflows and composite actions as GitHub does, step by step, on this machine.
+"""Runs workflows and composite actions on this machine, step by step, as GitHub does.
 
-`run` steps really run. The few actions of others that the farm uses have stand-ins that keep files
-in folders: a cache whose entries cannot be changed, and artifacts by run. They follow the source of
+`run` steps really run. The few third-party actions that fuzzfarm uses have stand-ins that keep
+files in folders: a cache with immutable entries, and artifacts by run. They follow the source of
 the versions that `action.yml` pins.
 """
 
@@ -30,11 +30,11 @@ OWN = (
     *("VIRTUAL_ENV", "PYTHON", "PYTEST", "GITHUB", "FUZZ", "XDG_STATE_HOME", "UV_PROJECT"),
     *("UV_PYTHON", "CONDA", "RUNNER"),
 )
-"""Beginnings of variables that a machine of its own would not have."""
+"""The prefixes of variables that a fresh runner would not have."""
 
 
 def value(expression: str, context: dict):
-    """What an expression of GitHub's gives: names, texts, comparisons, `&&`, `||`, `!`."""
+    """Evaluate a GitHub expression with names, strings, comparisons, `&&`, `||` and `!`."""
     words, names = [], []
     for token in TOKEN.findall(expression):
         if token in WORDS:
@@ -54,22 +54,22 @@ def value(expression: str, context: dict):
 
 
 def filled(text, context: dict) -> str:
-    """A text of a workflow with its expressions replaced by their values."""
+    """Return workflow text with its expressions replaced by their values."""
     if isinstance(text, bool):
         return str(text).lower()
 
-    def told(found: re.Match) -> str:
+    def substitute(found: re.Match) -> str:
         result = value(found[1], context)
         if isinstance(result, bool):
             return str(result).lower()
         return "" if result is None else str(result)
 
-    return EXPRESSION.sub(told, str(text))
+    return EXPRESSION.sub(substitute, str(text))
 
 
 @dataclasses.dataclass
 class Github:
-    """What outlives a machine: caches, artifacts by run, and the number of the last run."""
+    """The state that outlives a runner: caches, artifacts by run, and the last run number."""
 
     folder: pathlib.Path
     api: str
@@ -101,8 +101,10 @@ class Github:
         return place
 
     def play(self, project: pathlib.Path, workflow: str, event: str = "schedule") -> dict:
-        """Each job of a workflow in a checkout and a machine of its own, one for each line of its
-        matrix; how each ended."""
+        """Run each job of a workflow, once per matrix entry, and return the results.
+
+        Each job gets its own checkout and machine.
+        """
         self.run += 1
         done: dict[str, Machine] = {}
         needs: dict = {}
@@ -112,9 +114,9 @@ class Github:
             for line in _lines(matrix, context):
                 label = line.get("name", "-".join(map(str, line.values())) or name)
                 machine = Machine(self, self.folder / f"run-{self.run}" / label, project, event)
-                told = machine.steps(job["steps"], {}, None, {**context, "matrix": line})
+                outcome = machine.steps(job["steps"], {}, None, {**context, "matrix": line})
                 done[label] = machine
-                here = {"steps": {key: {"outputs": one} for key, one in told.items()}}
+                here = {"steps": {key: {"outputs": one} for key, one in outcome.items()}}
                 outputs = {key: filled(one, here) for key, one in job.get("outputs", {}).items()}
                 needs[name] = {"outputs": outputs}
         return done
@@ -157,7 +159,7 @@ class Machine:
     def steps(
         self, steps: list, inputs: dict, action: pathlib.Path | None, around: dict | None = None
     ) -> dict:
-        """Play steps in order; returns what each with an id has put out."""
+        """Run steps in order, and return the outputs of those that have an ID."""
         outputs: dict = {}
         for number, step in enumerate(steps):
             context = {
@@ -165,7 +167,7 @@ class Machine:
                 "inputs": inputs,
                 "github": self.github,
                 "runner": {"temp": str(self.temporary)},
-                "steps": {key: {"outputs": told} for key, told in outputs.items()},
+                "steps": {key: {"outputs": outcome} for key, outcome in outputs.items()},
             }
             condition = str(step.get("if", "")).strip()
             if self.failed and "always()" not in condition:
@@ -175,10 +177,10 @@ class Machine:
             variables = {key: filled(one, context) for key, one in step.get("env", {}).items()}
             given = {key: filled(one, context) for key, one in step.get("with", {}).items()}
             if "run" in step:
-                code, told = self._run(filled(step["run"], context), variables, action, number)
+                code, outcome = self._run(filled(step["run"], context), variables, action, number)
             else:
-                code, told = self._use(step["uses"], given)
-            outputs[step.get("id", number)] = told
+                code, outcome = self._use(step["uses"], given)
+            outputs[step.get("id", number)] = outcome
             self.failed |= code != 0 and not step.get("continue-on-error")
         return outputs
 
@@ -225,16 +227,16 @@ class Machine:
         self.variables["PATH"] = f"{folder}{os.pathsep}{self.variables['PATH']}"
 
     def _use(self, uses: str, given: dict):
-        """A step that is somebody's action; the farm's own is played, too."""
+        """Run a `uses` step: fuzzfarm's own action, or a stand-in for another."""
         name = uses.partition("@")[0]
         if name.endswith("/fuzzfarm") or name == "./":
             root = self.workspace if name == "./" else ROOT
-            told = yaml.safe_load((root / "action.yml").read_text(encoding="utf-8"))
-            inputs = {key: one.get("default", "") for key, one in told["inputs"].items()}
-            outputs = self.steps(told["runs"]["steps"], {**inputs, **given}, root)
+            manifest = yaml.safe_load((root / "action.yml").read_text(encoding="utf-8"))
+            inputs = {key: one.get("default", "") for key, one in manifest["inputs"].items()}
+            outputs = self.steps(manifest["runs"]["steps"], {**inputs, **given}, root)
             context = {"steps": {key: {"outputs": one} for key, one in outputs.items()}}
             self.outputs = {
-                key: filled(one["value"], context) for key, one in told["outputs"].items()
+                key: filled(one["value"], context) for key, one in manifest["outputs"].items()
             }
             return int(self.failed), self.outputs
         stand_in = getattr(self, f"_{name.partition('/')[2].replace('/', '_').replace('-', '_')}")

@@ -1,4 +1,4 @@
-"""`fuzz bench choices`: bugs are what the cases say, and the statistics are what they should be."""
+"""`fuzz bench choices`: its cases have the bugs they describe, and its statistics are right."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ OWN = [case for case in CASES if not case.package]
 
 
 def example_fails(case: Case, python: pathlib.Path) -> bool:
-    """Whether the case's example shows its bug there; nothing else may fail."""
+    """Return whether the example triggers the case's bug. No other failure is allowed."""
     command = [str(python), "-P", "-m", "fuzzfarm.reports.bench.choices.examples", case.name]
     done = subprocess.run(
         command, env=surroundings(python), capture_output=True, text=True, timeout=60, check=False
@@ -54,7 +54,7 @@ def source_of(case: Case) -> str:
     return (folder / f"{case.name}.py").read_text(encoding="utf-8")
 
 
-def test_a_bug_planted_in_a_target_is_a_case_when_it_is_named(tmp_path: pathlib.Path) -> None:
+def test_a_bug_injected_in_a_target_is_a_case_when_it_is_named(tmp_path: pathlib.Path) -> None:
     case = planted_named("gossip+part-is-all")
     result = race.run(case, PLAIN, Spec(case.name, 1, 30.0, str(tmp_path)), tmp_path)
     assert result.seconds is not None, result
@@ -64,7 +64,7 @@ def test_a_bug_planted_in_a_target_is_a_case_when_it_is_named(tmp_path: pathlib.
 
 @pytest.mark.parametrize("case", OWN, ids=lambda case: case.name)
 def test_the_example_of_our_own_code_fails(case: Case) -> None:
-    """With the very error that counts as the bug."""
+    """The error must be exactly the one that counts as the bug."""
     with pytest.raises(Exception, match=re.escape(case.message)) as caught:
         show(case)
     assert case.is_bug(caught.value)
@@ -73,12 +73,12 @@ def test_the_example_of_our_own_code_fails(case: Case) -> None:
 @pytest.mark.parametrize("case", OF_PACKAGES, ids=lambda case: case.name)
 @pytest.mark.nightly
 def test_the_example_fails_in_the_named_release_only(case: Case, envs: pathlib.Path) -> None:
-    """Not in the release that has the bug fixed, or where nothing was planted."""
+    """The example passes in the fixed release, and without the injected bug."""
     assert example_fails(case, environment_of(case, OURS, envs))
     assert not example_fails(case, environment_of(case, OURS, envs, case.fixed or case.package))
 
 
-def test_a_plant_leaves_other_links_to_the_file_alone(tmp_path: pathlib.Path) -> None:
+def test_injecting_a_bug_leaves_other_links_to_the_file_alone(tmp_path: pathlib.Path) -> None:
     """An installer shares one file between its cache and all environments."""
     case = case_named("intervaltree_tree")
     assert case.plant is not None
@@ -91,8 +91,8 @@ def test_a_plant_leaves_other_links_to_the_file_alone(tmp_path: pathlib.Path) ->
     assert cached.read_text(encoding="utf-8") == case.plant.old
 
 
-def test_a_plant_that_finds_no_place_is_refused(tmp_path: pathlib.Path) -> None:
-    """A release that looks otherwise would have no bug."""
+def test_an_injection_that_matches_no_source_is_rejected(tmp_path: pathlib.Path) -> None:
+    """If the source does not match, the release would be left without a bug."""
     case = case_named("intervaltree_tree")
     assert case.plant is not None
     path = tmp_path / case.plant.file
@@ -113,13 +113,11 @@ def test_a_plant_that_finds_no_place_is_refused(tmp_path: pathlib.Path) -> None:
         ([1, 2, 3, 4, 8], [5, 6, 7, 9, 10], 14 / 252),  # U = 3
         ([5], [5], 1.0),
         ([7, 7, 7], [7, 7, 7, 7], 1.0),
-        ([1, 2, 60, 60], [60, 60, 60, 60], 30 / 70),  # ties: as if dealt out anew
+        ([1, 2, 60, 60], [60, 60, 60, 60], 30 / 70),  # ties are permuted too
     ],
 )
-def test_chances_are_those_of_the_tables(
-    one: list[float], other: list[float], expected: float
-) -> None:
-    """Exact two-sided chances; both samples are worth the same."""
+def test_p_values_match_the_tables(one: list[float], other: list[float], expected: float) -> None:
+    """The p-values are exact, two-sided and symmetric in the samples."""
     assert ranks.chance(one, other) == pytest.approx(expected)
     assert ranks.chance(other, one) == pytest.approx(expected)
 
@@ -130,7 +128,7 @@ def test_chances_are_those_of_the_tables(
 def test_critical_values_are_those_of_the_table_for_five_percent(
     sizes: tuple[int, int], critical: int
 ) -> None:
-    """The largest U that is significant, two-sided, as printed in every table."""
+    """The critical value is the largest U that is significant in a two-sided test."""
     for u in (critical, critical + 1):
         one, other = samples_with(u, *sizes)
         assert ranks.u_of(one, other) == u
@@ -138,21 +136,21 @@ def test_critical_values_are_those_of_the_table_for_five_percent(
 
 
 def samples_with(u: int, few: int, many: int) -> tuple[list[float], list[float]]:
-    """Two samples of these sizes; in `u` pairs the value of the first is the larger."""
+    """Return two samples of these sizes, where the first has the larger value in `u` pairs."""
     passed = [min(many, max(0, u - many * number)) for number in range(few)]
     one = [float(count) + 0.5 - number / 100 for number, count in enumerate(passed)]
     return one, [float(number + 1) for number in range(many)]
 
 
 def row(ours: list[float | None], theirs: list[float | None]) -> Row:
-    """A case with these times."""
+    """Return a row with these times."""
     sides = {OURS: ours, "hypothesis": theirs}
     results = {side: tuple(Result(one, 100) for one in all_) for side, all_ in sides.items()}
     return Row("door", "", 60.0, results)
 
 
 def test_ahead_and_behind_need_more_than_noise() -> None:
-    """And the goal needs both, and a ratio."""
+    """The goal needs enough cases ahead, none behind, and a minimum ratio."""
     fast = row([1, 2, 3, 4, 5], [None, None, None, 40, 50])
     slow = row([None, 50, 51, 52, 53], [1, 2, 3, 4, 5])
     alike = row([1, 3, 5, 7, 9], [2, 4, 6, 8, 10])
@@ -173,25 +171,29 @@ def test_ahead_and_behind_need_more_than_noise() -> None:
     [
         ([1.0, 2.0, 3.0], 20.0),  # ten times the median
         ([0.1, 0.1, 0.2], 5.0),
-        ([1.0, 1.0, 40.0], 40.0),  # no rival is ended before the last of ours was there
+        ([1.0, 1.0, 40.0], 40.0),  # no baseline stops before our slowest find
         ([1.0, 8.0, 9.0], 60.0),
         ([1.0, 1.0, None], 60.0),
     ],
 )
-def test_a_rival_is_ended_when_it_is_decided(ours: list[float | None], enough_s: float) -> None:
-    """Of 60 s that there are at most."""
+def test_a_baseline_is_stopped_once_the_result_is_decided(
+    ours: list[float | None], enough_s: float
+) -> None:
+    """The time limit is 60 s."""
     assert verdicts.enough_s([Result(one, 100) for one in ours], 60.0) == enough_s
 
 
 def test_speed_is_the_number_of_test_cases_in_the_time_that_was_used() -> None:
-    """A seed that finds nothing used all of it; a rival that ran none is left out."""
+    """A seed that finds nothing used all its time. A baseline without test cases is omitted."""
     sides: dict[str, tuple[Result, ...]] = {
         OURS: (Result(2.0, 600), Result(None, 1400)),
         "hypothesis": (Result(None, 1000), Result(None, 1000)),
         "atheris": (Result(None, 0), Result(None, 0)),
     }
-    (said,) = verdicts.speeds([Row("case", "", 8.0, sides)])
-    assert said.startswith("hypothesis: fuzzfarm runs 1.60 times as many test cases per CPU second")
+    (expected,) = verdicts.speeds([Row("case", "", 8.0, sides)])
+    assert expected.startswith(
+        "hypothesis: fuzzfarm runs 1.60 times as many test cases per CPU second"
+    )
 
 
 @pytest.mark.parametrize(
@@ -200,26 +202,26 @@ def test_speed_is_the_number_of_test_cases_in_the_time_that_was_used() -> None:
 )
 @pytest.mark.nightly
 def test_the_command_runs_both_sides_of_a_case(rival: str, tmp_path: pathlib.Path) -> None:
-    """One small case with little time; each side really ran the test."""
+    """One small case gets a short budget, and each side really runs the test."""
     path = tmp_path / "results.json"
     arguments = ["--seconds", "2", "--seeds", "1", "--only", "script", "--against", rival]
     arguments += ["--output", str(path), "--home", str(tmp_path / "home")]
-    told = CliRunner().invoke(command, arguments, standalone_mode=False)
-    assert told.exception is None, told.output
+    result = CliRunner().invoke(command, arguments, standalone_mode=False)
+    assert result.exception is None, result.output
     record = json.loads(path.read_text(encoding="utf-8"))
     (row,) = record["rows"]
     assert set(row["sides"]) == {OURS, rival}
     assert all(results[0]["executions"] > 0 for results in row["sides"].values()), row
-    assert told.return_value == (0 if record["reached"] else 1)
-    assert "script" in told.output
+    assert result.return_value == (0 if record["reached"] else 1)
+    assert "script" in result.output
 
 
-def test_names_that_mean_nothing_are_refused() -> None:
-    """With what there is."""
-    for arguments, said in (
+def test_unknown_names_are_rejected() -> None:
+    """The error lists the valid names."""
+    for arguments, expected in (
         (["--only", "nothing"], "matches no case"),
         (["--against", "afl"], "choose from hypothesis"),
         (["--seconds", "0"], "at least"),
     ):
-        told = CliRunner().invoke(command, arguments, standalone_mode=False)
-        assert said in str(told.exception)
+        result = CliRunner().invoke(command, arguments, standalone_mode=False)
+        assert expected in str(result.exception)

@@ -60,7 +60,7 @@ Command = Callable[..., tuple[int, str]]
 
 @pytest.fixture(scope="module")
 def project(tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
-    """Return a project after one run, with what that printed in the file `console`."""
+    """Return a project after one run, whose output is in the file `console`."""
     folder = write_project(tmp_path_factory.mktemp("leaky"), {"leaky": Example(SUBJECT, SEEDS)})
     (folder / "examples").rename(folder / "leaky_examples")  # other tests import `examples`
     for path in (folder / "pyproject.toml", folder / "leaky_examples/leaky/__init__.py"):
@@ -181,7 +181,7 @@ def test_reports_and_issues_have_no_secret(command: Command, ids: dict[str, str]
         inside = "".join(zlib.decompress(base64.b64decode(one)).decode() for one in packed)
         assert (leaks(inside), ids["AUTH"] in inside) == (False, not options)
     for crash in store.crashes(Home(pathlib.Path(".fuzz"))):
-        text = body.issue(crash, body.Told())
+        text = body.issue(crash, body.TargetContent())
         assert (leaks(text), live_parts(text)) == (False, [])
         assert base64.b64encode(SEEDS[2]).decode() not in text
 
@@ -219,10 +219,10 @@ def test_mistakes_and_our_own_tracebacks_are_guarded(command: Command) -> None:
 
 @pytest.mark.usefixtures("command")
 def test_the_action_uploads_no_secret(ids: dict[str, str], tmp_path: pathlib.Path) -> None:
-    asked = read({"RUNNER_TEMP": str(tmp_path), "FUZZFARM_CORPUS": "none"})
-    step.keep(asked, Home(pathlib.Path(".fuzz")))
+    inputs = read({"RUNNER_TEMP": str(tmp_path), "FUZZFARM_CORPUS": "none"})
+    step.keep(inputs, Home(pathlib.Path(".fuzz")))
     assert leaking_files(tmp_path) == []
-    assert {crash.id for crash in store.crashes(Home(asked.kept))} == {ids["##[a"], ids["viol"]}
+    assert {crash.id for crash in store.crashes(Home(inputs.kept))} == {ids["##[a"], ids["viol"]}
 
 
 def test_the_commands_of_the_action_carry_text_as_data(capsys: pytest.CaptureFixture[str]) -> None:

@@ -1,4 +1,4 @@
-"""No Markdown that fuzzfarm writes mentions a user, whatever a title, a job or a message says."""
+"""No Markdown that fuzzfarm writes mentions a user, whatever a title, job or message contains."""
 
 from __future__ import annotations
 
@@ -35,10 +35,10 @@ def crash_with(text: str) -> Crash:
 
 def run_report(text: str) -> str:
     found = events.CrashFound("crash-1", True, text, text, text, text, 9, text)
-    said = [events.RunStarted((text,), (text,), 60.0, 7, 2, text), events.JobStarted(1, 0, text)]
-    said += [found, events.Noticed(text), events.JobRefused(text, 3)]
-    said += [events.WorkerDied(1, text, None), events.RunFinished(text, 1, (), (), (), 1.0)]
-    return markdown(fold(text, journal([(text, it) for it in said])), {})
+    logged = [events.RunStarted((text,), (text,), 60.0, 7, 2, text), events.JobStarted(1, 0, text)]
+    logged += [found, events.Noticed(text), events.JobRefused(text, 3)]
+    logged += [events.WorkerDied(1, text, None), events.RunFinished(text, 1, (), (), (), 1.0)]
+    return markdown(fold(text, journal([(text, it) for it in logged])), {})
 
 
 def comments(text: str) -> str:
@@ -60,8 +60,8 @@ def benchmarks(text: str) -> str:
 
 
 WRITERS = {
-    "issue": lambda it: body.issue(crash_with(it), body.Told(((it, it),), no_test=it)),
-    "private report": lambda it: body.private(crash_with(it), body.Told(), it),
+    "issue": lambda it: body.issue(crash_with(it), body.TargetContent(((it, it),), no_test=it)),
+    "private report": lambda it: body.private(crash_with(it), body.TargetContent(), it),
     "group": lambda it: roster.section([crash_with(it)]),
     "comments": comments,
     "export": lambda it: document([Entry(crash_with(it), None, it, it)]),
@@ -78,12 +78,12 @@ WRITERS = {
 
 @pytest.mark.parametrize("text", TEXTS)
 @pytest.mark.parametrize("writer", WRITERS)
-def test_nobody_is_mentioned_in_the_rendered_page(writer, text):
+def test_the_rendered_page_mentions_no_user(writer, text):
     page = MarkdownIt("commonmark").enable("table").render(WRITERS[writer](text))
     assert "octocat" in page
     assert not re.findall(r"@\w+", re.sub(r"(?s)<code.*?</code>|<!--.*?-->", "", page))
 
 
 @pytest.mark.parametrize("text", TEXTS)
-def test_nobody_is_mentioned_in_the_title_of_an_issue(text):
+def test_the_title_of_an_issue_mentions_no_user(text):
     assert not re.search(r"@\w", body.title(crash_with(text)))

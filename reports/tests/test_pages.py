@@ -1,4 +1,4 @@
-"""The HTML page in a real browser: of ordinary, hostile, damaged and large homes, and live."""
+"""The HTML page in a real browser: ordinary, hostile, damaged and large state, and live mode."""
 
 import dataclasses
 import http.client
@@ -50,7 +50,7 @@ def built(home, *options):
 
 @pytest.fixture(scope="module")
 def usual(tmp_path_factory):
-    """The address of a page, and the ids of its crashes, the oldest first."""
+    """Return a page's address, and the IDs of its crashes, oldest first."""
     home = open_home(tmp_path_factory.mktemp("usual") / "home")
     crashes = [homes.crash(home, number) for number in range(30)]
     crashes.append(homes.crash(home, 30, text=CLUSTER, check="gossip:machine"))
@@ -132,7 +132,7 @@ def test_a_violation_explains_itself(browser, home):
     assert browser.value("document.documentElement.scrollWidth") <= 390
 
 
-def test_what_subjects_said_stays_text(browser, home):
+def test_text_from_subjects_stays_text(browser, home):
     long = HOSTILE + "\ud800" + "x" * (1 << 20)
     crash = homes.crash(home, 1, long, HOSTILE.encode(), f"Failing test case:\n{long}\n\nx")
     homes.run(home, 0, job=f"{HOSTILE}:{long}", note=long)
@@ -147,21 +147,21 @@ def test_what_subjects_said_stays_text(browser, home):
     assert browser.value("document.documentElement.scrollWidth") <= 390
 
 
-def test_damage_is_told_beside_the_rest(home):
+def test_damage_is_reported_with_the_rest(home):
     broken, whole = (homes.crash(home, number) for number in (1, 2))
     (home.crash(broken.id) / "crash.json").write_text("{")
     journal = homes.run(home, 0)
     journal.write_text(journal.read_text().replace("0.4", "NaN")[:-20])
     (home.run("other") / "events.jsonl").mkdir(parents=True)
     page = built(home).read_text()
-    for told in (
+    for expected in (
         f"{broken.id} cannot be read",
         "truncated",
         "is nan",
         "not a regular file",
         whole.id,
     ):
-        assert told in page
+        assert expected in page
 
 
 def test_coverage_is_shown_with_its_time_or_with_the_command_that_measures_it(home):
@@ -192,7 +192,7 @@ def test_the_same_files_give_the_same_bytes(home, tmp_path):
     assert (plain.id in page, secret.id in page) == (True, False)
 
 
-def test_what_does_not_compress_is_cut_and_told(browser, home):
+def test_incompressible_data_is_truncated_with_a_note(browser, home):
     noise = random.Random(1)
     texts = (f"Failing test case:\n{noise.randbytes(4000).hex()}\n\nx" for _ in range(300))
     first, *_ = (homes.crash(home, number, text=text) for number, text in enumerate(texts))
@@ -209,7 +209,7 @@ def ask(port, method="GET", path="/", **headers):
         return response.status, response.read().decode()
 
 
-def test_it_is_served_live(browser, home, tmp_path):
+def test_the_page_is_served_live(browser, home, tmp_path):
     metrics = free_port()
     homes.run(home, 0)
     words = ("serve", "--port", "0", "--metrics-port", str(metrics))

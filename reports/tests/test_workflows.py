@@ -1,4 +1,4 @@
-"""Workflows and the action fit GitHub's schemas, are safe, and their scripts are sound."""
+"""The workflows and the action match GitHub's schemas, are safe, and have sound scripts."""
 
 from __future__ import annotations
 
@@ -36,13 +36,13 @@ def run(program: str, *arguments: object, text: str | None = None) -> None:
     assert done.returncode == 0, done.stdout + done.stderr
 
 
-def test_they_fit_the_schemas() -> None:
+def test_workflows_fit_the_schemas() -> None:
     run("check-jsonschema", "--builtin-schema", "vendor.github-workflows", *WORKFLOWS)
     run("check-jsonschema", "--builtin-schema", "vendor.github-actions", ACTION)
 
 
-def test_they_are_safe(tmp_path: pathlib.Path) -> None:
-    """Also the workflow that the manual shows."""
+def test_workflows_are_safe(tmp_path: pathlib.Path) -> None:
+    """This includes the workflow in the manual."""
     shown = re.search(r"```yaml\n(.*?)```", (ROOT / "docs/ci.md").read_text("utf-8"), re.DOTALL)[1]
     readme = tmp_path / ".github" / "workflows" / "readme.yml"
     readme.parent.mkdir(parents=True)
@@ -52,12 +52,12 @@ def test_they_are_safe(tmp_path: pathlib.Path) -> None:
 
 
 @pytest.mark.parametrize("path", [ACTION, *WORKFLOWS], ids=lambda path: path.name)
-def test_their_scripts_are_sound(path: pathlib.Path) -> None:
-    told = yaml.safe_load(path.read_text(encoding="utf-8"))
-    parts = told["jobs"].values() if "jobs" in told else [told["runs"]]
+def test_workflow_scripts_are_sound(path: pathlib.Path) -> None:
+    workflow = yaml.safe_load(path.read_text(encoding="utf-8"))
+    parts = workflow["jobs"].values() if "jobs" in workflow else [workflow["runs"]]
     scripts = [step["run"] for part in parts for step in part["steps"] if "run" in step]
     assert scripts
-    # Expressions are no shell; those in `run` would be a hole, which the test above finds.
+    # Expressions are not shell code. The test above rejects any in `run` as an injection.
     run("shellcheck", "--shell", "bash", "-", text="\n".join(f"(\n{one}\n)" for one in scripts))
 
 

@@ -1,4 +1,4 @@
-"""Crashes and issues made up for tests of what is decided about them."""
+"""Synthetic crashes and issues for the tests of filing decisions."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from fuzzfarm.harness.crashes.crash import Crash, of, tried
 from fuzzfarm.harness.crashes.lifecycle import Trial
 from fuzzfarm.triage.github import body, markers
 from fuzzfarm.triage.github.actions import Rules
-from fuzzfarm.triage.github.body import Told
+from fuzzfarm.triage.github.body import TargetContent
 from fuzzfarm.triage.github.threads import LABEL, Comment, Thread, View
 from fuzzfarm.triage.tests.filing import occurrence
 
@@ -21,7 +21,7 @@ OLD = "crash-0123456789ab"
 
 
 def crash(bug: int = 0, *trials: tuple[str, int, float], **changes: object) -> Crash:
-    """A confirmed crash, then trials as (version, failures of three, time)."""
+    """Return a confirmed crash with trials given as (version, failures of three, time)."""
     made = of(occurrence(bug, time_s=1_900_000_000.0))
     for version, failed, time_s in trials:
         made = tried(made, Trial(version, time_s, failed, 3))
@@ -33,8 +33,8 @@ BACK = (*FIXED, ("5.0.3", 3, 1_990_000_000.0))
 
 
 def thread(number: int, *owners: str, **changes: object) -> Thread:
-    """An issue of ours that says what the first sighting of bug 0 was."""
-    text = body.issue(crash(), Told())
+    """Return one of our issues, which records the first occurrence of bug 0."""
+    text = body.issue(crash(), TargetContent())
     if owners != (crash().id,):
         text = "\n".join(map(markers.owner, owners)) + "\n\ntext"
     made = Thread(
@@ -52,15 +52,15 @@ def thread(number: int, *owners: str, **changes: object) -> Thread:
     return dataclasses.replace(made, **changes)  # type: ignore[arg-type]
 
 
-def said(*texts: str, author: str = BOT, association: str = "NONE") -> tuple[Comment, ...]:
-    """Comments, in order."""
+def comments_with(*texts: str, author: str = BOT, association: str = "NONE") -> tuple[Comment, ...]:
+    """Return comments, in order."""
     return tuple(
         Comment(at, text, author, association, 1_960_000_000.0) for at, text in enumerate(texts)
     )
 
 
 def view(*threads: Thread) -> View:
-    """A repository with these issues."""
+    """Return a repository with these issues."""
     return View(REPO, {one.number: one for one in threads})
 
 

@@ -1,7 +1,7 @@
-"""A stand-in for GitHub on loopback: a real HTTP server that keeps issues, labels and comments.
+"""A stand-in for GitHub: a real HTTP server on loopback that keeps issues, labels and comments.
 
-Every request and every answer is checked against GitHub's published description; faults can be
-planned: failures before and after the work, silence, cut connections, rate limits, wrong tokens.
+Every request and response is validated against GitHub's published description. Tests can inject
+faults: errors before or after the work, silence, dropped connections, rate limits and bad tokens.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ from fuzzfarm.triage.tests.github_state import (
     SECONDARY,
     TOKEN,
     Answer,
-    Asked,
+    ApiRequest,
     GitHub,
     planned,
     sometimes,
@@ -36,7 +36,7 @@ __all__ = ["FAULTS", "REPO", "TOKEN", "GitHub", "planned", "serving", "sometimes
 
 
 class _Handler(http.server.BaseHTTPRequestHandler):
-    """Reads a request, shows the planned fault or the answer."""
+    """A handler that responds to each request, or injects the planned fault."""
 
     protocol_version = "HTTP/1.1"
     disable_nagle_algorithm = True
@@ -82,7 +82,7 @@ class _Handler(http.server.BaseHTTPRequestHandler):
             status = "failed" if hub.sarif_errors else "complete"
             return 200, {"processing_status": status, "errors": hub.sarif_errors or None}, {}
         if path == "/graphql" and token in hub.tokens:  # the description is of REST only
-            return hub.graph(Asked(query, body, hub.tokens[token], path))
+            return hub.graph(ApiRequest(query, body, hub.tokens[token], path))
         route = hub.description.route(self.command, path)
         if route is None:
             hub.description.violations.append(f"{self.command} {path} is not described")
@@ -96,7 +96,9 @@ class _Handler(http.server.BaseHTTPRequestHandler):
             elif operation == "users/get-authenticated":
                 answer = hub.who(hub.tokens[token])
             else:
-                answer = hub.answer(operation, names, Asked(query, body, hub.tokens[token], path))
+                answer = hub.answer(
+                    operation, names, ApiRequest(query, body, hub.tokens[token], path)
+                )
             hub.description.check_answer(operation, answer[0], answer[1])
         return answer
 
@@ -150,7 +152,7 @@ class _Handler(http.server.BaseHTTPRequestHandler):
             super().finish()
 
     def log_message(self, format: str, *args: Any) -> None:
-        """Nothing on stderr."""
+        """Suppress the request log."""
 
 
 class _Server(http.server.ThreadingHTTPServer):
@@ -160,7 +162,7 @@ class _Server(http.server.ThreadingHTTPServer):
 
 @contextlib.contextmanager
 def serving(**state: Any) -> Iterator[GitHub]:
-    """A server with that state while the block lasts; fails when the description was broken."""
+    """Serve this state inside the block, and fail if a message violated the API description."""
     hub = GitHub(**state)
     handler = type("Handler", (_Handler,), {"hub": hub})
     server = _Server(("127.0.0.1", 0), handler)

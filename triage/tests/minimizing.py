@@ -1,4 +1,4 @@
-"""Subjects that fail in one way each, for reductions in real processes."""
+"""Subjects that each fail in one way, for minimization in real processes."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from fuzzfarm.harness.home import open_home
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
 from fuzzfarm.harness.tests.farm import Example, write_project
 from fuzzfarm.targets.discovery.registry import discover
-from fuzzfarm.triage.minimize.jobs import Options, Result, Tell, minimize_job
+from fuzzfarm.triage.minimize.jobs import Options, Reporter, Result, minimize_job
 
 EXAMPLES = {
     "two": Example(
@@ -216,7 +216,7 @@ EXAMPLES = {
 
 
 def job_of(selection: str, home: pathlib.Path) -> Job:
-    """The one job of a selection, on what is installed."""
+    """Return the only job of a selection, on the installed packages."""
     (job,), _ = make_jobs([selection], discover(), open_home(home), [], 1)
     return job
 
@@ -225,23 +225,27 @@ def minimized(
     job: Job,
     data: bytes,
     options: Options | None = None,
-    mark: str = "",
-    tell: Tell = lambda _: None,
+    fingerprint: str = "",
+    report: Reporter = lambda _: None,
 ) -> Result:
-    """The reduction of `data`; nothing of it is left behind."""
+    """Minimize `data`, and clean up afterwards."""
     with tempfile.TemporaryDirectory() as name:
         folder = pathlib.Path(name, "work")
-        return minimize_job(job, data, folder, mark or None, options or Options(seconds=30), tell)
+        return minimize_job(
+            job, data, folder, fingerprint or None, options or Options(seconds=30), report
+        )
 
 
 def clock_until(reached: Callable[[], object], then_s: float) -> Callable[[], float]:
-    """A clock that stands at 0 until something is reached, and at `then_s` from then on: a limit of
-    time that passes at the same point of the work on any machine."""
+    """Return a clock that reads 0 until `reached` holds, and `then_s` afterwards.
+
+    A time limit then expires at the same point of the work on any machine.
+    """
     return lambda: then_s if reached() else 0.0
 
 
 def project_of(tmp_path_factory: pytest.TempPathFactory) -> Iterator[pathlib.Path]:
-    """A user's project whose targets are the examples; this process forgets it afterwards."""
+    """Yield a project whose targets are the examples, and unload it afterwards."""
     path = list(sys.path)
     yield write_project(tmp_path_factory.mktemp("minimizing"), EXAMPLES)
     sys.path[:] = path

@@ -1,4 +1,4 @@
-"""What people bring: edited code, scripts that do not compile, renamed files, saved rulings."""
+"""Triage of files that users bring: edited code, broken scripts, renamed files and rulings."""
 
 import dataclasses
 import gzip
@@ -50,7 +50,7 @@ def test_an_edit_keeps_the_name_and_the_older_name_is_known(before, after):
     assert former(read(after), ())
 
 
-def test_files_that_do_not_compile_are_told_apart():
+def test_files_that_do_not_compile_are_distinguished():
     red, blue = (
         f'  File "/srv/{it}.py", line 2\n    = 1\nSyntaxError: no' for it in ("red", "blue")
     )
@@ -78,15 +78,15 @@ def test_a_sleeping_thread_does_not_name_an_abort():
         (trace(INT, "int(a)") + trace("", "more()"), "a later traceback"),
     ],
 )
-def test_doubts_are_told(text, why):
+def test_doubts_are_reported(text, why):
     assert doubt(read(text), text)[: len(why) or None] == why
 
 
 def test_related_errors_of_one_function_are_probably_the_same():
-    told = [("AttributeError", 3), ("TypeError", 5), ("KeyError", 6), ("TypeError", 40)]
+    errors = [("AttributeError", 3), ("TypeError", 5), ("KeyError", 6), ("TypeError", 40)]
     first, second, *others = (
         store.of(store.Occurrence("t", "c", "s", "p", None, failure, ("shop",), b"", "r", at))
-        for error, at in told
+        for error, at in errors
         for failure in [read(trace(f"{error}: x", f"use{at}(a)", at=at))]
     )
     others.append(dataclasses.replace(second, package="another"))

@@ -14,8 +14,10 @@ __all__ = ["desk", "hub"]
 
 @pytest.mark.parametrize("is_old", [False, True])
 def test_a_link_of_the_interface_is_followed(desk: Desk, is_old: bool) -> None:
-    """Nobody wrote a word: only GitHub knows of what it is a duplicate. Neither issue is opened or
-    closed, whatever becomes of the crash, and none is filed."""
+    """No comment names the original, so only GitHub's link does.
+
+    No issue is opened, closed or filed, whatever happens to the crash.
+    """
     desk.hub.is_old = is_old
     crash = desk.seen()
     desk.file()
@@ -37,11 +39,11 @@ def test_a_link_of_the_interface_is_followed(desk: Desk, is_old: bool) -> None:
 
 
 def test_the_link_counts_more_than_a_guess_in_a_comment(desk: Desk) -> None:
-    """A robot supposed another one before the person decided."""
+    """A bot suggested a different original before the user decided."""
     desk.seen()
     desk.file()
     guess, original = (desk.hub.create(title, "octo") for title in ("a", "b"))
-    desk.hub.says(1, f"Possible duplicate of #{guess}")
+    desk.hub.add_comment(1, f"Possible duplicate of #{guess}")
     desk.repeats(1, original)
     desk.seen(run="night-2")
     desk.file()
@@ -49,14 +51,16 @@ def test_the_link_counts_more_than_a_guess_in_a_comment(desk: Desk) -> None:
 
 
 def test_a_duplicate_is_named_in_the_issue_too(desk: Desk) -> None:
-    """A person wrote it into the body; what the crash itself said there does not count."""
+    """A user named the original in the body. Text from the crash itself does not count."""
     desk.seen()
     desk.file()
     original = desk.hub.create("It hurts", "octo")
     other = desk.hub.create("It is fine", "octo")
     text = desk.hub.issues[1]["body"]
-    said = f"Duplicate of #{original}\n\n{text}\n\n```\nValueError: duplicate of #{other}\n```\n"
-    desk.hub.issues[1]["body"] = said
+    issue_body = (
+        f"Duplicate of #{original}\n\n{text}\n\n```\nValueError: duplicate of #{other}\n```\n"
+    )
+    desk.hub.issues[1]["body"] = issue_body
     desk.close(1, "duplicate")
     desk.seen(run="night-2")
     desk.file()
@@ -64,7 +68,7 @@ def test_a_duplicate_is_named_in_the_issue_too(desk: Desk) -> None:
 
 
 def test_the_later_one_of_two_may_be_kept(desk: Desk) -> None:
-    """Two machines filed the crash; a person closed the first as a duplicate of the second."""
+    """Two machines filed the crash, and a user closed the first issue as a duplicate."""
     desk.seen()
     desk.file()
     second = desk.hub.create("late", "farm-bot")
@@ -79,7 +83,7 @@ def test_the_later_one_of_two_may_be_kept(desk: Desk) -> None:
 
 @pytest.mark.parametrize("where", ["elsewhere", "nowhere"])
 def test_a_duplicate_that_cannot_be_followed_is_left_alone(desk: Desk, where: str) -> None:
-    """Of an issue in another repository, or of none that GitHub tells."""
+    """The original is in another repository, or GitHub does not report one."""
     desk.seen()
     desk.file()
     other = desk.hub.create("It hurts", "octo")
@@ -97,8 +101,8 @@ def test_a_duplicate_that_cannot_be_followed_is_left_alone(desk: Desk, where: st
     "repo",
     ["EMU_octo/hello", "octo/pull", "octo/issues", "octo/.github", "octo/octo.github", "a/_b.-c_"],
 )
-def test_any_name_that_github_allows_is_one(hub: GitHub, desk: Desk, repo: str) -> None:
-    """Filed once, found again, counted in one comment; its duplicates are followed."""
+def test_any_repository_name_that_github_allows_works(hub: GitHub, desk: Desk, repo: str) -> None:
+    """The crash is filed once, found again and counted in one comment. Duplicates are followed."""
     hub.repo = repo
     desk.seen()
     for night in range(3):
@@ -110,7 +114,9 @@ def test_any_name_that_github_allows_is_one(hub: GitHub, desk: Desk, repo: str) 
     another.file("--repo", repo)  # it is found by its label, not by the home's note
     assert (len(hub.issues), len(hub.comments)) == (1, 1)
     original = hub.create("It hurts", "octo")
-    hub.says(1, f"Duplicate of {hub.url}/{repo}/issues/{original}", repo.split("/", maxsplit=1)[0])
+    hub.add_comment(
+        1, f"Duplicate of {hub.url}/{repo}/issues/{original}", repo.split("/", maxsplit=1)[0]
+    )
     desk.close(1, "duplicate")
     desk.seen(run="night-9")
     assert desk.file("--repo", repo)[1].split()[2] == f"#{original}"

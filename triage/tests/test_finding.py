@@ -41,7 +41,7 @@ TRACEBACK = "Traceback (most recent call last):\n  …\nValueError: bad"
 
 @pytest.fixture(scope="module")
 def farm(tmp_path_factory: pytest.TempPathFactory) -> Farm:
-    """A project in which a real run has found one violation."""
+    """Create a project in which a real run has found one violation."""
     folder = tmp_path_factory.mktemp("finding")
     example = Example(SUBJECT, seeds=(b"ab",), read=CHECK)
     made = Farm(folder / "home", write_project(folder / "project", {"double": example}))
@@ -55,7 +55,7 @@ def report(farm: Farm, form: str) -> str:
     if form == "show":
         return farm.triage("show", name).stdout
     if form == "issue":
-        return body.issue(load(find_home(farm.home), name), body.Told())
+        return body.issue(load(find_home(farm.home), name), body.TargetContent())
     text = farm.triage("export", "--format", form).stdout
     if form == "sarif":
         return str(json.loads(text)["runs"][0]["results"][0]["message"]["text"])

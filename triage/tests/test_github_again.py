@@ -1,4 +1,4 @@
-"""After everything was done there is nothing left to do: from any beginning."""
+"""Filing is idempotent from any initial state."""
 
 import dataclasses
 import itertools
@@ -25,13 +25,21 @@ from fuzzfarm.triage.github.actions import (
 from fuzzfarm.triage.github.body import TargetContent
 from fuzzfarm.triage.github.decisions import plan
 from fuzzfarm.triage.github.threads import LABEL, Comment, Thread, View, is_decided
-from fuzzfarm.triage.tests.github_cases import CLOSED, NOW_S, OLD, crash, said, thread, view
+from fuzzfarm.triage.tests.github_cases import (
+    CLOSED,
+    NOW_S,
+    OLD,
+    comments_with,
+    crash,
+    thread,
+    view,
+)
 
 BOT = "farm-bot"
 
 
 def done(actions: Sequence[Action], known: View, clock: Iterator[int]) -> View:
-    """The repository after all that was done, at the edge's hands."""
+    """Return the repository after the actions have been applied."""
     for action in actions:
         at = next(clock)
         match action:
@@ -90,7 +98,7 @@ threads = st.builds(
         is_open=is_open,
         reason=reason,
         closed_s=None if is_open else 1_950_000_000.0,
-        comments=said(*comments, association="OWNER"),
+        comments=comments_with(*comments, association="OWNER"),
     ),
     st.integers(1, 9),
     st.sampled_from([(crash(bug).id,) for bug in range(4)] + [(OLD,), (OLD, crash(1).id)]),
@@ -109,13 +117,15 @@ threads = st.builds(
     st.lists(threads, max_size=5, unique_by=lambda one: one.number),
     st.integers(0, 3),
 )
-def test_doing_it_leaves_nothing_to_do(
+def test_an_applied_plan_leaves_nothing_to_do(
     chosen: list[tuple[int, list[tuple[str, int, float]], tuple[str, ...], str]],
     known: list[Thread],
     cap: int,
 ) -> None:
-    """After a plan was done a second plan changes nothing; no crash ever has two issues; what a
-    person labelled is as it was; the cap holds."""
+    """A second plan changes nothing, and no crash ever has two issues.
+
+    Issues that a user labelled are unchanged, and the cap holds.
+    """
     candidates = [
         Candidate(crash(bug, *story, aliases=aliases), hold=hold)
         for bug, story, aliases, hold in chosen

@@ -1,4 +1,4 @@
-"""What is decided, as pure functions of crashes, issues and the time."""
+"""Filing decisions, as pure functions of the crashes, the issues and the time."""
 
 import dataclasses
 import json
@@ -29,27 +29,27 @@ from fuzzfarm.triage.tests.github_cases import (
     OLD,
     REPO,
     RULES,
+    comments_with,
     crash,
-    said,
     thread,
     view,
 )
 
 
 def decided(one: Crash, *threads: Thread, rules: Rules = RULES) -> list[str]:
-    """The kinds of actions."""
+    """Return the kinds of the planned actions."""
     return [type(action).__name__ for action in plan([Candidate(one)], view(*threads), rules)]
 
 
 def why(one: Crash, *threads: Thread, rules: Rules = RULES) -> str:
-    """The reason of the one action that is none."""
+    """Return the reason of the only action, which must be a `Skip`."""
     (action,) = plan([Candidate(one)], view(*threads), rules)
     assert isinstance(action, Skip)
     return action.reason
 
 
 def test_a_crash_gets_one_issue_and_then_none() -> None:
-    """Without a mark anywhere it is created; with one it is found, also under an older id."""
+    """The issue is created if no marker exists. Otherwise it is found, even under an older ID."""
     one = crash()
     assert decided(one) == ["Create"]
     assert decided(one, thread(7, one.id)) == ["Skip"]
@@ -62,14 +62,14 @@ def test_an_issue_in_the_wording_of_an_older_version_is_still_updated() -> None:
     """The data file holds an issue and two comments exactly as an earlier release wrote them."""
     old = json.loads((pathlib.Path(__file__).parent / "data" / "old-issue.json").read_bytes())
     one = crash()
-    filed = thread(7, one.id, body=old["body"], comments=said(old["occurrences"]))
+    filed = thread(7, one.id, body=old["body"], comments=comments_with(old["occurrences"]))
     assert why(one, filed) == "nothing new"
     runs = {**one.runs, "night-2": Seen(5, 1_950_000_000.0, 1_950_000_000.0, ("5.0.1",))}
     (update,) = plan([Candidate(crash(runs=runs))], view(filed), RULES)
     assert isinstance(update, Update)
     assert update.comment is not None
     assert (update.comment.body, update.total.count) == (old["occurrences"], 6)
-    closed = dataclasses.replace(filed, comments=said(old["closed"]), **CLOSED)
+    closed = dataclasses.replace(filed, comments=comments_with(old["closed"]), **CLOSED)
     assert decided(crash(0, *FIXED), closed) == ["Skip"]
     assert decided(crash(0, *BACK), closed) == ["Reopen"]
 
@@ -92,11 +92,13 @@ def test_a_finer_fingerprint_makes_two_issues_of_one() -> None:
     assert [type(action) for action in both] == [Create, Create]
 
 
-def test_a_strangers_mark_is_no_mark() -> None:
-    """Anybody can copy a mark into an issue or comment, but only people who triage set labels."""
+def test_a_strangers_marker_is_ignored() -> None:
+    """Anyone can copy a marker into an issue or comment, but only triagers can set labels."""
     one = crash()
     assert decided(one, thread(7, one.id, labels=frozenset())) == ["Create"]
-    forged = said(markers.step("closed", one.id, "5.0.3"), "Duplicate of #3", author="mallory")
+    forged = comments_with(
+        markers.step("closed", one.id, "5.0.3"), "Duplicate of #3", author="mallory"
+    )
     assert decided(one, thread(7, one.id, comments=forged)) == ["Skip"]
     duplicate = thread(7, one.id, labels=frozenset({LABEL, "duplicate"}), comments=forged)
     assert "without `Duplicate of" in why(one, duplicate)
@@ -114,15 +116,15 @@ def test_of_several_the_lowest_number_wins() -> None:
     assert decided(one, thread(4, one.id), thread(9, body=text)) == ["Skip"]
 
 
-def test_new_sightings_edit_one_comment() -> None:
-    """What another home said stays in it; nothing new is nothing to do."""
+def test_new_occurrences_edit_one_comment() -> None:
+    """Facts from other state directories stay in the comment. Without news, nothing is done."""
     one = crash()
     runs = {"night-2": Seen(5, 1_950_000_000.0, 1_950_000_000.0, ("5.0.1",))}
     later = dataclasses.replace(one, runs={**one.runs, **runs})
     (first,) = plan([Candidate(later)], view(thread(7, one.id)), RULES)
     assert isinstance(first, Update)
     assert (first.comment, first.total.count) == (None, 6)
-    comments = said("hello", body.tally(one, first.total))
+    comments = comments_with("hello", body.tally(one, first.total))
     assert decided(later, thread(7, one.id, comments=comments)) == ["Skip"]
     runs = {"other-home": Seen(2, 1_950_000_000.0, 1_950_000_000.0, ("5.0.1",))}
     other = dataclasses.replace(one, runs=runs)
@@ -133,7 +135,10 @@ def test_new_sightings_edit_one_comment() -> None:
 
 
 def test_fixed_is_closed_after_enough_replays() -> None:
-    """Not before; once; and what a person opened again stays open until a newer version passes."""
+    """The issue is closed once.
+
+    If a user reopens it, it stays open until a newer version passes.
+    """
     one = crash(0, *FIXED)
     assert decided(one, thread(7, one.id)) == ["Close"]
     more = dataclasses.replace(RULES, close_after=4)
@@ -141,7 +146,7 @@ def test_fixed_is_closed_after_enough_replays() -> None:
         why(one, thread(7, one.id), rules=more)
         == "fixed, but only 3 of the 4 replays needed for closing have passed"
     )
-    step = said(body.closed(one, one.trials["5.0.2 passed"]))
+    step = comments_with(body.closed(one, one.trials["5.0.2 passed"]))
     assert decided(one, thread(7, one.id, comments=step, **CLOSED)) == ["Skip"]
     reopened = thread(7, one.id, comments=step, reason="reopened")
     assert why(one, reopened) == "someone reopened the issue"
@@ -151,13 +156,13 @@ def test_fixed_is_closed_after_enough_replays() -> None:
 
 
 def test_a_regression_opens_it_again() -> None:
-    """Once for a version: when a person closes it again, that stands until a newer one fails."""
+    """This happens once per version. If a user closes it again, only a newer failure reopens it."""
     one = crash(0, *BACK)
     closing = body.closed(one, Trial("5.0.2", 1.0, 0, 3))
-    closed = thread(7, one.id, comments=said(closing), **CLOSED)
+    closed = thread(7, one.id, comments=comments_with(closing), **CLOSED)
     assert decided(one, closed) == ["Reopen"]
     opening = body.reopened(one, one.trials["5.0.3 failed"])
-    again = dataclasses.replace(closed, comments=said(closing, opening))
+    again = dataclasses.replace(closed, comments=comments_with(closing, opening))
     assert decided(one, again) == ["Skip"]
     newer = tried(one, Trial("5.0.4", NOW_S, 3, 3))
     assert decided(newer, again) == ["Reopen"]
@@ -165,8 +170,8 @@ def test_a_regression_opens_it_again() -> None:
 
 
 def test_a_home_that_never_saw_the_fix_sees_the_regression() -> None:
-    """Another home closed it as fixed in 5.0.2; this one sees a newer version fail."""
-    closing = said(body.closed(crash(), Trial("5.0.2", 1.0, 0, 3)))
+    """Another machine closed the issue as fixed in 5.0.2. This one sees a newer version fail."""
+    closing = comments_with(body.closed(crash(), Trial("5.0.2", 1.0, 0, 3)))
     older = crash(0, ("5.0.0", 3, 1_990_000_000.0))
     newer = crash(0, ("5.0.3", 3, 1_990_000_000.0))
     assert decided(older, thread(7, older.id, comments=closing, **CLOSED)) == ["Skip"]
@@ -174,7 +179,7 @@ def test_a_home_that_never_saw_the_fix_sees_the_regression() -> None:
 
 
 def test_a_failure_from_before_the_closing_is_no_regression() -> None:
-    """The person who closed it knew of it."""
+    """The user who closed the issue knew of that failure."""
     one = crash(0, *BACK)
     assert decided(one, thread(7, one.id, **(CLOSED | {"closed_s": 1_995_000_000.0}))) == ["Skip"]
     assert decided(one, thread(7, one.id, **CLOSED)) == ["Reopen"]
@@ -182,8 +187,8 @@ def test_a_failure_from_before_the_closing_is_no_regression() -> None:
 
 @pytest.mark.parametrize("label", ["wontfix", "fuzz-ignore", "WontFix"])
 @pytest.mark.parametrize("is_open", [True, False])
-def test_a_label_of_a_person_stops_everything(label: str, is_open: bool) -> None:
-    """Never edited, closed or opened again, whatever became of the crash."""
+def test_a_label_of_a_user_stops_everything(label: str, is_open: bool) -> None:
+    """The issue is never edited, closed or reopened, whatever happens to the crash."""
     for trials in ((), FIXED, BACK):
         one = crash(0, *trials, runs={"new": Seen(9, 1.0, 2e9, ("5.0.3",))})
         labels = frozenset({LABEL, label})
@@ -192,7 +197,7 @@ def test_a_label_of_a_person_stops_everything(label: str, is_open: bool) -> None
 
 
 def test_not_planned_stays_closed() -> None:
-    """Also when it comes back, and nothing more is said there."""
+    """This holds even if the crash returns, and no further comment is added."""
     one = crash(0, *BACK, runs={"new": Seen(9, 1.0, 2e9, ("5.0.3",))})
     closed = thread(7, one.id, **(CLOSED | {"reason": "not_planned"}))
     assert why(one, closed) == "#7 was closed as not planned"
@@ -206,29 +211,29 @@ def test_not_planned_stays_closed() -> None:
         "Duplicate of https://github.com/octo/hello/issues/12",
     ],
 )
-def test_news_of_a_duplicate_go_to_its_target(word: str) -> None:
-    """Which is neither opened nor closed; nor is the duplicate opened again."""
+def test_updates_of_a_duplicate_go_to_the_original(word: str) -> None:
+    """The original is neither opened nor closed, and the duplicate is not reopened."""
     one = crash(0, *BACK, runs={"new": Seen(9, 1.0, 2e9, ("5.0.3",))})
-    comments = said(word, author="octo", association="OWNER")
+    comments = comments_with(word, author="octo", association="OWNER")
     duplicate = thread(7, one.id, comments=comments, **(CLOSED | {"reason": "duplicate"}))
     assert place(one, view(duplicate)).unread == 12
     target = thread(12, labels=frozenset({"bug"}), author="octo", body="it hurts", is_open=False)
     (update,) = plan([Candidate(one)], view(duplicate, target), RULES)
     assert isinstance(update, Update)
     assert update.thread.number == 12
-    counted = dataclasses.replace(target, comments=said(body.tally(one, update.total)))
+    counted = dataclasses.replace(target, comments=comments_with(body.tally(one, update.total)))
     assert decided(one, duplicate, counted) == ["Skip"]
     ruled = dataclasses.replace(target, labels=frozenset({"wontfix"}))
     assert "labelled wontfix" in why(one, duplicate, ruled)
 
 
 def test_a_duplicate_that_leads_nowhere_is_left_alone() -> None:
-    """A circle, a missing issue, another repository, or nothing said at all."""
+    """The cases are a cycle, a missing issue, another repository, and no original at all."""
     one = crash()
     labels = frozenset({LABEL, "duplicate"})
 
     def marked(number: int, text: str, *owners: str) -> Thread:
-        word = said(text, association="OWNER")
+        word = comments_with(text, association="OWNER")
         return thread(number, *owners, labels=labels, comments=word)
 
     assert "does not lead to an existing original" in why(one, marked(7, "Duplicate of #7", one.id))
@@ -241,7 +246,7 @@ def test_a_duplicate_that_leads_nowhere_is_left_alone() -> None:
 
 
 def test_an_issue_that_lost_its_label_is_known_by_the_homes_note() -> None:
-    """And one that was deleted is not filed again."""
+    """A deleted issue is not filed again either."""
     one = crash(issues={REPO: Issue(7, "u", 1.0)})
     assert place(one, view()).unread == 7
     assert decided(one, thread(7, one.id, labels=frozenset())) == ["Skip"]
@@ -254,7 +259,7 @@ def test_an_issue_that_lost_its_label_is_known_by_the_homes_note() -> None:
 
 
 def test_the_cap_takes_the_worst_and_the_oldest_first() -> None:
-    """It counts what was filed in the last 24 hours, by anybody; the rest is named for later."""
+    """The cap counts everyone's issues of the last 24 hours. The rest are listed as deferred."""
     kinds = ("exception", "hang", "exception", "death")
     several = [
         dataclasses.replace(crash(bug), kind=kind, runs={"r": Seen(1, 100.0 - bug, 1e9)})
@@ -270,8 +275,8 @@ def test_the_cap_takes_the_worst_and_the_oldest_first() -> None:
     assert [(action.crash, action.postponed_by) for action in left] == [(several[0], "--cap")]
 
 
-def test_what_must_stay_out_stays_out() -> None:
-    """Private, to be left alone, on hold: the last only without an issue."""
+def test_excluded_crashes_are_not_filed() -> None:
+    """Private, ignored and held crashes are excluded. A hold applies only without an issue."""
     one = crash()
     later = dataclasses.replace(one, runs={"new": Seen(9, 1.0, 2e9)})
     there = view(thread(7, one.id))

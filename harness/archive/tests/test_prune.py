@@ -36,7 +36,7 @@ KEY = Key("many", "read")
 
 @pytest.fixture
 def many(tmp_path: pathlib.Path) -> Farm:
-    """A project with a subject of a few branches, and a home with many inputs for each."""
+    """Create a project with a small subject, and many corpus inputs for each branch."""
     project = write_project(tmp_path / "project", {"many": Example(SUBJECT)})
     farm = Farm(tmp_path / "home", project)
     inputs = [b"%02d%s" % (at, b"x" * size) for at in range(BRANCHES) for size in range(10)]
@@ -56,7 +56,7 @@ def left(farm: Farm) -> set[bytes]:
 
 
 def test_every_feature_is_kept_by_the_smallest_inputs(many: Farm) -> None:
-    """A clean process reaches as much with a tenth of the inputs; once more changes nothing."""
+    """A tenth of the inputs gives the same coverage. Pruning again changes nothing."""
     record = pruned(many)
     assert (record["inputs_before"], record["inputs"]) == (10 * BRANCHES, BRANCHES)
     assert record["bytes_before"] > record["size_bytes"] == 2 * BRANCHES
@@ -66,8 +66,8 @@ def test_every_feature_is_kept_by_the_smallest_inputs(many: Farm) -> None:
     assert many.fuzz("corpus", "prune", "many").stdout == ""
 
 
-def test_what_others_need_or_set_aside_stays(many: Farm) -> None:
-    """Another subject's needs, what it has not measured, what failed, and regressions."""
+def test_inputs_that_others_need_or_set_aside_stay(many: Farm) -> None:
+    """Failing inputs and regressions stay, and so do those another subject needs or has not run."""
     home = open_home(many.home)
     inputs = everything(home)[KEY]
     stock(home, KEY, [*inputs.values()], other=IDLE)
@@ -86,7 +86,7 @@ def test_what_others_need_or_set_aside_stays(many: Farm) -> None:
 
 
 def test_inputs_that_end_the_process_are_set_aside(many: Farm) -> None:
-    """They were never measured: one process dies, the next one passes over them."""
+    """The inputs were never measured. One process dies, and the next one skips them."""
     home = open_home(many.home)
     names = stock(home, KEY, [b"kills", b"fails"])
     pruned(many)
@@ -97,7 +97,7 @@ def test_inputs_that_end_the_process_are_set_aside(many: Farm) -> None:
 def test_merge_brings_all_homes_together(
     tmp_path: pathlib.Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """In any order, and as often as one likes; what is damaged there is counted."""
+    """Order and repetition do not matter. Damaged inputs are counted."""
     homes = [open_home(tmp_path / name) for name in ("a", "b", "all")]
     stock(homes[0], PARSE, some(10, 1), redis=NEEDED)
     stock(homes[1], PARSE, [*some(10, 1), *some(5, 2)], redis=IDLE, hiredis=NEEDED)
@@ -105,8 +105,8 @@ def test_merge_brings_all_homes_together(
     (local_corpus.folder(homes[1], TOTAL) / sha256(some(3, 3)[0])).write_bytes(b"damaged")
     paths = [str(home.root) for home in homes]
     assert exit_status.run(fuzz, ["corpus", "merge", *paths[:2], "--home", paths[2], "--json"]) == 0
-    said = json.loads(capsys.readouterr().out)
-    assert [(one["inputs"], one["new"], one["left_out"]) for one in said] == [
+    stats = json.loads(capsys.readouterr().out)
+    assert [(one["inputs"], one["new"], one["left_out"]) for one in stats] == [
         (10, 10, 0),
         (18, 7, 1),
     ]
@@ -114,30 +114,35 @@ def test_merge_brings_all_homes_together(
         PARSE: 15,
         TOTAL: 2,
     }
-    told = local_corpus.read_indexes(homes[2], PARSE)
-    assert [told["redis"][sha256(data)] for data in some(10, 1)] == [NEEDED] * 10
-    assert set(told["hiredis"].values()) == {NEEDED}
+    indexes = local_corpus.read_indexes(homes[2], PARSE)
+    assert [indexes["redis"][sha256(data)] for data in some(10, 1)] == [NEEDED] * 10
+    assert set(indexes["hiredis"].values()) == {NEEDED}
     assert exit_status.run(fuzz, ["corpus", "merge", *paths[:2], "--home", paths[2]]) == 0
     assert ", 0 of them new" in capsys.readouterr().out
 
 
-def test_merge_wants_homes(tmp_path: pathlib.Path, capsys: pytest.CaptureFixture[str]) -> None:
-    """Nothing is taken in from any when one of them is none."""
+def test_merge_accepts_only_state_directories(
+    tmp_path: pathlib.Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    """Nothing is merged if any argument is not a state directory."""
     good, empty = open_home(tmp_path / "good"), tmp_path / "empty"
     stock(good, PARSE, some(1, 1))
     empty.mkdir()
-    for wrong, said in ((empty, "is not a state directory"), (tmp_path / "gone", "cannot be read")):
+    for wrong, expected in (
+        (empty, "is not a state directory"),
+        (tmp_path / "gone", "cannot be read"),
+    ):
         new = ["--home", str(tmp_path / "new")]
         assert exit_status.run(fuzz, ["corpus", "merge", str(good.root), str(wrong), *new]) == 2
         (line,) = capsys.readouterr().err.splitlines()
-        assert said in line
+        assert expected in line
     assert not (tmp_path / "new").exists()
 
 
-def test_stats_say_who_needs_what(
+def test_stats_show_which_subject_needs_which_inputs(
     tmp_path: pathlib.Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """Numbers for programs, a few lines for people."""
+    """The statistics are available as JSON and as text."""
     home: Home = open_home(tmp_path / "home")
     stock(home, PARSE, some(10, 1), redis=NEEDED, hiredis=IDLE)
     stock(home, PARSE, some(3, 2), redis=SPENT)

@@ -13,7 +13,7 @@ from click.testing import CliRunner, Result
 from fuzzfarm import check_contract
 from fuzzfarm.harness import scaffold
 from fuzzfarm.harness.commands.new import command
-from fuzzfarm.harness.tests.farm import places_of_code
+from fuzzfarm.harness.tests.farm import bytecode_settings
 from fuzzfarm.harness.tests.lean import FEW_PLUGINS
 from fuzzfarm.targets.discovery import contract, registry, selection
 from fuzzfarm.targets.support.errors import FarmError
@@ -25,7 +25,7 @@ ROOT = pathlib.Path(scaffold.__file__).parents[2]
 
 @pytest.fixture(autouse=True)
 def _project(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
-    """An empty project as working directory; its packages are forgotten afterwards."""
+    """Work in an empty project, and unload its packages afterwards."""
     monkeypatch.chdir(tmp_path)
     path, modules = sys.path.copy(), set(sys.modules)
     yield
@@ -46,20 +46,20 @@ def refusal(*arguments: str) -> str:
 
 
 def passes(*tool: str) -> None:
-    """Have a tool look at the package that was written."""
+    """Check that a tool accepts the generated package."""
     done = subprocess.run(
         [sys.executable, "-m", *tool, "fuzz_targets"],
         capture_output=True,
         text=True,
         check=False,
         timeout=60,
-        env={"PYTHONPATH": str(ROOT), "PATH": "", **FEW_PLUGINS, **places_of_code()},
+        env={"PYTHONPATH": str(ROOT), "PATH": "", **FEW_PLUGINS, **bytecode_settings()},
     )
     assert done.returncode == 0, done.stdout + done.stderr
 
 
 def test_a_new_target_works_at_once(tmp_path: pathlib.Path) -> None:
-    """It is found, keeps its contract, passes the test written with it, and its style is clean."""
+    """The target is found, meets the contract, and passes its own test and the linter."""
     (tmp_path / "pyproject.toml").write_text('[project]\nname = "mine"', encoding="utf-8")
     result = new("cron")
     assert result.exit_code == 0, result.exception
@@ -75,7 +75,7 @@ def test_a_new_target_works_at_once(tmp_path: pathlib.Path) -> None:
 
 
 @pytest.mark.parametrize("package", ["targets", "fuzzfarm.targets"])
-def test_a_target_of_old_goes_on(tmp_path: pathlib.Path, package: str) -> None:
+def test_a_target_from_an_earlier_version_still_works(tmp_path: pathlib.Path, package: str) -> None:
     """Earlier versions wrote the same files with other imports."""
     new("cron")
     old_imports = {
@@ -103,7 +103,7 @@ def test_a_broken_contract_fails_with_its_problems(tmp_path: pathlib.Path) -> No
 
 
 def test_the_sample_finds_a_bug_when_there_is_one(tmp_path: pathlib.Path) -> None:
-    """The check that is written refuses an implementation that reads too much."""
+    """The generated check fails for an implementation that reads too much."""
     new("cron")
     (cron,) = selection.select(["cron"], registry.discover(tmp_path))
     assert isinstance(cron.check, Fuzz)
@@ -116,7 +116,7 @@ def test_the_sample_finds_a_bug_when_there_is_one(tmp_path: pathlib.Path) -> Non
 
 
 def test_a_second_target_joins_the_first(tmp_path: pathlib.Path) -> None:
-    """From a folder deeper down, without touching pyproject.toml again."""
+    """The command runs in a subfolder, and does not edit pyproject.toml again."""
     new("cron")
     before = (tmp_path / "pyproject.toml").read_text(encoding="utf-8")
     deep = tmp_path / "deep"
@@ -128,8 +128,8 @@ def test_a_second_target_joins_the_first(tmp_path: pathlib.Path) -> None:
     assert {"cron", "jobs"} <= set(registry.discover(tmp_path).found)
 
 
-def test_a_table_of_the_users_is_theirs_to_edit(tmp_path: pathlib.Path) -> None:
-    """The exact line to write is told instead, and it is right."""
+def test_an_existing_table_is_left_for_the_user_to_edit(tmp_path: pathlib.Path) -> None:
+    """The command prints the exact line to add instead, and that line works."""
     file = tmp_path / "pyproject.toml"
     text = '[tool.fuzzfarm]\ntargets = ["absent_q"]  # mine\n'
     file.write_text(text, encoding="utf-8")
@@ -142,7 +142,7 @@ def test_a_table_of_the_users_is_theirs_to_edit(tmp_path: pathlib.Path) -> None:
 
 
 def test_a_table_written_inline_is_not_appended_to(tmp_path: pathlib.Path) -> None:
-    """Where appending would break the file, the line is told."""
+    """Appending would break the file, so the command prints the line to add."""
     file = tmp_path / "pyproject.toml"
     file.write_text("tool = {other = 1}\n", encoding="utf-8")
     assert scaffold.register(file, "mine") == 'targets = ["mine"]'
@@ -150,21 +150,21 @@ def test_a_table_written_inline_is_not_appended_to(tmp_path: pathlib.Path) -> No
 
 
 @pytest.mark.parametrize("name", ["9x", "Cron", "a-b", "class", "tests", "corpus", "../x", ""])
-def test_a_name_that_cannot_be_is_refused(tmp_path: pathlib.Path, name: str) -> None:
+def test_an_invalid_name_is_rejected(tmp_path: pathlib.Path, name: str) -> None:
     """Nothing is written."""
     assert "is not a valid target name" in refusal("--", name)
     assert list(tmp_path.iterdir()) == []
 
 
 @pytest.mark.parametrize("package", ["../x", "/x", "a-b", ".", "src", "fuzzfarm", "json", "x/9"])
-def test_a_package_that_cannot_be_is_refused(tmp_path: pathlib.Path, package: str) -> None:
-    """Nothing is written outside of the project, nor over modules that others need."""
+def test_an_invalid_package_is_rejected(tmp_path: pathlib.Path, package: str) -> None:
+    """Nothing is written outside the project or over existing modules."""
     assert "cannot be used for targets" in refusal("cron", "--package", package)
     assert list(tmp_path.iterdir()) == []
 
 
 def test_nothing_is_overwritten(tmp_path: pathlib.Path) -> None:
-    """Neither a target, nor a folder, nor what stands in the way."""
+    """An existing target, folder or file at the destination is kept."""
     assert "the target 'canary' already exists" in refusal("canary")
     new("cron")
     assert "the target 'cron' already exists" in refusal("cron")

@@ -14,33 +14,33 @@ from fuzzfarm.harness.events.event_log import NAME, Journal
 from fuzzfarm.harness.events.events import Envelope, Noticed, from_json
 from fuzzfarm.harness.tests.farm import ROOT
 
-SAID = [
+ENVELOPES = [
     Envelope("r", float(number), None, Noticed(f"line {number}\n ñ \udcff")) for number in range(3)
 ]
 
 
-def test_events_are_on_disk_when_they_were_heard(tmp_path: Path) -> None:
-    """Another process can follow the journal; every line is a whole event."""
+def test_events_are_on_disk_once_they_are_received(tmp_path: Path) -> None:
+    """Another process can follow the event log, because every line is a whole event."""
     folder = tmp_path / "runs" / "r"
     with Journal(folder) as journal:
         assert journal.path == folder / NAME
-        for count, said in enumerate(SAID, 1):
-            journal.receive(said)
+        for count, envelope in enumerate(ENVELOPES, 1):
+            journal.receive(envelope)
             lines = journal.path.read_text(encoding="utf-8").splitlines()
-            assert [from_json(line) for line in lines] == SAID[:count]
+            assert [from_json(line) for line in lines] == ENVELOPES[:count]
 
 
-def test_a_journal_is_appended_to(tmp_path: Path) -> None:
-    """Opening it again loses nothing."""
-    for said in SAID:
+def test_an_event_log_is_appended_to(tmp_path: Path) -> None:
+    """Reopening the log loses nothing."""
+    for envelope in ENVELOPES:
         with Journal(tmp_path) as journal:
-            journal.receive(said)
+            journal.receive(envelope)
     lines = (tmp_path / NAME).read_text(encoding="utf-8").splitlines()
-    assert [from_json(line) for line in lines] == SAID
+    assert [from_json(line) for line in lines] == ENVELOPES
 
 
-def test_a_journal_survives_the_death_of_its_writer(tmp_path: Path) -> None:
-    """What was heard is there even when the process is killed right after."""
+def test_an_event_log_survives_the_death_of_its_writer(tmp_path: Path) -> None:
+    """A received event is on disk even if the process is killed right afterwards."""
     code = (
         "import os, pathlib, signal, sys\n"
         "from fuzzfarm.harness.events.events import Noticed, Envelope\n"
@@ -57,9 +57,9 @@ def test_a_journal_survives_the_death_of_its_writer(tmp_path: Path) -> None:
     assert from_json(line).event == Noticed("last words")
 
 
-def test_a_closed_journal_takes_nothing(tmp_path: Path) -> None:
-    """An event after the end would be lost silently; it is an error."""
+def test_a_closed_event_log_rejects_events(tmp_path: Path) -> None:
+    """Writing after the end is an error, because the event would otherwise be lost silently."""
     with Journal(tmp_path) as journal:
         pass
     with pytest.raises(ValueError):
-        journal.receive(SAID[0])
+        journal.receive(ENVELOPES[0])

@@ -1,4 +1,4 @@
-"""A documented error, raised again while a subject reads what it wrote itself, is one crash."""
+"""A documented error is one crash when a subject raises it while reading its own output."""
 
 import linecache
 import types
@@ -68,7 +68,7 @@ def check(text, subject):
 
 
 def module(name: str, source: str) -> types.ModuleType:
-    """The module of a source that tracebacks can show."""
+    """Return a module whose source appears in tracebacks."""
     file = f"/code/{name.replace('.', '/')}.py"
     linecache.cache[file] = (len(source), None, source.splitlines(keepends=True), file)
     made = types.ModuleType(name)
@@ -77,17 +77,17 @@ def module(name: str, source: str) -> types.ModuleType:
 
 
 @pytest.mark.parametrize("kind", CHECKS)
-def test_what_cannot_be_read_again_is_one_crash(kind: str) -> None:
-    """Whatever the reader finds wrong; errors of the writer, and undocumented ones, stay apart."""
+def test_output_that_cannot_be_read_back_is_one_crash(kind: str) -> None:
+    """The reader's message does not matter. Writer errors and undocumented errors stay separate."""
     subject = module("library.core", SUBJECT)
     check = module("targets_of_mine.parse", CHECKS[kind]).check
-    marks = {}
+    fingerprints = {}
     for value in (1, 2, 3, 13, 14):
         with pytest.raises(ValueError, match=r".") as raised:
             check(f"[{value}]", subject)
         failure = from_exception(raised.value)
         assert from_record(to_record(failure)) == failure
-        marks[value] = fingerprint(failure, ("library",))
-    assert marks[1] == marks[2]
-    assert len(set(marks.values())) == 4, marks
-    assert "Refused" in marks[1]
+        fingerprints[value] = fingerprint(failure, ("library",))
+    assert fingerprints[1] == fingerprints[2]
+    assert len(set(fingerprints.values())) == 4, fingerprints
+    assert "Refused" in fingerprints[1]

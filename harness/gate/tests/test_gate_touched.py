@@ -1,4 +1,4 @@
-"""Which targets a change touches: more than it must be at times, never fewer."""
+"""Which targets a change affects. The answer may include too many, but never too few."""
 
 from __future__ import annotations
 
@@ -58,7 +58,7 @@ def _commit(folder: pathlib.Path, message: str) -> None:
 
 @pytest.fixture(scope="module")
 def shop(tmp_path_factory: pytest.TempPathFactory) -> Iterator[pathlib.Path]:
-    """A committed project with three targets and a test; where it is imported from is put back."""
+    """Yield a committed project with three targets and a test, and then restore the import path."""
     root = tmp_path_factory.mktemp("shop")
     for name, text in FILES.items():
         (root / name).parent.mkdir(parents=True, exist_ok=True)
@@ -74,7 +74,7 @@ def shop(tmp_path_factory: pytest.TempPathFactory) -> Iterator[pathlib.Path]:
 
 
 def _touched(root: pathlib.Path) -> Mapping[str, str]:
-    """Targets that the working tree touches, and why."""
+    """Return the targets that changes in the working tree affect, each with the reason."""
     registry = discover(root)
     texts = ("names", "prices", "plugins", "pytest:tests@suite://tests")
     known = [found for found in registry.found.values() if not found.built_in]
@@ -89,10 +89,10 @@ def _touched(root: pathlib.Path) -> Mapping[str, str]:
         ("goods/names.py", {"names", "tests"}),
         ("goods/words/deep.py", {"names", "tests"}),
         ("goods/words/late.py", {"names", "tests"}),  # by a literal name
-        ("goods/words/list.json", ALL),  # data of a package that all are in
+        ("goods/words/list.json", ALL),  # data of a package that all targets are in
         ("aims_of_gate/names/list.json", {"names"}),
-        ("goods/rates.py", {"prices"}),  # named in a text
-        ("vendored/coins.py", {"prices"}),  # found in a folder that somebody puts on the path
+        ("goods/rates.py", {"prices"}),  # named in a string
+        ("vendored/coins.py", {"prices"}),  # in a folder that is added to the path
         ("goods/alone.py", set()),
         ("goods/__init__.py", ALL),
         ("aims_of_gate/check.py", {"names", "prices"}),
@@ -105,10 +105,10 @@ def _touched(root: pathlib.Path) -> Mapping[str, str]:
         ("tests/conftest.py", ALL),
     ],
 )
-def test_a_change_touches_whoever_uses_it(
+def test_a_change_affects_the_targets_that_use_it(
     shop: pathlib.Path, monkeypatch: pytest.MonkeyPatch, name: str, touched: set[str]
 ) -> None:
-    """What imports by computed names is touched by any code."""
+    """Any code change affects a target that imports computed names."""
     monkeypatch.chdir(shop)
     with (shop / name).open("a", encoding="utf-8") as file:
         file.write("\n")
@@ -121,10 +121,10 @@ def test_a_change_touches_whoever_uses_it(
         git(shop, "clean", "-qfd")
 
 
-def test_a_file_that_is_gone_touches_who_asked_for_it(
+def test_a_deleted_file_affects_its_importers(
     shop: pathlib.Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """An import may fail in silence."""
+    """An import can fail silently."""
     monkeypatch.chdir(shop)
     (shop / "goods" / "gone.py").unlink()
     try:
@@ -133,8 +133,11 @@ def test_a_file_that_is_gone_touches_who_asked_for_it(
         git(shop, "checkout", "--quiet", ".")
 
 
-def test_the_base_is_where_the_branch_left(tmp_path: pathlib.Path) -> None:
-    """Of what is named, else of the pull request's target, of origin, or the commit before."""
+def test_the_base_is_the_merge_base_of_the_branch(tmp_path: pathlib.Path) -> None:
+    """The base is found from the named revision, the pull request's target, or origin.
+
+    The last resort is the previous commit.
+    """
     there, here, shallow = tmp_path / "there", tmp_path / "here", tmp_path / "shallow"
     there.mkdir()
     git(there, "init", "--quiet", "--initial-branch", "main")
@@ -147,7 +150,7 @@ def test_the_base_is_where_the_branch_left(tmp_path: pathlib.Path) -> None:
     git(there, "commit", "--quiet", "--allow-empty", "--message", "Meanwhile")
     (here / "new").write_text("", encoding="utf-8")
     _commit(here, "New")
-    (here / "würde \n").write_text("", encoding="utf-8")  # nobody has added it yet
+    (here / "würde \n").write_text("", encoding="utf-8")  # untracked
     for variables, base in (({}, "origin/HEAD"), ({"GITHUB_BASE_REF": "main"}, "the target")):
         found = changes(here, None, variables)
         assert found.base.startswith(base)
@@ -158,13 +161,13 @@ def test_the_base_is_where_the_branch_left(tmp_path: pathlib.Path) -> None:
 
     git(tmp_path, "clone", "--quiet", "--depth", "1", f"file://{there}", str(shallow))
     git(shallow, "remote", "set-head", "origin", "--delete")
-    for asked in (None, "HEAD~1"):
-        assert "this shallow clone does not have" in changes(shallow, asked, {}).unknown
+    for revision in (None, "HEAD~1"):
+        assert "this shallow clone does not have" in changes(shallow, revision, {}).unknown
     assert "no git repository" in changes(tmp_path, None, {"GIT_DIR": "/"}).unknown
 
 
-def test_files_are_told_apart_by_name() -> None:
-    """What nobody knows is data."""
+def test_files_are_distinguished_by_name() -> None:
+    """An unrecognized file counts as data."""
     for name, kind in (
         ("requirements-dev.txt", Kind.ALL),
         ("poetry.lock", Kind.ALL),

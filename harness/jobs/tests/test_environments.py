@@ -1,4 +1,4 @@
-"""A pinned version gets an environment where it wins, made once and remade when half-made."""
+"""A pinned version gets its own environment, which is built once and rebuilt if incomplete."""
 
 from __future__ import annotations
 
@@ -28,8 +28,8 @@ def subject(
     return Subject("m:a", "s", package, requires=requires, pins=types.MappingProxyType(pins or {}))
 
 
-def says(python: pathlib.Path, program: str) -> str:
-    """What the program prints in that environment, the caller's own paths left out."""
+def output_of(python: pathlib.Path, program: str) -> str:
+    """Return the program's output in that environment, without the caller's import paths."""
     environ = {key: value for key, value in os.environ.items() if key != "PYTHONPATH"}
     done = subprocess.run(
         [python, "-P", "-c", program],
@@ -46,7 +46,7 @@ def says(python: pathlib.Path, program: str) -> str:
 
 @pytest.fixture(scope="module")
 def envs(tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
-    """Environments of this file's tests, with one made."""
+    """Return the folder for this module's environments, with one already built."""
     folder = tmp_path_factory.mktemp("home") / "envs"
     made = environments.prepare(folder, subject(), PINNED)
     assert made.created
@@ -55,8 +55,8 @@ def envs(tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
     return folder
 
 
-def test_nothing_asked_for_is_the_farms_own_interpreter(tmp_path: pathlib.Path) -> None:
-    """No environment is made, and the installed version is named."""
+def test_without_requirements_the_farms_own_interpreter_is_used(tmp_path: pathlib.Path) -> None:
+    """No environment is built, and the installed version is reported."""
     own = environments.prepare(tmp_path / "envs", subject("packaging"), None)
     assert own.python == pathlib.Path(sys.executable)
     assert own.version is not None
@@ -71,34 +71,34 @@ def test_an_environment_is_made_once(envs: pathlib.Path) -> None:
 
 
 def test_a_worker_finds_what_it_imports(envs: pathlib.Path) -> None:
-    """The pinned version, the farm's rooms and the engine; of the rest of the farm, nothing."""
+    """The worker sees the pinned version, fuzzfarm's packages and the engine, but nothing else."""
     python = environments.prepare(envs, subject(), PINNED).python
-    assert says(python, "import sqlparse; print(sqlparse.__version__)") == PINNED
+    assert output_of(python, "import sqlparse; print(sqlparse.__version__)") == PINNED
     rooms = "import fuzzfarm.harness.protocol.spec, fuzzfarm.corpus"
-    assert says(python, f"{rooms}; print('fine')") == "fine"
+    assert output_of(python, f"{rooms}; print('fine')") == "fine"
     discovered = (
         "from fuzzfarm.targets.discovery import registry; print(len(registry.discover().broken))"
     )
-    assert says(python, discovered) == "0"
+    assert output_of(python, discovered) == "0"
     if importlib.util.find_spec("atheris") is not None:
-        assert says(python, "import atheris; print(callable(atheris.Setup))") == "True"
+        assert output_of(python, "import atheris; print(callable(atheris.Setup))") == "True"
     for absent in ("click", "packaging", "hiredis", "redis", "rich"):
-        assert f"No module named '{absent}'" in says(python, f"import {absent}")
-    order = says(python, "import sys; print(*sys.path[-2:])").split()
+        assert f"No module named '{absent}'" in output_of(python, f"import {absent}")
+    order = output_of(python, "import sys; print(*sys.path[-2:])").split()
     assert [pathlib.Path(path).name for path in order] == ["site-packages", "bring"]
 
 
 def test_further_packages_are_brought_along(envs: pathlib.Path, tmp_path: pathlib.Path) -> None:
-    """A target of an installed package is linked into an environment that was there before."""
+    """A target from an installed package is linked into an existing environment."""
     (tmp_path / "brought_q").mkdir()
     (tmp_path / "brought_q" / "__init__.py").write_text("X = 7\n", encoding="utf-8")
     made = environments.prepare(envs, subject(), PINNED, brings=(tmp_path / "brought_q",))
     assert not made.created
-    assert says(made.python, "import brought_q; print(brought_q.X)") == "7"
+    assert output_of(made.python, "import brought_q; print(brought_q.X)") == "7"
 
 
 def test_links_follow_a_farm_that_moved(envs: pathlib.Path) -> None:
-    """A dangling link of an old installation is put right at the next use."""
+    """A dangling link to an old installation is repaired on the next use."""
     link = envs / f"sqlparse-{PINNED}" / "bring" / "fuzzfarm"
     right = link.readlink()
     link.unlink()
@@ -108,7 +108,10 @@ def test_links_follow_a_farm_that_moved(envs: pathlib.Path) -> None:
 
 
 def test_half_made_environments_are_remade(tmp_path: pathlib.Path) -> None:
-    """Without its last file, or made for another Python, it is made again, and remains go."""
+    """An environment is rebuilt if it lacks its last file or is for another Python.
+
+    Leftovers are removed.
+    """
     folder = tmp_path / f"sqlparse-{PINNED}"
     (folder / "bin").mkdir(parents=True)
     (tmp_path / f"sqlparse-{PINNED}.making-1").mkdir()
@@ -123,7 +126,7 @@ def test_half_made_environments_are_remade(tmp_path: pathlib.Path) -> None:
 def test_a_projects_settings_choose_no_versions(
     tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """They are for its own environment; only where packages come from is taken over."""
+    """Those settings are for the project's own environment. Only its package sources are used."""
     (tmp_path / "links").mkdir()
     (tmp_path / "pyproject.toml").write_text(
         '[tool.uv]\noverride-dependencies = ["sqlparse==0.4.4"]\nexclude-newer = "2020-01-01"\n'
@@ -146,8 +149,7 @@ def test_a_projects_settings_choose_no_versions(
     assert environments.prepare(tmp_path / "envs", subject(), PINNED).version == PINNED
 
 
-def test_another_version_than_was_asked_for_is_refused(tmp_path: pathlib.Path) -> None:
-    """Whatever made the installer choose it."""
+def test_another_version_than_was_asked_for_is_rejected(tmp_path: pathlib.Path) -> None:
     recipe = environments.Recipe(("sqlparse==0.5.1",), (f"sqlparse=={PINNED}",), "sqlparse")
     with pytest.raises(
         MissingError, match=rf"asked for sqlparse=={PINNED}, but uv installed 0.5.1"
@@ -156,8 +158,8 @@ def test_another_version_than_was_asked_for_is_refused(tmp_path: pathlib.Path) -
     assert not (tmp_path / "env").exists()
 
 
-def test_two_at_once_make_it_once(tmp_path: pathlib.Path) -> None:
-    """The second waits for the first and uses what it made."""
+def test_concurrent_processes_build_an_environment_once(tmp_path: pathlib.Path) -> None:
+    """The second process waits for the first, and uses its environment."""
     with concurrent.futures.ThreadPoolExecutor(4) as pool:
         jobs = [pool.submit(environments.prepare, tmp_path, subject(), PINNED) for _ in range(4)]
         made = [job.result(timeout=120) for job in jobs]
@@ -166,29 +168,29 @@ def test_two_at_once_make_it_once(tmp_path: pathlib.Path) -> None:
 
 
 @pytest.mark.parametrize(
-    ("version", "with_", "said"),
+    ("version", "with_", "expected"),
     [
         ("0.0.99", (), "no version of sqlparse==0.0.99"),
         (PINNED, ("packaging>99",), "packaging>99"),
     ],
 )
-def test_what_cannot_be_installed_is_told(
-    tmp_path: pathlib.Path, version: str, with_: tuple[str, ...], said: str
+def test_a_failed_installation_is_reported(
+    tmp_path: pathlib.Path, version: str, with_: tuple[str, ...], expected: str
 ) -> None:
-    """In one line: the requirement, uv's reason, what to do. Nothing is left behind."""
+    """One line gives the requirement, uv's reason and the fix. No files are left."""
     with pytest.raises(MissingError) as caught:
         environments.prepare(tmp_path, subject(), version, with_)
     line = str(caught.value)
     assert caught.value.exit_code == 3
     assert line.startswith("cannot install ")
-    assert said in line
+    assert expected in line
     assert "--with REQUIREMENT" in line
     assert "\n" not in line
     assert [path for path in tmp_path.iterdir() if path.is_dir()] == []
 
 
 @pytest.mark.parametrize(
-    ("with_", "said"),
+    ("with_", "expected"),
     [
         ("two words", "malformed requirement 'two words'"),
         ("x==", "malformed requirement"),
@@ -198,17 +200,19 @@ def test_what_cannot_be_installed_is_told(
         ("SQLParse<1", "names the subject's own package, which is pinned to 0.5.0"),
     ],
 )
-def test_a_malformed_requirement_is_told(tmp_path: pathlib.Path, with_: str, said: str) -> None:
-    """Before anything is made."""
+def test_a_malformed_requirement_is_reported(
+    tmp_path: pathlib.Path, with_: str, expected: str
+) -> None:
+    """The error comes before anything is built."""
     with pytest.raises(FarmError) as caught:
         environments.prepare(tmp_path / "envs", subject(), PINNED, (with_,))
     assert type(caught.value) is FarmError
-    assert said in str(caught.value)
+    assert expected in str(caught.value)
     assert not (tmp_path / "envs").exists()
 
 
 @pytest.mark.parametrize(
-    ("asked", "version", "with_", "wanted"),
+    ("requested", "version", "with_", "wanted"),
     [
         (subject("a", ("a>=5", "program:sh")), "4", (), ["a==4"]),
         (subject("a", ("a[x]>=5",)), "4", (), ["a[x]==4"]),
@@ -222,15 +226,15 @@ def test_a_malformed_requirement_is_told(tmp_path: pathlib.Path, with_: str, sai
         (subject(None), None, ("b",), ["b"]),
     ],
 )
-def test_who_wins(
-    asked: Subject, version: str | None, with_: tuple[str, ...], wanted: list[str]
+def test_precedence_of_requirements(
+    requested: Subject, version: str | None, with_: tuple[str, ...], wanted: list[str]
 ) -> None:
-    """The pin, then `--with`, then the pins that the subject declares, then what it requires."""
-    assert list(environments.wanted_requirements(asked, version, with_)) == wanted
+    """The order is the pinned version, `--with`, the subject's own pins, then its requirements."""
+    assert list(environments.wanted_requirements(requested, version, with_)) == wanted
 
 
-def test_a_name_tells_what_is_inside() -> None:
-    """Package and version; a hash only when there is more to it."""
+def test_the_name_of_an_environment_describes_its_content() -> None:
+    """The name has the package and version, and a hash only if there are further requirements."""
     assert environments.folder_name(subject("Zope.a"), "4", ("Zope.a==4",)) == "zope-a-4"
     more = environments.folder_name(subject("a"), "4", ("a==4", "b"))
     other = environments.folder_name(subject("a"), "4", ("a==4", "c"))
@@ -238,14 +242,14 @@ def test_a_name_tells_what_is_inside() -> None:
     assert more != other
 
 
-def test_a_malformed_range_is_told() -> None:
-    """Of the pins that a subject declares."""
+def test_a_malformed_range_is_reported() -> None:
+    """The range is one of the pins that a subject declares."""
     with pytest.raises(FarmError, match="'old' is not a version range"):
         environments.wanted_requirements(subject("a", (), {"old": ("b",)}), "4", ())
 
 
 @pytest.mark.parametrize(
-    ("stderr", "said"),
+    ("stderr", "expected"),
     [
         (
             "  × No solution found when resolving dependencies:\n"
@@ -267,19 +271,19 @@ def test_a_malformed_range_is_told() -> None:
         ("error: " + "x" * 999, "x" * 399 + "…"),
     ],
 )
-def test_uvs_reason_fits_into_a_line(stderr: str, said: str) -> None:
-    """Boxes, warnings and logs of old and new versions of uv are left out."""
-    assert environments.essence(stderr) == said
+def test_uvs_reason_fits_into_a_line(stderr: str, expected: str) -> None:
+    """Boxes, warnings and logs are removed, for old and new versions of uv."""
+    assert environments.essence(stderr) == expected
 
 
-def test_what_is_brought_along_is_compiled_once_for_all(envs: pathlib.Path) -> None:
+def test_linked_packages_are_compiled_once_for_all_environments(envs: pathlib.Path) -> None:
     """The bytecode file of a linked package is named by the link's target, not the environment."""
     code = (
         "import sys; sys.dont_write_bytecode = True; "
         "from fuzzfarm.harness.instrumentation import code_cache as bytecode; bytecode.keep(); "
         "import sortedcontainers as brought; print(brought.__file__, brought.__cached__)"
     )
-    source, kept = says(environments.prepare(envs, subject(), PINNED).python, code).split()
+    source, kept = output_of(environments.prepare(envs, subject(), PINNED).python, code).split()
     assert str(envs) in source
     assert str(envs) not in kept
     assert pathlib.Path(kept).is_file()

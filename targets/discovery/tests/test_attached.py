@@ -1,4 +1,4 @@
-"""Servers that the project names: found by their names, and malformed ones told in a line."""
+"""A project's servers are selected by name, and a malformed entry is reported in one line."""
 
 from __future__ import annotations
 
@@ -65,14 +65,14 @@ def test_a_command_may_have_an_empty_argument(project: pathlib.Path) -> None:
     assert attached_servers.entries()["a"].command == ("x", "--save", "")
 
 
-def test_other_targets_do_not_know_it(project: pathlib.Path) -> None:
+def test_other_targets_do_not_know_the_server(project: pathlib.Path) -> None:
     project.write_text(STAGING)
     with pytest.raises(FarmError, match="has another target: select kv@staging"):
         select(["path@staging"], discover())
 
 
 @pytest.mark.parametrize(
-    ("text", "said"),
+    ("text", "expected"),
     [
         (
             STAGING + "datebase = 3\n",
@@ -94,7 +94,7 @@ def test_other_targets_do_not_know_it(project: pathlib.Path) -> None:
         ),
     ],
 )
-def test_what_is_malformed_is_told(project: pathlib.Path, text: str, said: str) -> None:
+def test_a_malformed_entry_is_reported(project: pathlib.Path, text: str, expected: str) -> None:
     project.write_text(text)
-    with pytest.raises(FarmError, match=said):
+    with pytest.raises(FarmError, match=expected):
         select(["kv@staging"], discover())

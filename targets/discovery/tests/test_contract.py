@@ -1,4 +1,4 @@
-"""Every target keeps its contract with the farm, and each broken promise is told."""
+"""Every target meets its contract with fuzzfarm, and each violation is reported."""
 
 from __future__ import annotations
 
@@ -27,8 +27,8 @@ SLOW = ("formats", "functions", "kv", "mysql", "mysql_proxy", "path", "sqlite_cl
 def test_every_target_of_the_farm_keeps_its_contract(
     name: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Docstring, references, adapters, seeds, mutator, dictionary and names are as promised."""
-    for sampling in ("_sampling", "_probing"):  # the time of other tests is none to measure in
+    """The contract covers docstring, references, adapters, seeds, mutator, dictionary and names."""
+    for sampling in ("_sampling", "_probing"):  # other tests' time must not count
         monkeypatch.setattr(growth, sampling, growth._Sampling())
     assert contract.problems(KNOWN.found[name]) == []
 
@@ -74,7 +74,7 @@ def _raises(data: bytes, max_size: int, rng: random.Random) -> bytes:
 
 @pytest.fixture
 def sample(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> Found:
-    """A target that keeps its contract, made of the functions above."""
+    """Return a valid target that is made of the functions above."""
     code = types.ModuleType("sample_code")
     vars(code).update(
         {name.strip("_"): thing for name, thing in globals().items() if callable(thing)}
@@ -109,14 +109,14 @@ def with_subject(found: Found, **subject: object) -> Found:
 
 
 def test_a_good_target_has_no_problems(sample: Found) -> None:
-    """Nor has one without dictionary and mutator, or whose other subject fails on a seed."""
+    """Dictionary and mutator are optional, and a non-default subject may fail on a seed."""
     assert contract.problems(sample) == []
     assert contract.problems(changed(sample, mutate=None, dictionary=None)) == []
     assert contract.problems(changed(sample, check="sample_code:strict")) == []
 
 
 @pytest.mark.parametrize(
-    ("change", "said"),
+    ("change", "expected"),
     [
         ({"check": "sample_code:nothing"}, "has no 'nothing'"),
         ({"check": "sample_code:misfit"}, "seed good raises AttributeError"),
@@ -131,18 +131,18 @@ def test_a_good_target_has_no_problems(sample: Found) -> None:
         ({"summary": ""}, "the summary of 'fussy' must be one non-empty line"),
     ],
 )
-def test_a_broken_promise_of_a_check_is_told(
-    sample: Found, change: dict[str, object], said: str
+def test_a_contract_violation_of_a_check_is_reported(
+    sample: Found, change: dict[str, object], expected: str
 ) -> None:
-    """In one line that names the check."""
-    told = contract.problems(changed(sample, **change))
-    assert told
-    assert all("\n" not in line for line in told)
-    assert said in told[0]
+    """The line names the check."""
+    problems = contract.problems(changed(sample, **change))
+    assert problems
+    assert all("\n" not in line for line in problems)
+    assert expected in problems[0]
 
 
 @pytest.mark.parametrize(
-    ("change", "said"),
+    ("change", "expected"),
     [
         ({"adapter": "json:nothing"}, "json has no 'nothing'"),
         ({"adapter": "json:loads"}, "adapter raises TypeError"),
@@ -152,27 +152,29 @@ def test_a_broken_promise_of_a_check_is_told(
         ({"package": "a", "pins": {"old": ("a",)}}, "Invalid specifier"),
     ],
 )
-def test_a_broken_promise_of_a_subject_is_told(
-    sample: Found, change: dict[str, object], said: str
+def test_a_contract_violation_of_a_subject_is_reported(
+    sample: Found, change: dict[str, object], expected: str
 ) -> None:
-    """In one line that names the subject."""
-    told = contract.problems(with_subject(sample, **change))
-    assert said in told[0]
-    assert "sample@mine" in told[0]
+    """The line names the subject."""
+    problems = contract.problems(with_subject(sample, **change))
+    assert expected in problems[0]
+    assert "sample@mine" in problems[0]
 
 
-@pytest.mark.parametrize(("least", "told"), [(0, []), (-9, ["sample:fussy@mine did not finish"])])
-def test_a_property_without_end_ends(sample: Found, least: int, told: list[str]) -> None:
-    """That of another subject than the default is a bug for a run to find."""
+@pytest.mark.parametrize(
+    ("least", "expected"), [(0, []), (-9, ["sample:fussy@mine did not finish"])]
+)
+def test_an_endless_property_is_interrupted(sample: Found, least: int, expected: list[str]) -> None:
+    """A hang of a non-default subject is a bug for a run to find."""
     vars(sys.modules["sample_code"])["numbers"] = lambda: st.integers(least, least + 5)
     fussy = Property("sample_code:numbers", "sample_code:endless", "it ends", timeout_s=0.05)
     target = dataclasses.replace(sample.target, checks={"fussy": fussy})
     found = contract.problems(dataclasses.replace(sample, target=target))
-    assert [line.partition(" within")[0] for line in found] == told
+    assert [line.partition(" within")[0] for line in found] == expected
 
 
-def test_a_failing_seed_is_told_unless_on_purpose(sample: Found) -> None:
-    """The default subject passes each seed; a target that fails on purpose may have any."""
+def test_a_failing_seed_is_reported_unless_on_purpose(sample: Found) -> None:
+    """The default subject must pass every seed, unless the target fails on purpose."""
     (sample.corpus / "seeds" / "bad").write_bytes(b"bad")
     (line,) = contract.problems(sample)
     assert "fussy@mine: seed bad raises ValueError: no at" in line
@@ -180,8 +182,8 @@ def test_a_failing_seed_is_told_unless_on_purpose(sample: Found) -> None:
     assert contract.problems(dataclasses.replace(sample, target=purposely)) == []
 
 
-def test_a_kept_input_that_fails_is_told_unless_it_was_accepted(sample: Found) -> None:
-    """A person's word counts here as it does in a run."""
+def test_a_kept_input_that_fails_is_reported_unless_it_was_accepted(sample: Found) -> None:
+    """Triage decisions apply here as they do in a run."""
     kept = sample.corpus / "regressions" / "fussy" / "crash-0123456789ab"
     kept.parent.mkdir(parents=True)
     kept.write_bytes(b"bad")
@@ -192,16 +194,16 @@ def test_a_kept_input_that_fails_is_told_unless_it_was_accepted(sample: Found) -
     assert contract.problems(sample) == []
 
 
-def test_a_missing_package_is_no_broken_promise(sample: Found) -> None:
-    """What cannot be tried here is passed over: the run names it."""
+def test_a_missing_package_is_no_contract_violation(sample: Found) -> None:
+    """A check that cannot run here is skipped. A run reports it instead."""
     lacking = with_subject(sample, requires=("nosuch-q",), adapter="nosuch_q:make")
     assert contract.problems(lacking) == []
 
 
 def test_names_and_docstring_are_checked(sample: Found) -> None:
     """A target without a summary, or with an odd name, cannot be listed or selected."""
-    told = contract.problems(dataclasses.replace(sample, name="Odd", summary=""))
-    assert [line.partition(":")[0] for line in told] == ["Odd", "sample"]
+    problems = contract.problems(dataclasses.replace(sample, name="Odd", summary=""))
+    assert [line.partition(":")[0] for line in problems] == ["Odd", "sample"]
 
 
 @pytest.mark.parametrize(
@@ -217,15 +219,15 @@ def test_names_and_docstring_are_checked(sample: Found) -> None:
     ],
 )
 def test_a_dictionary_is_read_as_libfuzzer_does(text: str, entries: list[bytes]) -> None:
-    """Names are dropped, escapes are bytes."""
+    """Entry names are dropped, and escapes become bytes."""
     assert dictionaries.entries(text) == entries
 
 
 @pytest.mark.parametrize("line", ["a", '""', '"a', 'a"', r'"\q"', r'"\x0"', '"a" why'])
-def test_a_malformed_dictionary_is_told(sample: Found, line: str) -> None:
-    """With the number of the line, because libFuzzer would end the worker."""
+def test_a_malformed_dictionary_is_reported(sample: Found, line: str) -> None:
+    """The report has the line number, because libFuzzer would otherwise end the worker."""
     with pytest.raises(ValueError, match="line 2"):
         dictionaries.entries(f'"fine"\n{line}\n')
     (sample.corpus / "dictionary.txt").write_text(f"{line}\n", encoding="utf-8")
-    (told,) = contract.problems(sample)
-    assert f"sample:fussy: dictionary {sample.corpus}/dictionary.txt: line 1" in told
+    (problems,) = contract.problems(sample)
+    assert f"sample:fussy: dictionary {sample.corpus}/dictionary.txt: line 1" in problems

@@ -27,7 +27,7 @@ sys.stdin.read()
 
 @pytest.fixture
 def temporary(tmp_path, monkeypatch):
-    """Where temporary files belong, here and for processes that a test starts."""
+    """Set the temporary folder of this process and of its children."""
     monkeypatch.setenv("TMPDIR", str(tmp_path))
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
     return tmp_path
@@ -52,8 +52,11 @@ def test_a_folder_goes_with_its_process(temporary):
     assert not folder.exists()
 
 
-def test_what_a_killed_process_left_goes_with_the_next_folder(temporary):
-    """It goes however new it is. That of a process which still runs stays, also when suspended."""
+def test_the_folder_of_a_killed_process_is_removed_when_the_next_is_made(temporary):
+    """The folder's age does not matter.
+
+    The folder of a live process stays, even if it is suspended.
+    """
     running, used = start()
     running.send_signal(signal.SIGSTOP)
     killed, left = start("killed")

@@ -1,4 +1,4 @@
-"""Twists reach what careless readers take."""
+"""Text mutations produce inputs that lenient parsers accept."""
 
 import random
 import re
@@ -23,7 +23,7 @@ def made():
         *(r"\[{4097}12.*\"\]{4097}$", r"\[(12, ){1025}", r"\[\d{5000}"),
     ],
 )
-def test_each_kind_comes(made, wanted):
+def test_each_kind_of_mutation_occurs(made, wanted):
     assert any(re.search(wanted.encode(), one) for one in made)
 
 

@@ -1,4 +1,4 @@
-"""Dialogs as text, and those that boofuzz makes of a graph."""
+"""Message sequences as text, and those that boofuzz generates from a graph."""
 
 from __future__ import annotations
 
@@ -93,7 +93,7 @@ def first(name: str, seed: int = 1, count: int = 200) -> list[bytes]:
 
 
 def test_a_graph_becomes_dialogs(graphs: None, tmp_path: pathlib.Path) -> None:
-    """Dialogs depend on the seed alone, and hold what boofuzz sends, whole or in pieces."""
+    """The sequences depend only on the seed, and hold boofuzz's data whole or in pieces."""
     dialogs = [read(data) for data in first("lines")]
     assert [read(data) for data in first("lines")] == dialogs
     assert [read(data) for data in first("lines", seed=2)] != dialogs
@@ -110,12 +110,12 @@ def test_a_graph_becomes_dialogs(graphs: None, tmp_path: pathlib.Path) -> None:
     )
 
 
-def test_a_circle_ends(graphs: None) -> None:
+def test_a_cycle_ends(graphs: None) -> None:
     assert len(first("circle")) == 200
 
 
 @pytest.mark.parametrize(
-    ("name", "said"),
+    ("name", "expected"),
     [
         ("raises", "raises ValueError: no graph"),
         ("empty", "has no request at its root"),
@@ -124,12 +124,12 @@ def test_a_circle_ends(graphs: None) -> None:
         ("gone", "has no 'gone'"),
     ],
 )
-def test_a_graph_that_cannot_be_used_is_told(graphs: None, name: str, said: str) -> None:
-    with pytest.raises(FarmError, match=said):
+def test_a_graph_that_cannot_be_used_is_reported(graphs: None, name: str, expected: str) -> None:
+    with pytest.raises(FarmError, match=expected):
         first(name)
 
 
-def test_the_end_of_boofuzz_is_told(graphs: None) -> None:
+def test_the_end_of_boofuzz_is_reported(graphs: None) -> None:
     source = Source("graphs_of_tests:lines", 1, 1000)
     dialogs = iter(source)
     next(dialogs)
@@ -164,10 +164,12 @@ def test_a_line_that_is_no_message_is_named(line: bytes) -> None:
 
 
 @pytest.mark.parametrize(
-    ("code", "said"), [("while True: pass", "hangs"), ("input()", "sleeps over a request")]
+    ("code", "expected"), [("while True: pass", "hangs"), ("input()", "sleeps over a request")]
 )
-def test_a_process_that_does_not_answer_is_told_from_a_slow_one(code: str, said: str) -> None:
-    """By what it does, not by the time that it takes."""
+def test_a_process_that_does_not_answer_is_distinguished_from_a_slow_one(
+    code: str, expected: str
+) -> None:
+    """The process's activity decides, not the elapsed time."""
     with subprocess.Popen([sys.executable, "-c", code], stdin=subprocess.PIPE) as process:
         patience = Patience(process.pid)
         looks = [""]
@@ -175,12 +177,15 @@ def test_a_process_that_does_not_answer_is_told_from_a_slow_one(code: str, said:
             threading.Event().wait(LOOK_S)
             looks.append(patience.look())
         process.kill()
-    assert looks[-1] == said
+    assert looks[-1] == expected
     assert len(looks) > 4
 
 
-def test_a_server_that_does_not_start_is_told() -> None:
-    """The first time; later the machine may only be busy, and the next dialog tries again."""
+def test_a_server_that_does_not_start_is_reported() -> None:
+    """Only the first start is an error.
+
+    Later the machine may be busy, so the next input retries.
+    """
     codes = [LISTENS]
     server = Server(lambda port: [sys.executable, "-c", codes[-1], str(port)])
     (client,) = server.play(b'{"send": ""}')

@@ -1,4 +1,4 @@
-"""What a subject asks of texts is seen by the choices engine, and has the same answers."""
+"""The choices engine observes a subject's tests on strings, without changing their results."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from fuzzfarm.harness.engines.choices.feedback import Feedback
 from fuzzfarm.harness.failures.failure import from_exception
 from fuzzfarm.harness.failures.fingerprint import fingerprint
 
-ASKED = (
+EXPRESSIONS = (
     '"b" in text',
     '"b" not in text',
     '"a" in text in ["abc"]',
@@ -38,7 +38,7 @@ ASKED = (
 
 
 def answer(expression: str, text: str, *, rewritten: bool) -> object:
-    """What the expression gives, or the error that it raises and where."""
+    """Return the expression's value, or the error that it raises and its location."""
     source = f"result = (\n  {expression})"
     names: dict[str, Any] = {"text": text}
     tree: Any = source
@@ -46,15 +46,15 @@ def answer(expression: str, text: str, *, rewritten: bool) -> object:
         tree = string_hooks.rewritten(source.encode(), "asked.py", wholly=True)
     try:
         exec(compile(tree, "asked.py", "exec"), names)
-    except Exception as error:  # the answer, too
+    except Exception as error:  # an error is a result too
         first = traceback.extract_tb(error.__traceback__)[1]
         return type(error), str(error), first.filename, first.lineno
     return names["result"]
 
 
-@pytest.mark.parametrize("expression", ASKED)
-def test_answers_stay_what_they_are(expression: str) -> None:
-    """With and without a worker that listens; errors as well, and the line that they come from."""
+@pytest.mark.parametrize("expression", EXPRESSIONS)
+def test_results_are_unchanged(expression: str) -> None:
+    """Values, errors and error lines are the same with and without a worker that records them."""
     expected = answer(expression, "abc", rewritten=False)
     assert answer(expression, "abc", rewritten=True) == expected
     string_hooks.answer(*Feedback().answers())
@@ -78,8 +78,10 @@ def test_answers_stay_what_they_are(expression: str) -> None:
         ("text.encode().isupper()", "a", (b"a", b"A")),
     ],
 )
-def test_what_would_be_a_yes_is_an_operand(expression: str, text: str, wanted: object) -> None:
-    """So that a mutation can put it there."""
+def test_a_value_that_would_match_becomes_an_operand(
+    expression: str, text: str, wanted: object
+) -> None:
+    """A mutation can then insert that value."""
     feedback = Feedback()
     string_hooks.answer(*feedback.answers())
     try:
@@ -95,7 +97,7 @@ def test_what_would_be_a_yes_is_an_operand(expression: str, text: str, wanted: o
 
 
 def test_source_that_nests_too_deep_stays_as_it_is() -> None:
-    """A table that was generated as one long sum is still compiled."""
+    """A generated table that is one long sum still compiles."""
     source = " + ".join(["1"] * 900) + "; 'a' in text"
     tree = string_hooks.rewritten(source.encode(), "deep.py")
     assert ast.dump(tree) == ast.dump(ast.parse(source))
@@ -111,30 +113,30 @@ def test_source_that_nests_too_deep_stays_as_it_is() -> None:
         'return None.split(",")',
     ],
 )
-def test_a_failure_within_an_answer_has_the_name_of_the_question(
+def test_a_failure_inside_a_hook_is_named_after_the_original_expression(
     statement: str, tmp_path: pathlib.Path
 ) -> None:
-    """A replay runs the source as it is: the same failure must be the same crash there."""
+    """A replay runs the original source, and must get the same crash ID."""
     path = tmp_path / "subject.py"
     path.write_text(f"def ask(text):\n    {statement}\n", encoding="utf-8")
     source = path.read_bytes()
     string_hooks.answer(*Feedback().answers())
     try:
-        marks = {
+        fingerprints = {
             fingerprint(from_exception(raised(tree, path)), ("subject",))
             for tree in (source, string_hooks.rewritten(source, str(path), wholly=True))
         }
     finally:
         string_hooks.answer()
-    assert len(marks) == 1, marks
+    assert len(fingerprints) == 1, fingerprints
 
 
 def raised(source: Any, path: pathlib.Path) -> Exception:
-    """What the module's function raises."""
+    """Return the exception that the module's function raises."""
     names: dict[str, Any] = {"__name__": "subject"}
     exec(compile(source, str(path), "exec"), names)
     try:
         names["ask"]("abc")
-    except Exception as error:  # which one, the caller judges
+    except Exception as error:  # the caller checks the type
         return error
     raise AssertionError("nothing was raised")

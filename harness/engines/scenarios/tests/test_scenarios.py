@@ -1,4 +1,4 @@
-"""Suites: each scenario runs once, at its scale; what fails is a crash that can be replayed."""
+"""Each scenario of a suite runs once, at its scale. A failure becomes a replayable crash."""
 
 from __future__ import annotations
 
@@ -80,7 +80,7 @@ def test_a_scenario_that_fails_is_a_crash(farm: Farm) -> None:
 @pytest.mark.parametrize(
     ("check", "code", "state"), [("once", 1, "confirmed"), ("again", 0, "flaky")]
 )
-def test_a_suite_says_whether_a_failure_is_looked_at_again(farm, check, code, state) -> None:
+def test_a_suite_specifies_whether_a_failure_is_rechecked(farm, check, code, state) -> None:
     done = farm.fuzz("run", f"scenes:{check}")
     assert done.code == code, done.stdout + done.stderr
     ((_, record),) = farm.crashes.items()
@@ -101,13 +101,13 @@ def test_a_run_is_written_as_junit(farm: Farm, tmp_path: pathlib.Path) -> None:
     file = tmp_path / "reports" / "run.xml"
     farm.fuzz("run", "scenes:play", "--junit", str(file))
     top = ElementTree.parse(file).getroot()
-    # In a process of its own: xmlschema trips over what other packages do to abstract classes.
+    # Use a separate process, because other packages' patches to ABCs break xmlschema.
     code = "import sys, xmlschema; xmlschema.XMLSchema(sys.argv[1]).validate(sys.argv[2])"
     subprocess.run([sys.executable, "-c", code, SCHEMA, str(file)], check=True)
     (suite,) = top
     assert (suite.get("tests"), suite.get("failures")) == ("2", "1")
-    told = {case.get("name"): [part.tag for part in case] for case in suite}
-    assert told == {"calm": ["system-out"], "stormy": ["failure"]}
+    tags = {case.get("name"): [part.tag for part in case] for case in suite}
+    assert tags == {"calm": ["system-out"], "stormy": ["failure"]}
     assert "too much of it" in ElementTree.tostring(suite, encoding="unicode")
 
 
@@ -120,7 +120,7 @@ def test_a_suite_runs_only_when_named() -> None:
 
 
 @pytest.mark.parametrize("scale", ["0", "-1", "101", "nan"])
-def test_a_scale_that_is_none_is_told(farm: Farm, scale: str) -> None:
+def test_an_unknown_scale_is_reported(farm: Farm, scale: str) -> None:
     done = farm.fuzz("run", "scenes:play", "--scale", scale)
     assert done.code == 2
     assert "give a number above 0 and at most 100" in done.line

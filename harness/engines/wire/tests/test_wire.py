@@ -1,4 +1,4 @@
-"""`Wire` checks: the example of their document, on a server that dies of one order."""
+"""`Wire` checks, using the manual's example on a server that one command crashes."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ with socketserver.ThreadingTCPServer(("127.0.0.1", int(sys.argv[1])), Handler) a
 
 @pytest.fixture
 def farm(tmp_path: pathlib.Path) -> Farm:
-    """The document's example as a project, with a server to run it on."""
+    """Create the manual's example project, with a server to run it against."""
     graph, target = re.findall(r"```python\n(.*?)```", DOCUMENT.read_text("utf-8"), re.DOTALL)
     project = tmp_path / "project"
     folder = project / "fuzz_targets" / "shop"
@@ -59,7 +59,7 @@ def farm(tmp_path: pathlib.Path) -> Farm:
     return Farm(tmp_path / "home", project)
 
 
-def test_a_death_is_found_made_small_and_replayed(farm: Farm) -> None:
+def test_a_process_crash_is_found_minimized_and_replayed(farm: Farm) -> None:
     done = farm.hunt("run", "shop", "--seconds", "50", "--jobs", "1", "--seed", "1", crashes=1)
     assert done.code == 1, done.stdout + done.stderr
     assert "exit 3 in the server: out of cups" in done.stdout
@@ -84,7 +84,7 @@ def test_a_file_is_replayed(farm: Farm, tmp_path: pathlib.Path) -> None:
     assert "the input is not a message sequence: line 1 is not a message" in done.line
 
 
-def test_a_graph_that_cannot_be_used_is_told(farm: Farm) -> None:
+def test_a_graph_that_cannot_be_used_is_reported(farm: Farm) -> None:
     graph = farm.project / "fuzz_targets" / "shop" / "graph.py"
     graph.write_text("def define_proto(session):\n    raise ValueError('no shop')\n")
     done = farm.fuzz("run", "shop", "--seconds", "30", "--jobs", "1")
@@ -92,8 +92,8 @@ def test_a_graph_that_cannot_be_used_is_told(farm: Farm) -> None:
     assert "graph:define_proto raises ValueError: no shop" in done.stdout
 
 
-def test_a_run_goes_on_when_its_server_is_killed(farm: Farm) -> None:
-    """Nor is it a crash; at the end no process is left."""
+def test_a_run_continues_when_its_server_is_killed(farm: Farm) -> None:
+    """The kill is not reported as a crash, and no process is left at the end."""
     (farm.project / "shop.py").write_text(SERVER.replace("os._exit(3)", "pass"), encoding="utf-8")
     killed: list[int] = []
 

@@ -1,4 +1,4 @@
-"""Programs in a world: what happens to machines and links, and nothing else."""
+"""Programs in a simulated world, under failures of hosts and links."""
 
 from __future__ import annotations
 
@@ -20,11 +20,11 @@ PORT = 7
 
 
 class Echo:
-    """Answers each datagram, and keeps what came and what went wrong."""
+    """A program that answers each datagram, and records what it receives and its errors."""
 
     def __init__(self, host) -> None:
         self.host = host
-        self.heard: list[tuple[bytes, str]] = []
+        self.received: list[tuple[bytes, str]] = []
         self.errors: list[int] = []
         self.socket = None
 
@@ -35,7 +35,7 @@ class Echo:
         pass
 
     def datagram_received(self, data, source) -> None:
-        self.heard.append((data, source[0]))
+        self.received.append((data, source[0]))
         if data.startswith(b"?"):
             self.socket.sendto(b"!" + data[1:], source)
 
@@ -59,7 +59,7 @@ def world():
 
 @pytest.fixture
 def pair(world):
-    """Two hosts with their programs, that have begun."""
+    """Start two hosts with their programs."""
     hosts = [world.host("a"), world.host("b")]
     programs = [host.start(Echo) for host in hosts]
     world.run(0.1)
@@ -70,8 +70,8 @@ def test_a_question_is_answered(world, pair) -> None:
     a, b, one, other = pair
     one.send(b"?x", "b")
     world.run(1.0)
-    assert other.heard == [(b"?x", a.address)]
-    assert one.heard == [(b"!x", b.address)]
+    assert other.received == [(b"?x", a.address)]
+    assert one.received == [(b"!x", b.address)]
 
 
 def test_a_link_is_cut_in_one_direction(world, pair) -> None:
@@ -79,11 +79,11 @@ def test_a_link_is_cut_in_one_direction(world, pair) -> None:
     world.network.cut([b.address], [a.address])
     one.send(b"?x", "b")
     world.run(1.0)
-    assert (len(other.heard), len(one.heard)) == (1, 0)
+    assert (len(other.received), len(one.received)) == (1, 0)
     world.network.heal()
     one.send(b"?y", "b")
     world.run(1.0)
-    assert one.heard == [(b"!y", b.address)]
+    assert one.received == [(b"!y", b.address)]
 
 
 def test_links_refuse_lose_double_and_delay(world, pair) -> None:
@@ -98,9 +98,9 @@ def test_links_refuse_lose_double_and_delay(world, pair) -> None:
     link.delay_s = 5.0
     one.send(b"5", "b")
     world.run(4.9)
-    assert [data for data, _ in other.heard] == [b"3", b"4", b"3"]
+    assert [data for data, _ in other.received] == [b"3", b"4", b"3"]
     world.run(0.2)
-    assert other.heard[-1][0] == b"5"
+    assert other.received[-1][0] == b"5"
 
 
 def test_a_datagram_has_a_limit_and_a_name_is_needed(world, pair) -> None:
@@ -119,8 +119,8 @@ def test_an_answer_reaches_the_next_life(world, pair) -> None:
     a.kill()
     later = a.start(Echo)
     world.run(3.0)
-    assert later.heard == [(b"!x", b.address)]
-    assert one.heard == []
+    assert later.received == [(b"!x", b.address)]
+    assert one.received == []
 
 
 def test_a_paused_host_catches_up(world, pair) -> None:
@@ -128,14 +128,14 @@ def test_a_paused_host_catches_up(world, pair) -> None:
     b.pause()
     one.send(b"?x", "b")
     world.run(60.0)
-    assert other.heard == one.heard == []
+    assert other.received == one.received == []
     b.resume()
     world.run(1.0)
-    assert one.heard == [(b"!x", b.address)]
+    assert one.received == [(b"!x", b.address)]
 
 
 def test_one_task_stands_still_while_others_go_on(world) -> None:
-    """Timers of a paused task are due when it goes on; a host that dies meanwhile stays dead."""
+    """A paused task's timers fire when it resumes. A host that dies in the meantime stays dead."""
 
     class Two:
         def __init__(self, _host) -> None:
@@ -154,7 +154,7 @@ def test_one_task_stands_still_while_others_go_on(world) -> None:
     host = world.host("a")
     program = host.start(Two)
     world.run(2.5)
-    host.pause_task(3)  # there are two: the second
+    host.pause_task(3)  # there are two tasks, so this is the second
     host.pause_task(1)
     world.run(10.0)
     assert (program.work, program.beats) == (12, 2)
@@ -170,7 +170,7 @@ def test_one_task_stands_still_while_others_go_on(world) -> None:
     assert (again.work, again.beats) == (2, 2)
 
 
-def test_who_dies_in_a_pause_stays_dead(world, pair) -> None:
+def test_a_host_that_dies_in_a_pause_stays_dead(world, pair) -> None:
     _, b, one, other = pair
     b.pause()
     one.send(b"?x", "b")
@@ -178,12 +178,12 @@ def test_who_dies_in_a_pause_stays_dead(world, pair) -> None:
     b.kill()
     b.resume()
     world.run(1.0)
-    assert other.heard == []
+    assert other.received == []
     assert not b.is_running
 
 
 class Server:
-    """Sends lines back; says goodbye when it is stopped politely."""
+    """A server that echoes lines, and sends a goodbye when it is stopped gracefully."""
 
     def __init__(self, host) -> None:
         self.host = host
@@ -205,7 +205,7 @@ class Server:
 
 
 class Client:
-    """Sends a line each second, over a new connection."""
+    """A client that sends a line each second over a new connection."""
 
     def __init__(self, host) -> None:
         self.host = host
@@ -246,12 +246,12 @@ def test_streams_end_with_the_program_that_served_them(world) -> None:
     assert list(server.folder.iterdir()) == []
 
 
-def test_bytes_arrive_in_order_behind_a_cut(world) -> None:
+def test_bytes_arrive_in_order_after_a_partition(world) -> None:
     server, client = world.host("server"), world.host("client")
 
     class Talker:
         def __init__(self, _host) -> None:
-            self.heard = b""
+            self.received = b""
 
         async def run(self) -> None:
             reader, writer = await asyncio.open_connection("server", 8080)
@@ -259,7 +259,7 @@ def test_bytes_arrive_in_order_behind_a_cut(world) -> None:
                 writer.write(b"%d\n" % number)
                 await asyncio.sleep(0.3)
             writer.write_eof()
-            self.heard = await reader.read()
+            self.received = await reader.read()
             writer.close()
 
     server.start(Server)
@@ -269,10 +269,10 @@ def test_bytes_arrive_in_order_behind_a_cut(world) -> None:
     world.run(1.0)
     world.network.heal()
     world.run(3.0)
-    assert talker.heard == b"".join(b"%d\n" % number for number in range(8))
+    assert talker.received == b"".join(b"%d\n" % number for number in range(8))
 
 
-def test_what_a_program_does_not_catch_is_raised(world) -> None:
+def test_an_uncaught_error_of_a_program_is_raised(world) -> None:
     class Wrong:
         def __init__(self, _host) -> None:
             pass
@@ -289,7 +289,7 @@ def test_what_a_program_does_not_catch_is_raised(world) -> None:
     assert not host.is_running
 
 
-def test_a_clock_is_set_and_time_goes_on(world, pair) -> None:
+def test_a_clock_is_set_and_time_continues(world, pair) -> None:
     a, b, *_ = pair
     before = a.time(), a.monotonic()
     a.skew_s = -3600.0
@@ -301,8 +301,8 @@ def test_a_clock_is_set_and_time_goes_on(world, pair) -> None:
     assert world.waits(lambda: True, 5.0) == 0.0
 
 
-def test_programs_end_with_their_world_without_a_word() -> None:
-    """Whatever programs still want to do as it is closed comes to nothing, also the second time."""
+def test_programs_end_silently_with_their_world() -> None:
+    """Work that programs attempt during closing has no effect, also when closing twice."""
     with warnings.catch_warnings():
         warnings.simplefilter("error")
         world = World()
@@ -321,7 +321,7 @@ print(talk(World(seed=3)))
 
 
 def talk(world: World) -> str:
-    """Digest of what some programs heard that chose by chance whom to ask."""
+    """Return a digest of the messages received by programs that pick their peers at random."""
     digest = hashlib.sha256()
     names = "abcde"
 
@@ -345,7 +345,7 @@ def talk(world: World) -> str:
 
 
 def test_a_seed_gives_one_history_in_every_process() -> None:
-    told = set()
+    histories = set()
     for seed in ("1", "2"):
         done = subprocess.run(
             [sys.executable, "-c", HISTORY],
@@ -354,15 +354,17 @@ def test_a_seed_gives_one_history_in_every_process() -> None:
             text=True,
             check=True,
         )
-        told.add(done.stdout.strip())
-    assert told == {talk(World(seed=3))}
-    assert talk(World(seed=4)) not in told
+        histories.add(done.stdout.strip())
+    assert histories == {talk(World(seed=3))}
+    assert talk(World(seed=4)) not in histories
 
 
 @pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning")
 def test_the_example_of_the_manual_finds_its_bug() -> None:
-    """A client that asks again because an answer is late is counted twice. To be short, it leaves
-    closing its connections to Python."""
+    """A client that retries after a late answer is counted twice.
+
+    For brevity, the example does not close its connections.
+    """
     manual = (pathlib.Path(__file__).parents[4] / "docs" / "simulation.md").read_text(
         encoding="utf-8"
     )
