@@ -5,11 +5,11 @@ from __future__ import annotations
 from hypothesis.stateful import RuleBasedStateMachine
 
 from fuzzfarm.targets.gossip.machine.schedules import Schedules
-from fuzzfarm.targets.gossip.machine.steps import Mishaps
+from fuzzfarm.targets.gossip.machine.steps import Membership
 from fuzzfarm.targets.gossip.subjects import Implementation
 
 
 def machine(subject: Implementation) -> type[RuleBasedStateMachine]:
     """Return the state machine for a subject. Without a store, only membership is checked."""
-    base = Schedules if subject.has_store else Mishaps
+    base = Schedules if subject.has_store else Membership
     return type("Cluster", (base,), {"make": staticmethod(subject.make)})

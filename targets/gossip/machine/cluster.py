@@ -44,6 +44,11 @@ class Cluster:
             host = self.world.host("abcdefgh"[number])
             self.places.append(Seat(host, self._begin(host)))
 
+    @property
+    def hosts(self) -> list[Host]:
+        """The hosts of all members, whether they are running or not."""
+        return [place.host for place in self.places]
+
     def _begin(self, host: Host) -> Member:
         join = tuple(place.host.address for place in self.places if place.host is not host)
         return host.start(self._make, join)

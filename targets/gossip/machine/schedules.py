@@ -6,8 +6,9 @@ from hypothesis import strategies as st
 from hypothesis.stateful import precondition, rule
 
 from fuzzfarm.targets.gossip.machine.places import Seat
-from fuzzfarm.targets.gossip.machine.steps import KEYS, NOTICED_S, PLACES, YEAR_S, Clients
+from fuzzfarm.targets.gossip.machine.steps import KEYS, NOTICED_S, YEAR_S, Clients
 from fuzzfarm.targets.gossip.subjects import FORGET_S, GRACE_S
+from fuzzfarm.targets.toolkit.world.fault_rules import HOSTS
 
 
 class Schedules(Clients):
@@ -16,7 +17,7 @@ class Schedules(Clients):
     has_outlived = False
 
     @precondition(lambda self: not self.has_outlived)  # this rule costs as much as twenty others
-    @rule(one=PLACES, polite=st.booleans())
+    @rule(one=HOSTS, polite=st.booleans())
     def outlive(self, one: int, polite: bool) -> None:
         """Remove a node for good and later restart another, so that nodes forget it at different
         times.
@@ -35,7 +36,7 @@ class Schedules(Clients):
         self.cluster.stay_calm(FORGET_S)
         self.cluster.must_have_forgotten()
 
-    @rule(one=PLACES, moves=st.booleans(), years=st.integers(0, 2))
+    @rule(one=HOSTS, moves=st.booleans(), years=st.integers(0, 2))
     def upgrade(self, one: int, moves: bool, years: int) -> None:
         """Stop a node gracefully and restart it at once, in a cluster that may have run for
         years."""
@@ -45,7 +46,7 @@ class Schedules(Clients):
         self.cluster.run(1.0)
         self.restart(one, moves)
 
-    @rule(one=PLACES, other=PLACES, key=KEYS, late=st.booleans())
+    @rule(one=HOSTS, other=HOSTS, key=KEYS, late=st.booleans())
     def take_turns(self, one: int, other: int, key: str, late: bool) -> None:
         """Write and delete one key from two nodes in turn, converging after each step.
 
@@ -61,7 +62,7 @@ class Schedules(Clients):
         self.delete(one, key)
         self.cluster.settle()
 
-    @rule(one=PLACES, key=KEYS)
+    @rule(one=HOSTS, key=KEYS)
     def end_unannounced(self, one: int, key: str) -> None:
         """Let a value expire while its writer is paused."""
         self.write(one, key, 1, 4.0)
@@ -69,13 +70,13 @@ class Schedules(Clients):
         self.pause(one)
         self.cluster.run(3.0)
 
-    @rule(one=PLACES)
+    @rule(one=HOSTS)
     def burst(self, one: int) -> None:
         """Write more than 255 small entries, so that one datagram overflows a one-byte count."""
         self.write_many(one, 300, 1)
         self.cluster.settle()
 
-    @rule(one=PLACES, other=PLACES, dies=st.booleans())
+    @rule(one=HOSTS, other=HOSTS, dies=st.booleans())
     def answer_late(self, one: int, other: int, dies: bool) -> None:
         """Delay a reply until a later one overtakes it, or until its receiver has restarted."""
         if not self.can_write(one):
@@ -99,7 +100,7 @@ class Schedules(Clients):
         self.cluster.run(4.0, step_s=0.2)
         self.cluster.settle()  # the next restart would erase the evidence
 
-    @rule(one=PLACES, other=PLACES, key=KEYS, much=st.booleans())
+    @rule(one=HOSTS, other=HOSTS, key=KEYS, much=st.booleans())
     def miss_deletion(self, one: int, other: int, key: str, much: bool) -> None:
         """Delete a key while a node is partitioned for longer than deletions are remembered.
 

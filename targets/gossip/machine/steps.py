@@ -6,25 +6,23 @@ from collections.abc import Iterable
 from typing import Any, ClassVar
 
 from hypothesis import strategies as st
-from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition, rule
+from hypothesis.stateful import initialize, precondition, rule
 
 from fuzzfarm.targets.gossip.machine.cluster import Cluster
 from fuzzfarm.targets.gossip.machine.places import Seat
 from fuzzfarm.targets.gossip.machine.promises import WATCHED
-from fuzzfarm.targets.toolkit.world.marks import mark
+from fuzzfarm.targets.toolkit.world.fault_rules import HOSTS, FaultRules
 
-PLACES = st.integers(0, 4)
 KEYS = st.sampled_from(WATCHED)
 YEAR_S = 365 * 86_400
 NOTICED_S = 40.0
 """The virtual seconds after which every silent node has been detected."""
 
 
-class Mishaps(RuleBasedStateMachine):
+class Membership(FaultRules[Cluster]):
     """A state machine that injects failures, after which all nodes must agree on the membership."""
 
     make: ClassVar[Any]
-    cluster: Cluster
 
     @initialize(count=st.integers(2, 5), seed=st.integers(0, 9))
     def begin(self, count: int, seed: int) -> None:
@@ -35,7 +33,7 @@ class Mishaps(RuleBasedStateMachine):
     def place(self, number: int) -> Seat:
         """Return the host with this number, modulo the size of the cluster."""
         found = self.cluster.places[number % len(self.cluster.places)]
-        mark(found.name, self.cluster.world.loop.time())
+        self.add_to_timeline(found.host)
         return found
 
     def target(self, one: int, other: int) -> int:
@@ -53,51 +51,35 @@ class Mishaps(RuleBasedStateMachine):
         """Advance virtual time."""
         self.cluster.run(seconds)
 
-    @rule()
-    def settle(self) -> None:
-        """Heal all failures and check that the cluster converges."""
-        self.cluster.settle()
-
-    @rule(one=PLACES, other=PLACES)
+    @rule(one=HOSTS, other=HOSTS)
     def cut(self, one: int, other: int) -> None:
         """Drop all traffic from one node to another, in that direction only."""
         self.link(one, other).is_cut = True
 
-    @rule(one=PLACES, other=PLACES)
+    @rule(one=HOSTS, other=HOSTS)
     def refuse(self, one: int, other: int) -> None:
         """Make sending from one node to another fail with an error."""
         self.link(one, other).refuses = True
 
-    @rule(one=PLACES, other=PLACES, seconds=st.sampled_from((0.5, 3.0, 20.0)))
+    @rule(one=HOSTS, other=HOSTS, seconds=st.sampled_from((0.5, 3.0, 20.0)))
     def delay(self, one: int, other: int, seconds: float) -> None:
         """Delay the datagrams from one node to another, so that other traffic overtakes them."""
         self.link(one, other).delay_s = seconds
         self.cluster.late_s = max(self.cluster.late_s, seconds)
 
-    @rule(one=PLACES, other=PLACES, count=st.integers(1, 5), twice=st.booleans())
+    @rule(one=HOSTS, other=HOSTS, count=st.integers(1, 5), twice=st.booleans())
     def lose(self, one: int, other: int, count: int, twice: bool) -> None:
         """Drop or duplicate the next datagrams on a link."""
         link = self.link(one, other)
         link.lose, link.double = (0, count) if twice else (count, 0)
 
-    @rule(first=st.integers(1, 4))
-    def part(self, first: int) -> None:
-        """Partition the network into two groups."""
-        addresses = [place.host.address for place in self.cluster.places]
-        self.cluster.world.network.part(addresses[:first], addresses[first:])
-
-    @rule()
-    def heal(self) -> None:
-        """Remove all network failures."""
-        self.cluster.world.network.heal()
-
-    @rule(one=PLACES)
+    @rule(one=HOSTS)
     def kill(self, one: int) -> None:
         """Kill a node, unless it is the last one running."""
         if len(self.cluster.running) > 1:
-            self.place(one).host.kill()
+            self.host(one).kill()
 
-    @rule(one=PLACES, calm=st.booleans())
+    @rule(one=HOSTS, calm=st.booleans())
     def leave(self, one: int, calm: bool) -> None:
         """Stop a node gracefully. With `calm`, converge first and check that all others notice."""
         place = self.place(one)
@@ -113,7 +95,7 @@ class Mishaps(RuleBasedStateMachine):
         """Start a node with the wrong secret that tries to join the cluster."""
         self.cluster.stranger()
 
-    @rule(one=PLACES, moves=st.booleans())
+    @rule(one=HOSTS, moves=st.booleans())
     def restart(self, one: int, moves: bool) -> None:
         """Kill and restart a node, possibly at a new address."""
         place = self.place(one)
@@ -122,62 +104,47 @@ class Mishaps(RuleBasedStateMachine):
             place.host.move()
         self.cluster.restart(place)
 
-    @rule(one=PLACES)
-    def pause(self, one: int) -> None:
-        """Pause a host."""
-        self.place(one).host.pause()
-
-    @rule(one=PLACES, number=st.integers(0, 3))
+    @rule(one=HOSTS, number=st.integers(0, 3))
     def hold_up(self, one: int, number: int) -> None:
         """Pause one task of a node while its other tasks continue."""
-        self.place(one).host.pause_task(number)
+        self.host(one).pause_task(number)
 
-    @rule(one=PLACES)
-    def resume(self, one: int) -> None:
-        """Resume a paused host."""
-        self.place(one).host.resume()
-
-    @rule(one=PLACES, seconds=st.sampled_from((-60.0, 60.0, -YEAR_S, 2.0 * YEAR_S)))
+    @rule(one=HOSTS, seconds=st.sampled_from((-60.0, 60.0, -YEAR_S, 2.0 * YEAR_S)))
     def set_clock(self, one: int, seconds: float) -> None:
         """Move the wall clock of one host forward or back."""
-        self.place(one).host.skew_s += seconds
+        self.host(one).skew_s += seconds
         self.cluster.promises.clocks_were_set = True
 
-    def teardown(self) -> None:
-        """Check that the cluster finally converges and stays converged."""
-        cluster = getattr(self, "cluster", None)
-        if cluster is not None:
-            try:
-                cluster.settle()
-                cluster.run(NOTICED_S)
-                cluster.settle()
-            finally:
-                cluster.world.close()
+    def check_final_state(self) -> None:
+        """Require that the cluster converges and stays converged."""
+        self.cluster.settle()
+        self.cluster.run(NOTICED_S)
+        self.cluster.settle()
 
 
-class Clients(Mishaps):
+class Clients(Membership):
     """A state machine that adds concurrent writes. All nodes must agree on the winning value."""
 
     def can_write(self, one: int) -> bool:
         """Return whether the node is running and not paused."""
-        host = self.place(one).host
+        host = self.host(one)
         return host.is_running and not host.is_paused
 
     @precondition(lambda self: self.cluster.running)
-    @rule(one=PLACES, key=KEYS, size=st.sampled_from((1, 2000)), ttl=st.sampled_from((None, 15.0)))
+    @rule(one=HOSTS, key=KEYS, size=st.sampled_from((1, 2000)), ttl=st.sampled_from((None, 15.0)))
     def write(self, one: int, key: str, size: int, ttl: float | None) -> None:
         """Write a key. A large value is transferred separately from the gossip."""
         if self.can_write(one):
             self.cluster.promises.write(self.place(one), key, size, ttl)
 
-    @rule(one=PLACES, other=PLACES, key=KEYS)
+    @rule(one=HOSTS, other=HOSTS, key=KEYS)
     def write_at_once(self, one: int, other: int, key: str) -> None:
         """Write one key on two nodes in the same millisecond."""
         for number in (one, other):
             if self.can_write(number):
                 self.cluster.promises.write(self.place(number), key, 1)
 
-    @rule(one=PLACES, key=KEYS, moves=st.booleans())
+    @rule(one=HOSTS, key=KEYS, moves=st.booleans())
     def fail_early(self, one: int, key: str, moves: bool) -> None:
         """Restart a node twice in quick succession, writing a key in each incarnation."""
         self.restart(one, moves)
@@ -186,7 +153,7 @@ class Clients(Mishaps):
         self.restart(one, moves)
         self.cluster.promises.write(self.place(one), key, 2000 if moves else 1)
 
-    @rule(one=PLACES, key=KEYS)
+    @rule(one=HOSTS, key=KEYS)
     def delete(self, one: int, key: str) -> None:
         """Delete a key, regardless of which node wrote it."""
         if self.can_write(one):
@@ -197,7 +164,7 @@ class Clients(Mishaps):
         for number in numbers:
             self.cluster.promises.write(place, f"many-{number}", size)
 
-    @rule(one=PLACES, count=st.sampled_from((300, 40)), size=st.sampled_from((1, 400)))
+    @rule(one=HOSTS, count=st.sampled_from((300, 40)), size=st.sampled_from((1, 400)))
     def write_many(self, one: int, count: int, size: int) -> None:
         """Write many keys, possibly more than fit into one datagram."""
         if self.can_write(one):

@@ -6,9 +6,9 @@ from hypothesis import strategies as st
 from hypothesis.stateful import rule
 
 from fuzzfarm.targets.sqlite_cluster.machine.cluster import STEP_S
-from fuzzfarm.targets.sqlite_cluster.machine.steps import HOSTS, LONG_S, Steps
+from fuzzfarm.targets.sqlite_cluster.machine.steps import LONG_S, Steps
+from fuzzfarm.targets.toolkit.world.fault_rules import HOSTS
 from fuzzfarm.targets.toolkit.world.hosts import Host
-from fuzzfarm.targets.toolkit.world.marks import mark
 
 SLOW_S = 0.2
 """The one-way delay of a slow network, in virtual seconds.
@@ -31,7 +31,7 @@ class Schedules(Steps):
         `number`."""
         self.cluster.settle()
         (primary,) = self.cluster.primaries
-        mark(primary.name, self.cluster.world.loop.time())
+        self.add_to_timeline(primary)
         others = [host for host in self.cluster.hosts if host is not primary]
         first = number % len(others)
         return primary, others[first:] + others[:first]

@@ -5,25 +5,23 @@ from __future__ import annotations
 from typing import Any, ClassVar
 
 from hypothesis import strategies as st
-from hypothesis.stateful import RuleBasedStateMachine, initialize, rule
+from hypothesis.stateful import initialize, rule
 
 from fuzzfarm.targets.sqlite_cluster.machine.cluster import Cluster
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.world.fault_rules import HOSTS, FaultRules
 from fuzzfarm.targets.toolkit.world.hosts import Host
-from fuzzfarm.targets.toolkit.world.marks import mark
 
-HOSTS = st.integers(0, 4)
 LONG_S = 30.0
 """The virtual seconds that suffice for an isolated primary to step down, or for a new election."""
 
 
-class Steps(RuleBasedStateMachine):
+class Steps(FaultRules[Cluster]):
     """A state machine which checks that no acknowledged row is lost and that each epoch has at most
     one primary.
     """
 
     make: ClassVar[Any]
-    cluster: Cluster
 
     @initialize(count=st.sampled_from((3, 5)), seed=st.integers(0, 9))
     def begin(self, count: int, seed: int) -> None:
@@ -31,18 +29,9 @@ class Steps(RuleBasedStateMachine):
         self.cluster = Cluster(type(self).make, count, seed)
         self.cluster.settle()
 
-    def host(self, number: int) -> Host:
-        """Return the host that `number` selects."""
-        return self._one_of(self.cluster.hosts, number)
-
     def leader(self, number: int) -> Host:
         """Return a current primary, or any host if there is none."""
-        return self._one_of(self.cluster.primaries or self.cluster.hosts, number)
-
-    def _one_of(self, hosts: list[Host], number: int) -> Host:
-        found = hosts[number % len(hosts)]
-        mark(found.name, self.cluster.world.loop.time())
-        return found
+        return self.select(self.cluster.primaries or self.cluster.hosts, number)
 
     @rule(seconds=st.sampled_from((1.0, 0.1, 5.0, LONG_S)))
     def wait(self, seconds: float) -> None:
@@ -82,17 +71,6 @@ class Steps(RuleBasedStateMachine):
         self.cluster.write(alone)
         self.cluster.run(seconds)
 
-    @rule(first=st.integers(1, 4))
-    def part(self, first: int) -> None:
-        """Partition the network into two groups."""
-        addresses = [host.address for host in self.cluster.hosts]
-        self.cluster.world.network.part(addresses[:first], addresses[first:])
-
-    @rule()
-    def heal(self) -> None:
-        """Heal the network."""
-        self.cluster.world.network.heal()
-
     @rule(one=HOSTS, other=HOSTS, seconds=st.sampled_from((0.3, 1.5, 5.0)))
     def delay(self, one: int, other: int, seconds: float) -> None:
         """Delay the traffic from one node to another."""
@@ -100,21 +78,6 @@ class Steps(RuleBasedStateMachine):
         if source is not target:
             link = self.cluster.world.network.link(source.address, target.address)
             link.delay_s = seconds
-
-    @rule(number=HOSTS)
-    def pause(self, number: int) -> None:
-        """Pause a host."""
-        self.host(number).pause()
-
-    @rule(number=HOSTS)
-    def resume(self, number: int) -> None:
-        """Resume a paused host."""
-        self.host(number).resume()
-
-    @rule()
-    def settle(self) -> None:
-        """Undo all failures and require that the cluster recovers."""
-        self.cluster.settle()
 
     @rule(number=HOSTS, wiped=st.booleans())
     def join(self, number: int, wiped: bool) -> None:
@@ -146,12 +109,3 @@ class Steps(RuleBasedStateMachine):
         epoch."""
         if self.cluster.primaries != [primary] or self.epoch(primary) != epoch:
             raise Violation("cluster: a node that joins displaces a healthy primary", other.name)
-
-    def teardown(self) -> None:
-        """Require that the cluster ends with one primary and all acknowledged rows."""
-        cluster = getattr(self, "cluster", None)
-        if cluster is not None:
-            try:
-                cluster.settle()
-            finally:
-                cluster.world.close()
