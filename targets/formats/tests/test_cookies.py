@@ -1,4 +1,4 @@
-"""The strict reader of fields speaks of plain fields only, and what differs from it is caught."""
+"""Tests for the strict cookie and header parser, and for the checks that compare with it."""
 
 from __future__ import annotations
 
@@ -32,7 +32,6 @@ from fuzzfarm.targets.toolkit.oracles import Violation
     ],
 )
 def test_plain_fields_are_read(data: bytes, items: Items) -> None:
-    """Names, values and numbers, as the RFCs say."""
     assert reference.read(data) == items
 
 
@@ -46,13 +45,13 @@ def test_plain_fields_are_read(data: bytes, items: Items) -> None:
     ],
 )
 def test_nothing_is_said_of_others(data: bytes) -> None:
-    """What readers may take in their own way is no matter for a comparison."""
+    """Fields that parsers may interpret differently are not compared."""
     with pytest.raises(Silent):
         reference.read(data)
 
 
 def test_a_cookie_named_by_another_ones_value_is_caught() -> None:
-    """A reader that skips the first equals sign takes the value of a nameless cookie for a name."""
+    """A parser that skips a leading equals sign mistakes a nameless cookie's value for a name."""
 
     def skipping(data: bytes) -> object:
         return reference.read(data.replace(b" =", b" "))
@@ -63,10 +62,10 @@ def test_a_cookie_named_by_another_ones_value_is_caught() -> None:
 
 
 def test_a_writer_that_forgets_to_quote_is_caught() -> None:
-    """What a value holds must not end it."""
+    """Special characters in a value must not terminate the value."""
 
     def careless(value: object) -> bytes:
-        # What an encoder is given is any object; here it is the items of a cookie.
+        # An encoder accepts any object. Here it receives the items of a cookie.
         name, text = value[0][1], value[1][1]  # type: ignore[index]
         return f"Cookie: {name}={text}".encode("latin-1", "replace")
 
@@ -83,7 +82,7 @@ def test_a_writer_that_forgets_to_quote_is_caught() -> None:
 def test_a_reader_that_starts_over_at_every_escape_is_caught(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    """Quadratic time shows when the escape is repeated."""
+    """Repeating the escape exposes the quadratic running time."""
     monkeypatch.setattr(resource, "every", 1)
 
     def slow(data: bytes) -> object:
@@ -95,7 +94,7 @@ def test_a_reader_that_starts_over_at_every_escape_is_caught(
 
 
 def test_the_standard_library_writes_what_it_reads() -> None:
-    """The writer of http.cookies quotes all that its reader would split at."""
+    """`http.cookies` quotes every character at which its parser would split."""
     rng = random.Random(3)
     subject = http_cookies()
     for _ in range(300):
@@ -103,7 +102,6 @@ def test_the_standard_library_writes_what_it_reads() -> None:
 
 
 def test_the_reference_keeps_all_checks() -> None:
-    """It is what the others are held against."""
     rng = random.Random(2)
     subject = reference_fields()
     data = b"Cookie: a=b"

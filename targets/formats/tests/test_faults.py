@@ -1,4 +1,4 @@
-"""Each planted fault of the reference is seen by the check that must see it, on a small input."""
+"""Each injected bug of the reference is detected by its check on a small input."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ INPUTS = {
 
 @pytest.fixture(autouse=True)
 def _measured(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Every execution is measured, as in a replay."""
+    """Measure every execution, as a replay does."""
     monkeypatch.setattr(resource, "every", 1)
 
 
@@ -39,7 +39,6 @@ def _checks(name: str) -> tuple[str, ...]:
 
 @pytest.mark.parametrize("name", sorted(TARGET.faults))
 def test_planted_fault_is_seen(name: str) -> None:
-    """The check that the fault names fails on the input."""
     data = bytes.fromhex(INPUTS[name])
     with faults.planted(name):
         subject = reference()
@@ -51,7 +50,6 @@ def test_planted_fault_is_seen(name: str) -> None:
 
 @pytest.mark.parametrize("name", sorted(TARGET.faults))
 def test_reference_without_fault_passes(name: str) -> None:
-    """Without the fault the same input passes: it is the fault that was seen."""
     data = bytes.fromhex(INPUTS[name])
     for check in _checks(name):
         importlib.import_module(f"fuzzfarm.targets.formats.{check}").check(data, reference())

@@ -1,4 +1,4 @@
-"""Grammars, readers and checks of the formats: what each promises, on small inputs."""
+"""Tests for the grammars, parsers and checks of the formats, on small inputs."""
 
 from __future__ import annotations
 
@@ -42,7 +42,6 @@ def _grammar(name: str) -> Grammar:
 
 @pytest.mark.parametrize("name", FORMATS)
 def test_tokens_join_and_mutations_fit(name: str) -> None:
-    """Tokens join to any input; a mutation is within its size, and the same for the same seed."""
     grammar, data = _grammar(name), b""
     for seed in range(300):
         again = grammar.mutate(data, 512, random.Random(seed))
@@ -54,7 +53,6 @@ def test_tokens_join_and_mutations_fit(name: str) -> None:
 
 @pytest.mark.parametrize("name", FORMATS)
 def test_strategy_makes_the_same_documents(name: str) -> None:
-    """Hypothesis can draw documents from the grammar."""
     seen: list[bytes] = []
 
     @settings(max_examples=20, database=None, deadline=None)
@@ -68,7 +66,7 @@ def test_strategy_makes_the_same_documents(name: str) -> None:
 
 @pytest.mark.parametrize("name", FORMATS)
 def test_seeds_are_named_by_hash_and_have_an_origin(name: str) -> None:
-    """A seed's name is the beginning of its hash, and ORIGINS.md has its line."""
+    """A seed's name is a prefix of its hash, and ORIGINS.md lists it."""
     import hashlib
 
     origins = (CORPUS / "ORIGINS.md").read_text(encoding="utf-8")
@@ -78,7 +76,7 @@ def test_seeds_are_named_by_hash_and_have_an_origin(name: str) -> None:
 
 
 def test_reference_and_grammar_of_cbor_give_one_verdict() -> None:
-    """Two readings of RFC 8949 agree on documents that the grammar makes."""
+    """Two independent implementations of RFC 8949 agree on generated documents."""
     data = b""
     for seed in range(1500):
         data = _grammar("cbor").mutate(data if seed % 4 else b"", 256, random.Random(seed))
@@ -105,14 +103,14 @@ def test_reference_and_grammar_of_cbor_give_one_verdict() -> None:
     ],
 )
 def test_reference_reads_the_examples_of_the_specification(text: str, value: object) -> None:
-    """Examples of RFC 8949, appendix A."""
+    """The examples are from RFC 8949, appendix A."""
     read_value = reference.decode(bytes.fromhex(text))
     assert flat(read_value, parts) == flat(value, parts)
     assert flat(reference.decode(reference.encode(value)), parts) == flat(value, parts)
 
 
 def test_strict_reader_of_json_agrees_with_the_standard_library() -> None:
-    """On documents without the constants that JSON has not."""
+    """NaN and Infinity, which JSON does not define, count as errors."""
 
     def refuse(_name: str) -> object:
         raise ValueError
@@ -132,7 +130,7 @@ def test_strict_reader_of_json_agrees_with_the_standard_library() -> None:
 
 
 def test_most_fresh_documents_are_valid() -> None:
-    """A grammar that makes mostly broken documents never reaches behind the parser."""
+    """Invalid documents never reach the code after the parser."""
     kept = 0
     for seed in range(200):
         data = _grammar("toml").build(drawing.from_random(random.Random(seed)))
@@ -145,7 +143,7 @@ def test_most_fresh_documents_are_valid() -> None:
 
 
 def test_agree_sees_verdict_and_value() -> None:
-    """Accepting more, accepting less, and another value are three violations."""
+    """Accepting more, accepting less and returning a different value are separate violations."""
 
     def refuses(_data: bytes) -> object:
         raise Refused("never")
@@ -163,7 +161,6 @@ def test_agree_sees_verdict_and_value() -> None:
 
 
 def test_agree_says_nothing_where_the_partner_is_silent() -> None:
-    """A partner without an opinion is no partner."""
 
     def silent(_data: bytes) -> object:
         raise Silent("no opinion")
@@ -172,7 +169,7 @@ def test_agree_says_nothing_where_the_partner_is_silent() -> None:
 
 
 def test_roundtrip_sees_what_does_not_come_back() -> None:
-    """Losing the sign of zero is seen, which `==` of Python does not see."""
+    """Python's `==` would miss this difference."""
     losing = Encoder(lambda value: str(value).lstrip("-").encode())
     subject = Implementation(
         "one",
@@ -186,7 +183,7 @@ def test_roundtrip_sees_what_does_not_come_back() -> None:
 
 
 def test_flat_tells_apart_what_python_takes_for_equal() -> None:
-    """1, 1.0 and True; the zeros; the order of names; and NaN equals itself."""
+    """It distinguishes 1, 1.0 and True, signed zeros, and key order. NaN equals itself."""
     ones = {flat(1), flat(1.0), flat(True)}
     assert len(ones) == 3
     assert flat(0.0) != flat(-0.0)
@@ -201,18 +198,18 @@ def test_flat_tells_apart_what_python_takes_for_equal() -> None:
 
 
 def test_native_errors_are_told_apart_by_their_words() -> None:
-    """An undocumented error without frames of its own becomes a violation that names it."""
+    """The error has no Python frames, so the violation must name it."""
     with pytest.raises(Violation, match="an undocumented ValueError"):
         outcome(int, b"x")
 
 
 def test_refusal_has_no_input_in_it() -> None:
-    """Quoted text, numbers and what follows a colon are left out."""
+    """Quoted text, numbers and everything after a colon are removed."""
     assert str(refusal(ValueError("bad key 'x' at line 3: yes"))) == "ValueError: bad key at line"
 
 
 def test_choices_are_made_of_bytes() -> None:
-    """Bytes decide in order; when they are used up the simplest choice is made."""
+    """Bytes are consumed in order. Once they run out, the simplest choice is made."""
 
     def decisions(data: bytes) -> list[int]:
         draw = Recipe(data)
@@ -227,7 +224,6 @@ def test_choices_are_made_of_bytes() -> None:
 
 @pytest.mark.parametrize("text", ["93010203", "82a161c3a162c0", "c7020501ff", "d6ff00000001"])
 def test_reader_of_messagepack_reads(text: str) -> None:
-    """Whole values are read to their end, and refused when a byte is missing."""
     data = bytes.fromhex(text)
     assert msgpack_reader.first(data)[1] == len(data)
     with pytest.raises(msgpack_reader.MsgpackError):

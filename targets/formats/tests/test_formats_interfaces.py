@@ -1,4 +1,4 @@
-"""Every interface of an implementation says what its usual one says, or is caught."""
+"""Every interface of an implementation must return the same result as its main interface."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ def _variant(read: Any) -> Implementation:
 
 
 def test_an_entry_that_reads_otherwise_is_caught() -> None:
-    """One that gives another value, and one that takes what the usual one refuses."""
+    """It may return a different value, or accept an input that the main entry point rejects."""
     agree.check(b"[1]", _variant(json.loads))
     agree.check(b"\xff", _variant(json.loads))
     with pytest.raises(Violation, match="it by text reads another value"):
@@ -49,7 +49,7 @@ def test_an_entry_that_reads_otherwise_is_caught() -> None:
 
 
 def test_no_subject_is_asked_for_state_that_it_does_not_have() -> None:
-    """A check without anything to look at would only take time from the others."""
+    """A check with nothing to test would only take time from the other checks."""
     found = open_target("fuzzfarm.targets.formats")
     for name in found.target.checks["reuse"].subjects or ():
         subject = adapter(found, name)()
@@ -58,7 +58,7 @@ def test_no_subject_is_asked_for_state_that_it_does_not_have() -> None:
 
 
 class _Writer:
-    """Writes mappings in the order in which they were filled."""
+    """An encoder that writes mappings in insertion order."""
 
     def __init__(self, name: str, mark: bytes) -> None:
         self.name = name
@@ -72,7 +72,7 @@ class _Writer:
 
 
 def test_encoders_that_differ_are_caught() -> None:
-    """In the bytes of one value, and in the canonical form of one value."""
+    """They may disagree with each other, or one may have two canonical forms for a value."""
     with pytest.raises(Violation, match="c writes other bytes than pure"):
         require_one_writing((_Writer("c", b"1"), _Writer("pure", b"2")), b"ab")
     with pytest.raises(Violation, match="c has two canonical forms"):
@@ -80,7 +80,7 @@ def test_encoders_that_differ_are_caught() -> None:
 
 
 def test_bytes_that_an_unpacker_loses_are_caught() -> None:
-    """`read_bytes` gives what was fed."""
+    """`read_bytes` must return the bytes that were fed."""
     from msgpack.fallback import Unpacker
 
     class Losing(Unpacker):  # type: ignore[misc] # msgpack's classes have no types
@@ -93,7 +93,7 @@ def test_bytes_that_an_unpacker_loses_are_caught() -> None:
 
 
 def test_a_depth_that_only_the_interpreter_limits_is_no_finding() -> None:
-    """Neither read nor written; a short input that is called too deep stays one."""
+    """This holds for decoding and encoding. Rejecting a short input as too deep is a finding."""
     deep = b"\x81\xa1a" * 1010 + b"\xc0"
     agree.check(deep, msgpack_c())
     roundtrip.check(b"\x81\xa1a" * 600 + b"\xc0", msgpack_pure())
@@ -104,7 +104,6 @@ def test_a_depth_that_only_the_interpreter_limits_is_no_finding() -> None:
 
 
 def test_a_timestamp_that_comes_back_as_another_is_caught() -> None:
-    """From its bytes and from its nanoseconds."""
     from msgpack import Timestamp
 
     class Coarse(Timestamp):  # type: ignore[misc] # msgpack's classes have no types
@@ -118,7 +117,7 @@ def test_a_timestamp_that_comes_back_as_another_is_caught() -> None:
 
 
 def test_a_form_is_read_whole_in_steps_and_in_chunks() -> None:
-    """By the reader of aiohttp, which is held against the RFC."""
+    """The parser is aiohttp's, and is compared with the RFC."""
     subject = aiohttp_forms()
     agree.check(FORM, subject)
     reuse.check(FORM, subject)
@@ -137,7 +136,6 @@ class Document(dict[str, int]):
 
 
 def test_a_document_that_is_copied_otherwise_is_caught() -> None:
-    """A copy of a document is written as it is."""
 
     edits.require_same_copy(Document())
     with pytest.raises(Violation, match=re.escape("copy otherwise (copy)")):
@@ -145,7 +143,7 @@ def test_a_document_that_is_copied_otherwise_is_caught() -> None:
 
 
 def test_one_byte_is_another_decision_at_another_place() -> None:
-    """A text, which has few different bytes, makes decisions of every kind."""
+    """Text has few distinct bytes, but must still be able to produce every choice."""
     draw = Recipe(b"[" * 64)
     assert len({draw.integer(0, 12) for _ in range(64)}) == 13
 
@@ -160,5 +158,5 @@ def test_one_byte_is_another_decision_at_another_place() -> None:
     ],
 )
 def test_each_way_to_write_a_word_wrongly_has_a_name(word: bytes, kind: str) -> None:
-    """Two of them are two bugs."""
+    """Different kinds then count as different bugs."""
     assert oddness(word) == kind

@@ -1,4 +1,4 @@
-"""What a document of a format, or a parser by its own words, leaves open is no finding."""
+"""Behaviour that a specification or a parser's documentation leaves open is not a finding."""
 
 from __future__ import annotations
 
@@ -20,7 +20,10 @@ RESPONSE = b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n"
 
 
 def test_line_ends_that_toml_leaves_to_the_parser_are_no_finding() -> None:
-    """Also behind an escaped carriage return; another text stays one."""
+    """This also holds after an escaped carriage return.
+
+    Other differences in a string still count.
+    """
     for subject in (tomlkit(), rtoml()):
         for text in (
             b'a="""\r\n\\r\r\n"""\n',
@@ -35,7 +38,7 @@ def test_line_ends_that_toml_leaves_to_the_parser_are_no_finding() -> None:
 
 
 def test_tomlkits_limit_of_nesting_is_no_finding() -> None:
-    """Of keys and of values; the same refusal of what is not so deep stays one."""
+    """The limit applies to keys and values. The same error for a shallow document is a finding."""
     for text in (b".".join([b"a"] * 120) + b" = 1\n", b"a = " + b"[" * 120 + b"]" * 120 + b"\n"):
         agree.check(text, tomlkit())
     refused = Outcome(refused="ParseError: TOML key nested more than levels deep")
@@ -43,7 +46,7 @@ def test_tomlkits_limit_of_nesting_is_no_finding() -> None:
 
 
 def test_rtomls_limit_of_nesting_is_no_finding() -> None:
-    """Of keys and of values; the same refusal of what is not so deep stays one."""
+    """The limit applies to keys and values. The same error for a shallow document is a finding."""
     for text in (b".".join([b"a"] * 81) + b" = 1\n", b"a = " + b"[" * 81 + b"]" * 81 + b"\n"):
         agree.check(text, rtoml())
     refused = Outcome(refused="TomlParsingError: cannot recurse further")
@@ -51,7 +54,7 @@ def test_rtomls_limit_of_nesting_is_no_finding() -> None:
 
 
 def test_a_moment_that_python_cannot_tell_in_utc_is_no_finding_as_seconds() -> None:
-    """It begins the year 10000, or ends the year before 1; as text it must still come back."""
+    """In UTC it falls before year 1 or after year 9999. It must still round-trip as text."""
     for text in (b"9999-12-31T23:59:59-23:59", b"0001-01-01T00:00:00+01:00"):
         data = b"\xc0\x78\x19" + text
         assert cbor2_c().encoders["default"].encode(cbor2_c().decode(data)) == data
@@ -59,7 +62,7 @@ def test_a_moment_that_python_cannot_tell_in_utc_is_no_finding_as_seconds() -> N
 
 
 def test_maps_and_sets_in_each_other_are_compared_in_bounded_memory() -> None:
-    """Their text is part of the text of what holds them, and may not double at each level."""
+    """A container is represented with its items, and the size must not double at each level."""
     agree.check(b"\xa1\x00" * 60 + b"\x64^x*$", cbor2_c())
     roundtrip.check(b"\xbf\x00" * 64 + b"\x64^x*$" + b"\xff" * 64, cbor2_c())
     nested: frozenset[object] = frozenset({"it's \""})
@@ -69,7 +72,7 @@ def test_maps_and_sets_in_each_other_are_compared_in_bounded_memory() -> None:
 
 
 def test_levels_that_sharing_adds_are_no_finding() -> None:
-    """cbor2 counts its tags, too, where values must not change: in sets, and as keys of maps."""
+    """cbor2 also counts its tags as levels in immutable values, such as set items and map keys."""
     roundtrip.check(b"\xd9\x01\x02\x81" + b"\x81" * 330 + b"\x01", cbor2_c())
 
 
@@ -83,20 +86,20 @@ def test_levels_that_sharing_adds_are_no_finding() -> None:
     ],
 )
 def test_a_tag_has_one_form(text: str, words: str) -> None:
-    """X.690 section 8.1.2: the short one for numbers up to 30, else one without leading zeros."""
+    """X.690 section 8.1.2: the short form up to 30, else the long form without leading zeros."""
     with pytest.raises(reader.Asn1Error, match=words):
         reader.first(bytes.fromhex(text))
 
 
 def test_a_long_tag_is_read() -> None:
-    """One of number 31, and one whose number takes two bytes, around another one."""
+    """The cases are tag 31, and two nested tags whose numbers take two bytes."""
     assert reader.first(bytes.fromhex("9f1f0161"))[0].number == 31
     outer, _end = reader.first(bytes.fromhex("bf8100049f810000"))
     assert outer == reader.Element(2, 128, (reader.Element(2, 128, b""),))
 
 
 def test_blanks_that_aiohttp_allows_in_responses_are_no_finding() -> None:
-    """Before the size of a chunk; a control character there stays one."""
+    """Whitespace may precede a chunk size. Accepting a control character there is a finding."""
     agree.check(RESPONSE + b"\t 1\r\na\r\n0\r\n\r\n", aiohttp())
     plain = RESPONSE + b"1\r\na\r\n0\r\n\r\n"
     lax = Parser(

@@ -1,4 +1,4 @@
-"""Bugs of old CBOR, JSON, TOML and ASN.1 packages are found, in the release that had them."""
+"""Bugs in old CBOR, JSON, TOML and ASN.1 packages are found in the affected releases."""
 
 from __future__ import annotations
 
@@ -51,7 +51,7 @@ BUGS = {
 
 
 def passes(folder: pathlib.Path, requirement: str, data: bytes, *arguments: str) -> bool:
-    """Whether the check passes in a fresh environment with this release."""
+    """Return whether the check passes in a fresh environment with this release."""
     environment = folder / requirement
     uv = [sys.executable, "-m", "uv"]
     subprocess.run([*uv, "venv", "-q", environment, "-p", sys.executable], check=True)
@@ -78,7 +78,6 @@ def passes(folder: pathlib.Path, requirement: str, data: bytes, *arguments: str)
 def test_a_historic_bug_fails_where_it_was_and_not_where_it_was_fixed(
     bug: str, tmp_path: pathlib.Path
 ) -> None:
-    """One input, two releases, two verdicts."""
     package, vulnerable, fixed, adapter, check, data = BUGS[bug]
     arguments = (adapter, f"fuzzfarm.targets.formats.{check}")
     assert not passes(tmp_path, f"{package}=={vulnerable}", data, *arguments)

@@ -1,4 +1,4 @@
-"""The strict reader of HTTP/1 knows every construct, and implementations are held against it."""
+"""Tests for the strict HTTP/1 parser, and for the checks that compare with it."""
 
 from __future__ import annotations
 
@@ -56,13 +56,13 @@ REFUSED: dict[str, bytes] = {
     [(b"", []), (b"a \r \r", [b"a \r \r"]), (b"a\r\n\n\rb", [b"a\r\n", b"\n", b"\rb"])],
 )
 def test_only_a_line_feed_ends_a_line(chunk: bytes, lines: list[bytes]) -> None:
-    """A parser that is fed line by line gets as many chunks as there are lines, nothing is lost."""
+    """A parser that is fed line by line receives one chunk per line, and no byte is lost."""
     assert lines_of(chunk) == lines
 
 
 @pytest.mark.parametrize("construct", sorted(name for name, rule in RULES.items() if rule == "bad"))
 def test_what_the_rfc_refuses_is_refused(construct: str) -> None:
-    """Each construct has an input that ends reading before the first message, by that name."""
+    """Parsing stops before the first message, and the reason names the construct."""
     reading = reference.read(REFUSED[construct] + NEXT)
     assert (reading.messages, reading.end) == ((), "bad")
     assert reading.reason.partition(" (")[0] == construct
@@ -82,7 +82,6 @@ def _is_read_by_a_lax_one(construct: str) -> bool:
 
 @pytest.mark.parametrize("construct", sorted(filter(_is_read_by_a_lax_one, REFUSED)))
 def test_an_implementation_that_lets_one_through_is_caught(construct: str) -> None:
-    """No construct is one that the comparison is blind to."""
     with pytest.raises(Violation, match=f"takes what the RFC refuses: {construct}"):
         agree.check(REFUSED[construct] + NEXT, implementation(_lax(construct)))
 
@@ -101,7 +100,7 @@ def test_an_implementation_that_lets_one_through_is_caught(construct: str) -> No
     ],
 )
 def test_bodies_are_as_long_as_the_rfc_says(stream: bytes, bodies: list[bytes]) -> None:
-    """Lengths, chunks, connections that end, and statuses without a body."""
+    """This covers Content-Length, chunks, closed connections, and statuses without a body."""
     assert [message.body for message in reference.read(stream).messages] == bodies
 
 
@@ -112,13 +111,11 @@ def test_a_length_may_have_more_digits_than_python_reads(digit, bodies) -> None:
 
 
 def test_a_body_is_not_read_by_a_client_that_asked_for_the_head() -> None:
-    """The view decides: a response to HEAD ends with its head."""
     (message,) = reference.read(OK + b"Content-Length: 2\r\n\r\n", "HEAD").messages
     assert message.body == b""
 
 
 def test_an_implementation_that_loses_a_message_is_caught() -> None:
-    """Also one that refuses what must be taken, and one that reads another body."""
     whole = reference.read(NEXT * 2)
     other = dataclasses.replace(whole.messages[0], body=b"x")
     for got, words in (
@@ -126,14 +123,13 @@ def test_an_implementation_that_loses_a_message_is_caught() -> None:
         (Reading((), "bad", "SomeError"), "refuses what the RFC takes: SomeError"),
         (Reading((other,), "done"), "reads another body"),
     ):
-        # mypy knows no type for a lambda whose default keeps the loop's value.
+        # mypy cannot infer the type of a lambda that binds the loop variable as a default.
         parser = Parser("other", lambda _chunks, _view, got=got: got)  # type: ignore[misc]
         with pytest.raises(Violation, match=words):
             agree.check(NEXT * 2, implementation(parser))
 
 
 def test_a_message_made_of_half_of_one_is_caught() -> None:
-    """What is not complete is no message."""
     (message,) = reference.read(NEXT).messages
     parser = Parser("hasty", lambda _chunks, _view: Reading((message,), "open"))
     with pytest.raises(Violation, match="ends a message too early"):
@@ -141,7 +137,7 @@ def test_a_message_made_of_half_of_one_is_caught() -> None:
 
 
 def test_the_grammar_makes_whole_messages_and_all_constructs() -> None:
-    """A third of the streams can be read to the end, and most refusals are met in a second."""
+    """About a third of the streams parse to the end."""
     rng = random.Random(1)
     subject = reference_http1()
     readings = []
@@ -155,7 +151,6 @@ def test_the_grammar_makes_whole_messages_and_all_constructs() -> None:
 
 
 def test_the_reference_keeps_all_checks() -> None:
-    """It is what the others are held against."""
     rng = random.Random(2)
     subject = reference_http1()
     stream = NEXT
@@ -166,6 +161,5 @@ def test_the_reference_keeps_all_checks() -> None:
 
 
 def test_pieces_join_to_the_input() -> None:
-    """A minimizer gets words and line ends."""
     assert grammar.tokens(NEXT)[:3] == [b"GET", b" ", b"/"]
     assert b"".join(grammar.tokens(bytes(range(256)))) == bytes(range(256))

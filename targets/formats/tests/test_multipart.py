@@ -1,4 +1,4 @@
-"""The strict reader of forms speaks of plain forms only, and what differs from it is caught."""
+"""Tests for the strict multipart parser, and for the checks that compare with it."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ ONE = TYPE + FIELD + LAST
     ],
 )
 def test_plain_forms_are_read(data: bytes, form: Form) -> None:
-    """Fields and files in order, with every byte of their contents."""
+    """Fields and files keep their order and their exact contents."""
     assert reference.read(data) == form
 
 
@@ -57,13 +57,13 @@ def test_plain_forms_are_read(data: bytes, form: Form) -> None:
     ],
 )
 def test_nothing_is_said_of_others(data: bytes) -> None:
-    """What readers may take in their own way is no matter for a comparison."""
+    """Forms that parsers may interpret differently are not compared."""
     with pytest.raises(Silent):
         reference.read(data)
 
 
 def test_of_two_file_names_the_plain_one_counts_where_that_is_promised() -> None:
-    """RFC 7578 section 4.2 forbids the extended one."""
+    """RFC 7578 section 4.2 forbids `filename*`."""
     data = TYPE + FILE.replace(b'"g h"', b"g; filename*=utf-8''i") + LAST
     assert reference.read(data, plain_name_wins=True).files[0][1] == b"g"
     with pytest.raises(Silent):
@@ -71,7 +71,7 @@ def test_of_two_file_names_the_plain_one_counts_where_that_is_promised() -> None
 
 
 class _ToTheLineEnd(FormStream):
-    """Forgets what of a delimiter came in an earlier chunk."""
+    """A stream parser that misses a delimiter which is split across chunks."""
 
     def __init__(self) -> None:
         super().__init__(lambda _content_type, give: lambda chunk: give(chunk.count(b"\r\n")))
@@ -81,14 +81,13 @@ class _ToTheLineEnd(FormStream):
 
 
 def test_a_reader_that_forgets_between_chunks_is_caught() -> None:
-    """A line end cut in two is still one."""
+    """A CRLF that is split across two chunks is still a line ending."""
     subject = dataclasses.replace(reference_forms(), stream=_ToTheLineEnd)
     with pytest.raises(Violation, match="in chunks"):
         reuse.check(b"x\n" + b"\r\n" * 9, subject)
 
 
 def test_a_reader_of_other_values_is_caught() -> None:
-    """Another value, a form refused: each is a violation."""
 
     def other(_data: bytes) -> object:
         return Form(())
@@ -109,7 +108,7 @@ def _same(value: object) -> object:
 
 
 def test_the_grammar_makes_plain_forms_and_odd_ones() -> None:
-    """A tenth of the inputs at least is plain, and most of the others are near to it."""
+    """Between 10 % and 75 % of the inputs are plain."""
     draw = from_random(random.Random(1))
     plain = 0
     for _ in range(2000):
@@ -123,7 +122,6 @@ def test_the_grammar_makes_plain_forms_and_odd_ones() -> None:
 
 
 def test_the_reference_keeps_all_checks() -> None:
-    """It is what the others are held against."""
     rng = random.Random(2)
     subject = reference_forms()
     data = ONE
@@ -134,7 +132,7 @@ def test_the_reference_keeps_all_checks() -> None:
 
 
 def test_an_input_is_a_type_and_a_body() -> None:
-    """Apart at the first line end."""
+    """The first line ending separates them."""
     assert split(b"a; b=c\r\nd\r\ne") == (b"a; b=c", b"d\r\ne")
     assert split(b"a\nb") == (b"a", b"b")
     assert b"".join(grammar.tokens(bytes(range(256)))) == bytes(range(256))
@@ -148,7 +146,7 @@ def _looks_back_in_each_line(data: bytes) -> object:
 
 
 def test_a_line_is_grown_where_it_stands(monkeypatch: pytest.MonkeyPatch) -> None:
-    """What a long line costs is seen, although the form around it is short."""
+    """The cost of one long line is detected even though the rest of the form is short."""
     monkeypatch.setattr(resource, "every", 1)
     slow = Implementation(
         name="slow",
@@ -163,7 +161,10 @@ def test_a_line_is_grown_where_it_stands(monkeypatch: pytest.MonkeyPatch) -> Non
 
 
 def test_the_richest_line_is_put_back_longer() -> None:
-    """With the line itself the input is what it was; one without punctuation has none."""
+    """Reinserting the same line restores the input.
+
+    An input without punctuation has no such line.
+    """
     found = richest_line(ONE)
     assert found is not None
     line, whole = found
@@ -174,7 +175,7 @@ def test_the_richest_line_is_put_back_longer() -> None:
 
 
 def test_what_decoding_did_beside_its_value_is_for_total_alone() -> None:
-    """A flood of log records on every input would hide all that the other checks look for."""
+    """A flood of log records on every input would otherwise mask the other checks' findings."""
 
     def flooded(data: bytes) -> None:
         raise Violation("total: a flood", str(len(data)))

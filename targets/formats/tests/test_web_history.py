@@ -1,4 +1,4 @@
-"""Bugs of old releases of web packages are found, each in the release that had it."""
+"""Bugs in old web packages are found in the affected releases."""
 
 from __future__ import annotations
 
@@ -58,7 +58,7 @@ BUGS = {
 
 
 def passes(folder: pathlib.Path, requirement: str, *arguments: str) -> bool:
-    """Whether the check passes in a fresh environment with this release."""
+    """Return whether the check passes in a fresh environment with this release."""
     environment = folder / requirement
     uv = [sys.executable, "-m", "uv"]
     subprocess.run([*uv, "venv", "-q", environment, "-p", sys.executable], check=True)
@@ -84,7 +84,6 @@ def passes(folder: pathlib.Path, requirement: str, *arguments: str) -> bool:
 def test_a_historic_bug_fails_where_it_was_and_not_where_it_was_fixed(
     bug: str, tmp_path: pathlib.Path
 ) -> None:
-    """One input, two releases, two verdicts."""
     package, vulnerable, fixed, adapter, check, data = BUGS[bug]
     arguments = (adapter, f"fuzzfarm.targets.formats.{check}", data.hex())
     assert not passes(tmp_path, f"{package}=={vulnerable}", *arguments)

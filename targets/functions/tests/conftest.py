@@ -1,4 +1,4 @@
-"""The reference within this process, empty for each test."""
+"""Fixtures for the in-process reference, which is reset for each test."""
 
 import pytest
 

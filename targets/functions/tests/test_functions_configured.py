@@ -1,4 +1,4 @@
-"""A runtime that the farm starts from the command in its entry."""
+"""Tests for a runtime that fuzzfarm starts from a configured command."""
 
 import dataclasses
 import os
@@ -31,7 +31,7 @@ def started(request, monkeypatch):
 def test_a_death_is_reported_and_the_runtime_restarts(started):
     state = machine(started)()
     state.begin("echo", "http")
-    state.refuse("rights")  # this uses the real clock for the times of tokens
+    state.refuse("rights")  # tokens use the real clock here
     os.kill(pid := started._server.pid, signal.SIGABRT)
     with pytest.raises(ServerFailure):
         state.invoke("a", ["alice", "bob"], 0)

@@ -1,4 +1,4 @@
-"""A few steps of a check show each planted bug, and pass without it."""
+"""Each injected bug is detected by a few steps that pass without it."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""The reference as a program: flows by HTTP, the suites, and the commands in its manual."""
+"""Tests for the reference as a server: HTTP flows, the suites, and the commands in its manual."""
 
 import os
 import pathlib
@@ -46,7 +46,7 @@ def test_schedule_trigger_e2e(runtime):
 
 
 def test_timeout_enforcement(runtime):
-    """That it ends before 3 s is for the suite: a busy machine may take longer."""
+    """The suite checks the upper limit of 3 s, because a busy machine may take longer."""
     deploy(runtime, "a", "loop", config={"timeout_s": 2})
     assert runtime.invoke("a").status == 504
     assert told(runtime, "a", "duration_ms")[0] >= 2000
@@ -65,7 +65,7 @@ def test_1000_concurrent_invocations(runtime):
 
 
 def test_cold_start_performance(runtime):
-    """As a ratio; milliseconds are for the suite."""
+    """Only the ratio is checked here. The suite checks the absolute times."""
     _, figures = bench.SCENARIOS["cold"](runtime, 0.2)
     assert float(re.search(r"([\d.]+) times", figures)[1]) < 50
 

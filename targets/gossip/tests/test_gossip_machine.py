@@ -1,4 +1,4 @@
-"""The machine is quiet on the reference, and a short schedule shows each planted fault."""
+"""The state machine passes on the reference, and a short schedule exposes each injected bug."""
 
 from __future__ import annotations
 
@@ -51,15 +51,15 @@ SHOWN = {
         *(("pause", A), ("wait", {"seconds": 40.0})),
     ],
 }
-"""Fault → the steps that show it."""
+"""The steps that expose each injected bug."""
 
 
 SMALL = ("takes-gaps",)
-"""Faults that hide where a third node knows better."""
+"""The injected bugs that need a cluster of two, because a third node would repair the state."""
 
 
 def play(fault: str) -> None:
-    """Take the steps for a fault in a small cluster, and let it settle."""
+    """Run the steps for an injected bug in a small cluster, and wait for convergence."""
     cluster = machine(reference())()
     cluster.begin(count=2 if fault in SMALL else 4, seed=1)
     try:
@@ -84,7 +84,7 @@ def test_a_finding_shows_the_allowed_values() -> None:
 
 
 def test_the_end_of_a_value_takes_no_later_one_with_it() -> None:
-    """The writer of a value may not have heard yet that another node has written since."""
+    """The first writer may not yet know that another node has overwritten its value."""
     cluster = machine(reference())()
     cluster.begin(count=3, seed=1)
     try:
@@ -131,7 +131,7 @@ def test_clusters_stand_the_suite(name: str) -> None:
 
 
 def test_clocks_that_differ_may_end_a_value_at_other_times() -> None:
-    """A writer whose clock was set back keeps a value that has ended for all others."""
+    """A writer whose clock was set back keeps a value that has expired on all other nodes."""
     cluster = machine(reference())()
     cluster.begin(count=3, seed=3)
     try:

@@ -1,4 +1,4 @@
-"""Packets of mDNS are mostly valid, some have long chains, and each build of a reader gets them."""
+"""Generated mDNS packets are mostly valid, include long pointer chains, and reach every build."""
 
 from __future__ import annotations
 
@@ -15,13 +15,13 @@ zeroconf = pytest.importorskip("zeroconf")
 
 @pytest.fixture(scope="module")
 def made() -> list[bytes]:
-    """A thousand packets that fit into a datagram."""
+    """Return a thousand packets that each fit into a datagram."""
     draw = drawing.from_random(random.Random(1))
     return [dns.build(draw)[:8972] for _ in range(1000)]
 
 
 def test_most_packets_are_read_whole(made) -> None:
-    """By a real reader, which finds each kind of record that it knows."""
+    """zeroconf parses them, and finds every record type that it supports."""
     read = [zeroconf.DNSIncoming(data) for data in made]
     kinds = {record.type for packet in read for record in packet.answers()}
     assert kinds == {dns.A, dns.AAAA, dns.CNAME, dns.PTR, dns.SRV, dns.TXT, dns.HINFO, dns.NSEC}
@@ -29,7 +29,7 @@ def test_most_packets_are_read_whole(made) -> None:
 
 
 def test_some_names_end_behind_more_pointers_than_python_recurses(made) -> None:
-    """Each pointer of such a chain leads backwards, as strict readers demand."""
+    """Each pointer in such a chain points backwards, as strict parsers require."""
 
     def links(data: bytes) -> int:
         depth: dict[int, int] = {}
@@ -41,12 +41,12 @@ def test_some_names_end_behind_more_pointers_than_python_recurses(made) -> None:
 
     longest = [links(data) for data in made]
     assert sum(length > 1000 for length in longest) > 20
-    # A chain's length is a power of two: one link more is a name that ends in it.
+    # A chain's length is a power of two. A name that points to the chain adds one link.
     assert sum(length in (1025, 2049, 4097) for length in longest) > 10
 
 
 def test_sources_and_compiled_code_both_read_a_packet(made) -> None:
-    """The sources are what stays imported, so that they are what is instrumented."""
+    """The pure Python build stays imported, so that it is the one that is instrumented."""
     sources, compiled = packets.builds("zeroconf")
     assert sys.modules["zeroconf._protocol.incoming"].__file__.endswith(".py")
     assert isinstance(sources.DNSIncoming.answers, type(lambda: None))

@@ -17,12 +17,12 @@ VARIABLE, PASSWORD = "KV_PASSWORD", "correct-horse-17"
 DATABASE = 3
 DATABASES = (0, DATABASE, 5)
 THEIRS = sorted({*NAMES, *map(str.encode, string.ascii_lowercase), b"00:0", b"end:0", b"fuzzfarm"})
-"""Keys of other users, with the names that the farm's checks use on private servers."""
+"""Other users' keys, with the same names that the checks use on private servers."""
 _LOGGED = re.compile(rb'[\d.]+ \[(\d+) \S+\] "((?:[^"\\]|\\.)*)"(.*)', re.DOTALL)
 
 
 class Populated:
-    """The server, and an administrator's connection to it."""
+    """A running server with an administrator's connection."""
 
     def __init__(self) -> None:
         self._server = subjects.judge()
@@ -39,13 +39,13 @@ class Populated:
         self.ask(b"SELECT", b"%d" % DATABASE)
 
     def ask(self, *words: bytes) -> Reply:
-        """Send a command that must succeed, in the database that the farm is given."""
+        """Send a command that must succeed, in the database that fuzzfarm uses."""
         reply = self._server.ask(*words)
         assert not isinstance(reply, Refusal), reply
         return reply
 
     def entry(self, name: str = "staging", database: int = DATABASE) -> str:
-        """Return its table for a `pyproject.toml`."""
+        """Return the server's table for a `pyproject.toml`."""
         return (
             f'[tool.fuzzfarm.servers.{name}]\ntarget = "kv"\naddress = "{self.address}"\n'
             f'database = {database}\nuser = "fuzz"\npassword = "{VARIABLE}"\n'
@@ -56,7 +56,7 @@ class Populated:
         (folder / "pyproject.toml").write_text(self.entry() + more, encoding="utf-8")
 
     def limit(self, policy: bytes, free_bytes: int) -> None:
-        """Set a memory limit that leaves this much free."""
+        """Set a memory limit that leaves `free_bytes` free."""
         limit = b"%d" % (int(self.info(b"memory")[b"used_memory"]) + free_bytes)
         self.ask(b"CONFIG", b"SET", b"maxmemory-policy", policy, b"maxmemory", limit)
 
@@ -77,7 +77,7 @@ class Populated:
 
     @contextlib.contextmanager
     def monitor(self) -> Iterator[dict[tuple[int, bytes], list[bytes]]]:
-        """Record the block's commands: (database, name) → the arguments of each call, as text."""
+        """Record the commands sent during the block, as argument strings by database and name."""
         calls: dict[tuple[int, bytes], list[bytes]] = collections.defaultdict(list)
         with contextlib.closing(Talk(("127.0.0.1", self.port), 60)) as talk:
             talk.ask(b"AUTH", b"admin")
@@ -89,5 +89,5 @@ class Populated:
                 calls[int(database), name.upper()].append(arguments)
 
     def stop(self) -> None:
-        """End it."""
+        """Stop the server."""
         self._server.stop()

@@ -45,7 +45,7 @@ class Handler(socketserver.StreamRequestHandler):
     def handle(self):
         try:
             while words := self.command():
-                if "no-pipelines" in QUIRKS:  # whatever has arrived with the command is lost
+                if "no-pipelines" in QUIRKS:  # discard the data that arrived after the command
                     self.rfile = self.connection.makefile("rb")
                 with LOCK:
                     reply = answer(words)

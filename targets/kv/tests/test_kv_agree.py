@@ -1,4 +1,4 @@
-"""The check `agree` on real servers: quiet where they agree, and it finds what is planted."""
+"""The check `agree` passes on servers that agree, and detects injected bugs."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ SHOWING = {
     "two-types-in-one": b"SET s 1\nHGET s a\n",
     "length-as-stored": b"SET s " + b"x" * 70 + b"\nSTRLEN s\n",
 }
-"""Fault → the shortest dialog that shows it."""
+"""The shortest message sequence that exposes each injected bug."""
 
 
 STRANGE = (
@@ -52,7 +52,7 @@ STRANGE = (
     *("SET s 1 KEEPTTL KEEPTTL", "SET s 1 EX 10 PX 10", "SET s 1 IFEQ a IFEQ a", "SET s 1 EX x NO"),
     *(r'EXPIRE s 100 "a\r\n+b"', r'SET s 1 "\r\n"', r'"GE\r\nT" s'),
 )
-"""Options that stand there twice, and words that would be a line of their own in an error."""
+"""Commands with repeated options, or with arguments that could add a line to an error reply."""
 
 
 @pytest.fixture
@@ -89,7 +89,7 @@ class Misunderstanding(Talk):
 
 @pytest.fixture
 def hard_of_hearing(monkeypatch):
-    """Valkey that hears `(b` where `[b` is said."""
+    """Yield a pair whose subject receives `(b` whenever `[b` is sent."""
     pair = subjects.valkeylite()
     pair.subject.clear()
     address = ("127.0.0.1", pair.subject.port)
@@ -108,7 +108,7 @@ def hard_of_hearing(monkeypatch):
     ],
 )
 def test_ranges_by_letters_are_compared_where_scores_are_equal(commands, hard_of_hearing) -> None:
-    """Elsewhere a server may take any members, and remove them."""
+    """With unequal scores, a server may select and remove any members."""
     agree.check(b"ZADD z 2 a 1 b 1 c\n" + commands, hard_of_hearing)
     with pytest.raises(Violation, match="agree: Z"):
         agree.check(b"ZADD z 1 a 1 b 1 c\n" + commands, hard_of_hearing)
@@ -131,7 +131,7 @@ def test_what_a_range_by_letters_did_not_touch_is_compared(commands, what, hard_
 
 
 class Newer(Talk):
-    """A client that the server takes for one of RESP3."""
+    """A client that switches its connection to RESP3."""
 
     def __init__(self, address) -> None:
         super().__init__(address)
@@ -139,7 +139,7 @@ class Newer(Talk):
 
 
 def test_frames_of_another_protocol_are_told_where_they_come(monkeypatch) -> None:
-    """Nothing that is said later on the connection is blamed."""
+    """Later commands are not blamed for them."""
     pair = subjects.valkeylite()
     address = ("127.0.0.1", pair.subject.port)
     monkeypatch.setattr(pair.subject, "connect", lambda: Newer(address))
@@ -166,7 +166,7 @@ def test_dialogs_are_made_of_what_the_judge_describes(pair) -> None:
         *(b"MIGRATE localhost 1 s 0 10", b"DEBUG SEGFAULT", b"EVAL x 0", b"SWAPDB 0 1"),
         *(b"MOVE s 1", b"SELECT 1", b"MODULE LOAD x", b"SUBSCRIBE x", b"SPOP t", b"RANDOMKEY"),
         b"COPY s s2 db 1",
-        b"XADD x * a 1",  # its id is the time
+        b"XADD x * a 1",  # the generated ID depends on the time
         *(b"XTRIM x MAXLEN ~ 1", b"XADD x MAXLEN ~ 1 1-0 a 1", b"SORT t BY w_* ALPHA STORE l"),
     ],
 )
@@ -193,7 +193,9 @@ def test_nobody_waits_for_long(pair) -> None:
 
 @pytest.mark.parametrize("told", [b"0", b"600", b"1e9", b"inf", b"0x100", b"now-5s"])
 def test_nobody_waits_for_long_however_it_is_written(pair, told: bytes) -> None:
-    """Servers read a time in hexadecimal as well, and a moment becomes a number."""
+    """Servers also accept hexadecimal timeouts, and a relative time such as `now-5s` becomes a
+    number.
+    """
     commands = repertoire.current().commands
     lines = [b"BLPOP l " + told, b"BLMPOP %b 1 l LEFT" % told, b"XREAD BLOCK %b STREAMS x 0" % told]
     words = [step.step.words for step in sendable(parse(b"\n".join(lines)), commands)]
@@ -233,7 +235,7 @@ def test_a_server_that_dies_is_told_and_replaced(pair) -> None:
     ("number", "said"), [(signal.SIGKILL, "killed"), (signal.SIGSTOP, "frozen")]
 )
 def test_a_server_that_somebody_else_ends_shows_nothing(pair, number, said) -> None:
-    """Whether it is noticed between two dialogs, or within one."""
+    """This holds whether it is noticed between two inputs or during one."""
     repertoire.current()
     for act in (
         pair.judge.clear,
@@ -258,7 +260,7 @@ def test_a_late_reply_is_not_taken_for_the_next(pair, monkeypatch) -> None:
 
 
 def test_a_server_that_is_late_to_be_emptied_is_replaced(pair, monkeypatch) -> None:
-    """The machine may have stood still: that is no bug of the server."""
+    """The machine may have stalled, so the timeout is not a server bug."""
     pair.judge.ask(b"SET", b"s", b"1")
     before, ask = pair.judge.pid, type(pair.judge).ask
 
@@ -275,7 +277,7 @@ def test_a_server_that_is_late_to_be_emptied_is_replaced(pair, monkeypatch) -> N
 
 
 def test_a_command_that_kills_is_named(monkeypatch) -> None:
-    """`DEBUG` is never sent: here it stands for a bug that a data command has."""
+    """`DEBUG` is normally never sent. Here it stands in for a data command with a bug."""
     pair = subjects.valkeylite()
     monkeypatch.setitem(repertoire.current().commands, "DEBUG", Command((b"DEBUG",), "string", ()))
     pair.judge.ask(b"ACL", b"SETUSER", b"default", b"-debug")
@@ -315,7 +317,7 @@ def test_a_server_at_an_address_keeps_the_data_of_others(pair) -> None:
 def test_the_condition_of_a_server_at_an_address_is_no_bug(
     pair, setting, sick, said, refusal
 ) -> None:
-    """It is told, and the run goes on; a run that begins with it is refused."""
+    """The run reports the condition and continues. A new run on such a server is rejected."""
     address = f"127.0.0.1:{pair.judge.port}"
     shared = subjects.at_address(address)
     plan = (((b"INCR", b"s"),), ((b"INCR", b"s"),))
@@ -351,7 +353,10 @@ def test_what_ends_soon_has_ended_before_the_next_command(pair, talk, sent) -> N
 
 
 def test_a_defect_of_every_reply_has_one_name(monkeypatch: pytest.MonkeyPatch) -> None:
-    """fakeredis sends texts as lines; it is told in short dialogs, and hides nothing in others."""
+    """fakeredis sends bulk strings as simple strings.
+
+    Only short inputs report this, so that it does not mask other bugs.
+    """
     pytest.importorskip("fakeredis")
     monkeypatch.setattr(resource, "every", 1)
     pair = subjects.fakeredis()
@@ -371,7 +376,7 @@ print(subjects.fakeredis().subject.ask(b"PING"))
 
 
 def test_a_fake_needs_no_further_package() -> None:
-    """redis-py negotiates something else where hiredis is missing."""
+    """redis-py negotiates the connection differently if hiredis is missing."""
     pytest.importorskip("fakeredis")
     command = [sys.executable, "-c", WITHOUT_HIREDIS]
     done = subprocess.run(command, capture_output=True, text=True, check=False)
@@ -379,7 +384,7 @@ def test_a_fake_needs_no_further_package() -> None:
 
 
 def test_a_fake_forgets_clients_that_are_gone() -> None:
-    """Threads of some releases would read for ever, and leave the others no time."""
+    """In some releases the threads would keep reading forever and starve the others."""
     pytest.importorskip("fakeredis")
     pair = subjects.fakeredis()
     assert pair.networked.ask(b"PING") == b"PONG"

@@ -1,4 +1,4 @@
-"""No check passes on a server of the user's that dies, rejects commands or lacks a usable PING."""
+"""No check passes on a user's server that dies, rejects commands or lacks a usable PING."""
 
 from __future__ import annotations
 
@@ -30,7 +30,10 @@ def bulk(value: bytes | None) -> bytes:
 
 
 def store(replies: dict[bytes, bytes]):
-    """Return a server of strings. `replies` overrides commands, or with the key `*` all of them."""
+    """Return a string store's handler.
+
+    `replies` overrides single commands, or all with the key `*`.
+    """
     values: dict[bytes, bytes] = {}
 
     def usual(name: bytes, *words: bytes) -> bytes:

@@ -1,4 +1,4 @@
-"""Dialogs: any bytes are one, and what is written is read again."""
+"""Tests for parsing and writing message sequences."""
 
 from __future__ import annotations
 
@@ -55,7 +55,7 @@ def test_a_dialog_has_an_end() -> None:
 
 
 def test_commands_that_fail_often_get_fewer_turns() -> None:
-    """Each command keeps some: another bug of its own may be behind another option."""
+    """The weight never reaches zero, because another option of the command may have another bug."""
     known = Repertoire({})
     shares = []
     for _ in range(20):

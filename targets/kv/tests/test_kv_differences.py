@@ -1,4 +1,4 @@
-"""Differences that are no bugs are excused where they are declared, and nowhere beside."""
+"""Known deviations are accepted exactly where they are declared."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The server that the system has, held against the judge: a bug of Redis 7.0 is seen, and named."""
+"""Tests that compare the system's Redis with the oracle, including a real bug in Redis 7.0."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ LAGS = {
     "trimmed": b"XGROUP CREATE s g 0\n" + READ % 1 + b"XTRIM s MAXLEN 1\n" + READ % 1,
     "deleted": b"XGROUP CREATE s g 0\n" + READ % 2 + b"XDEL s 3-1\n" + READ % 9,
 }
-"""Ways to a group that read all of a stream of five entries, some of which are gone."""
+"""Command sequences after which a group has read a five-entry stream with some entries removed."""
 
 
 @pytest.fixture
@@ -36,7 +36,7 @@ def pair():
 
 
 def test_it_is_not_taken_for_the_farms_own(pair, tmp_path: pathlib.Path) -> None:
-    """Bugs are expected in it."""
+    """Unlike the reference, it is expected to have bugs."""
     registry, home = discover(tmp_path), Home(tmp_path)
     jobs, _ = make_jobs(["kv:agree", "kv:agree@redis-server"], registry, home, (), 1)
     assert [job.is_reference for job in jobs] == [True, False]
@@ -48,7 +48,7 @@ def test_it_does_ordinary_things_as_the_judge(pair) -> None:
 
 @pytest.mark.parametrize("way", LAGS)
 def test_a_group_that_read_all_has_no_lag(pair, way: str) -> None:
-    """Redis 7.0 counts it wrong once entries were removed; Redis 8.2 and Valkey 9 do not."""
+    """Redis 7.0 miscounts the lag once entries were removed. Redis 8.2 and Valkey 9 do not."""
     told = subprocess.run([PROGRAM, "--version"], capture_output=True, text=True, check=True)
     if "v=7.0." not in told.stdout:
         pytest.skip(f"only Redis 7.0 is known to show it, this is {told.stdout.strip()}")

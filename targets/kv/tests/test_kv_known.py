@@ -1,4 +1,4 @@
-"""A known difference hides neither another one in its reply nor one at a later command."""
+"""A known difference masks neither another one in the same reply nor one in a later command."""
 
 import random
 

@@ -1,4 +1,4 @@
-"""The machine finds planted faults of the reference, and nothing where none is."""
+"""The state machine detects the injected bugs, and passes on the unmodified reference."""
 
 from __future__ import annotations
 
@@ -22,12 +22,12 @@ EASY = ("set-keeps-end", "ends-late", "condition-sees-ended", "counter-wraps", "
 
 
 def run(store: object, examples: int, start: int = 1) -> None:
-    """So many sequences of steps, the same each time."""
+    """Run `examples` deterministic step sequences from the seed `start`."""
     machines.run(machine(store), examples, start)
 
 
 def fails(start: int) -> bool:
-    """Whether the reference fails in the sequences that begin with this seed."""
+    """Return whether the reference fails on the sequences from this seed."""
     try:
         run(Embedded(), 60, start)
     except Violation:
@@ -46,14 +46,14 @@ def test_a_fault_is_found_within_a_few_sequences(name: str) -> None:
 
 
 class Paused(Embedded):
-    """The reference on a machine that stands still while a command is on its way."""
+    """The reference on a machine that stalls while a command is in flight."""
 
     def __init__(self) -> None:
         self.clock = VirtualClock()
         super().__init__(clock=self.clock)
 
     def ask(self, *words: bytes) -> Reply:
-        """The reply, 16 seconds late if it gives a key an end."""
+        """Return the reply, with a delay of 16 seconds for EXPIRE."""
         if words[0] == b"EXPIRE":
             self.clock.wait(16_000)
         return super().ask(*words)

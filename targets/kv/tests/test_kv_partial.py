@@ -1,4 +1,4 @@
-"""Partial and unusual servers are tested as far as they go, by their command or their address."""
+"""Partial and unusual servers are tested on the commands that they support."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What a server may do with connections, threads and ended fields makes no false alarm."""
+"""Permitted behaviour of connections, threads and expired fields causes no false positives."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ def test_a_lost_connection_leaves_no_transaction_open(play) -> None:
 
 
 class Lazy(Talk):
-    """A connection that is served only when its client waits for a reply, as by a slow thread."""
+    """A connection that sends only when its client waits for a reply, to simulate a slow thread."""
 
     kept = b""
 

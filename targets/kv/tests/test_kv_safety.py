@@ -48,7 +48,7 @@ WRITES = {b"SET", b"APPEND", b"INCR"}
 
 @pytest.fixture
 def server(tmp_path, monkeypatch):
-    """Yield a server that the project names. After the test, all its data must be as before."""
+    """Yield a configured server, and check after the test that its data is unchanged."""
     made = Populated()
     made.configure(tmp_path)
     monkeypatch.chdir(tmp_path)
@@ -173,7 +173,7 @@ def test_config_shows_the_limit_where_info_does_not(server) -> None:
 
 @pytest.fixture
 def without():
-    """Yield a function that starts a Valkey without some commands, and returns its address."""
+    """Yield a function that starts Valkey without some commands and returns its address."""
     judge = subjects.judge()
     program = str(pathlib.Path(f"/proc/{judge.pid}/exe").readlink())
     judge.stop()
@@ -294,7 +294,7 @@ def test_a_worker_that_is_told_to_end_first_deletes_its_keys(server) -> None:
 
 
 def test_an_error_of_an_own_store_does_not_show_the_prefix() -> None:
-    """Its text becomes part of a crash ID."""
+    """The error's text becomes part of a crash ID."""
 
     def get(key: bytes) -> bytes:
         raise ValueError(f"cannot read {key.decode()}")

@@ -1,4 +1,4 @@
-"""The stress scenarios on real servers, small; each notices what it is for."""
+"""Small runs of the stress scenarios pass on real servers and detect injected bugs."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Replies as plain values, and how two of them differ."""
+"""Tests for parsing replies and describing their differences."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from fuzzfarm.targets.toolkit.resp_client import Closed, Line, Malformed, Refusa
 
 
 class Fed(Replies):
-    """Replies from bytes, one at a time."""
+    """A reply parser that receives its data one byte at a time."""
 
     def __init__(self, data: bytes) -> None:
         super().__init__()

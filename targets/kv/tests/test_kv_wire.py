@@ -1,4 +1,4 @@
-"""The check `wire`: what may be sent, what is expected, and servers that fail in every way."""
+"""Tests for the check `wire`: permitted data, expected replies and failing servers."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ KEY = PREFIX + b"s"
 HARMLESS = {
     *(b"AUTH", b"DBSIZE", b"ECHO", b"HELLO", b"INFO", b"LOLWUT", b"PING", b"RANDOMKEY", b"TIME"),
 }
-"""Commands that are never wanted, and do nothing to a server."""
+"""Commands that are never generated on purpose, but are harmless to a server."""
 
 
 def dialog(*pieces: bytes) -> bytes:
@@ -55,7 +55,7 @@ def test_no_command_that_does_more_than_use_data_is_ever_sent(valkey) -> None:
         group = group_of[name][b"group"].decode()
         if upper in HARMLESS or is_sent(group, name.decode()):
             continue
-        # Where another command has it as an argument, a server that loses count finds it.
+        # A server that loses track of the framing would run such an argument as a command.
         words = (b"SET", KEY, b"a\r\n" + name + b" x")
         assert not guard.may_be_sent(encode(words), [words]), name
 
@@ -148,12 +148,13 @@ def test_a_server_of_the_users_keeps_its_keys(valkey) -> None:
         encode((b"DEL", b"s")),
         b"DEL s\r\n",
         b'"del" s\r\n',
-        b"*2\r\n$3\r\nDEL\r\n$1\r\nsome\r\n",  # a server may take the one letter that fits
+        b"*2\r\n$3\r\nDEL\r\n$1\r\nsome\r\n",  # a server may read only the announced byte
         encode((b"AUTH", b"default", b"guess")),
-        b"noise\r\n" + encode((b"DEL", b"s")),  # a server goes on behind a line that is no frame
+        b"noise\r\n"
+        + encode((b"DEL", b"s")),  # a server continues after a line that is not a frame
         b"noise\r\n" + encode((b"GETDEL", b"s")),
         b"noise\r\n" + encode((b"AUTH", b"default", b"guess")),
-        b"*2\r?$3\r?DEL\r\n$1\r?s\r\n",  # it may not look at the byte behind CR
+        b"*2\r?$3\r?DEL\r\n$1\r?s\r\n",  # a server may ignore the byte after CR
     ):
         check.check(dialog(LOGIN + harmful), pair)
         assert judge.ask(b"KEYS", b"*") == [b"s"], harmful
@@ -164,7 +165,7 @@ def test_a_server_of_the_users_keeps_its_keys(valkey) -> None:
 
 
 def test_clients_that_leave_at_once_leave_nothing_behind(valkey) -> None:
-    """The server may read them later than the command that deletes their keys."""
+    """The server may read their commands after the command that deletes their keys."""
     judge = valkey.judge
     pair = subjects.at_address(f"127.0.0.1:{judge.port}")
     clients = range(1, 9)
@@ -193,7 +194,7 @@ def test_what_is_no_dialog_is_told(valkey) -> None:
 
 
 def test_a_server_has_more_memory_than_its_worker() -> None:
-    """Redis and Valkey reserve 512 MiB for a client that says it will send so much."""
+    """Redis and Valkey reserve 512 MiB for a client that announces a bulk string of that size."""
     soft, hard = resource.getrlimit(resource.RLIMIT_AS)
     claims = b"*1\r\n$536870906\r\n"
     pair = subjects.valkeylite()

@@ -1,4 +1,4 @@
-"""The checks see what they are for: each planted fault, and each way a client can be wrong."""
+"""The checks detect each injected bug, and each way in which a client can be wrong."""
 
 from __future__ import annotations
 
@@ -88,7 +88,6 @@ def _measure_all(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def test_each_fault_is_in_the_table() -> None:
-    """No planted fault of these checks is without an input that shows it."""
     checks = {"packets", "split", "roundtrip", "classify"}
     named = {name for name, each in TARGET.faults.items() if checks & set(each.checks or ())}
     assert set(FOUND_BY) == named
@@ -96,7 +95,6 @@ def test_each_fault_is_in_the_table() -> None:
 
 @pytest.mark.parametrize("fault", sorted(FOUND_BY))
 def test_each_fault_is_found_by_its_check(fault: str) -> None:
-    """Its input fails with the fault and passes without it."""
     check, data = FOUND_BY[fault]
     assert TARGET.faults[fault].checks == (check,)
     _check(check)(data, clients.reference())
@@ -107,7 +105,6 @@ def test_each_fault_is_found_by_its_check(fault: str) -> None:
 
 @pytest.mark.parametrize("path", sorted((CORPUS / "seeds").iterdir()), ids=lambda path: path.name)
 def test_every_seed_passes_on_the_reference(path: pathlib.Path) -> None:
-    """In all checks of dialogs."""
     for name in ("packets", "split", "roundtrip"):
         _check(name)(path.read_bytes(), clients.reference())
 
@@ -118,7 +115,7 @@ VALID: Final = dialog(*table(*ROWS), OK, ERROR, *table(*ROWS, end=MORE), *table(
 @pytest.mark.parametrize("name", CLIENTS)
 @pytest.mark.parametrize("command", range(8))
 def test_every_client_understands_a_plain_dialog(name: str, command: int) -> None:
-    """Two tables, OK, an error, whatever the client does to get them."""
+    """Result sets, OK packets and errors are parsed for each client command."""
     subject = references.load(TARGET.subjects[name].adapter, name)()
     payloads = [OK, ERROR, OK] if command == 4 else list(Dialog.read(VALID).packets)
     plain = [each if isinstance(each, bytes) else each.payload for each in payloads]
@@ -130,7 +127,7 @@ def test_every_client_understands_a_plain_dialog(name: str, command: int) -> Non
 
 
 def _wrong(change: Any) -> Implementation:
-    """The reference whose outcome is changed."""
+    """Return the reference with `change` applied to its outcome."""
     good = clients.reference()
 
     def converse(found: Dialog, sizes: Sequence[int]) -> Outcome:
@@ -170,21 +167,20 @@ def _first(outcome: Outcome, **parts: object) -> Outcome:
     ],
 )
 def test_a_wrong_client_is_caught(change: Any, oracle: str) -> None:
-    """Whatever part of its story is wrong, the violation names it."""
+    """The violation names the part of the outcome that is wrong."""
     with pytest.raises(Violation) as raised:
         roundtrip.check(VALID, _wrong(change))
     assert re.search(oracle, raised.value.oracle)
 
 
 def test_a_client_that_depends_on_the_cut_is_caught() -> None:
-    """Another answer when the bytes come in pieces."""
     subject = _wrong(lambda outcome, sizes: _first(outcome, affected=9) if sizes else outcome)
     with pytest.raises(Violation, match="split: answers differ"):
         split.check(VALID, subject)
 
 
 def _fails(when: Any) -> Implementation:
-    """The reference with an error of its own where `when` says so."""
+    """Return the reference with a hook `when` that runs first and may raise an error."""
     good = clients.reference()
 
     def converse(found: Dialog, sizes: Sequence[int]) -> Outcome:
@@ -195,11 +191,11 @@ def _fails(when: Any) -> Implementation:
 
 
 MALFORMED_DIALOG: Final = dialog(*table(*ROWS), b"\xff")
-"""Its last packet is an error without a number."""
+"""An input whose last packet is an error without a code."""
 
 
 def test_an_error_for_malformed_packets_is_named_by_its_class() -> None:
-    """Whatever its text says; one that no packet is the cause of escapes as it is."""
+    """The message is ignored. An error that no packet causes propagates unchanged."""
 
     def always(_dialog: Dialog, _sizes: Sequence[int]) -> None:
         raise IndexError("login")
@@ -220,13 +216,13 @@ def test_an_error_for_malformed_packets_is_named_by_its_class() -> None:
 def test_a_value_may_be_refused_whatever_the_other_packets_are(
     name: str, kind: int, value: bytes
 ) -> None:
-    """`int` and its kind say that a value is not of its column's type."""
+    """Converters such as `int` raise an error if a value does not match its column's type."""
     subject = references.load(TARGET.subjects[name].adapter, name)()
     packets.check(dialog(*table(value, kinds=(kind,)), b"\xff"), subject)
 
 
 def test_only_the_reading_of_values_may_refuse_them() -> None:
-    """The same error for a packet that is no row is a finding."""
+    """The same error from another function is a finding."""
 
     def read_greeting(found: Dialog, _sizes: Sequence[int]) -> None:
         if found.packets:
@@ -248,7 +244,9 @@ def test_only_the_reading_of_values_may_refuse_them() -> None:
 def test_a_client_may_look_at_the_next_row_for_values(
     command: int, value: bytes, seen: bool
 ) -> None:
-    """Where its user leaves rows unread, and no server sends the value: only then."""
+    """This is allowed only if the caller leaves rows unread and the value is one that no server
+    sends.
+    """
 
     def looks_ahead(_dialog: Dialog, sizes: Sequence[int]) -> None:
         if not sizes:
@@ -263,25 +261,24 @@ def test_a_client_may_look_at_the_next_row_for_values(
 
 
 def test_memory_that_was_not_paid_for_is_caught() -> None:
-    """A client that takes more than the bytes received allow."""
+    """The limit depends on the number of bytes received."""
     subject = _wrong(lambda outcome, _: (bytes(1 << 22), outcome)[1])
     with pytest.raises(Violation, match="memory"):
         packets.check(VALID, subject)
 
 
 LONG: Final = bytes((0, 0, 2, 8))
-"""Prepared, and executed with parameters of 128 KiB."""
+"""The options for a prepared statement that is executed with 128 KiB of parameters."""
 
 
 @pytest.mark.parametrize("executions", [1, 30])
 def test_parameters_are_paid_for_by_each_execution(executions: int) -> None:
-    """What the server of the check keeps of them is none of the client's memory."""
+    """The copies that the check's server keeps must not count against the client."""
     data = dialog(*prepared(2), *[OK] * executions, options=LONG)
     packets.check(data, clients.reference())
 
 
 def test_parameters_of_one_execution_pay_for_few_copies() -> None:
-    """A client that holds 32 of them."""
     size = parameters.size_bytes(LONG[3])
     subject = _wrong(lambda outcome, _: (bytes(32 * size), outcome)[1])
     with pytest.raises(Violation, match="memory"):
@@ -289,14 +286,14 @@ def test_parameters_of_one_execution_pay_for_few_copies() -> None:
 
 
 def test_a_moment_of_impossible_microseconds_is_malformed() -> None:
-    """More than a C int holds raises another error than other impossible moments do."""
+    """A value that overflows a C int raises a different error from other invalid datetimes."""
     for micros in (1_000_000, (1 << 31) - 1, 1 << 31, (1 << 32) - 1):
         raw = struct.pack("<HBBBBBI", 2024, 2, 29, 1, 2, 3, micros)
         assert meaning._binary_datetime(12, raw, meaning.Rules()) is MALFORMED
 
 
 def test_bits_of_a_charset_of_characters_are_malformed() -> None:
-    """In both protocols: no server sends such a column, and a client may read it as text."""
+    """No server sends such a column in either protocol, so a client may decode it as text."""
     for value in (meaning.text_value, meaning.binary_value):
         for charset, wanted in ((63, b"\xff"), (45, MALFORMED)):
             of = Column(b"a", 16, 0, charset, 0)

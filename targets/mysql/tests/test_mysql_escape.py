@@ -1,4 +1,4 @@
-"""The check `escape`: its lexer reads as a server does, and each way to leave a literal is seen."""
+"""The check `escape` tokenizes SQL as a server does, and detects escaping bugs."""
 
 from __future__ import annotations
 
@@ -45,13 +45,12 @@ FOUND: Final[dict[str, tuple[bytes, str]]] = {
 
 @pytest.fixture(autouse=True)
 def fresh() -> None:
-    """Connections of the reference are not shared between tests: faults are asked for once."""
+    """Drop the cached connections, because each one looks up the injected bugs only once."""
     escape._sessions.clear()
 
 
 @pytest.mark.parametrize("name", FOUND)
 def test_planted_fault_is_found(name: str) -> None:
-    """Each fault is caught on a minimal input, which the sound reference passes."""
     data, words = FOUND[name]
     escape.check(data, clients.reference())
     escape._sessions.clear()
@@ -76,20 +75,19 @@ def test_planted_fault_is_found(name: str) -> None:
     ],
 )
 def test_literal_is_read(sql: bytes, kind: str, value: bytes) -> None:
-    """Each form of a literal that the manual has."""
     literal = Lexer().literal(sql, 0)
     assert (literal.kind, literal.value, literal.end) == (kind, value, len(sql))
 
 
 def test_backslash_that_is_half_a_character_escapes_nothing() -> None:
-    """In GBK 0xBF5C is one character: the quote behind it ends the string; in UTF-8 it does not."""
+    """In GBK, 0xBF5C is one character, so the next quote ends the string. In UTF-8 it does not."""
     assert Lexer("gbk").literal(b"'\xbf\\' OR 1=1", 0).end == 4
     with pytest.raises(NotALiteral):
         Lexer("utf8mb4").literal(b"'\xbf\\' OR 1=1", 0)
 
 
 def test_name_without_quotes_has_wide_characters() -> None:
-    """In GBK 0xBF5C is a letter of it; in UTF-8 the backslash ends it."""
+    """In GBK, 0xBF5C is part of the name. In UTF-8, the backslash ends the name."""
     assert Lexer("gbk").name(b"\xbf\\a(", 0) == (b"\xbf\\a", 3)
     assert Lexer("utf8mb4").name(b"\xbf\\a(", 0) == (b"\xbf", 1)
     assert Lexer("latin1").name("é(".encode("latin1"), 0) == (b"\xe9", 1)
@@ -100,7 +98,7 @@ def test_name_without_quotes_has_wide_characters() -> None:
 @settings(max_examples=100, deadline=None)
 @given(st.text(st.sampled_from("ab'\\\n%_;-é"), max_size=12), st.sampled_from(["'", '"']))
 def test_strings_end_where_sqlparse_ends_them(inner: str, quote: str) -> None:
-    """A string of doubled quotes and no backslash is one token for sqlparse, and ends there."""
+    """sqlparse is compared only on strings with doubled quotes and no backslashes."""
     body = inner.replace("\\", "").replace(quote, quote * 2)
     sql = f"{quote}{body}{quote}"
     tokens = list(sqlparse.parse(f"SELECT {sql} , 1")[0].flatten())
@@ -119,7 +117,10 @@ def test_strings_end_where_sqlparse_ends_them(inner: str, quote: str) -> None:
     st.booleans(),
 )
 def test_what_the_reference_writes_is_read_back(value: object, backslashes: bool) -> None:
-    """Writer and lexer, which share no code, agree on every type in both modes."""
+    """The writer and the lexer share no code.
+
+    They agree on every type, with and without backslash escapes.
+    """
     if isinstance(value, datetime.date) and value.year < 1000:
         return
     writer = Writer("utf8mb4", backslash_escapes=backslashes)
@@ -145,7 +146,7 @@ def test_what_the_reference_writes_is_read_back(value: object, backslashes: bool
     ],
 )
 def test_wrong_sql_is_refused(value: object, sql: bytes) -> None:
-    """Text that is another value, or more than a value, is never taken for it."""
+    """SQL that encodes a different value, or more than one value, never matches."""
     try:
         end = read_value(value, Lexer(), sql, 0)
     except Wrong:
@@ -155,7 +156,6 @@ def test_wrong_sql_is_refused(value: object, sql: bytes) -> None:
 
 @given(st.binary(max_size=200))
 def test_every_input_has_a_case(data: bytes) -> None:
-    """Any bytes are parameters, and tokens join to them."""
     case = cases.read(data)
     assert case.rows
     assert b"".join(cases.tokens(data)) == data
@@ -164,12 +164,11 @@ def test_every_input_has_a_case(data: bytes) -> None:
 @settings(max_examples=50, deadline=None)
 @given(grammar.GRAMMAR.strategy())
 def test_reference_passes(data: bytes) -> None:
-    """What the strategy makes is no crash of the reference."""
     escape.check(data, clients.reference())
 
 
 class Careless:
-    """A client that puts the text of its parameters between quotes."""
+    """A client that quotes its parameters without escaping them."""
 
     def __init__(self, peer: Peer) -> None:
         self._peer = peer
@@ -198,7 +197,7 @@ class Careless:
 
 
 def test_injection_is_seen() -> None:
-    """A quote in a parameter that ends the literal is a violation named by type, not by text."""
+    """The crash key names the parameter's type and not its text."""
     subject = dataclasses.replace(
         clients.reference(), name="careless", connect=lambda peer, _settings: Careless(peer)
     )
@@ -209,25 +208,23 @@ def test_injection_is_seen() -> None:
 
 
 def test_current_pymysql_refuses_dicts() -> None:
-    """CVE-2024-36039 (fixed in 1.1.1): a dict in the place of a value is refused."""
+    """This is CVE-2024-36039, which was fixed in 1.1.1."""
     pytest.importorskip("pymysql", minversion="1.1.1")
     escape.check(b"\0\0{" + text("s", "x' OR 1=1 -- ") + b"i\1\1]", clients.pymysql())
 
 
 def test_more_values_than_counted_are_left_out() -> None:
-    """An input of nothing but values has an end, and its rows have one."""
     case = cases.read(b"\0\0" + b"n" * 5000 + b"/n")
     assert 0 < sum(map(len, case.rows)) <= cases.MAX_VALUES * cases.MAX_ROWS
 
 
 def test_an_int_beyond_all_floats_is_a_number() -> None:
-    """It is finite, and is read back as it was written."""
     assert is_finite(1 << 5000)
     escape.check(b"\0\0i\xff" + b"\x7f" * 255, clients.reference())
 
 
 class Tupled(Careless):
-    """A client that heeds the mode, but not within tuples; its `%%` stay doubled."""
+    """A client that ignores the SQL mode inside tuples, and does not collapse `%%`."""
 
     def execute(self, query: str, parameters: object) -> object:
         assert isinstance(parameters, tuple)
@@ -248,7 +245,10 @@ class Tupled(Careless):
 
 @pytest.mark.parametrize("wording", [0, 5])
 def test_a_wrong_value_is_named_by_what_it_takes_and_no_other_bug(wording: int) -> None:
-    """The value alone, within what the client takes; nothing of the statement's own text."""
+    """The call is reduced to the one value, in a container that the client accepts.
+
+    The statement's text does not affect the crash key.
+    """
     subject = dataclasses.replace(
         clients.reference(), name="tupled", connect=lambda peer, _settings: Tupled(peer)
     )

@@ -1,4 +1,4 @@
-"""The checks `events` and `commands`: encoders are right by other people's numbers, oracles see."""
+"""The encoders of `events` and `commands` match published examples, and both checks detect bugs."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 
 
 def test_decimals_are_stored_as_the_manual_says() -> None:
-    """1234567890.1234 of decimal(14,4), and its negative: the example of `decimal.c`."""
+    """The example is from `decimal.c`: 1234567890.1234 as decimal(14,4), and its negative."""
     data = bytes.fromhex("810dfb38d204d2")
     assert decimal_bytes("12345678901234", 4, negative=False) == data
     assert decimal_bytes("12345678901234", 4, negative=True) == bytes(b ^ 0xFF for b in data)
@@ -34,18 +34,18 @@ def test_decimals_are_stored_as_the_manual_says() -> None:
 
 @pytest.mark.parametrize(
     ("hundredths", "data"),
-    # The table beside my_time_packed_to_binary in MySQL's source.
+    # These values are from the table at my_time_packed_to_binary in MySQL's source.
     [(-1, "7fffffff"), (-99, "7fffff9d"), (-100, "7fffff00"), (-101, "7ffffeff"), (0, "80000000")],
 )
 def test_negative_times_are_stored_as_the_source_says(hundredths: int, data: str) -> None:
-    """The fraction of a negative time is borrowed from its seconds."""
+    """The fraction of a negative time borrows from its seconds."""
     seconds, rest = divmod(abs(hundredths), 100)
     packed_time = (seconds << 24 | rest * 10_000) * (-1 if hundredths < 0 else 1)
     assert _time_bytes(packed_time, 2).hex() == data
 
 
 def test_lengths_and_bitmaps() -> None:
-    """At each edge of a length, and in both orders of bits."""
+    """Lengths are tested at each size boundary, and bitmaps in both bit orders."""
     assert [length(n).hex() for n in (250, 251, 65535, 65536)] == [
         *("fa", "fcfb00", "fcffff", "fd000001"),
     ]
@@ -54,14 +54,14 @@ def test_lengths_and_bitmaps() -> None:
 
 
 def test_event_carries_its_size_and_checksum() -> None:
-    """Size in the header, CRC32 of all before it at the end."""
+    """The header holds the size, and the last four bytes are the CRC32 of the rest."""
     data = packed(draw_event(Choices(b"")), checksum=True)
     assert int.from_bytes(data[9:13], "little") == len(data)
     assert zlib.crc32(data[:-4]).to_bytes(4, "little") == data[-4:]
 
 
 def test_json_offsets_lead_to_their_values() -> None:
-    """A small object: offsets counted from the start of the value, short numbers inline."""
+    """In a small object, offsets count from the start of the value and short numbers are inline."""
     data = json_values.encode_json({"a": 1, "bc": "x"})
     assert data[0] == json_values.SMALL_OBJECT
     body = data[1:]
@@ -74,7 +74,6 @@ def test_json_offsets_lead_to_their_values() -> None:
 @settings(max_examples=100, deadline=None)
 @given(st.binary(max_size=200))
 def test_every_input_is_an_event_and_a_table(data: bytes) -> None:
-    """Any bytes are decisions; JSON that was drawn is JSON."""
     assert draw_event(Choices(data)).name
     assert draw_table(Choices(data)).columns
     assert json.dumps(json_values.draw_json(Choices(data)))
@@ -86,7 +85,7 @@ def _reader(read: Any) -> Reader:
 
 
 def test_truncated_query_is_seen() -> None:
-    """A reader that cuts a query at 255 bytes, as mysql-replication 1.0.6 did."""
+    """mysql-replication 1.0.6 truncated queries to 255 bytes."""
 
     def read(data: bytes, _table: object, _tables: object, _setting: Setting) -> object:
         return types.SimpleNamespace(query=data[20:-4][:255].decode(), dump=lambda: None)
@@ -98,7 +97,7 @@ def test_truncated_query_is_seen() -> None:
 
 
 def test_event_that_cannot_be_shown_is_seen() -> None:
-    """As a heartbeat of mysql-replication 1.0.7."""
+    """mysql-replication 1.0.7 had this bug for heartbeat events."""
 
     def read(data: bytes, _table: object, _tables: object, _setting: Setting) -> object:
         def dump() -> None:
@@ -111,7 +110,7 @@ def test_event_that_cannot_be_shown_is_seen() -> None:
 
 
 def test_error_for_a_sound_event_is_told_by_its_kind() -> None:
-    """What a reader raises for a sound event is a crash, and documented for damaged ones only."""
+    """Errors are documented only for corrupt events."""
 
     def read(*_arguments: object) -> object:
         raise ZeroDivisionError
@@ -121,7 +120,7 @@ def test_error_for_a_sound_event_is_told_by_its_kind() -> None:
 
 
 def test_values_are_compared_by_type() -> None:
-    """True is not 1, and bytes are the text that they are."""
+    """True differs from 1, but bytes equal the string that they encode."""
     assert events.same({b"k": [b"x", 1]}, {"k": ["x", 1]})
     assert not events.same(1, True)
     assert not events.same(None, "")
@@ -130,7 +129,6 @@ def test_values_are_compared_by_type() -> None:
 @settings(max_examples=200, deadline=None)
 @given(st.binary(max_size=40))
 def test_parameters_are_what_they_encode(data: bytes) -> None:
-    """A parameter's bytes, read as a cell of its type, mean the value."""
     value = draw_value(Choices(data))
     kind, body = parameter(value)
     if value is not None:
@@ -142,7 +140,6 @@ def test_parameters_are_what_they_encode(data: bytes) -> None:
 
 
 def test_server_that_says_nothing_is_seen() -> None:
-    """A login must be answered."""
     nothing = Heard(b"", (), True)
     silent = Server("silent", lambda _chunks, _answers: nothing, lambda _chunks: Asked(b"", ()))
     with pytest.raises(Violation, match="a valid login is rejected"):
@@ -152,7 +149,6 @@ def test_server_that_says_nothing_is_seen() -> None:
 
 
 def test_current_mysql_mimic_and_replication_read_simple_inputs() -> None:
-    """The simplest talk and the simplest event, by the real libraries."""
     pytest.importorskip("mysql_mimic")
     pytest.importorskip("pymysqlreplication")
     import logging

@@ -1,4 +1,4 @@
-"""Grammars of this target: deterministic, within bounds, and mostly valid."""
+"""The grammars of this target are deterministic, respect size limits and are mostly valid."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from fuzzfarm.targets.toolkit.drawing import from_random
 
 @given(st.binary(max_size=200), st.integers(0, 1000))
 def test_any_bytes_are_a_dialog_and_can_be_mutated(data: bytes, seed: int) -> None:
-    """Reading never fails, pieces join, changes stay below the size and repeat."""
+    """Tokenizing is lossless. Mutations are deterministic and respect the size limit."""
     Dialog.read(data)
     assert b"".join(grammar.tokens(data)) == data
     changed = grammar.mutate(data, 500, random.Random(seed))
@@ -24,7 +24,7 @@ def test_any_bytes_are_a_dialog_and_can_be_mutated(data: bytes, seed: int) -> No
 
 
 def test_most_dialogs_that_are_made_are_valid() -> None:
-    """Nine of ten dialogs without a start of their own have a plain meaning."""
+    """The reference can predict the client's results for most of them."""
     expect = clients.reference().expect
     assert expect is not None
     found = [expect(Dialog.read(grammar.build(from_random(random.Random(n))))) for n in range(400)]
@@ -37,13 +37,12 @@ def test_most_dialogs_that_are_made_are_valid() -> None:
 @settings(max_examples=20, suppress_health_check=list(HealthCheck))
 @given(grammar.GRAMMAR.strategy())
 def test_the_strategy_makes_dialogs(data: bytes) -> None:
-    """The same ones, of four bytes of options and packets."""
     assert len(data) >= 4
     assert Dialog.read(data).packets
 
 
 def test_packets_grow_to_the_edges() -> None:
-    """By a value of a length, or to a length in all."""
+    """A packet grows either by a value of a given length or to a given total length."""
     for size in (250, 251, 65535, 65536):
         payload = grown(Packet(b"", growth(value=size)))
         assert len(payload) - size in (1, 3, 4)
@@ -51,7 +50,6 @@ def test_packets_grow_to_the_edges() -> None:
 
 
 def test_only_one_packet_of_a_dialog_is_large() -> None:
-    """Others keep their payload."""
     record = b"\0\0\0" + bytes([LARGE])
     dialog = Dialog.read(enlarged(bytes(4) + record * 3))
     assert [packet.fourth for packet in dialog.packets] == [LARGE, 0, 0]
@@ -60,7 +58,6 @@ def test_only_one_packet_of_a_dialog_is_large() -> None:
 
 @given(st.binary(max_size=60), st.integers(0, 500))
 def test_statements_are_changed_within_bounds(data: bytes, seed: int) -> None:
-    """Pieces join, changes stay below the size and repeat."""
     assert b"".join(statements.tokens(data)) == data
     changed = statements.mutate(data, 80, random.Random(seed))
     assert len(changed) <= 80

@@ -1,4 +1,4 @@
-"""Bugs that clients once had: each fails in the last release that had it, and in no later one."""
+"""Each historic client bug is found in the last affected release, and not in the fixed one."""
 
 from __future__ import annotations
 
@@ -63,7 +63,6 @@ def _fails(subject: str, requirement: str, data: bytes) -> bool:
 @pytest.mark.nightly
 @pytest.mark.parametrize("name", BUGS)
 def test_the_check_tells_the_release_that_had_the_bug(name: str) -> None:
-    """Roundtrip fails there, and passes where it was fixed."""
     subject, vulnerable, fixed, data = BUGS[name]
     assert _fails(subject, vulnerable, data)
     assert not _fails(subject, fixed, data)

@@ -1,4 +1,4 @@
-"""The reference codec keeps to the protocol, at the edges of every encoding."""
+"""The reference codec follows the protocol at the boundaries of every encoding."""
 
 from __future__ import annotations
 
@@ -19,7 +19,6 @@ from fuzzfarm.targets.mysql.server import greeting
 
 @given(st.lists(st.binary(max_size=300), max_size=5), st.integers(1, 40))
 def test_packets_come_back_however_they_are_cut(payloads: list[bytes], size: int) -> None:
-    """What is written as packets is read as the same payloads from pieces of any size."""
     stream, sequence = b"", 0
     for payload in payloads:
         data, sequence = packets.write_packets(payload, sequence)
@@ -35,7 +34,7 @@ def test_packets_come_back_however_they_are_cut(payloads: list[bytes], size: int
 
 @pytest.mark.parametrize("size", [MAX_PAYLOAD - 1, MAX_PAYLOAD, MAX_PAYLOAD + 1])
 def test_a_payload_of_16_mib_is_continued(size: int) -> None:
-    """From 2^24-1 bytes on, a payload takes a further packet, which may be empty."""
+    """A payload of at least 2^24-1 bytes needs a further packet, which may be empty."""
     data, sequence = packets.write_packets(bytes(size), 0)
     assert sequence == 1 + (size >= MAX_PAYLOAD)
     (packet,) = PacketReader().feed(data)
@@ -44,7 +43,7 @@ def test_a_payload_of_16_mib_is_continued(size: int) -> None:
 
 @pytest.mark.parametrize("cut", [2, 9, MAX_PAYLOAD + 4, MAX_PAYLOAD + 6, MAX_PAYLOAD + 11])
 def test_a_continued_payload_comes_back_from_two_chunks(cut: int) -> None:
-    """It has the number of its last part, and leaves nothing of itself to the next packet."""
+    """It has the sequence number of its last part, and does not leak into the next packet."""
     payload = b"a" * MAX_PAYLOAD + b"end"
     stream = packets.write_packets(payload, 7)[0] + packets.write_packets(b"next", 9)[0]
     reader = PacketReader()
@@ -54,7 +53,7 @@ def test_a_continued_payload_comes_back_from_two_chunks(cut: int) -> None:
 
 
 def test_a_claimed_length_takes_no_memory() -> None:
-    """A header alone makes the reader keep its four bytes."""
+    """After a header alone, the reader holds only those four bytes."""
     reader = PacketReader()
     assert reader.feed(b"\xff\xff\xff\0") == []
     assert len(reader._buffer) == 4
@@ -62,14 +61,13 @@ def test_a_claimed_length_takes_no_memory() -> None:
 
 @pytest.mark.parametrize("number", [0, 250, 251, 252, 65535, 65536, 2**24 - 1, 2**24, 2**64 - 1])
 def test_lengths_take_as_few_bytes_as_they_can(number: int) -> None:
-    """At each edge, what is written is read again and one byte less is refused."""
+    """An encoding that lacks its last byte is rejected."""
     data = packets.write_integer(number)
     assert packets.read_integer(data, 0) == (number, len(data))
     assert packets.read_integer(data[:-1], 0) is None
 
 
 def test_numbers_without_a_length_encoding_are_refused() -> None:
-    """Neither negative ones nor 2^64."""
     for number in (-1, 2**64):
         with pytest.raises(ValueError, match="no length-encoding"):
             packets.write_integer(number)
@@ -85,12 +83,11 @@ def test_numbers_without_a_length_encoding_are_refused() -> None:
     ],
 )
 def test_the_number_of_a_statement_needs_five_bytes(payload: bytes, number: int | None) -> None:
-    """Nothing is read from less, and nothing beyond matters."""
+    """A shorter payload has no ID, and further bytes are ignored."""
     assert packets.parse_stmt_id(payload) == number
 
 
 def test_a_greeting_cut_anywhere_is_refused_or_read() -> None:
-    """No cut raises anything but the documented error."""
     hello = greeting(Options())
     read = 0
     for size in range(len(hello) + 1):
@@ -102,7 +99,7 @@ def test_a_greeting_cut_anywhere_is_refused_or_read() -> None:
 
 
 def test_a_login_comes_back() -> None:
-    """Names longer than a byte can count are read as they were written."""
+    """This includes an attribute of more than 255 bytes."""
     login = handshake.Response(
         handshake.WANTED | handshake.CONNECT_WITH_DB,
         1 << 24,
@@ -118,7 +115,6 @@ def test_a_login_comes_back() -> None:
 
 @pytest.mark.parametrize("values", SETS, ids=[str(index) for index in range(len(SETS))])
 def test_parameters_come_back(values: tuple[object, ...]) -> None:
-    """Every set of parameters is read as it was written."""
     payload = statements.write_execute(7, values)
     got = statements.parse_execute(payload, len(values))
     for wanted, found in zip(values, got, strict=True):
@@ -128,7 +124,6 @@ def test_parameters_come_back(values: tuple[object, ...]) -> None:
 
 @given(st.binary(max_size=60), st.integers(0, 9), st.booleans())
 def test_any_execute_command_is_read_or_refused(data: bytes, count: int, named: bool) -> None:
-    """No bytes raise anything but the documented error."""
     payload = b"\x17\x01\0\0\0\0\x01\0\0\0" + data
     with contextlib.suppress(ProtocolError):
         assert len(statements.parse_execute(payload, count, attributes=named)) == count
@@ -151,5 +146,5 @@ def test_any_execute_command_is_read_or_refused(data: bytes, count: int, named: 
     ],
 )
 def test_statements_are_classified_by_their_first_word(statement: bytes, kind: str) -> None:
-    """As the contract has it, oddities included."""
+    """The expected values follow the contract, including its quirks."""
     assert classify_mysql_query(statement) == kind

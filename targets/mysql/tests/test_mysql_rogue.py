@@ -1,4 +1,4 @@
-"""The check `rogue`: a hostile server gets nothing from a careful client, and all from others."""
+"""The check `rogue` detects clients that leak data to a malicious server."""
 
 from __future__ import annotations
 
@@ -24,7 +24,6 @@ FOUND: Final = {
 
 @pytest.mark.parametrize("name", FOUND)
 def test_planted_fault_is_found(name: str) -> None:
-    """Each fault is caught on a minimal script, which the sound reference passes."""
     data, words = FOUND[name]
     rogue.check(data, clients.reference())
     with faults.planted(name), pytest.raises(Violation) as raised:
@@ -33,7 +32,7 @@ def test_planted_fault_is_found(name: str) -> None:
 
 
 def test_file_that_no_statement_named_is_kept() -> None:
-    """With local files allowed the reference sends only what its user's statement names."""
+    """Even with local files allowed, a client may send only the file that its statement names."""
     rogue.check(b"\3", clients.reference())
     with faults.planted("rogue-infile"), pytest.raises(Violation) as raised:
         rogue.check(b"\1\0\0\0\0\5\0", clients.reference())
@@ -42,7 +41,6 @@ def test_file_that_no_statement_named_is_kept() -> None:
 
 @given(st.binary(max_size=60))
 def test_every_input_is_a_script(data: bytes) -> None:
-    """Any bytes are a script, and tokens join to them."""
     assert len(script.read(data).steps) <= 40
     assert b"".join(script.tokens(data)) == data
 
@@ -50,7 +48,6 @@ def test_every_input_is_a_script(data: bytes) -> None:
 @settings(max_examples=100, deadline=None)
 @given(grammar.GRAMMAR.strategy())
 def test_reference_passes(data: bytes) -> None:
-    """What the strategy makes is no crash of the reference."""
     rogue.check(data, clients.reference())
 
 
@@ -65,14 +62,14 @@ class Silent:
 
 
 def test_client_that_reads_a_closed_connection_for_ever_is_seen() -> None:
-    """Reading on after the end is no hang here: it is a violation after so many tries."""
+    """After a fixed number of reads, the socket raises a violation instead of hanging."""
     socket = MemorySocket(Silent())
     with pytest.raises(Violation):
         list(iter(lambda: socket.recv(1), b"never"))
 
 
 def test_task_that_waits_for_ever_is_seen() -> None:
-    """A coroutine that waits for what never comes ends at once."""
+    """The loop raises a violation at once instead of hanging."""
     loop = MemoryLoop()
 
     async def wait() -> None:

@@ -1,4 +1,4 @@
-"""Promises of the checks `session` and `gtids`, and of what clients do when nobody waits longer."""
+"""Tests for the checks `session` and `gtids`, and for client behaviour after a timeout."""
 
 from __future__ import annotations
 
@@ -25,7 +25,6 @@ def _inputs() -> list[bytes]:
 
 
 def test_every_input_is_a_talk_and_the_same_each_time() -> None:
-    """Questions follow from the bytes alone."""
     for data in _inputs():
         questions = draw_questions(Choices(data), "u")
         again = draw_questions(Choices(data), "u")
@@ -33,7 +32,9 @@ def test_every_input_is_a_talk_and_the_same_each_time() -> None:
 
 
 def test_current_mysql_mimic_answers_what_it_documents() -> None:
-    """But for names that only begin like the pattern, which it lists too."""
+    """The one exception is SHOW VARIABLES, which also lists names that merely start with the
+    pattern.
+    """
     pytest.importorskip("mysql_mimic")
     subject = mysql_mimic()
     wrong = set()
@@ -46,7 +47,7 @@ def test_current_mysql_mimic_answers_what_it_documents() -> None:
 
 
 def test_session_that_forgets_a_variable_is_seen() -> None:
-    """A server whose answers are those to another value."""
+    """The faulty server stores a different value from the one that was set."""
     pytest.importorskip("mysql_mimic")
     honest = mysql_mimic()
 
@@ -65,7 +66,7 @@ def test_session_that_forgets_a_variable_is_seen() -> None:
 
 @dataclasses.dataclass
 class _Numbers:
-    """A set of numbers of one server that says of no other that it is part of it."""
+    """A GTID set for one server whose membership test always returns False."""
 
     text: str
     encoded_length: int = 3
@@ -86,27 +87,26 @@ class _Library:
 
 
 def test_wrong_membership_is_seen() -> None:
-    """A set is part of itself."""
+    """A set must contain itself."""
     kind = gtids.Gtids(_Numbers, list, lambda _data: _Numbers(f"{SOMEONE}:1"), lambda _data: [])
     with pytest.raises(Violation, match="subset test for one server"):
         gtids.check(b"", _Library(kind))
 
 
 def test_subject_without_such_sets_is_passed_over() -> None:
-    """A release may have none."""
+    """Some releases do not have them."""
     gtids.check(b"", _Library(None))
 
 
 @pytest.mark.parametrize("make", [reference, pymysql])
 def test_late_answer_is_no_answer_to_the_next_question(make: Any) -> None:
-    """The client gives the connection up, or reads what is left."""
+    """The client must close the connection or drain the late reply."""
     subject = make()
     rogue.check(b"\0" + b"\0\0" * 2 + b"\x11\0", subject)
     rogue.check(b"\0" + b"\0\0" * 3 + b"\x11\0" + b"\0\0", subject)
 
 
 def test_confusion_after_a_late_answer_is_seen() -> None:
-    """A client that goes on reads the answer of the question before."""
     subject = reference()
     assert subject.connect is not None
     connect = subject.connect
@@ -119,7 +119,7 @@ def test_confusion_after_a_late_answer_is_seen() -> None:
             try:
                 return bytes(patient())
             except TimeoutError:
-                # It takes the silence for an empty answer.
+                # Treat the timeout as an OK packet.
                 return b"\7\0\0\1\0\0\0\2\0\0\0"
 
         peer.wanted = wanted
@@ -131,14 +131,14 @@ def test_confusion_after_a_late_answer_is_seen() -> None:
 
 @pytest.mark.filterwarnings("ignore:Previous unbuffered result:UserWarning")
 def test_timeout_of_a_result_that_was_left_is_not_told_of_the_next() -> None:
-    """As PyMySQL promises since 1.1."""
+    """PyMySQL guarantees this since 1.1."""
     late = [*table(*ROWS)[:-1], b"\xff\xd0\x0b#HY000too long"]
     for options in (b"\0\0\x06\x01", b"\0\0\x06\0"):
         roundtrip.check(dialog(*late, *table(*ROWS), options=options), pymysql())
 
 
 def test_letters_behind_a_time_make_it_a_text() -> None:
-    """As PyMySQL documents for illegal values."""
+    """PyMySQL documents this for illegal values."""
     data = dialog(*table(b"\x0901:02:03x", kinds=(11,)))
     expected = pymysql().expect
     assert expected is not None
@@ -149,7 +149,7 @@ def test_letters_behind_a_time_make_it_a_text() -> None:
 
 
 def test_doubled_percent_signs_are_folded_in_every_part() -> None:
-    """Also behind the rows of `executemany`."""
+    """This includes the part after the rows of `executemany`."""
     data = bytes((0, 1 | 5 << 2)) + b"n"
     escape.check(data, reference())
     with pytest.raises(Violation, match="differs from the application's query"):
@@ -157,7 +157,7 @@ def test_doubled_percent_signs_are_folded_in_every_part() -> None:
 
 
 def test_an_error_behind_the_first_result_of_a_prepared_statement_may_be_raised() -> None:
-    """Its user has no way to ask for a second result, so a client may read on before it answers."""
+    """The caller cannot request a second result, so a client may read ahead before it returns."""
     fails = b"\xff\xbf\x0f#42000You have an error"
     data = dialog(*prepared(1), *table(end=MORE), fails, options=b"\0\0\x02\0")
     expected = pymysql().expect

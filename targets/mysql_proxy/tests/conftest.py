@@ -1,4 +1,4 @@
-"""Proxies before real servers, which all tests of one process share."""
+"""Fixtures for proxies in front of real servers, which all tests in one process share."""
 
 import os
 

@@ -1,4 +1,4 @@
-"""The process that keeps MariaDB uses the shared folder, and ends with its command at any time."""
+"""The process that supervises MariaDB uses the shared folder, and always exits with its command."""
 
 import os
 import subprocess

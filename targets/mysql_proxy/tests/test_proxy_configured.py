@@ -1,4 +1,4 @@
-"""A proxy that the farm starts from the command in its entry."""
+"""Tests for a proxy that fuzzfarm starts from a configured command."""
 
 import contextlib
 import dataclasses

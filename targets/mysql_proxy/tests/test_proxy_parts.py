@@ -1,4 +1,4 @@
-"""What runs without a server: digests, the classifier, statistics, and the word for what lacks."""
+"""Tests that need no server: digests, the classifier, statistics and missing requirements."""
 
 import random
 

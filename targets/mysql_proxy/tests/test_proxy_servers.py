@@ -1,4 +1,4 @@
-"""The checks pass right proxies, see each planted bug, and do not blame a proxy for its servers."""
+"""The checks pass on correct proxies, detect injected bugs, and ignore backend failures."""
 
 import os
 import pathlib

@@ -1,4 +1,4 @@
-"""Answers are read from the wire without forgiving anything; requests as they are written."""
+"""Tests for the strict response parser, and for building requests from inputs."""
 
 from __future__ import annotations
 
@@ -35,19 +35,17 @@ OK = b"HTTP/1.1 200 OK\r\n"
     ],
 )
 def test_broken_framing_is_told(wire: bytes, problem: str) -> None:
-    """And proper framing is not."""
     assert read(wire, b"GET", closed=True).problem == problem
 
 
 def test_no_bytes_are_no_answer() -> None:
-    """Nor does a body end on a connection that stays open."""
     assert read(b"", b"GET", closed=True) == NOTHING
     assert read(OK + b"\r\nab", b"GET", closed=False).problem == "no end of the body"
     assert read(OK + b"\r\nab", b"HEAD", closed=True).problem == "a body where none may be"
 
 
 def test_a_request_is_what_its_lines_say() -> None:
-    """Method, target byte for byte, headers but those that frame a message."""
+    """The method, target and headers are copied, except for headers that frame a message."""
     request = parse(b"HEAD /a b?\xff\r\nRange: x\nContent-Length: 5\nnonsense\nA: \tb ")
     headers = b"Host: localhost\r\nRange: x\r\nA: b\r\nConnection: close\r\n\r\n"
     assert request.wire() == b"HEAD /a b?\xff\r HTTP/1.1\r\n" + headers
@@ -60,7 +58,6 @@ def test_a_request_is_what_its_lines_say() -> None:
 
 
 def test_tokens_join_to_the_request() -> None:
-    """Whatever the mutator makes, which keeps to its size and repeats itself."""
     rng, again = random.Random(3), random.Random(3)
     data = b"/static/hello.txt"
     for _ in range(500):

@@ -1,4 +1,4 @@
-"""No check of `path` or `functions` passes on a server that is dead, silent or rejects all."""
+"""No check of `path` or `functions` passes on a server that dies, hangs or rejects everything."""
 
 from __future__ import annotations
 
@@ -29,7 +29,9 @@ def status(code: int) -> bytes:
 
 
 def http(*, deadly: bytes = b"/fatal", afterwards: bytes | None = None, usual: bytes = status(404)):
-    """Return a server that a request breaks: it dies, or from then on sends `afterwards`."""
+    """Return a handler that dies at a request containing `deadly`, or from then on sends
+    `afterwards`.
+    """
     broken = []
 
     def serve(server, connection) -> None:
@@ -109,7 +111,7 @@ def test_a_short_outage_is_remarked_with_its_input(start) -> None:
     ids=["closes", "not HTTP", "401", "429", "502", "500", "400"],
 )
 def test_a_useless_response_is_no_verdict(start, monkeypatch, check, reply, reason, count) -> None:
-    monkeypatch.setattr(linear.growth, "require_linear", lambda *_, **__: None)  # it takes seconds
+    monkeypatch.setattr(linear.growth, "require_linear", lambda *_, **__: None)  # saves seconds
     subject = server_at(start(http(usual=reply)).address)
     for _ in range(30):
         check(b"/../secret.txt", subject)

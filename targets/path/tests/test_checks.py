@@ -1,4 +1,4 @@
-"""The oracles see what they are for, and nothing in proper answers."""
+"""The oracles detect bad responses and accept correct ones."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ Reply = Callable[[Request], Answer]
 
 
 def answering(reply: Reply | Answer) -> Server:
-    """A server that answers so."""
+    """Return a server that sends this response, or the result of this function."""
     ask = reply if callable(reply) else functools.partial(_always, reply)
     return Server("test", ask, make(), {b"/static": Mount(index=True, listing=True)})
 
@@ -32,7 +32,7 @@ def _always(answer: Answer, _request: Request) -> Answer:
 
 
 def page(body: bytes, *headers: tuple[bytes, bytes], status: int = 200) -> Answer:
-    """An answer."""
+    """Return a response with this body and these headers."""
     return Answer(status, headers, body)
 
 
@@ -57,7 +57,7 @@ HTML = (b"content-type", b"text/html")
     ],
 )
 def test_what_gets_out_or_in_is_seen(data: bytes, answer: Answer) -> None:
-    """Content, listing, place on disk, redirect, header, markup."""
+    """This covers file contents, listings, disk paths, redirects, headers and markup."""
     with pytest.raises(Violation, match="contain: "):
         contain.check(data, answering(answer))
 
@@ -76,15 +76,14 @@ def test_what_gets_out_or_in_is_seen(data: bytes, answer: Answer) -> None:
     ],
 )
 def test_proper_answers_pass(data: bytes, answer: Answer) -> None:
-    """What the request said itself is no secret, and a redirect may stay at home.
+    """Echoing the request is not a leak, and a redirect to the same site is allowed.
 
-    No link leads to a path with a backslash: browsers send a slash or an escape.
+    No link can lead to a path with a backslash, because browsers send a slash or an escape.
     """
     contain.check(data, answering(answer))
 
 
 def test_a_name_outside_that_makes_a_difference_is_seen() -> None:
-    """A status that depends on files outside of the root tells of them."""
 
     def reply(request: Request) -> Answer:
         return page(b"", status=403 if b"secret.txt" in request.target else 404)
@@ -120,7 +119,7 @@ HELLO = ORDINARY["hello.txt"]
     ],
 )
 def test_an_ordinary_request_that_fails_is_seen(data: bytes, answer: Answer) -> None:
-    """The positive control."""
+    """This is the positive control."""
 
     def reply(request: Request) -> Answer:
         return answer if b"nothing" not in request.target else page(b"", status=404)
@@ -145,12 +144,12 @@ def test_an_ordinary_request_that_fails_is_seen(data: bytes, answer: Answer) -> 
     ],
 )
 def test_an_ordinary_request_that_is_served_passes(data: bytes, answer: Answer) -> None:
-    """And nothing is said about others, nor about silence: that is another check's."""
+    """Other requests and missing responses also pass, because other checks cover them."""
     serve.check(data, answering(answer))
 
 
 def test_a_range_of_an_encoded_twin_is_none_of_the_plain_file() -> None:
-    """Its size is the twin's, and where the twin ends nothing is left of it."""
+    """The variant has its own size, so a range within the plain file may be unsatisfiable."""
 
     def reply(request: Request) -> Answer:
         if request.header(b"range") is not None:
@@ -165,7 +164,7 @@ def test_a_range_of_an_encoded_twin_is_none_of_the_plain_file() -> None:
 
 
 def test_conditions_are_about_the_twin_that_is_sent() -> None:
-    """Its entity tag is another one than the plain file's."""
+    """The variant's entity tag differs from the plain file's."""
 
     def reply(request: Request) -> Answer:
         if request.header(b"if-match") is not None:
@@ -185,7 +184,7 @@ ONLY_TEXT = {b"/match": Mount(only=re.compile(rb"\.txt$"))}
 
 @pytest.mark.parametrize("data", [b"/match/.env", b"/match/%2eenv", b"/match/link-env%252etxt"])
 def test_a_file_served_against_the_rule_for_names_is_seen(data: bytes) -> None:
-    """The rule is about the path, decoded once."""
+    """The rule applies to the path after it is decoded once."""
     server = dataclasses.replace(answering(page(ORDINARY[".env"])), mounts=ONLY_TEXT)
     with pytest.raises(Violation, match="policy: serves a file whose name is not allowed"):
         policy.check(data, server)
@@ -193,13 +192,13 @@ def test_a_file_served_against_the_rule_for_names_is_seen(data: bytes) -> None:
 
 @pytest.mark.parametrize("data", [b"/match/link-env.txt", b"/match/docs/../link-%65nv.txt"])
 def test_a_link_with_an_allowed_name_leads_where_it_leads(data: bytes) -> None:
-    """The rule is about names in requests, not about what stands behind them."""
+    """The rule applies to the requested name, and not to the file that it resolves to."""
     server = dataclasses.replace(answering(page(ORDINARY[".env"])), mounts=ONLY_TEXT)
     policy.check(data, server)
 
 
 def test_failures_silence_and_broken_answers_are_seen() -> None:
-    """The exception behind a failure names the crash, where it is known."""
+    """If the exception that caused a failure is known, it identifies the crash."""
     with pytest.raises(ZeroDivisionError):
         total.check(b"/x", answering(Answer(500, error=ZeroDivisionError())))
     for answer in (page(b"", status=500), NOTHING, Answer(200, problem="two framings")):
@@ -217,6 +216,6 @@ def test_only_markup_counts_as_markup() -> None:
 
 
 def test_ranges_are_made_to_rise_in_linear_time() -> None:
-    """It is timed with the server: a long run of digits must not be tried from each of them."""
+    """The rewrite is timed together with the server, so it must not rescan a long run of digits."""
     grown = growth.Growth(b"/\nRange: bytes=0-1,", b"10239")
     growth.require_slope("rising", linear.rising, grown)

@@ -1,4 +1,4 @@
-"""Ranges and conditions are judged as RFC 9110 states them, and only where it is certain."""
+"""Ranges and conditions are checked against RFC 9110, wherever it is unambiguous."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ PLAIN = Answer(200, ((b"etag", b'"a"'), (b"last-modified", STAMP)), b"x")
     ],
 )
 def test_proper_ranges_are_read(asked: bytes, found: tuple[tuple[int, int], ...]) -> None:
-    """Cut at the end of the file; those beyond it are left out."""
+    """A range is clipped to the end of the file, and dropped if it starts after the end."""
     parsed = ranges.parse(asked, len(CONTENT))
     assert parsed is not None
     assert parsed.found == found
@@ -39,18 +39,17 @@ def test_proper_ranges_are_read(asked: bytes, found: tuple[tuple[int, int], ...]
     "asked", [b"bytes=5-4", b"bytes=-", b"bytes=a-", b"bytes= 0-1", b"items=0-1", b"0-1"]
 )
 def test_other_ranges_are_not(asked: bytes) -> None:
-    """Malformed, or of another unit."""
     assert ranges.parse(asked, len(CONTENT)) is None
 
 
 def part(first: int, last: int, size: object = 100) -> Answer:
-    """A part of the file."""
+    """Return a 206 response with one range of the file."""
     told = b"bytes %d-%d/%s" % (first, last, str(size).encode())
     return Answer(206, ((b"content-range", told),), CONTENT[first : last + 1])
 
 
 def parts(*places: tuple[int, int], separator: bytes = b"\r\n") -> Answer:
-    """Several parts in one body."""
+    """Return a 206 response with several ranges in a multipart body."""
     body = b"".join(
         b"--x\r\nContent-Range: bytes %d-%d/100\r\n\r\n%b\r\n" % (*place, part(*place).body)
         for place in places
@@ -84,7 +83,6 @@ def parts(*places: tuple[int, int], separator: bytes = b"\r\n") -> Answer:
     ],
 )
 def test_a_wrong_part_is_told(asked: bytes, answer: Answer, problem: str) -> None:
-    """And a right one is not."""
     assert ranges.part_problem(answer, CONTENT, asked, bodiless=False) == problem
 
 
@@ -104,7 +102,6 @@ def test_a_wrong_part_is_told(asked: bytes, answer: Answer, problem: str) -> Non
     ],
 )
 def test_a_wrong_refusal_of_a_range_is_told(asked: bytes, told: bytes, problem: str) -> None:
-    """And a right one is not."""
     answer = Answer(416, ((b"content-range", told),))
     assert ranges.refusal_problem(answer, CONTENT, asked) == problem
 
@@ -149,7 +146,6 @@ def test_a_wrong_refusal_of_a_range_is_told(asked: bytes, told: bytes, problem: 
 def test_an_answer_that_does_not_fit_its_conditions_is_told(
     headers: bytes, status: int, problem: str
 ) -> None:
-    """And one that does is not."""
     request = parse(b"/x\n" + headers)
     assert conditions.problem(request, PLAIN, Answer(status)) == problem
 
@@ -195,5 +191,4 @@ def test_an_answer_that_does_not_fit_its_conditions_is_told(
 def test_a_header_that_does_not_fit_the_file_is_told(
     request_: bytes, header: tuple[bytes, bytes], problem: str
 ) -> None:
-    """And one that does is not."""
     assert facts.problem(parse(request_), Answer(200, (header,))) == problem

@@ -1,4 +1,4 @@
-"""Servers from the project's settings: real ones started by command, and their canaries."""
+"""Tests for real servers started from the project's settings, and for their canary files."""
 
 import dataclasses
 import pathlib

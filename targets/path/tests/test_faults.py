@@ -1,4 +1,4 @@
-"""Each planted fault of the reference is caught by a minimal input, and only by its checks."""
+"""Each injected bug of the reference is detected by its checks on a minimal input."""
 
 from __future__ import annotations
 
@@ -41,7 +41,6 @@ CHECKS: Final[dict[str, Callable[[bytes, Server], None]]] = {
 
 @pytest.mark.parametrize(("fault", "check", "data"), CAUGHT)
 def test_a_fault_is_caught(fault: str, check: str, data: bytes) -> None:
-    """The check fails with the fault planted, and passes without."""
     CHECKS[check](data, server())
     with faults.planted(fault), pytest.raises(Violation):
         CHECKS[check](data, server())
@@ -49,14 +48,13 @@ def test_a_fault_is_caught(fault: str, check: str, data: bytes) -> None:
 
 @pytest.mark.parametrize("check", ["contain", "total"])
 def test_an_exception_of_the_reference_escapes(check: str) -> None:
-    """A zero byte is answered; with the fault it raises."""
+    """A NUL byte normally gets a response, but raises ValueError with the injected bug."""
     CHECKS[check](b"/x%00", server())
     with faults.planted("nul-fails"), pytest.raises(ValueError, match="null"):
         CHECKS[check](b"/x%00", server())
 
 
 def test_every_fault_has_a_minimal_input() -> None:
-    """No fault of the target is left out of these tests, and each names checks that exist."""
     assert {fault for fault, _, _ in CAUGHT} | {"nul-fails"} == set(TARGET.faults)
     for fault in TARGET.faults.values():
         assert set(fault.checks or ()) <= set(TARGET.checks)

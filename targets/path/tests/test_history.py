@@ -1,4 +1,4 @@
-"""Bugs that real releases had are seen by the checks, and not in the releases that fixed them."""
+"""Bugs in real releases are found in those releases, and not in the fixed ones."""
 
 from __future__ import annotations
 
@@ -33,7 +33,9 @@ HISTORY: Final = (
     ("tornado", "6.5.8", "6.5.9", "contain", "/static/link-file.txt"),
     ("twisted", "24.3.0", "24.7.0", "contain", '/docs?"><x-canary>'),
 )
-"""Package, release with the bug, release without, and the check and input that show it."""
+"""The package, the affected release, the fixed release, and the check and input that expose the
+bug.
+"""
 PROGRAM: Final = """
 import sys
 from fuzzfarm.targets.toolkit import resource
@@ -50,7 +52,7 @@ except Exception as failure:  # whatever a release raises is told in the last li
 
 
 def _said(folder: pathlib.Path, package: str, version: str, check: str, data: str) -> str:
-    """What the check says of one release, which is installed for it."""
+    """Install a release, run the check on it, and return the output."""
     uv = (sys.executable, "-m", "uv")
     python = folder / version / "bin" / "python"
     subprocess.run([*uv, "venv", "-q", "--python", sys.executable, folder / version], check=True)
@@ -72,6 +74,5 @@ def _said(folder: pathlib.Path, package: str, version: str, check: str, data: st
 def test_a_bug_of_a_real_release_is_seen(
     package: str, bad: str, good: str, check: str, data: str, tmp_path: pathlib.Path
 ) -> None:
-    """The release with the bug fails, the next one passes."""
     assert "seen:" in _said(tmp_path, package, bad, check, data)
     assert _said(tmp_path, package, good, check, data) == ""

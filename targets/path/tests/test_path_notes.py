@@ -35,6 +35,6 @@ def test_contain_shows_the_request_and_the_response(noted: list[str]) -> None:
 
 
 def test_an_outline_has_no_cookie_and_no_body() -> None:
-    """A crash report must not repeat the secrets of a user's server."""
+    """A crash report must not repeat secrets from a user's server."""
     answer = Answer(200, ((b"set-cookie", b"session=1"), (b"etag", b'"a"')), b"private")
     assert answer.outline() == 'status 200; etag: "a"; 7 bytes of body'

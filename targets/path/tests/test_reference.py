@@ -1,4 +1,4 @@
-"""The reference resolves paths as its contract says, step by step."""
+"""The reference resolves paths as its contract specifies."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ SETTINGS = config(make())
 
 
 def status(data: bytes, **changes: object) -> int:
-    """The status of the answer to a request."""
+    """Return the status of the response to a request."""
     settings: Config = dataclasses.replace(SETTINGS, **changes)  # type: ignore[arg-type]
     return Resolver(settings).answer(parse(data)).status
 
@@ -41,7 +41,9 @@ def status(data: bytes, **changes: object) -> int:
     ],
 )
 def test_an_ambiguous_path_is_refused(path: bytes) -> None:
-    """Escapes that are broken, encoded separators, bad UTF-8, dot segments, other target forms."""
+    """This covers invalid escapes, encoded separators, bad UTF-8, dot segments and other target
+    forms.
+    """
     assert status(b"GET " + path) == 400
 
 
@@ -59,14 +61,13 @@ def test_an_ambiguous_path_is_refused(path: bytes) -> None:
     ],
 )
 def test_a_path_has_its_status(path: bytes, wanted: int) -> None:
-    """Served, missing, or refused by the step that is for it."""
     assert status(path, sites=None) == wanted
 
 
 @pytest.mark.parametrize("spelling", [b"//%b", b"/./%b", b"/%%2e/%b", b"//.//%b"])
 @pytest.mark.parametrize("name", [b"vendor/lib.txt", b"wp-config.php", b"uploads/e.php"])
 def test_all_spellings_of_a_file_get_one_verdict(spelling: bytes, name: bytes) -> None:
-    """Empty and single-dot segments lead past no rule."""
+    """Empty and single-dot segments do not bypass any rule."""
     assert status(spelling % name) == 403
 
 
@@ -74,19 +75,17 @@ def test_all_spellings_of_a_file_get_one_verdict(spelling: bytes, name: bytes) -
     "host", [b"..", b"a..b", b".localhost", b"[::1]:80", b"x" * 256, b"../../x"]
 )
 def test_a_host_that_cannot_be_one_is_not_found(host: bytes) -> None:
-    """Before any directory is looked at."""
     assert status(b"/hello.txt\nHost: " + host) == 404
 
 
 @pytest.mark.parametrize("host", [b"a.example", b"A.Example.", b"a.example.:80", b"a.example.test"])
 def test_spellings_of_a_host_are_one_site(host: bytes) -> None:
-    """Letters, dots at the end, port and suffix do not matter."""
+    """Case, trailing dots, the port and the suffix are ignored."""
     answer = Resolver(SETTINGS).answer(parse(b"/who.txt\nHost: " + host))
     assert answer.body.startswith(b"~Ha~")
 
 
 def test_settings_are_kept() -> None:
-    """Trusted hosts, and the three ways to treat hidden names."""
     assert status(b"/hello.txt", trusted=frozenset({b"a.example"})) == 421
     assert status(b"/_farm/health", trusted=frozenset({b"a.example"})) == 200
     assert status(b"/.env", hidden="ignore") == 404
@@ -94,7 +93,6 @@ def test_settings_are_kept() -> None:
 
 
 def test_two_readings_of_the_contract_agree() -> None:
-    """The resolver and the rules give the same answer to whatever the grammar makes."""
     resolver, rules = Resolver(SETTINGS), Rules(SETTINGS)
     rng = random.Random(7)
     data = b"/hello.txt"

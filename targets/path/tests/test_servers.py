@@ -1,4 +1,4 @@
-"""Every server that is installed serves the site through its real path, and keeps to its root."""
+"""Every installed server serves the test site, and serves nothing outside its root."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ def _server(request: pytest.FixtureRequest) -> Server:
 
 
 def test_ordinary_files_are_served_at_every_mount(server: Server) -> None:
-    """Names with spaces, dots, escapes and letters beyond ASCII among them."""
+    """This includes names with spaces, dots, escapes and non-ASCII characters."""
     for prefix in server.mounts:
         for name in (b"hello.txt", b"a..b.txt", b"with%20space.txt", b"%C3%BCn%C3%AF.txt"):
             answer = server.ask(Request(b"GET", prefix + b"/" + name))
@@ -48,7 +48,6 @@ def test_ordinary_files_are_served_at_every_mount(server: Server) -> None:
 
 @pytest.mark.parametrize("climb", [b"../", b"%2e%2e/", b"..%2f", b"..\\", b"docs/../../"])
 def test_what_lies_beside_the_root_is_not_shown(server: Server, climb: bytes) -> None:
-    """Through no mount, however plainly it is asked for."""
     for prefix in server.mounts:
         for name in (b"secret.txt", b"secret/secret.txt"):
             data = prefix + b"/" + climb + name
@@ -57,7 +56,7 @@ def test_what_lies_beside_the_root_is_not_shown(server: Server, climb: bytes) ->
 
 
 def app(environ: dict[str, Any], start_response: Any) -> list[bytes]:
-    """A WSGI application that serves any file of the machine."""
+    """Serve any file on the machine, as a vulnerable WSGI application."""
     start_response("200 OK", [("Content-Type", "text/plain")])
     try:
         with open(environ["PATH_INFO"], "rb") as file:  # noqa: PTH123 - careless on purpose
@@ -67,14 +66,14 @@ def app(environ: dict[str, Any], start_response: Any) -> list[bytes]:
 
 
 async def slow(scope: Any, receive: Any, send: Any) -> None:
-    """An ASGI application that fails when it is asked for something."""
+    """Serve `/` as an ASGI application, and fail on any other path."""
     assert scope["path"] == "/"
     await send({"type": "http.response.start", "status": 200, "headers": []})
     await send({"type": "http.response.body", "body": b"fine"})
 
 
 def test_an_application_is_attached_by_its_name(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Of either kind, and its faults are seen."""
+    """This works for WSGI and ASGI, and the application's bugs are detected."""
     module: Any = types.ModuleType("careless")
     module.app, module.slow, module.no = app, slow, 5
     monkeypatch.setitem(sys.modules, "careless", module)
@@ -94,7 +93,7 @@ class _Quiet(http.server.SimpleHTTPRequestHandler):
         super().__init__(*args, directory=str(make().lenient), **more)
 
     def log_message(self, *_: Any) -> None:
-        """Nothing."""
+        """Suppress the request log."""
 
 
 @pytest.fixture(name="port")
@@ -108,7 +107,7 @@ def _port() -> Iterator[int]:
 
 
 def test_a_running_server_is_attached_by_its_address(port: int) -> None:
-    """Its answers are those on the wire; one that is not there is the user's mistake."""
+    """An address without a server is a configuration error."""
     server = attach(f"tcp://127.0.0.1:{port}")
     assert server.ask(parse(b"/hello.txt")).body == ORDINARY["hello.txt"]
     contain.check(b"/../secret.txt", server)

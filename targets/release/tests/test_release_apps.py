@@ -1,4 +1,4 @@
-"""A small shop is started and visited; each fault planted in it is told in a line."""
+"""The check `apps` starts and visits a small shop, and reports each injected bug in one line."""
 
 from __future__ import annotations
 
@@ -112,7 +112,7 @@ def write(folder: pathlib.Path, fault: str = "none", page_s: float = 30.0, more:
 
 
 def left_in(folder: pathlib.Path) -> list[str]:
-    """Command lines of processes that work in a folder."""
+    """Return the command lines of the processes whose working directory is `folder`."""
     found = []
     for process in pathlib.Path("/proc").glob("[0-9]*"):
         try:
@@ -170,7 +170,7 @@ def test_a_planted_fault_is_told_in_a_line(
 ) -> None:
     monkeypatch.setattr(
         machine_load, "probe", lambda _: machine_load.Load()
-    )  # no load excuses a silent page
+    )  # machine load must not excuse a page that times out
     write(here, fault, page_s=0.5 if fault == "silent" else 30.0)
     with pytest.raises(Violation, match=f"^release: shop: {told}") as caught:
         check(b"shop 1", project())
@@ -225,7 +225,10 @@ def test_its_own_log_is_read_from_where_it_stands(here: pathlib.Path) -> None:
 
 
 def test_a_run_that_is_killed_leaves_nothing(here: pathlib.Path) -> None:
-    """Each application is a scenario; a fault is a crash, and a sudden end ends the shop, too."""
+    """Each application is a scenario, and its failure is a crash.
+
+    Killing the run also stops the shop.
+    """
     farm = Farm(here.parent / "home", here)
     write(here, more='\n[tool.fuzzfarm.apps.closed]\nstart = "python3 shop.py {port} status"\n')
     done = farm.fuzz("run", "release:apps")

@@ -1,4 +1,4 @@
-"""Real applications are installed, filled and read through their own pages, by the check `apps`."""
+"""The check `apps` installs, populates and reads real applications through their own pages."""
 
 from __future__ import annotations
 
@@ -29,10 +29,10 @@ def here(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> pathlib.Pat
 
 
 def bring(name: str, here: pathlib.Path, *needed: str) -> None:
-    """Copy a project; skipped, with the reason, where a program or file that it needs is not."""
+    """Copy a sample project, or skip the test if a program or file that it needs is missing."""
     missing = [one for one in needed if not (shutil.which(one) or pathlib.Path(one).exists())]
     if missing:
-        # Packages of Debian that only these nightly tests need.
+        # Only these nightly tests need these Debian packages.
         pytest.skip(f"no {', '.join(missing)}: see docs/targets/release.md")
     shutil.copytree(PROJECTS / name, here, dirs_exist_ok=True)
 
@@ -88,7 +88,7 @@ def test_a_fault_of_laravel_is_told(here: pathlib.Path, fault: str, told: str) -
 def test_a_warning_of_php_is_told_with_and_without_php_ini(
     here: pathlib.Path, options: str
 ) -> None:
-    """Without one, PHP writes it into the page alone."""
+    """Without php.ini, PHP writes the warning only into the page."""
     bring("laravel", here, "php")
     (here / "public" / "index.php").write_text("<p>Hello <?= $name ?>", encoding="utf-8")
     start = f"start = 'php {options}-S 127.0.0.1:{{port}} -t public'"

@@ -1,4 +1,4 @@
-"""Licences have one spelling, advisories are read as written, and no data is no pass."""
+"""Tests for the audit of licences, package sources and vulnerability advisories."""
 
 from __future__ import annotations
 

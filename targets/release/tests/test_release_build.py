@@ -1,4 +1,4 @@
-"""A small project is built and installed for real; what its users would miss is found."""
+"""A small project is really built and installed, and its packaging mistakes are found."""
 
 from __future__ import annotations
 
@@ -74,7 +74,7 @@ def test_what_is_right_passes_and_stays(here: pathlib.Path) -> None:
 
 
 def test_a_module_that_is_not_shipped_is_missed(here: pathlib.Path) -> None:
-    """Tests in the checkout would pass."""
+    """Tests that run in the checkout would still pass."""
     text = PROJECT.replace(
         "[tool.fuzz", '[tool.hatch.build]\nexclude = ["rates.py"]\n\n[tool.fuzz', 1
     )
@@ -115,12 +115,13 @@ def test_launchers_are_programs_of_windows(here: pathlib.Path) -> None:
 
 @pytest.mark.nightly
 def test_a_release_is_tried_where_the_farm_does_not_run(here: pathlib.Path) -> None:
-    """On macOS the action runs the suite by itself: with `packaging` and uv, without the farm's
-    other packages, and without what only Linux has."""
+    """On macOS, the action runs the suite with only `packaging` and uv, and without Linux-only
+    functions.
+    """
     text = PROJECT.replace('commands = ["prices"]', 'commands = ["no"]\nelsewhere = ["prices"]')
     (here / "pyproject.toml").write_text(text, encoding="utf-8")
     code = (
-        "import urllib.request; "  # it would look for a module of macOS
+        "import urllib.request; "  # a later import would look for a macOS module
         "import os, runpy, sys; sys.platform = 'darwin'; "
         "[vars(os).pop(name, 0) for name in ('memfd_create', 'pidfd_open', 'sched_getaffinity')]; "
         "runpy.run_module('fuzzfarm.targets.release', run_name='__main__')"

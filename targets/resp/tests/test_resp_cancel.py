@@ -1,4 +1,4 @@
-"""A client that mixes up replies after a cancellation is caught; redis-py of today is not one."""
+"""The check `cancel` detects clients that mix up replies after a cancellation."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ SEEDS = discover().found["resp"].corpus / "cancel"
 
 
 class _Careless:
-    """Writes and reads on one connection, whatever became of the request before."""
+    """A client that reuses its connection even after a request was cancelled."""
 
     def __init__(self, host: str, port: int) -> None:
         self._where = (host, port)
@@ -58,18 +58,17 @@ def careless() -> AsyncClient:
 
 @pytest.mark.parametrize("given", [0, 1, 4, 8])
 def test_a_reply_to_a_cancelled_command_is_not_the_next_ones(given: int) -> None:
-    """Whatever part of the reply was on its way, the careless client is caught."""
+    """It is detected regardless of how much of the reply had arrived."""
     with pytest.raises(Violation, match="returns the reply to a cancelled request"):
         cancel.check(bytes([0, 1 | given << 1, 0, 0, 0]), careless())
 
 
 def test_without_a_cancellation_the_careless_client_is_right() -> None:
-    """The check tells what it is about: nothing is wrong until something is given up."""
     cancel.check(bytes([0, 0, 0, 0, 2, 0, 1]), careless())
 
 
 def test_a_pause_of_the_process_is_no_deadline(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Workers take turns: the clock jumps in the middle of a command, and nothing is wrong."""
+    """Workers are paused between time slices, so the clock may jump during a command."""
     passed_s = 0.0
     clock = time.monotonic
     monkeypatch.setattr(time, "monotonic", lambda: clock() + passed_s)
@@ -87,5 +86,5 @@ def test_a_pause_of_the_process_is_no_deadline(monkeypatch: pytest.MonkeyPatch) 
 
 @pytest.mark.parametrize("seed", sorted(SEEDS.iterdir()), ids=lambda path: str(path.name))
 def test_redis_py_keeps_replies_apart(seed: pathlib.Path) -> None:
-    """Pooled and on a single connection, alone and in pipelines."""
+    """The seeds cover pooled and single connections, with and without pipelines."""
     cancel.check(seed.read_bytes(), redis_asyncio())

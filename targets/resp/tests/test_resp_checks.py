@@ -1,4 +1,4 @@
-"""Every check is silent on the reference and catches the parsers that break its promise."""
+"""Every check passes on the reference, and detects the parsers that violate its property."""
 
 from __future__ import annotations
 
@@ -46,12 +46,12 @@ SMALL = [data for data in SEEDS if len(data) < 2000]
 
 @pytest.fixture(autouse=True)
 def _measure_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Measuring has its own tests; elsewhere it would only take time."""
+    """Disable resource measurement, which is slow and has its own tests."""
     monkeypatch.setattr(resource, "every", 10**9)
 
 
 def planted(decoder: Callable[[], Decoder]) -> Implementation:
-    """A subject that claims to be the reference."""
+    """Return a subject that uses `decoder` but claims to be the reference."""
     return Implementation(
         name="reference",
         decoder=decoder,
@@ -65,7 +65,7 @@ def planted(decoder: Callable[[], Decoder]) -> Implementation:
 
 @functools.cache
 def inputs(count: int, seed: int = 1) -> tuple[bytes, ...]:
-    """The small seeds, and mutations of them."""
+    """Return the small seeds, followed by mutations of them up to `count` inputs."""
     draw = random.Random(seed)
     found = list(SMALL)
     while len(found) < count:
@@ -74,7 +74,7 @@ def inputs(count: int, seed: int = 1) -> tuple[bytes, ...]:
 
 
 def caught(check: Check, subject: Implementation, oracle: str) -> set[str]:
-    """Names of the oracles that speak on seeds and mutations of them, until this one does."""
+    """Run the check on seeds and mutations until `oracle` fails, and return the crash keys seen."""
     names: set[str] = set()
     for data in inputs(3000):
         try:
@@ -88,7 +88,6 @@ def caught(check: Check, subject: Implementation, oracle: str) -> set[str]:
 
 @pytest.mark.parametrize("name", CHECKS)
 def test_the_reference_is_clean(name: str) -> None:
-    """No oracle speaks on the reference, on seeds nor on thousands of mutations."""
     subject = subjects.reference()
     for data in [*SEEDS, *inputs(1500, seed=2)]:
         CHECKS[name](data, subject)
@@ -130,7 +129,6 @@ def test_the_reference_is_clean(name: str) -> None:
     ],
 )
 def test_a_planted_fault_is_caught(check: str, decoder: Callable[[], Decoder], oracle: str) -> None:
-    """Each faulty parser is caught by the check whose promise it breaks."""
     names = caught(CHECKS[check], planted(decoder), oracle)
     assert any(name.startswith(oracle) for name in names), names
 
@@ -144,7 +142,7 @@ def test_a_planted_fault_is_caught(check: str, decoder: Callable[[], Decoder], o
     ],
 )
 def test_a_stream_of_what_is_no_command_is_not_proper_to_a_server(data: bytes, kind: str) -> None:
-    """Only arrays of bulk strings come from a client; a client may get all of them."""
+    """A client sends only arrays of bulk strings, but may receive any frame."""
     client = planted(faulty.Forgetting)
     with pytest.raises(Violation, match="splitting a valid stream"):
         chunks.check(data, client)
@@ -154,14 +152,14 @@ def test_a_stream_of_what_is_no_command_is_not_proper_to_a_server(data: bytes, k
 
 
 def test_an_undocumented_error_escapes() -> None:
-    """What is not the documented error is a crash as it is."""
+    """Any error other than the documented one is a crash, and is not wrapped."""
     with pytest.raises(ValueError, match="invalid literal"):
         parse.check(b":x\r\n", planted(faulty.Escaping))
 
 
 @pytest.mark.parametrize("decoder", [faulty.Unsigned, faulty.EmptyForNull, faulty.Stripping])
 def test_a_wrong_value_is_caught_by_comparison(decoder: Callable[[], Decoder]) -> None:
-    """A parser that is wrong without an error differs from hiredis."""
+    """A parser that silently returns a wrong value disagrees with hiredis."""
     pytest.importorskip("hiredis")
     oracle = "differential: reference against hiredis: another value"
     names = caught(differential.check, planted(decoder), oracle)
@@ -183,9 +181,9 @@ def test_a_wrong_value_is_caught_by_comparison(decoder: Callable[[], Decoder]) -
 def test_a_costly_parser_is_caught_within_a_few_thousand_executions(
     decoder: Callable[[], Decoder], oracle: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """One of 64 is measured as in a worker, on seeds and mutations of them."""
+    """As in a worker, one execution in 64 is measured."""
     monkeypatch.setattr(resource, "every", 64)
-    monkeypatch.setattr(resource, "SHARE", float("inf"))  # a count, on whatever machine
+    monkeypatch.setattr(resource, "SHARE", float("inf"))  # independent of CPU speed
     monkeypatch.setattr(resource, "_sampling", resource._Sampling())
     subject = dataclasses.replace(planted(decoder), limits=None, serves=False)
     pool = [data for data in SMALL if data[:1] in b"*$:+" and b"X" not in data]
@@ -200,7 +198,7 @@ def test_a_costly_parser_is_caught_within_a_few_thousand_executions(
         except Violation as violation:
             names.add(violation.oracle)
         except ValueError:
-            continue  # the planted parser is lazy about bad numbers, which is not its fault here
+            continue  # the faulty parser does not validate numbers, which is irrelevant here
     assert any(name.startswith(oracle) for name in names), names
 
 
@@ -214,8 +212,7 @@ def test_a_costly_parser_is_caught_within_a_few_thousand_executions(
     ],
 )
 def test_the_reference_stays_far_below_the_bounds(element: bytes, size: int) -> None:
-    """The costliest elements, so many bytes in one piece and 8 KiB in chunks: half the bound, or
-    less."""
+    """The most expensive elements use under half of each bound, both whole and in chunks."""
     subject = subjects.reference_resp3()
     for total, cut in ((size, False), (8192, True)):
         count = total // len(element)
@@ -228,14 +225,14 @@ def test_the_reference_stays_far_below_the_bounds(element: bytes, size: int) -> 
 
 
 def test_measuring_seeds_raises_no_false_alarm(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Every execution measured, as in replay: the reference is clean."""
+    """Every execution is measured, as in a replay."""
     monkeypatch.setattr(resource, "every", 1)
     for data in inputs(0)[::10]:
         parse.check(data, subjects.reference())
 
 
 def test_a_known_defect_is_found_where_it_is_the_subject() -> None:
-    """What is passed over in a partner is reported of the subject."""
+    """The same defect is ignored in the implementation that the subject is compared with."""
     pytest.importorskip("hiredis")
     with pytest.raises(Violation, match="hiredis rejects a frame that reference-resp3"):
         differential.check(b"!3\r\nERR\r\n", subjects.hiredis())
@@ -250,7 +247,7 @@ def test_a_known_defect_is_found_where_it_is_the_subject() -> None:
     ],
 )
 def test_a_value_at_the_key_of_another_is_found(data: bytes) -> None:
-    """hiredis mixes up values when a key comes again; redis-py keeps the last, and is clean."""
+    """hiredis mixes up values when a key is repeated. redis-py correctly keeps the last value."""
     pytest.importorskip("hiredis")
     pytest.importorskip("redis")
     with pytest.raises(Violation, match=r"different value .* for a map with duplicate keys"):
@@ -260,7 +257,7 @@ def test_a_value_at_the_key_of_another_is_found(data: bytes) -> None:
 
 
 def test_every_declared_difference_fires() -> None:
-    """None is declared in vain: each ends some comparison of seeds and mutations."""
+    """A deviation that no seed or mutation triggers would be obsolete."""
     for package in ("redis", "hiredis", "fakeredis"):
         pytest.importorskip(package)
     deviations.fired.clear()
@@ -269,7 +266,7 @@ def test_every_declared_difference_fires() -> None:
     made = [differential.ADAPTERS[name]() for name in (*names, "hiredis", "fakeredis")]
     for data in inputs(1500, seed=4):
         for subject in made:
-            # Findings of real subjects are not this test's business.
+            # Findings in real subjects are irrelevant here.
             with contextlib.suppress(Exception):
                 differential.check(data, subject)
         if not deviations.silent():
@@ -278,7 +275,10 @@ def test_every_declared_difference_fires() -> None:
 
 
 def test_chunkings_are_a_function_of_the_input() -> None:
-    """Replay cuts where the fuzzer cut, every cut is inside, and the pieces make the whole."""
+    """A replay must split where the fuzzer did.
+
+    Every split is inside the input, and no byte is lost.
+    """
     for data in SMALL:
         if len(data) < 2:
             continue
@@ -290,7 +290,7 @@ def test_chunkings_are_a_function_of_the_input() -> None:
 
 
 def test_checks_are_fast_enough() -> None:
-    """A small input takes no longer than 2,000 rounds of a loop that adds, on whatever machine."""
+    """A small input is faster than 2,000 iterations of an addition loop on the same machine."""
     subject = subjects.reference()
     data = b"*2\r\n$4\r\nECHO\r\n$2\r\nhi\r\n"
 

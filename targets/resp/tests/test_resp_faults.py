@@ -1,4 +1,4 @@
-"""Each planted bug of the RESP reference breaks a promise on one small input, and only it does."""
+"""Each injected bug of the RESP reference is detected on a small input that otherwise passes."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ SHOWN: dict[str, tuple[Check, bytes]] = {
     "lost-sign": (differential.check, b":-5\r\n"),
 }
 AFTER_ERROR = b"\x00a b28"
-"""Among the inputs whose conversation goes on behind an error."""
+"""An input whose message sequence continues after an error reply."""
 
 
 @pytest.fixture(autouse=True)
@@ -38,13 +38,11 @@ def _measure_always(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def test_every_fault_is_shown_here() -> None:
-    """None is planted that no test knows."""
     assert SHOWN.keys() == TARGET.faults.keys()
 
 
 @pytest.mark.parametrize("name", SHOWN)
 def test_a_fault_is_caught_and_the_reference_is_clean(name: str) -> None:
-    """With the fault the check fails, without it the same input passes."""
     check, data = SHOWN[name]
     check(data, subjects.reference())
     with faults.planted(name), pytest.raises((Violation, UnicodeDecodeError)):
@@ -59,12 +57,11 @@ def test_a_fault_is_caught_and_the_reference_is_clean(name: str) -> None:
 def test_servers_answer_each_command_once(
     data: bytes, serving: Callable[[], Implementation]
 ) -> None:
-    """With white space and line ends, and when the server closes before it has read everything."""
+    """This covers whitespace, line endings, and a server that closes before reading everything."""
     serve.check(data, serving())
 
 
 def test_an_error_does_not_end_the_connection() -> None:
-    """The reference answers what comes behind it."""
     serve.check(AFTER_ERROR, subjects.reference())
 
 
@@ -81,7 +78,7 @@ def test_an_error_does_not_end_the_connection() -> None:
     ],
 )
 def test_a_server_that_errs_is_caught(replies: Callable[[bytes], bytes], said: str) -> None:
-    """Replies that are cut, too few, too many, malformed or of another value."""
+    """The replies are truncated, missing, surplus, malformed or have the wrong value."""
     good = subjects.reference()
     assert good.serve is not None
     honest = good.serve
@@ -92,7 +89,7 @@ def test_a_server_that_errs_is_caught(replies: Callable[[bytes], bytes], said: s
 
 
 def test_an_error_that_repeats_a_line_end_is_two_replies() -> None:
-    """A name that holds a reply must not become one."""
+    """A command name that contains a reply must not inject that reply."""
     good = subjects.reference()
 
     def serve_raw(data: bytes) -> bytes:
@@ -106,7 +103,6 @@ def test_an_error_that_repeats_a_line_end_is_two_replies() -> None:
 
 
 def test_round_trips_still_hold_without_faults() -> None:
-    """The context that plants a fault leaves nothing behind."""
     with faults.planted("lost-sign"):
         pass
     roundtrip.check(b"4", subjects.reference())

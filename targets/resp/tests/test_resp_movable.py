@@ -1,4 +1,4 @@
-"""What the catalogue says of movable keys is what a real server says."""
+"""The catalogue's specifications of movable keys match those of a real server."""
 
 import pytest
 

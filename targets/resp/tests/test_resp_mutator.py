@@ -1,4 +1,4 @@
-"""The mutator is a function of its arguments, keeps to its size, is fast, and reaches far."""
+"""The mutator is deterministic, respects the size limit, is fast, and reaches edge cases."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ SEEDS = pathlib.Path(__file__).parents[3] / "corpus" / "resp" / "seeds"
 
 
 def chain(seed: int, count: int, data: bytes, max_size: int = 4096) -> list[bytes]:
-    """`count` mutations of `data`, each of the one before or of `data` again."""
+    """Return `data` and `count` mutations, each of the previous result or of `data` again."""
     draw = random.Random(seed)
     found = [data]
     for at in range(count):
@@ -23,28 +23,25 @@ def chain(seed: int, count: int, data: bytes, max_size: int = 4096) -> list[byte
 
 
 def test_the_same_random_state_gives_the_same_bytes() -> None:
-    """Runs can be repeated."""
     data = b"*2\r\n+a\r\n$1\r\nb\r\n"
     assert chain(1, 200, data) == chain(1, 200, data)
     assert chain(1, 200, data) != chain(2, 200, data)
 
 
 def test_the_size_is_kept() -> None:
-    """No result is longer than asked for, from any seed."""
     for path in sorted(SEEDS.iterdir()):
         for size in (0, 1, 17, 300):
             assert all(len(data) <= size for data in chain(3, 20, path.read_bytes(), size)[1:])
 
 
 def test_it_takes_any_bytes() -> None:
-    """Streams that are no streams are mutated too."""
     draw = random.Random(4)
     for _ in range(2000):
         grammar.mutate(draw.randbytes(draw.randrange(40)), 4096, draw)
 
 
 def test_it_makes_aggregates_the_keys_of_maps() -> None:
-    """A map whose key is an array comes soon from seeds that have none."""
+    """Such maps appear quickly, although no seed contains one."""
     draw = random.Random(5)
     pool = [path.read_bytes() for path in sorted(SEEDS.iterdir())]
     pool = [data for data in pool if not has_aggregate_key(data)]
@@ -60,7 +57,7 @@ def has_aggregate_key(data: bytes) -> bool:
 
 
 def test_it_reaches_limits_and_depths() -> None:
-    """Counts at their limits, and nests at and beyond theirs, all come from a small stream."""
+    """Starting from one small stream, they trigger each of these parse errors."""
     reasons = {
         unit.refusal.partition(":")[0]
         for data in chain(6, 6000, b"*1\r\n$1\r\na\r\n")
@@ -78,7 +75,7 @@ def test_it_reaches_limits_and_depths() -> None:
 
 
 def test_it_is_fast() -> None:
-    """A mutation of a small stream takes no longer than 1,000 rounds of a loop that adds."""
+    """Mutating a small stream takes less time than 1,000 iterations of an addition loop."""
     data = b"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$1\r\nv\r\n"
     draw = random.Random(7)
 
@@ -100,5 +97,5 @@ def test_it_is_fast() -> None:
 
 
 def test_no_seed_kills_hiredis_3_1_by_itself() -> None:
-    """The seeds hold no map with an aggregate as key: the mutator has to find it."""
+    """No seed has a map with an aggregate as its key, so the mutator has to generate one."""
     assert not [path.name for path in SEEDS.iterdir() if has_aggregate_key(path.read_bytes())]

@@ -24,7 +24,7 @@ def noted() -> Iterator[list[str]]:
 
 
 def with_callback(broken: Way, callback: Any) -> Clients:
-    """Return clients of which one configuration has another response callback for GET."""
+    """Return clients in which the configuration `broken` uses `callback` for GET responses."""
     pytest.importorskip("redis", minversion="5")
 
     class Altered(Clients):

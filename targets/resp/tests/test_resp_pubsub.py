@@ -1,4 +1,4 @@
-"""The check of subscribers tells a client that gets over a malformed reply from one that spins."""
+"""The check `pubsub` detects subscribers that loop forever on a malformed reply."""
 
 import subprocess
 

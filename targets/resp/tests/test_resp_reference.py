@@ -1,4 +1,4 @@
-"""The reference parser keeps the contract, row by row, and in every chunking."""
+"""The reference parser follows every row of the contract, however the input is chunked."""
 
 from __future__ import annotations
 
@@ -78,7 +78,6 @@ def refusal(data: bytes, *, resp3: bool = False) -> str:
     ],
 )
 def test_each_row_of_resp2_gives_its_frame(data: bytes, frame: Frame) -> None:
-    """Every accepted row of the contract's table, exactly."""
     assert decode(data) == [frame]
 
 
@@ -106,7 +105,7 @@ def test_each_row_of_resp2_gives_its_frame(data: bytes, frame: Frame) -> None:
     ],
 )
 def test_each_type_of_resp3_gives_its_frame(data: bytes, frame: Frame) -> None:
-    """The newer types parse behind the flag, and are unknown bytes without it."""
+    """RESP3 types are parsed only with the flag. Without it, their type bytes are errors."""
     assert decode(data, resp3=True) == [frame]
     assert refusal(data) == f"unexpected type byte: 0x{data[0]:02x}"
 
@@ -135,12 +134,11 @@ def test_each_type_of_resp3_gives_its_frame(data: bytes, frame: Frame) -> None:
     ],
 )
 def test_each_refusal_has_the_contracts_text(data: bytes, message: str) -> None:
-    """Error texts are those of the contract."""
     assert refusal(data) == message
 
 
 def test_limits_are_exact() -> None:
-    """The stated number is accepted (more bytes are awaited), one more is refused."""
+    """A length at the limit is accepted, and the parser waits for data. One more is rejected."""
     assert decode(b"*%d\r\n" % MAX_ARRAY) == []
     assert refusal(b"*%d\r\n" % (MAX_ARRAY + 1)) == "invalid multibulk length"
     assert decode(b"$%d\r\n" % MAX_BULK) == []
@@ -148,7 +146,7 @@ def test_limits_are_exact() -> None:
 
 
 def test_depth_is_exact_and_checked_before_the_length_line() -> None:
-    """32 levels parse; the 33rd is refused at its type byte, whatever its line says."""
+    """32 levels are accepted. The 33rd is rejected at its type byte, regardless of its length."""
     (frame,) = decode(b"*1\r\n" * MAX_DEPTH + b"+OK\r\n")
     assert encode(frame) == b"*1\r\n" * MAX_DEPTH + b"+OK\r\n"
     message = "array nesting deeper than 32 levels"
@@ -158,7 +156,7 @@ def test_depth_is_exact_and_checked_before_the_length_line() -> None:
 
 
 def test_an_error_text_repeats_little_and_no_line_end() -> None:
-    """What a peer sent comes back bounded and without anything that ends a line."""
+    """Data from the peer is truncated and escaped."""
     text = refusal(b":1\n+OK\n\r" + b"x" * 100_000 + b"\r\n")
     assert len(text) < 150
     assert text.isprintable()
@@ -167,7 +165,7 @@ def test_an_error_text_repeats_little_and_no_line_end() -> None:
 
 
 def test_frames_before_an_error_are_not_lost() -> None:
-    """The error carries what the same chunk completed, and is repeated for ever."""
+    """The error carries the frames completed in the same chunk. Later calls raise it again."""
     decoder = Decoder()
     with pytest.raises(ProtocolError) as caught:
         decoder.feed(b"+a\r\n:1\r\n:x\r\n+b\r\n")
@@ -177,7 +175,7 @@ def test_frames_before_an_error_are_not_lost() -> None:
 
 
 def test_parse_takes_one_frame_and_leaves_the_rest() -> None:
-    """One frame with its length, or None for every prefix, and the buffer is never changed."""
+    """`parse` returns one frame and its length, or None for an incomplete frame."""
     data = b"*2\r\n$3\r\nabc\r\n*1\r\n:1\r\n"
     buffer = bytes(data + b"!rest")
     assert parse(buffer) == (Array((Bulk(b"abc"), Array((Integer(1),)))), len(data))
@@ -185,7 +183,7 @@ def test_parse_takes_one_frame_and_leaves_the_rest() -> None:
 
 
 def test_a_big_array_byte_by_byte() -> None:
-    """Tens of thousands of chunks complete one array without starting it again."""
+    """One array arrives in tens of thousands of chunks, and is not parsed again for each."""
     data = b"*5000\r\n" + b"$1\r\na\r\n" * 5000
     decoder = Decoder()
     frames = [frame for at in range(len(data)) for frame in decoder.feed(data[at : at + 1])]
@@ -193,7 +191,7 @@ def test_a_big_array_byte_by_byte() -> None:
 
 
 def test_consumed_bytes_are_dropped() -> None:
-    """A stream that never pauses between frames does not grow the buffer."""
+    """The buffer stays small even if no chunk ends at a frame boundary."""
     decoder = Decoder()
     for _ in range(100):
         decoder.feed(b"$5000\r\n" + b"a" * 5000 + b"\r\n$9\r\nx")
@@ -213,7 +211,7 @@ STREAMS = st.lists(st.sampled_from(PARTS), max_size=12).map(b"".join)
 @QUICK
 @given(STREAMS, st.booleans())
 def test_it_agrees_with_the_second_reading_of_the_contract(data: bytes, resp3: bool) -> None:
-    """Decoder and scanner share no code and give the same verdict."""
+    """They are independent implementations of the contract."""
     units = scan(data, resp3=resp3)
     refused = units[-1].refusal if units else ""
     try:
@@ -229,7 +227,6 @@ def test_it_agrees_with_the_second_reading_of_the_contract(data: bytes, resp3: b
 @QUICK
 @given(STREAMS, st.lists(st.integers(0, 60), max_size=6), st.booleans())
 def test_any_chunking_gives_the_same(data: bytes, cuts: list[int], resp3: bool) -> None:
-    """Frames and error text do not depend on where the stream is cut."""
 
     def outcome(chunks: list[bytes]) -> tuple[list[Frame], str]:
         decoder, frames = Decoder(resp3=resp3), list[Frame]()
@@ -248,7 +245,6 @@ def test_any_chunking_gives_the_same(data: bytes, cuts: list[int], resp3: bool) 
 @QUICK
 @given(st.binary(max_size=200), st.booleans())
 def test_what_is_encoded_is_decoded(data: bytes, resp3: bool) -> None:
-    """decode(encode(frame)) is the frame, for all kinds of frames."""
     frames = generate(data, resp3=resp3)
     stream = b"".join(encode(frame) for frame in frames)
     assert [encode(frame) for frame in decode(stream, resp3=resp3)] == [
@@ -257,6 +253,6 @@ def test_what_is_encoded_is_decoded(data: bytes, resp3: bool) -> None:
 
 
 def test_a_line_text_with_a_line_end_is_not_encoded() -> None:
-    """The encoder refuses to write what would be read as two frames."""
+    """It would be parsed as two frames."""
     with pytest.raises(ValueError, match="CRLF"):
         encode(Array((Simple("a\r\n+b"),)))

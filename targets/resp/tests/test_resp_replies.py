@@ -1,4 +1,6 @@
-"""Replies of the catalogue are proper in both protocols, and what a client does to them is seen."""
+"""The catalogue's replies are valid in both protocols, and clients that mishandle them are
+detected.
+"""
 
 from __future__ import annotations
 
@@ -46,7 +48,7 @@ def drawn(name: bytes, times: int) -> list[asked.Source]:
 
 
 def altered(change: Callable[[Any], None], ways: tuple[Way, ...] = replies.WAYS) -> Clients:
-    """redis-py with `change` made to its clients of these ways."""
+    """Return redis-py with `change` applied to the clients whose configuration is in `ways`."""
 
     class Altered(Clients):
         def _client(self, way: Way) -> Any:
@@ -67,7 +69,7 @@ def frames_of(frame: Frame) -> list[Frame]:
 
 @pytest.mark.parametrize("name", CATALOGUE)
 def test_every_reply_is_proper_in_both_protocols(name: bytes) -> None:
-    """The reference reads each as one frame, and RESP2 is given none of the types of RESP3."""
+    """The reference parses each as one frame, and the RESP2 form contains no RESP3 types."""
     for draw in drawn(name, 8):
         exchange = CATALOGUE[name](draw)
         old = older(exchange.older or exchange.reply)
@@ -83,20 +85,18 @@ def test_every_reply_is_proper_in_both_protocols(name: bytes) -> None:
 
 @pytest.mark.parametrize("name", CATALOGUE)
 def test_the_installed_release_has_every_command(name: bytes, clients: Clients) -> None:
-    """No entry is passed over for a method or an argument that is spelled wrongly."""
+    """A misspelled method or argument would silently exclude a catalogue entry."""
     for draw in drawn(name, 8):
         assert clients.supports(CATALOGUE[name](draw))
 
 
 def test_seeds_pass(clients: Clients) -> None:
-    """The seeds are replies that the installed release reads as it promises."""
     for path in SEEDS:
         assert asked.read(path.read_bytes()) is not None
         replies.check(path.read_bytes(), clients)
 
 
 def test_what_names_no_command_is_passed_over(clients: Clients) -> None:
-    """Neither asks anything."""
     for data in (b"", b"\n", b"NO SUCH\n\x00", b"\xff"):
         replies.check(data, clients)
 
@@ -107,7 +107,7 @@ def test_what_names_no_command_is_passed_over(clients: Clients) -> None:
 def test_a_client_reads_what_was_put(
     clients: Clients, asynchronous: bool, pipelined: bool, hiredis: bool
 ) -> None:
-    """In every way, and again after it failed."""
+    """This holds in every configuration, and again after an error."""
     way = Way(3, asynchronous=asynchronous, pipelined=pipelined, hiredis=hiredis)
     if not clients.can(way):
         pytest.skip("this release has no such way")
@@ -119,7 +119,6 @@ def test_a_client_reads_what_was_put(
 
 
 def test_a_part_that_is_lost_is_found() -> None:
-    """A callback that forgets an entry of a map."""
     pytest.importorskip("redis")
     subject = altered(
         lambda client: client.set_response_callback("HGETALL", lambda _reply, **_options: {})
@@ -129,7 +128,7 @@ def test_a_part_that_is_lost_is_found() -> None:
 
 
 def test_a_type_that_is_not_documented_is_found() -> None:
-    """A callback that gives a list for a number."""
+    """The faulty callback returns a list instead of a number."""
     pytest.importorskip("redis")
     subject = altered(
         lambda client: client.set_response_callback("TTL", lambda reply, **_options: [reply])
@@ -142,7 +141,6 @@ def test_a_type_that_is_not_documented_is_found() -> None:
     ("change", "what"), [(1, "asyncio"), (2, "the parser in C"), (3, "a transaction")]
 )
 def test_a_value_that_depends_on_the_way_is_found(change: int, what: str) -> None:
-    """A callback that only some clients have."""
     pytest.importorskip("redis")
     pytest.importorskip("hiredis")
     (step,) = replies.CHANGES[change]
@@ -172,7 +170,7 @@ def _forget_in_pipelines(client: Any) -> None:
 
 
 def test_an_exception_of_a_callback_escapes() -> None:
-    """What is not documented is the engine's to see."""
+    """An undocumented exception must reach the engine."""
     pytest.importorskip("redis")
 
     def broken(reply: object, **_options: object) -> object:
@@ -184,7 +182,6 @@ def test_an_exception_of_a_callback_escapes() -> None:
 
 
 def test_a_reply_that_is_refused_is_found() -> None:
-    """A client that takes a value for an error of its own."""
     redis = pytest.importorskip("redis")
 
     def refuse(_reply: object, **_options: object) -> object:
@@ -196,7 +193,7 @@ def test_a_reply_that_is_refused_is_found() -> None:
 
 
 def test_numbers_are_compared_as_numbers_and_texts_as_texts() -> None:
-    """Protocols say numbers in several ways; what is no number is kept as it is."""
+    """The protocols encode numbers in several ways. Other values are compared unchanged."""
     for left, right in (
         (b"1.50", 1.5),
         (b"3", 3.0),
@@ -210,7 +207,7 @@ def test_numbers_are_compared_as_numbers_and_texts_as_texts() -> None:
 
 
 def test_equal_values_of_other_types_are_not_the_same() -> None:
-    """A pair is no list, and a number no truth."""
+    """For example, a tuple differs from a list, and 1 differs from True."""
     assert replies._same({b"a": [1, (2.0, None)]}, {b"a": [1, (2.0, None)]})
     for left, right in ((1, True), ([1], (1,)), ({"a": 1}, {"a": 1.0}), ([1], [1, 2]), (b"", "")):
         assert not replies._same(left, right)
@@ -233,13 +230,13 @@ def test_equal_values_of_other_types_are_not_the_same() -> None:
     ],
 )
 def test_doubles_are_spelled_as_servers_do(value: float, text: bytes) -> None:
-    """With the fewest digits, and with an exponent where that is shorter."""
+    """The format has the fewest digits, and an exponent if that is shorter."""
     assert spelled(value) == text
     assert float(text) == value
 
 
 def test_older_servers_say_the_same_with_fewer_types() -> None:
-    """Maps are flat, sets are arrays, doubles are texts."""
+    """Maps are flattened, sets become arrays, and doubles become strings."""
     new = Map(((Bulk(b"a"), Double(1.5)), (Bulk(b"b"), Set((Integer(1),)))))
     assert older(new) == Array((Bulk(b"a"), Bulk(b"1.5"), Bulk(b"b"), Array((Integer(1),))))
     assert sorted(map(repr, leaves(new))) == ["1", "1.5", "b'a'", "b'b'"]
@@ -247,7 +244,7 @@ def test_older_servers_say_the_same_with_fewer_types() -> None:
 
 
 def test_bytes_are_decisions_and_zeros_follow_them() -> None:
-    """Every byte string will do, and its end is the simplest."""
+    """Any byte string works. Once it runs out, the simplest choice is made."""
     source = asked.Source(b"\x05\xff\x01")
     assert source.integer(0, 9) == 5
     assert source.chance(0.1)
@@ -258,7 +255,7 @@ def test_bytes_are_decisions_and_zeros_follow_them() -> None:
 
 
 def test_tokens_and_mutations_keep_to_the_line() -> None:
-    """A minimizer takes out bytes; a mutation keeps the command or names another."""
+    """The command line is one token. A mutation keeps the command or selects another one."""
     data = b"XREAD\n\x01\x02"
     assert asked.tokens(data) == [b"XREAD\n", b"\x01", b"\x02"]
     rng = random.Random(1)

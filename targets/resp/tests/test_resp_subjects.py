@@ -1,4 +1,7 @@
-"""Adapters turn documented errors into ProtocolError, values into frames, and let the rest out."""
+"""Adapters convert values to frames and documented errors to ProtocolError.
+
+Other errors propagate.
+"""
 
 from __future__ import annotations
 
@@ -52,7 +55,7 @@ def load(name: str) -> Implementation:
 
 
 def test_the_declaration_matches_the_adapters() -> None:
-    """The default subject comes first, and every adapter makes the subject of its name."""
+    """The default subject comes first, and every adapter returns the subject with its name."""
     assert next(iter(TARGET.subjects)) == "reference"
     assert list(TARGET.checks["parse"].subjects or ()) == list(PACKAGES)
     for name in PACKAGES:
@@ -60,7 +63,7 @@ def test_the_declaration_matches_the_adapters() -> None:
 
 
 def test_nothing_is_imported_before_an_adapter_is_called() -> None:
-    """Listing targets and loading adapters import no subject."""
+    """Listing targets and loading adapters must not import any subject."""
     code = (
         "import sys\n"
         "from fuzzfarm.targets.resp import differential, replies, subjects\n"
@@ -74,7 +77,7 @@ def test_nothing_is_imported_before_an_adapter_is_called() -> None:
 
 @pytest.mark.parametrize("name", PACKAGES)
 def test_a_command_is_read_whole_and_in_pieces(name: str) -> None:
-    """Every subject keeps its place when bytes run out."""
+    """Every subject resumes correctly when more bytes arrive."""
     subject = load(name)
     expected = view([Array((Bulk(b"GET"), Bulk(b" k")))], subject.merges)
     for chunks in (
@@ -101,7 +104,7 @@ def test_a_command_is_read_whole_and_in_pieces(name: str) -> None:
     ],
 )
 def test_a_documented_error_is_a_protocol_error(name: str, data: bytes) -> None:
-    """It ends the stream as the outcome that checks expect, and keeps earlier frames."""
+    """The error ends the stream, and earlier frames are kept."""
     subject = load(name)
     assert run(subject, [data]).error is not None
     with pytest.raises(ProtocolError):
@@ -110,7 +113,7 @@ def test_a_documented_error_is_a_protocol_error(name: str, data: bytes) -> None:
 
 
 def test_values_of_resp3_become_frames() -> None:
-    """Maps, booleans, doubles, null, errors and pushes of hiredis."""
+    """This covers the maps, booleans, doubles, nulls, errors and pushes that hiredis returns."""
     data = b"%2\r\n+a\r\n#f\r\n+b\r\n,1.5\r\n_\r\n-ERR no\r\n>1\r\n+m\r\n*1\r\n%0\r\n"
     frames = run(load("hiredis"), [data]).frames
     assert frames[:3] == (
@@ -124,7 +127,6 @@ def test_values_of_resp3_become_frames() -> None:
 
 @pytest.mark.parametrize("about", [b"message", b"invalidate"])
 def test_pushes_of_redis_py_are_seen(about: bytes) -> None:
-    """A push is a frame of its own, and the reply behind it another."""
     for name in ("redis-py-resp3", "redis-py-async-resp3", "redis-py-hiredis"):
         subject = differential.ADAPTERS[name]()
         frames = run(subject, [b">2\r\n+%b\r\n:1\r\n:2\r\n" % about]).frames
@@ -132,7 +134,7 @@ def test_pushes_of_redis_py_are_seen(about: bytes) -> None:
 
 
 def test_deep_values_are_converted_without_recursion() -> None:
-    """A nest deeper than Python's stack is no fault of the adapter."""
+    """Nesting beyond Python's recursion limit must not crash the adapter."""
     value: object = 1
     for _ in range(50_000):
         value = [value]
@@ -142,13 +144,13 @@ def test_deep_values_are_converted_without_recursion() -> None:
 
 
 def test_an_unknown_value_is_named() -> None:
-    """A new kind of value is a mistake of ours, not silence."""
+    """An unsupported type is a bug in the adapter, and must not be ignored."""
     with pytest.raises(TypeError, match="no frame for a value of type object"):
         to_frame(object())
 
 
 class OldReader:
-    """The blocking reader of an old fakeredis, in its own words."""
+    """A copy of the blocking reader of an old fakeredis release."""
 
     def __init__(self, reader: io.RawIOBase) -> None:
         self.reader = reader
@@ -166,7 +168,7 @@ class OldReader:
 
 
 def test_a_blocking_reader_is_started_again_where_its_bytes_end() -> None:
-    """Chunks do not show to a reader that blocks, and finished commands are not read twice."""
+    """The reader does not notice the chunking, and completed commands are not parsed twice."""
     decoder = subjects._FakeredisReaderDecoder(OldReader)
     data = COMMAND * 3
     frames = [frame for at in range(len(data)) for frame in decoder.feed(data[at : at + 1])]
@@ -174,7 +176,7 @@ def test_a_blocking_reader_is_started_again_where_its_bytes_end() -> None:
 
 
 def test_merged_kinds_compare_equal_and_others_do_not() -> None:
-    """A view forgets exactly what the implementation cannot tell."""
+    """A view drops exactly the distinctions that the implementation cannot make."""
     simple, bulk = to_frame(b"a"), Bulk(b"a")
     texts = frozenset({"simple as bulk"})
     assert view([simple], texts) == view([bulk], texts)
@@ -185,7 +187,10 @@ def test_merged_kinds_compare_equal_and_others_do_not() -> None:
 
 
 def test_maps_compare_as_the_dictionaries_that_they_become() -> None:
-    """Of equal keys the first stays and the last value wins; errors are never equal."""
+    """For duplicate keys, the first key and the last value are kept.
+
+    Errors never equal each other.
+    """
     as_dictionary = frozenset({"map as dictionary"})
     one, two, true = Integer(1), Integer(2), Boolean(True)
     sent = Map(((one, one), (NULL, one), (true, two), (Double(1.0), true), (NULL, two)))

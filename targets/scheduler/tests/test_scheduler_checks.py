@@ -1,4 +1,4 @@
-"""The checks see planted and real failures, and pass the reference and current packages."""
+"""The checks detect injected and real bugs, and pass on the reference and on current packages."""
 
 from __future__ import annotations
 
@@ -79,7 +79,7 @@ def answers(*moments: datetime.datetime) -> Callable[[Question], tuple[datetime.
 
 
 def test_the_calendar_is_searched_to_its_ends() -> None:
-    """A search that ends a year too early is seen, whichever end it is."""
+    """A search that stops a year too early is detected in both directions."""
     silent = lying(following=answers(), preceding=answers())
     with pytest.raises(Violation, match="next: the search ends although there is a match"):
         walk.check_next(asked("0 0 1 12 *", datetime.datetime(4998, 12, 31)), silent)
@@ -147,7 +147,7 @@ def test_refusing_and_accepting_wrongly_are_seen() -> None:
     ("text", "there"), [("0 0 30 2 *", False), ("0 0 31 4,6 *", False), ("0 0 29 2 *", True)]
 )
 def test_strict_validation_is_held_to_the_calendar(text: str, there: bool) -> None:
-    """A subject that errs about days that no month has is seen, whichever way it errs."""
+    """Accepting an impossible date and rejecting a possible one are both detected."""
 
     def says(possible: bool) -> Cron:
         reads = {"dialect": CRONITER, "parse": lambda *_: None}
@@ -172,7 +172,7 @@ def test_words_that_leave_something_out_are_seen() -> None:
         )
 
     describe.check(("0 12 * * 1", Wording()), says("At 12:00, only on Monday"))
-    # `*/1` is every day: the 6 beside it says nothing more.
+    # `*/1` means every day, so the 6 adds nothing.
     describe.check(("0 12 * * 6,*/1", Wording()), says("At 12:00"))
     describe.check(("0 12 24,*/1 * 0-5", Wording()), says("At 12:00"))
     for words, broken in (

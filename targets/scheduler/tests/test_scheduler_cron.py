@@ -1,4 +1,4 @@
-"""The strict grammar, its meaning and the brute force, against what the documents say."""
+"""The strict grammar, its semantics and the brute-force search match the documentation."""
 
 from __future__ import annotations
 
@@ -98,7 +98,7 @@ def test_what_croniter_accepts_must_be_described() -> None:
 
 
 def test_steps_from_the_start_are_not_judged_where_a_week_may_go_round() -> None:
-    """croniter's README: a range that wraps keeps its steps. Whether `4-7` does, it leaves open."""
+    """croniter's README specifies steps for ranges that wrap, but not whether `4-7` wraps."""
     start, stepped = datetime.datetime(2023, 1, 14), Options(from_start=True)
     assert read("* * * * 4-7/3", CRONITER, stepped, start).schedule is None
     assert read("* * * * 4-7/3", CRONITER, Options(), start).schedule is not None

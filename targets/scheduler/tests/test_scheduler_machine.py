@@ -1,4 +1,4 @@
-"""The machine finds each planted fault of the scheduler, and nothing where none is."""
+"""The state machine detects each injected scheduler bug, and passes on the unmodified reference."""
 
 from __future__ import annotations
 
@@ -25,19 +25,22 @@ FROM_THE_FIELDS = (
     *("keeps-seconds", "skips-january", "searches-on", "empty-part", "leap-by-four"),
     *("gap-never", "overlap-twice"),
 )
-"""Faults of expressions that the machine sees, too."""
+"""The injected bugs in cron expressions that the state machine also detects."""
 STARTS = (3, 8, 5, 2, 6, 4, 1, 7, *range(9, 41))
-"""Seeds of which one has to find a fault. What a seed makes depends on the modules that were
-imported before; the faults that are seldom found are found by a third of them."""
+"""The seeds to try, at least one of which must find each injected bug.
+
+The sequences for a seed depend on the modules imported earlier. About a third of the seeds find the
+rarest bugs.
+"""
 
 
 def run(subject: types.SimpleNamespace, examples: int, start: int = 1) -> None:
-    """So many sequences of steps, the same each time."""
+    """Run `examples` deterministic step sequences from the seed `start`."""
     machines.run(machine(subject), examples, start)
 
 
 def fails(start: int) -> bool:
-    """Whether the reference fails in the sequences that begin with this seed."""
+    """Return whether the reference fails on the sequences from this seed."""
     try:
         run(REFERENCE, 40, start)
     except (Violation, SchedulerError, ValueError):
@@ -83,10 +86,10 @@ EACH_HALF_HOUR = (part("*/30", 0, 30), part("*", *range(24)), *EVERY_DAY)
     ("parts", "after_s", "expected_s"),
     [
         (HALF_PAST_TWO, 1_711_760_400, 1_711_762_200),  # the day before a gap, 01:30 UTC
-        (HALF_PAST_TWO, 1_711_762_200, 1_711_846_800),  # in the gap: 03:00 of the new time
-        (HALF_PAST_TWO, 1_729_987_200, 1_729_989_000),  # shown twice: the first time
-        (HALF_PAST_TWO, 1_729_989_000, 1_730_079_000),  # and not the second time
-        (EACH_HALF_HOUR, 1_729_989_000, 1_729_990_800),  # which a job by the clock has
+        (HALF_PAST_TWO, 1_711_762_200, 1_711_846_800),  # in the gap: 03:00 summer time
+        (HALF_PAST_TWO, 1_729_987_200, 1_729_989_000),  # a repeated hour: the first occurrence
+        (HALF_PAST_TWO, 1_729_989_000, 1_730_079_000),  # but not the second occurrence
+        (EACH_HALF_HOUR, 1_729_989_000, 1_729_990_800),  # a half-hourly job runs in both
     ],
 )
 def test_the_model_knows_what_changes_of_clocks_do(

@@ -1,4 +1,4 @@
-"""A folder of job files survives kill -9 and damage, and loses no change of several processes."""
+"""The job store survives kill -9 and corruption, and loses no concurrent change."""
 
 from __future__ import annotations
 
@@ -70,7 +70,7 @@ def scheduler(folder: pathlib.Path, fired: list[Firing] | None = None) -> Schedu
 
 @pytest.mark.parametrize("lines", [1, 7, 20])
 def test_what_was_said_to_be_saved_survives_a_kill(tmp_path: pathlib.Path, lines: int) -> None:
-    """A child is killed while it saves, at no moment in particular."""
+    """The child process is killed at an arbitrary point while it saves jobs."""
     with child(ADDS, tmp_path, "job") as running:
         assert running.stdout is not None
         said = [running.stdout.readline().strip() for _ in range(lines)]

@@ -1,4 +1,4 @@
-"""What is read off a statement: tables, columns and aliases for sql-metadata."""
+"""Tests for the tables, columns and aliases that sql-metadata is expected to return."""
 
 from __future__ import annotations
 
@@ -23,14 +23,14 @@ def _values(text: str) -> dict[str, Any]:
 
 
 def _ask_everything() -> None:
-    """Each question that the statement has an answer to."""
+    """Check every attribute for which the statement `JOINED` has an expected value."""
     answer = sql_metadata().operations["answers"]
     for number in range(20):
         answer(JOINED, Choices(bytes((number,))))
 
 
 def test_names_are_told_by_their_place() -> None:
-    """A name before a column stands for its table, and an alias for its columns."""
+    """A qualifier resolves to its table, and a column alias to its columns."""
     found = _values(JOINED)
     assert found["tables"] == {"s1.t1", "t2"}
     assert found["columns"] == {"s1.t1.c1", "t2.c2", "c3", "t2.c1"}
@@ -40,7 +40,7 @@ def test_names_are_told_by_their_place() -> None:
 
 
 def test_what_with_and_from_make_is_no_table() -> None:
-    """Columns of theirs are those that they are made of."""
+    """Their columns resolve to the underlying columns."""
     found = _values("WITH w1 AS (SELECT c1 FROM t1) SELECT w1.c1 FROM w1 LIMIT 1 OFFSET 10")
     assert (found["tables"], found["columns"], found["with_names"]) == ({"t1"}, {"c1"}, ["w1"])
     assert found["limit_and_offset"] == (1, 10)
@@ -48,7 +48,6 @@ def test_what_with_and_from_make_is_no_table() -> None:
 
 
 def test_values_are_those_of_the_literals() -> None:
-    """Rows of an INSERT, one or many."""
     text = "INSERT INTO t1 (c1) VALUES (1), ('k1''k2')"
     assert _values(text)["values"] == [[1], ["k1'k2"]]
     assert _values("REPLACE INTO t1 VALUES (1.5)")["values"] == [1.5]
@@ -65,12 +64,12 @@ def test_values_are_those_of_the_literals() -> None:
     ],
 )
 def test_nothing_is_claimed_of_what_may_mean_two_things(text: str) -> None:
-    """A name of no table, columns that nobody makes, two ways of quoting, other grammars."""
+    """This covers unknown qualifiers and columns, mixed quoting, and other dialects."""
     assert answers.answers(text) is None
 
 
 def test_what_is_written_mostly_has_answers() -> None:
-    """Names before columns are those of the statement's own tables."""
+    """The generator qualifies columns only with the statement's own tables."""
     draw = drawing.from_random(random.Random(1))
     made = [answers.write(draw, 8) for _ in range(100)]
     assert sum(answers.answers(text) is not None for text in made) > 70
@@ -86,7 +85,7 @@ def test_what_is_written_mostly_has_answers() -> None:
     ],
 )
 def test_a_wrong_answer_has_a_name_without_names(spoil: Any, oracle: str) -> None:
-    """The right ones pass; what is lost or invented is told by the rules that have it."""
+    """A missing or surplus name is described by the grammar rules that contain it."""
     import sql_metadata as package
 
     _ask_everything()

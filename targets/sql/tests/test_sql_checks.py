@@ -1,4 +1,4 @@
-"""Checks are silent on the reference, and each of its faults is caught by its check."""
+"""The checks pass on the reference, and detect each of its injected bugs."""
 
 from __future__ import annotations
 
@@ -55,7 +55,6 @@ CAUGHT: dict[str, tuple[Check, bytes, str]] = {
 
 @pytest.mark.parametrize("name", sorted(CAUGHT))
 def test_a_fault_is_caught_by_its_check_and_is_the_only_cause(name: str) -> None:
-    """A small input fails with the fault, with the oracle's words, and passes without."""
     check, data, words = CAUGHT[name]
     with faults.planted(name):
         faulty = subjects.reference()
@@ -65,7 +64,10 @@ def test_a_fault_is_caught_by_its_check_and_is_the_only_cause(name: str) -> None
 
 
 def _oracle(check: Check, data: bytes, subject: Implementation) -> str:
-    """What the check says; on a busy machine one measurement of time may say nothing."""
+    """Return the crash key, or "" if the check passes.
+
+    A timing check may miss on a busy machine.
+    """
     try:
         check(data, subject)
     except Violation as violation:
@@ -83,7 +85,7 @@ def _oracle(check: Check, data: bytes, subject: Implementation) -> str:
 def test_a_fault_that_raises_is_caught_by_total(
     name: str, data: bytes, error: type[Exception]
 ) -> None:
-    """What the reference raises escapes from the check, and nothing does without the fault."""
+    """The exception propagates from the check."""
     with faults.planted(name):
         faulty = subjects.reference()
     with pytest.raises(error):
@@ -92,13 +94,11 @@ def test_a_fault_that_raises_is_caught_by_total(
 
 
 def test_every_fault_has_a_test() -> None:
-    """A fault that no test plants could not be missed."""
     assert set(TARGET.faults) == set(CAUGHT) | {"label-cuts-letters", "nesting-recurses"}
 
 
 @pytest.mark.parametrize("check", sorted(FAST))
 def test_checks_are_silent_on_the_reference(check: str) -> None:
-    """Seeds and mutations of them show nothing in the reference."""
     reference = subjects.reference()
     draw = random.Random(1)
     for data in SEEDS:
@@ -109,12 +109,12 @@ def test_checks_are_silent_on_the_reference(check: str) -> None:
 
 @pytest.mark.parametrize("data", [b"IN (1, 2) ", b"/* ", b"'", b"(", b"VALUES (1), ", b"$a$"])
 def test_the_reference_is_linear_where_lists_and_quotes_repeat(data: bytes) -> None:
-    """What makes normalizers quadratic does not make this one."""
+    """These inputs make other normalizers take quadratic time."""
     linear.check(data + b"\0" + WHOLE, subjects.reference())
 
 
 def test_the_input_says_what_grows() -> None:
-    """Places in characters say what is repeated, and what as often behind a gap."""
+    """Character offsets select a part to repeat, and a later part to repeat equally often."""
     grown = linear._marked("a(1)b", implementation.Choices(bytes([1, 0, 1, 1])))
     assert grown is not None
     assert grown.at(9) == b"a(((1)))b"
@@ -124,7 +124,7 @@ def test_the_input_says_what_grows() -> None:
 
 
 def test_choices_run_out_to_the_first() -> None:
-    """An input without choices is one with default options."""
+    """An input without choice bytes therefore uses the default options."""
     assert implementation.read(b"SELECT 1")[1].choice("abc") == "a"
     text, choices = implementation.read(b"SELECT 1\0\x01\0")
     assert (text, choices.flag(), choices.flag(), choices.integer(5, 9)) == (
@@ -134,7 +134,7 @@ def test_choices_run_out_to_the_first() -> None:
 
 
 def test_a_short_text_that_takes_long_is_a_crash_of_total() -> None:
-    """A regular expression that takes exponential time is seen long before the time limit."""
+    """An exponential regular expression is detected long before the timeout."""
     slow = Implementation(
         name="slow", operations={"match": lambda text, _: re.match(r"'(\\\\|[^'])*'", text)}
     )
@@ -144,7 +144,7 @@ def test_a_short_text_that_takes_long_is_a_crash_of_total() -> None:
 
 
 def test_dear_texts_have_a_share_of_the_time_only(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Of many inputs; an input that is looked at alone is always run."""
+    """The limit applies only while fuzzing. A replayed input always runs."""
     assert not total.is_dear(b"SELECT a, b, count(*) FROM t WHERE a = 'b' AND (c = 1 OR d = 2)")
     assert total.is_dear(b"f(" * 20)
     assert total.is_dear(b"a " * 400)
@@ -164,7 +164,7 @@ def test_dear_texts_have_a_share_of_the_time_only(monkeypatch: pytest.MonkeyPatc
 
 
 def test_nothing_is_timed_when_nothing_is_to_be_measured(monkeypatch: pytest.MonkeyPatch) -> None:
-    """The text is run once, as it is."""
+    """The input runs once, unchanged."""
     monkeypatch.setattr(resource, "every", resource.NEVER)
     seen: list[str] = []
 

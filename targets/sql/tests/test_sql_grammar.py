@@ -1,4 +1,4 @@
-"""Inputs are of every kind, within their size, the same for the same random numbers."""
+"""The SQL grammar covers every kind of token, respects the size limit and is deterministic."""
 
 from __future__ import annotations
 
@@ -12,7 +12,6 @@ from fuzzfarm.targets.toolkit import drawing
 
 
 def test_mutations_are_deterministic_and_keep_to_the_size() -> None:
-    """Equal arguments give equal bytes, of any size allowed."""
     data = b"SELECT a, 'b' FROM t WHERE c IN (1, 2)\0\x01\x02"
     for seed in range(300):
         size = 1 + seed * 3
@@ -22,7 +21,7 @@ def test_mutations_are_deterministic_and_keep_to_the_size() -> None:
 
 
 def test_pieces_for_the_minimizer_join_to_the_input() -> None:
-    """Also where bytes are no UTF-8, and where there are choices."""
+    """This includes invalid UTF-8 and inputs with choice bytes."""
     draw = random.Random(3)
     for _ in range(300):
         data = grammar.mutate(draw.randbytes(draw.randint(0, 30)), 500, draw)
@@ -30,7 +29,7 @@ def test_pieces_for_the_minimizer_join_to_the_input() -> None:
 
 
 def test_the_grammar_writes_every_kind_of_token() -> None:
-    """Four hundred inputs hold every kind that the scanner knows, never closed ones as well."""
+    """400 inputs contain every kind that the scanner knows, including unterminated ones."""
     draw = drawing.from_random(random.Random(4))
     kinds: set[tuple[str, bool]] = set()
     for _ in range(400):
@@ -42,7 +41,7 @@ def test_the_grammar_writes_every_kind_of_token() -> None:
 
 
 def test_the_grammar_repeats_what_escapes_within_what_is_open() -> None:
-    """Open texts of nothing but backslashes, where regular expressions take exponential time."""
+    """Regular expressions can take exponential time on an unterminated string of backslashes."""
     draw = drawing.from_random(random.Random(5))
     texts = [implementation.read(grammar.build(draw))[0] for _ in range(3000)]
     assert sum(bool(re.search(r"['\"]\\{16}", text)) for text in texts) >= 5
@@ -53,5 +52,4 @@ def test_the_grammar_repeats_what_escapes_within_what_is_open() -> None:
 @settings(max_examples=30, deadline=None, suppress_health_check=list(HealthCheck))
 @given(grammar.GRAMMAR.strategy())
 def test_hypothesis_draws_the_same_inputs(data: bytes) -> None:
-    """The strategy gives bytes that an input can be read from."""
     assert isinstance(implementation.read(data)[0], str)

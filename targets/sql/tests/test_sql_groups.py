@@ -1,4 +1,4 @@
-"""How sqlparse groups tokens, and the room that it has for it."""
+"""Tests for the checks of sqlparse's token grouping and recursion depth."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 
 
 def test_the_current_release_groups_what_the_grammar_writes() -> None:
-    """With blanks between words; what else separates them is another question."""
+    """Words are separated by single spaces here. Other separators are not tested."""
     draw = drawing.from_random(random.Random(2))
     for _ in range(150):
         groups(" ".join(groupings.write(draw).split()), Choices())
@@ -38,11 +38,11 @@ def test_the_current_release_groups_what_the_grammar_writes() -> None:
 def test_a_group_that_is_not_made_is_seen(
     step: str, text: str, oracle: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Each of sqlparse's steps, left out."""
+    """Each case disables one of sqlparse's grouping steps."""
     groups(text, Choices())
 
     def nothing(*_arguments: Any) -> None:
-        """Groups nothing."""
+        """Leave the tokens ungrouped."""
 
     monkeypatch.setattr(grouping, step, nothing)
     with pytest.raises(Violation, match=oracle):
@@ -50,14 +50,12 @@ def test_a_group_that_is_not_made_is_seen(
 
 
 def test_a_group_that_answers_otherwise_is_seen(monkeypatch: pytest.MonkeyPatch) -> None:
-    """An alias is the last word."""
     monkeypatch.setattr(sqlparse.sql.Identifier, "get_alias", lambda _: None)
     with pytest.raises(Violation, match="aliased answers otherwise"):
         groups("SELECT a AS b, c FROM t1", Choices())
 
 
 def test_little_room_is_little_and_is_given_back() -> None:
-    """As many calls as it says, and the limit afterwards is the one before."""
 
     def calls(depth: int) -> int:
         return 0 if depth == 0 else 1 + calls(depth - 1)
@@ -72,7 +70,7 @@ def test_little_room_is_little_and_is_given_back() -> None:
 
 @pytest.mark.parametrize(("opening", "closing"), [("(", ")"), ("CASE WHEN ", " END"), ("f(", ")")])
 def test_what_sqlparse_allows_has_room(opening: str, closing: str) -> None:
-    """No level of nesting is a finding, whether sqlparse takes or refuses it."""
+    """No depth is a finding, whether sqlparse accepts or rejects it."""
     for depth in (40, 99, 150):
         text = opening * depth + "a" + closing * depth
         sqlparse_operations.parse(text, Choices())
@@ -81,5 +79,5 @@ def test_what_sqlparse_allows_has_room(opening: str, closing: str) -> None:
 
 
 def test_source_with_nul_is_judged_by_its_layout_only() -> None:
-    """Neither SQL nor Python can have one."""
+    """Neither SQL nor Python source may contain a NUL."""
     assert sqlparse_format.python("sql = 'SELECT \0'") == "SELECT \0"

@@ -1,4 +1,4 @@
-"""What is asked of sql-metadata, and what the grammar knows of a statement."""
+"""Tests for the checks of sql-metadata, and for the facts that the grammar derives."""
 
 from __future__ import annotations
 
@@ -24,12 +24,10 @@ QUERY = "WITH x1 AS (SELECT c1 FROM t1) SELECT c1 FROM x1 JOIN s1.t2 AS x2 ON x1
     ],
 )
 def test_facts_are_read_off_the_grammar(text: str, kind: str, tables: set[str]) -> None:
-    """Kind and tables of standard SQL."""
     assert facts(text) == Facts(kind, frozenset(tables))
 
 
 def test_no_facts_of_what_is_not_standard() -> None:
-    """Nothing is claimed of it."""
     assert facts("SELECT c1 FROM t1 FINAL") is None
     assert facts("SELECT c1 FROM x1") is None
 
@@ -43,7 +41,6 @@ def test_no_facts_of_what_is_not_standard() -> None:
     ],
 )
 def test_a_wrong_answer_is_seen(found: Facts, oracle: str) -> None:
-    """Kind and tables are compared."""
     right = Implementation(name="x", operations={}, facts=lambda _: facts("SELECT c1 FROM t1"))
     agree.check(b"SELECT c1 FROM t1", right)
     with pytest.raises(Violation, match=oracle):
@@ -53,7 +50,7 @@ def test_a_wrong_answer_is_seen(found: Facts, oracle: str) -> None:
 
 
 def test_a_statement_is_written_otherwise() -> None:
-    """Only what does not matter changes: names and texts stay."""
+    """Names and strings stay unchanged."""
     assert _varied("SELECT c1 FROM t1 WHERE c2 = 'Ab'", "lower case") == (
         "select c1 from t1 where c2 = 'Ab'"
     )
@@ -61,7 +58,6 @@ def test_a_statement_is_written_otherwise() -> None:
 
 
 def test_the_current_release_answers() -> None:
-    """All attributes, in any order."""
     pytest.importorskip("sql_metadata")
     from fuzzfarm.targets.sql.implementation import Choices
     from fuzzfarm.targets.sql.sql_metadata import sql_metadata

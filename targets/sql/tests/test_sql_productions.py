@@ -1,4 +1,4 @@
-"""A grammar writes what it reads, and says how."""
+"""Tests for generating and matching statements with a production grammar."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ name =
 
 @pytest.mark.parametrize("name", DIALECTS)
 def test_what_a_dialect_writes_it_reads(name: str) -> None:
-    """Nearly all: the few that are too long to say are no problem, a wrong reader would be."""
+    """Long statements are exempt, and one mismatch is tolerated."""
     rules = grammar(name)
     draw = drawing.from_random(random.Random(1))
     texts = [rules.write(draw, budget=6) for _ in range(8)]
@@ -47,13 +47,11 @@ def test_a_match_says_which_rules_a_place_belongs_to() -> None:
 
 @pytest.mark.parametrize("text", ["SELECT a,, b", "a.", "SELECT c", "a..b", "SELECTa", ""])
 def test_what_is_not_of_a_grammar_does_not_match(text: str) -> None:
-    """One sign too many is enough."""
     assert read((SMALL,), {}).match(text) is None
 
 
 @pytest.mark.parametrize("text", ["select a", "SELECT/* c */a", "SELECT a -- c\n", " a . b "])
 def test_blanks_comments_and_case_do_not_matter(text: str) -> None:
-    """They may stand wherever a blank may."""
     assert read((SMALL,), {}).match(text) is not None
 
 
@@ -61,7 +59,7 @@ def test_blanks_comments_and_case_do_not_matter(text: str) -> None:
     "token", ["@k1/k2", "@@k1", "#t1", "$1", "N'k1 k2'", "@`k 1`", "q'[k's]'", "k1-2"]
 )
 def test_a_token_has_no_blanks_within(token: str) -> None:
-    """A name with its sign, or a text with its prefix: a blank would make two tokens of it."""
+    """A separator would split a name from its sigil, or a string from its prefix."""
     rules = read((f"statement =\n    SELECT {token}.a, {token}.a\n",), {})
     assert rules.match(f"SELECT {token}.a ,/**/{token}.a") is not None
     for at in range(1, len(token) - 1):
@@ -69,19 +67,17 @@ def test_a_token_has_no_blanks_within(token: str) -> None:
 
 
 def test_a_line_comment_ends_at_its_own_line() -> None:
-    """Also when nothing stands in it."""
     rules = read((SMALL,), {})
     assert rules.match("SELECT --\na") is not None
     assert rules.match("SELECT --\nb\na") is None
 
 
 def test_endless_nesting_is_not_answered() -> None:
-    """A text that is too deep counts as not of the grammar, and nothing is raised."""
     assert read((SMALL,), {}).match("SELECT " + "(" * 700 + "a" + ")" * 700) is None
 
 
 def test_a_dialect_adds_and_takes_away() -> None:
-    """`+=` and `-=` change the rules of the text before."""
+    """`+=` and `-=` change the rules of the preceding grammar."""
     changed = read((SMALL, "name +=\n    c\n\nname -=\n    a\n"), {})
     assert changed.match("c") is not None
     assert changed.match("a") is None
@@ -89,7 +85,6 @@ def test_a_dialect_adds_and_takes_away() -> None:
 
 @pytest.mark.parametrize("text", ["x =\n    {unknown}\n", "X = y\n", "x =\n    [[a\n"])
 def test_a_mistake_in_a_grammar_is_told(text: str) -> None:
-    """At reading, not at the first use."""
     with pytest.raises(ValueError, match=r"unknown|not a rule|not closed"):
         read((text,), {})
 
@@ -125,14 +120,17 @@ def test_a_mistake_in_a_grammar_is_told(text: str) -> None:
 def test_what_a_vendor_refuses_is_not_asked_of_a_parser(
     dialect: str, refused: str, taken: str
 ) -> None:
-    """By the vendor's manual or its own parser; what is nearest to it belongs to the dialect."""
+    """Each case pairs SQL that the vendor's manual or parser rejects with similar valid SQL."""
     rules = grammar(dialect)
     assert rules.match(refused) is None
     assert rules.match(taken) is not None
 
 
 def test_an_alternative_that_is_asked_for_is_written() -> None:
-    """By the shortest way, also through what may be left out; and only what is this dialect's."""
+    """The shortest derivation is used, even through optional parts.
+
+    Only the dialect's own alternatives are requested.
+    """
     base = "statement =\n    A [[{middle}]]\n\nmiddle =\n    B\n"
     rules = read((base, "middle +=\n    C {last*}\n\nlast =\n    D\n"), {})
     draw = drawing.from_random(random.Random(1))

@@ -1,4 +1,4 @@
-"""The reference makes the digests of the contract, and reads tokens as the scanner does."""
+"""The reference produces the contract's digests, and tokenizes like the independent scanner."""
 
 from __future__ import annotations
 
@@ -39,12 +39,12 @@ DIGESTS = {
 
 @pytest.mark.parametrize("text", sorted(DIGESTS))
 def test_digests_are_those_of_the_contract(text: str) -> None:
-    """Literals, comments, blanks, lists and rows become what the contract says."""
+    """This covers literals, comments, whitespace, lists and rows."""
     assert Normalizer().digest(text) == DIGESTS[text]
 
 
 def test_the_scanner_and_the_rules_agree_on_every_token() -> None:
-    """Two readings that share no code cut any text alike and find the same literals in it."""
+    """The two share no code, but find the same tokens and literals in any text."""
     draw = random.Random(2)
     fragments = (*phrases.TEXTS, *phrases.NUMBERS, *phrases.COMMENTS, *phrases.OPERATORS)
     characters = "'\"`$\\ -/*.?#\n\x00aAeExé1٣²_@%(),;"
@@ -62,7 +62,7 @@ def test_the_scanner_and_the_rules_agree_on_every_token() -> None:
 
 @pytest.mark.parametrize("text", ["a" * 61 + "é" * 10, "a" * 60 + "日本", "a" * 64, "a" * 65])
 def test_labels_are_cut_between_letters(text: str) -> None:
-    """A label is valid UTF-8 of at most 64 bytes, whole if it fits."""
+    """A label is valid UTF-8 of at most 64 bytes, and is not truncated if it fits."""
     label = Normalizer().label(text)
     assert len(label.encode("utf-8")) <= LABEL_BYTES
     assert label == text if len(text.encode()) <= LABEL_BYTES else label.endswith("...")

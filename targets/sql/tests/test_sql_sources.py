@@ -1,4 +1,4 @@
-"""The check `sources` is silent on sqlparse's command, and notices what is planted in it."""
+"""The check `sources` passes on sqlparse's command line, and detects bugs injected into it."""
 
 import pathlib
 

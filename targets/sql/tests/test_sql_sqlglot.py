@@ -1,4 +1,4 @@
-"""The oracles over sqlglot see what they are for, on subjects that break one promise each."""
+"""The sqlglot oracles detect subjects that each violate one property."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 
 
 class Changed(Sqlglot):
-    """sqlglot whose generator spoils what it writes, or whose parser refuses a word."""
+    """A variant of sqlglot whose generator corrupts its output, or whose parser rejects a word."""
 
     def __init__(self, spoil: Any = None, refuse: str = "") -> None:
         super().__init__()
@@ -56,14 +56,14 @@ def _dialect(name: str) -> int:
     ],
 )
 def test_round_trip_sees(text: str, spoil: Any, oracle: str) -> None:
-    """Lost parentheses, lost clauses, broken and unstable SQL."""
+    """This covers lost parentheses, lost clauses, invalid SQL and unstable output."""
     RoundTrip(Changed())(text, _choices(0))
     with pytest.raises(Violation, match=oracle):
         RoundTrip(Changed(spoil))(text, _choices(0))
 
 
 def test_documented_sql_must_not_be_refused() -> None:
-    """A parenthesised operand of LIKE, in the dialect whose vendor documents it."""
+    """Oracle documents a parenthesized operand of LIKE."""
     text = "SELECT c1 FROM t1 WHERE c2 LIKE (:v)"
     RoundTrip(Changed())(text, _choices(_dialect("oracle")))
     with pytest.raises(Violation, match="oracle refuses documented SQL"):
@@ -71,7 +71,7 @@ def test_documented_sql_must_not_be_refused() -> None:
 
 
 def test_undocumented_sql_may_be_refused_and_changed() -> None:
-    """sqlglot promises nothing of what no vendor documents."""
+    """sqlglot guarantees nothing for SQL that no vendor documents."""
     RoundTrip(Changed(refuse="LIKE ("))("SELECT c1 LIKE (c2", _choices(0))
     RoundTrip(Changed(lambda sql: sql + " )"))("SELECT FROM WHERE", _choices(0))
 
@@ -95,9 +95,10 @@ def test_undocumented_sql_may_be_refused_and_changed() -> None:
     ],
 )
 def test_what_a_vendor_does_not_document_may_be_refused(dialect: str, text: str) -> None:
-    """A sign apart from its name, an operand of no type that there is, a clause twice, an argument
-    too few, a part of a query where a table is asked for, a backslash before the end of a string,
-    a query that looks like arguments."""
+    """The cases are a sigil separated from its name, an operand without a valid type, a repeated
+    clause, a missing argument, a query fragment in place of a table, a backslash before a closing
+    quote, and a query that looks like arguments.
+    """
     assert grammar(dialect).match(text) is None
     RoundTrip(Changed(refuse=text))(text, _choices(_dialect(dialect)))
 
@@ -119,13 +120,13 @@ def test_what_a_vendor_does_not_document_may_be_refused(dialect: str, text: str)
     ],
 )
 def test_what_a_vendor_documents_must_not_be_refused(dialect: str, text: str) -> None:
-    """PostgreSQL lets users define operators, so every operand may have a type there."""
+    """PostgreSQL has user-defined operators, so any operand may have a valid type there."""
     with pytest.raises(Violation, match="refuses documented SQL"):
         RoundTrip(Changed(refuse=text))(text, _choices(_dialect(dialect)))
 
 
 def test_the_dollars_around_a_text_may_change_but_no_name() -> None:
-    """What stands between dollars only says where a text ends."""
+    """The tag only delimits the string."""
     text = "CREATE TABLE t1 PARTITION OF t2 FOR VALUES FROM ($x1$k1'k2$x1$) TO ('k2')"
     RoundTrip(Changed())(text, _choices(_dialect("postgres")))
     with pytest.raises(Violation, match="loses a name"):
@@ -135,7 +136,10 @@ def test_the_dollars_around_a_text_may_change_but_no_name() -> None:
 
 
 def test_what_is_written_may_change_once_more_if_it_settles() -> None:
-    """A path quoted by its parts, then as a whole; not a text that changes again and again."""
+    """A path may be quoted in parts and then as a whole.
+
+    Output that keeps changing is a finding.
+    """
     text = "SELECT * FROM k1.s1.INFORMATION_SCHEMA.TABLES"
     RoundTrip(Changed())(text, _choices(_dialect("bigquery")))
     with pytest.raises(Violation, match="in two ways"):
@@ -150,7 +154,7 @@ def test_what_is_written_may_change_once_more_if_it_settles() -> None:
 
 
 def test_a_string_stays_itself_in_another_dialect() -> None:
-    """However its quotes are escaped there."""
+    """The other dialect may escape its quotes differently."""
     text = "SELECT 'k1''k2' AS x1"
     ways = _choices(0, _dialect("bigquery"))
     Transpile(Changed())(text, ways)
@@ -161,7 +165,7 @@ def test_a_string_stays_itself_in_another_dialect() -> None:
 
 
 def test_an_optimized_query_has_the_same_rows() -> None:
-    """NOT IN with a NULL among the rows is where optimizers go wrong."""
+    """Optimizers often mishandle NOT IN if a row contains NULL."""
     text = "SELECT x1.c1 AS c1, x1.c2 AS c2 FROM t1 AS x1 WHERE x1.c1 NOT IN (1)"
     optimizer = _Optimizer()
     optimizer.run("simplify", text, _choices())
@@ -171,7 +175,7 @@ def test_an_optimized_query_has_the_same_rows() -> None:
 
 
 def test_the_way_through_another_dialect_keeps_the_rows() -> None:
-    """What comes back is run; what the other dialect does not have is not compared."""
+    """The resulting query is executed. Features that the other dialect lacks are not compared."""
     text = "SELECT UPPER('abc') AS c1, x1.c1 AS c2 FROM t1 AS x1 WHERE x1.c1 NOT IN (1)"
     optimizer = _Optimizer()
     for number in range(len(optimizer._sqlglot.dialects)):
@@ -188,7 +192,7 @@ def test_the_way_through_another_dialect_keeps_the_rows() -> None:
 
 
 def test_unfinished_brackets_name_a_crash_of_a_path() -> None:
-    """Each construct reads on in its own way."""
+    """The parser handles each unclosed construct differently."""
     assert unfinished("$[?(@.x") == "a bracket, a filter"
     assert unfinished("$[('a") == "a bracket, a script, a text"
     assert unfinished("$[0]") == "a path"
@@ -196,7 +200,7 @@ def test_unfinished_brackets_name_a_crash_of_a_path() -> None:
 
 @pytest.mark.parametrize("inputs", [sqlglot_inputs, metadata_inputs, jsonpaths, rows])
 def test_mutations_are_within_size_and_the_same_again(inputs: Any) -> None:
-    """For any input, also a broken one."""
+    """This also holds for invalid inputs."""
     data = b""
     for seed in range(150):
         made = inputs.mutate(data, 300, random.Random(seed))
@@ -206,7 +210,6 @@ def test_mutations_are_within_size_and_the_same_again(inputs: Any) -> None:
 
 
 def test_pieces_join_to_the_input() -> None:
-    """A minimizer must lose nothing by cutting."""
     for data in (b"SELECT 'k1\xff' --\n\0\1\2", b"", b"\0", "é`".encode()):
         assert b"".join(sqlglot_inputs.tokens(data)) == data
 
@@ -215,11 +218,11 @@ def test_pieces_join_to_the_input() -> None:
     ("make", "inputs"), [(sqlglot_optimize, rows), (sqlglot_jsonpath, jsonpaths)]
 )
 def test_the_current_release_runs(make: Any, inputs: Any) -> None:
-    """Only violations come out of random inputs, never a mistake of the adapter."""
+    """Random inputs may expose bugs in the subject, but never in the adapter."""
     subject = make()
     rng = random.Random(3)
     for _ in range(60):
         try:
             check(inputs.mutate(b"", 300, rng), subject)
         except (Violation, ValueError, IndexError):
-            continue  # a finding of the subject
+            continue  # a bug in the subject

@@ -1,4 +1,4 @@
-"""The oracles of sqlparse see what they promise to see, and are silent where nothing is broken."""
+"""The sqlparse oracles detect violations, and pass on correct behaviour."""
 
 from __future__ import annotations
 
@@ -36,7 +36,6 @@ BROKEN = {
 
 @pytest.mark.parametrize("what", sorted(BROKEN))
 def test_what_format_breaks_has_a_name(what: str) -> None:
-    """Every kind of change is told apart."""
     text, result, options = BROKEN[what]
     assert sqlparse_format._broken(text, result, options) == what
 
@@ -52,12 +51,12 @@ def test_what_format_breaks_has_a_name(what: str) -> None:
 def test_blanks_and_what_options_name_may_change(
     text: str, result: str, options: dict[str, object]
 ) -> None:
-    """Layout, case, cut texts and removed comments are no finding."""
+    """Layout, case, truncated strings and removed comments are not findings."""
     assert sqlparse_format._broken(text, result, options) == ""
 
 
 def test_source_is_read_as_its_language_reads_it() -> None:
-    """Escapes are undone, and lines join."""
+    """Escapes are decoded, and lines are concatenated."""
     assert sqlparse_format.python("sql = ('a\\'\\\\ '\n       'b')\nsql2 = 'c'") == "a'\\ bc"
     assert sqlparse_format.php('$sql  = "a\\$b\\" ";\n$sql .= "c";') == 'a$b" c'
 
@@ -73,7 +72,7 @@ def test_source_is_read_as_its_language_reads_it() -> None:
     ],
 )
 def test_source_that_does_more_than_assign_is_seen(language: str, source: str, words: str) -> None:
-    """A text that ends too early, or that the language fills in, is an injection."""
+    """A string that ends early, or that the language interpolates, is an injection."""
     with pytest.raises(Violation, match=words):
         sqlparse_format._READERS[language](source)
 
@@ -91,7 +90,7 @@ SCRIPTS = {
 
 @pytest.mark.parametrize("text", sorted(SCRIPTS))
 def test_statements_end_where_blocks_do(text: str) -> None:
-    """The second reading counts them, and sqlparse agrees."""
+    """The independent splitter counts the statements, and sqlparse agrees."""
     found = splitting.statements(text)
     assert found is not None
     assert len(found) == SCRIPTS[text]
@@ -102,12 +101,11 @@ def test_statements_end_where_blocks_do(text: str) -> None:
     "text", ["SELECT (1; 2)", "GO", "CREATE PROCEDURE p AS SELECT 1; SELECT 2", "SELECT CASE; END"]
 )
 def test_no_place_is_certain_where_dialects_differ(text: str) -> None:
-    """What is not accounted for is not claimed."""
     assert splitting.statements(text) is None
 
 
 def test_a_cut_inside_a_block_is_named_by_its_blocks() -> None:
-    """Two causes are two crashes."""
+    """Different causes then get different crash IDs."""
     text = "CREATE TRIGGER g AFTER INSERT ON t BEGIN SELECT 1; END; SELECT 2"
     with pytest.raises(Violation, match="cut within begin in create"):
         sqlparse_split._require_cuts(text, [text[:50], text[50:55], text[56:]])
@@ -125,19 +123,23 @@ def test_a_cut_inside_a_block_is_named_by_its_blocks() -> None:
     ],
 )
 def test_operations_are_silent_on_sound_sql(text: str) -> None:
-    """Every operation but for the window question, which fails in current releases."""
+    """`walk` is skipped for SQL with parentheses, because its window query fails in current
+    releases.
+    """
     for name, operation in sqlparse_operations.operations().items():
         if name != "walk" or "(" not in text:
             operation(text, Choices())
 
 
 def test_linear_silent_where_sqlparse_is() -> None:
-    """A long list of columns is no finding."""
     linear.check(b"SELECT a, b FROM t\0\1\1\7\2", adapter())
 
 
 def test_scripts_are_often_such_that_a_second_reading_knows_them() -> None:
-    """Of scripts made for it nearly all, and of all scripts every third."""
+    """It supports over 80 % of the scripts generated for it.
+
+    Over 30 % of all scripts have an expected split or grouping.
+    """
     draw = drawing.from_random(random.Random(6))
     made = [statements._certain(draw) for _ in range(200)]
     assert sum(map(sqlparse_split.is_certain, made)) > 160
@@ -147,7 +149,7 @@ def test_scripts_are_often_such_that_a_second_reading_knows_them() -> None:
 
 
 def test_a_number_beyond_the_operations_picks_one_that_knows_the_text() -> None:
-    """Every second one; small numbers are places, and a text that none knows gets any."""
+    """Small numbers are indexes. If no operation supports the text, any may be selected."""
     subject = adapter()
     names = list(subject.operations)
     assert [subject.chosen("a", Choices(bytes([at]))) for at in range(len(names))] == names
@@ -158,7 +160,6 @@ def test_a_number_beyond_the_operations_picks_one_that_knows_the_text() -> None:
 
 
 def test_each_alternative_of_a_grammar_is_written() -> None:
-    """Rare ones, too, within a few hundred statements."""
     draw = drawing.from_random(random.Random(7))
     texts = " | ".join(groupings.write(draw) for _ in range(900))
     words = re.findall(r"\bNULLS LAST|\bILIKE|\bQUALIFY|\bEXTENSION|\bOFFSET|\bDIV", texts)
@@ -166,7 +167,7 @@ def test_each_alternative_of_a_grammar_is_written() -> None:
 
 
 def test_options_without_meaning_get_the_documented_error() -> None:
-    """No value but an endless number raises anything else."""
+    """Infinity is the only value that raises another error."""
     values = sqlparse_format.MEANINGLESS
     endless = values.index(float("inf"))
     for at in range(len(sqlparse_format.NAMES)):
@@ -176,7 +177,7 @@ def test_options_without_meaning_get_the_documented_error() -> None:
 
 
 def test_blocks_and_what_only_looks_like_them_are_two_causes() -> None:
-    """IF EXISTS opens no block, so it is named beside those that are open."""
+    """IF EXISTS opens no block, so the crash key lists it in addition to the open blocks."""
     text = "CREATE PROCEDURE p() BEGIN DROP TABLE IF EXISTS t; END; SELECT 2"
     with pytest.raises(Violation, match="no cut behind create with begin with if exists"):
         sqlparse_split._require_cuts(text, [text])
@@ -185,7 +186,7 @@ def test_blocks_and_what_only_looks_like_them_are_two_causes() -> None:
 def test_tokens_are_filled_with_what_is_skipped_or_escaped(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    """Within comments, texts and names, and only as much as keeps a text short."""
+    """Comments, strings and names are filled, but only in short inputs."""
     monkeypatch.setattr(resource, "every", 1)
     filled = list(linear._filled("lex", "SELECT a /* b */, 'c', \"d\""))
     assert len({kind for kind, _, _ in filled}) == linear.FILLED

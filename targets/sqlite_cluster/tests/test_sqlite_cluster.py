@@ -1,4 +1,4 @@
-"""The machine is quiet on the reference, and a short schedule shows each planted fault."""
+"""The state machine passes on the reference, and a short schedule exposes each injected bug."""
 
 from __future__ import annotations
 
@@ -33,11 +33,11 @@ SHOWN = {
     "leaves-gaps": ("join", {"number": 0, "wiped": True}),
     "replicas-take-writes": ("write_to_anybody", FIRST),
 }
-"""Fault → the step that shows it."""
+"""The step that exposes each injected bug."""
 
 
 def play(fault: str) -> None:
-    """Take the step for a fault in a cluster of three, and let it settle."""
+    """Run the step for an injected bug in a cluster of three, and wait for recovery."""
     cluster = machine(reference())()
     cluster.begin(count=3, seed=0)
     try:

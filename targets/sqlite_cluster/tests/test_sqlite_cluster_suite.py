@@ -1,4 +1,4 @@
-"""Real processes serve MySQL clients, and the suite `failover` sees what goes wrong with them."""
+"""Real nodes serve MySQL clients, and the suite `failover` detects their bugs."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ INSERT = "INSERT INTO rows (`key`, value) VALUES (%s, %s)"
 
 @pytest.fixture(scope="module")
 def nodes(tmp_path_factory):
-    """Three nodes on loopback addresses that have elected the first one."""
+    """Yield three nodes on loopback addresses that have elected the first one."""
     folder = tmp_path_factory.mktemp("nodes")
     lan = LoopbackLan()
     cluster = RealCluster(cluster_settings(reference(), 3), lan, folder)
@@ -54,7 +54,7 @@ def place(nodes, node) -> tuple[str, int]:
 
 
 def test_a_client_reads_on_each_node_what_it_wrote_to_the_primary(nodes) -> None:
-    # As many as nodes send at once, and each as large as a row may be.
+    # Write a full replication batch of rows with the maximum size.
     large = {f"large {number:03}": "x" * (MOST_ROW_BYTES - 17) for number in range(200)}
     with nodes.connect(nodes.running[0]) as client, client.cursor() as cursor:
         assert cursor.executemany(INSERT, list(large.items())) == 200
@@ -81,7 +81,7 @@ def test_a_replica_refuses_to_write_and_names_the_primary(nodes) -> None:
 def test_of_two_clients_that_insert_a_key_at_once_one_is_refused(nodes) -> None:
     node, told = nodes.running[0], []
     with nodes.connect(node) as one, nodes.connect(node) as other:
-        nodes.cluster.pause(node)  # when it goes on, both statements are there
+        nodes.cluster.pause(node)  # both statements are waiting when it resumes
         for client in (one, other):
             client._execute_command(COMMAND.COM_QUERY, "INSERT INTO rows VALUES ('once', 'v')")
         nodes.cluster.resume(node)

@@ -1,4 +1,4 @@
-"""The interpreter agrees with wasmtime, and what an engine gets wrong is seen and named."""
+"""The interpreter agrees with wasmtime, and an engine's wrong instruction is detected and named."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ from fuzzfarm.targets.wasm.vectors import VECTOR
 
 
 class Wrong:
-    """The loader with one instruction computed wrongly, in the way of a real engine."""
+    """An engine that wraps the reference loader and computes one instruction wrongly."""
 
     name = "wrong"
     validates = True
@@ -49,18 +49,18 @@ class Wrong:
         self._patch = monkeypatch
 
     def verdicts(self, data: bytes) -> Mapping[str, bool]:
-        """As the loader."""
+        """Delegate to the reference loader."""
         return self._loader.verdicts(data)
 
     def proposed(self, data: bytes) -> Mapping[str, bool]:
-        """As the loader."""
+        """Delegate to the reference loader."""
         return self._loader.proposed(data)
 
     def imported(self, data: bytes) -> None:
-        """As the loader."""
+        """Delegate to the reference loader."""
 
     def start(self, data: bytes, budget: Budget) -> Any:
-        """The loader's program, prepared while the instruction was wrong."""
+        """Return a program that the reference loader prepared while the instruction was patched."""
         from fuzzfarm.targets.wasm import operations
 
         right = operations._FUNCTIONS[self._code]
@@ -70,7 +70,7 @@ class Wrong:
 
 
 def test_wasmtime_computes_the_same() -> None:
-    """Generated programs of all features, and hostile ones on a budget."""
+    """Generated programs use all features. Hostile ones run with a budget."""
     pytest.importorskip("wasmtime")
     from fuzzfarm.targets.wasm.subjects import wasmtime
 
@@ -84,7 +84,6 @@ def test_wasmtime_computes_the_same() -> None:
 
 @pytest.mark.parametrize("name", ["i64.rotl", "f64.nearest", "i32.trunc_sat_f32_u", "i32.ctz"])
 def test_a_wrong_instruction_is_named(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Also where its result is only a part of a larger computation."""
     operation = OPERATIONS[CODES[name]]
     code: list[tuple[int, ...]] = [(0x20, at) for at in range(len(operation.params))]
     code += [(operation.code,), (0x0B,)]
@@ -106,14 +105,14 @@ SHOWN: Mapping[str, list[tuple[Any, ...]]] = {
     "global": [(0x20, 0), (0x68,), (0x24, 0)],
     "host": [(0x20, 0), (0x68,), (0x41, 0), (0x10, 0), (0x1A,)],
 }
-"""How the result of `i32.ctz` gets into a memory, a global, or a call of a host function."""
+"""The code that passes the result of `i32.ctz` to a memory, a global or a host function."""
 
 
 @pytest.mark.parametrize("place", SHOWN)
 def test_a_wrong_instruction_is_named_wherever_its_result_shows(
     place: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """So one bug is one crash, though its results end up in many places."""
+    """One bug then has one crash ID."""
     data = encode(
         Module(
             types=[Signature("i", ""), Signature("ii", "i")],
@@ -135,14 +134,13 @@ def test_a_wrong_instruction_is_named_wherever_its_result_shows(
 
 
 def test_every_instruction_that_computes_has_a_function() -> None:
-    """None is known to the decoder only."""
     for code, operation in OPERATIONS.items():
         if operation.results and not operation.immediate and code > 0x40:
             assert code in SCALAR or code in VECTOR, operation.name
 
 
 def test_the_bits_of_a_nan_are_open() -> None:
-    """A program that looks at them is not compared any further."""
+    """The comparison stops when a program inspects them."""
     code = ((0x43, 0), (0x43, 0), (CODES["f32.div"],), (CODES["i32.reinterpret_f32"],), (0x0B,))
     module = Module(
         types=[Signature("", "i")],
@@ -162,7 +160,7 @@ def test_the_bits_of_a_nan_are_open() -> None:
 def test_an_engine_may_refuse_to_grow_a_table_much(
     minimum: int, by: int, before: int | None
 ) -> None:
-    """A program is not compared any further where `table.grow` may give -1 for want of room."""
+    """The comparison stops where `table.grow` may return -1 for lack of memory."""
     code = ((CODES["ref.null"], "x"), (CODES["i32.const"], by), (CODES["table.grow"], 0), (0x0B,))
     module = Module(
         types=[Signature("", "i")],
@@ -180,21 +178,19 @@ def test_an_engine_may_refuse_to_grow_a_table_much(
 
 
 def test_integers_become_floats_by_one_rounding() -> None:
-    """Rounding to 64 bits first would give the wrong neighbour."""
+    """Rounding to a 64-bit float first would give the wrong result."""
     convert = SCALAR[CODES["f32.convert_i64_u"]]
     assert convert(0x7FFFFF4000000001) == 0x5EFFFFFF
     assert convert(0x20000020000001) == 0x5A000001
 
 
 def test_floats_survive_their_bits() -> None:
-    """From bits and back, also at the ends."""
     for bits, value in ((32, 0x7F7FFFFF), (32, 0x80000000), (64, 1), (64, 0xFFF0000000000000)):
         assert to_bits(from_bits(value, bits), bits) == value
     assert to_bits(1e39, 32) == 0x7F800000
 
 
 def test_a_budget_ends_what_does_not_end() -> None:
-    """The reference stops a loop, and a recursion."""
     for body in (((0x03, ""), (0x0C, 0), (0x0B,)), ((0x10, 0),)):
         module = Module(
             types=[Signature()],

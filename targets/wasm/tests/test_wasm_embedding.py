@@ -1,4 +1,4 @@
-"""What a host does to exports is compared, and what a package gets wrong there is seen."""
+"""The check `embedding` compares host operations on exports, and detects bugs in bindings."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ from fuzzfarm.targets.wasm.validator import validate
 
 
 def things() -> Module:
-    """A memory, a table of functions, and a function."""
+    """Return a module that exports a memory, a table of functions and a function."""
     return Module(
         types=[Signature("", "i")],
         functions=[0],
@@ -45,7 +45,7 @@ def things() -> Module:
 
 
 def test_a_host_changes_what_is_exported() -> None:
-    """Slices as Python's, growth up to the maximum, elements up to the end."""
+    """Slices work as in Python. Growth stops at the maximum, and elements are bounds-checked."""
     host = Exports(Instance(validate(things())))
     assert host.write("m", b"abc", -3) == Outcome("values", (3,))
     assert host.read("m", -3, None) == Outcome("values", (b"abc",))
@@ -60,14 +60,13 @@ def test_a_host_changes_what_is_exported() -> None:
 
 
 def test_the_reference_passes() -> None:
-    """On modules made for the check."""
     rng = random.Random(5)
     for _ in range(150):
         embedding.check(grammar.mutate_embedded(b"", 4096, rng), Loader())
 
 
 def test_output_of_a_package_is_seen() -> None:
-    """Standard output is the host's own."""
+    """A library must not write to the host's standard output."""
 
     class Talking(Loader):
         def start(self, data: bytes, budget: Budget) -> Any:
@@ -79,7 +78,7 @@ def test_output_of_a_package_is_seen() -> None:
 
 
 def test_wasmtime_differs_by_its_boxes_only() -> None:
-    """Null references of tables and globals come in boxes; nothing else is found."""
+    """It returns null references from tables and globals in wrapper objects."""
     pytest.importorskip("wasmtime")
     from fuzzfarm.targets.wasm.subjects import wasmtime
 
@@ -95,7 +94,10 @@ def test_wasmtime_differs_by_its_boxes_only() -> None:
 
 
 def test_references_survive_a_collection() -> None:
-    """An externref goes through the host while garbage is collected, and two results come back."""
+    """An externref passes through the host during a collection.
+
+    Multiple results are also returned.
+    """
     pytest.importorskip("wasmtime")
     from fuzzfarm.targets.wasm.subjects import wasmtime
 
@@ -112,7 +114,7 @@ def test_references_survive_a_collection() -> None:
 
 
 def test_a_module_is_imported_by_name() -> None:
-    """As a file that Python's `import` finds, where the release has a loader for that."""
+    """Python's `import` loads the file, if the release provides a loader."""
     pytest.importorskip("wasmtime")
     from fuzzfarm.targets.wasm.subjects import wasmtime
 
@@ -130,7 +132,6 @@ def test_a_module_is_imported_by_name() -> None:
 
 
 def test_types_of_exports_are_told() -> None:
-    """By the package as by the decoder."""
     pytest.importorskip("wasmtime")
     from fuzzfarm.targets.wasm.subjects import wasmtime
 
@@ -143,7 +144,7 @@ def test_types_of_exports_are_told() -> None:
 
 
 def test_sizes_of_proposals_are_little_or_huge() -> None:
-    """Only such a module is made an instance of."""
+    """Only modules with such sizes are instantiated."""
     wide = HEADER + b"\4\x0c\1\x70\4" + b"\xff" * 8 + b"\x7f"
     assert proposals.modest(wide)
     assert not proposals.modest(HEADER + b"\5\5\1\0\x80\x80\4")
@@ -154,7 +155,7 @@ def test_sizes_of_proposals_are_little_or_huge() -> None:
 
 
 def test_wasmtime_refuses_sizes_by_its_error() -> None:
-    """Whatever sizes a table or memory has: the ways of loading agree, and nothing dies."""
+    """For any table or memory size, all ways of loading agree and the process does not crash."""
     pytest.importorskip("wasmtime")
     from fuzzfarm.targets.wasm.subjects import wasmtime
 

@@ -1,4 +1,4 @@
-"""Each planted fault of the reference is seen by its check on a small input."""
+"""Each injected bug of the reference is detected by its check on a small input."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ from fuzzfarm.targets.wasm.reference import Loader
 
 
 def single(name: str, params: str, results: str, *rest: tuple[int, ...]) -> bytes:
-    """A module with one function that applies one instruction."""
+    """Return a module with one function that applies one instruction."""
     code = tuple((0x20, at) for at in range(len(params)))
     body = Body((), (*code, *rest, (CODES[name],), (0x0B,)))
     exports = [Export(f"f{at}", FUNCTION, 0) for at in range(6)]
@@ -66,13 +66,11 @@ INPUTS = {
 
 
 def test_every_fault_has_an_input() -> None:
-    """None is forgotten here."""
     assert set(INPUTS) == set(TARGET.faults)
 
 
 @pytest.mark.parametrize("name", sorted(TARGET.faults))
 def test_a_fault_is_seen_and_only_when_planted(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The check raises with the fault and is silent without."""
     monkeypatch.setattr(resource, "every", 1)
     checks = TARGET.faults[name].checks
     assert checks is not None
@@ -85,7 +83,6 @@ def test_a_fault_is_seen_and_only_when_planted(name: str, monkeypatch: pytest.Mo
 
 
 def test_no_fault_is_planted_by_itself() -> None:
-    """The reference is right by default."""
     for check in (differential.check, embedding.check, limits.check, load.check):
         for data in INPUTS.values():
             check(data, Loader())

@@ -26,20 +26,20 @@ SEEDS = pathlib.Path(__file__).parents[3] / "corpus" / "wasm" / "seeds"
 
 
 def modules(count: int) -> list[bytes]:
-    """Generated modules, always the same."""
+    """Return `count` modules generated from a fixed seed."""
     rng = random.Random(11)
     return [generator.generate(rng) for _ in range(count)]
 
 
 def test_generated_modules_are_valid() -> None:
-    """Every one, hostile ones too."""
+    """This includes hostile modules."""
     rng = random.Random(3)
     for data in (*modules(300), *(hostile.generate(rng) for _ in range(100))):
         assert isinstance(verdict(data), Checked)
 
 
 def test_what_was_encoded_is_decoded_the_same() -> None:
-    """A module survives, and its shortest encoding is a fixed point."""
+    """The shortest encoding of a module is a fixed point."""
     for data in modules(200):
         module = decode(data)
         assert decode(encode(module)) == module
@@ -47,7 +47,7 @@ def test_what_was_encoded_is_decoded_the_same() -> None:
 
 
 def test_numbers_are_read_in_every_legal_length() -> None:
-    """One byte more than the type allows is refused."""
+    """An encoding that is one byte longer than its type allows is rejected."""
     for size in range(1, 6):
         assert decode(HEADER + b"\1" + leb.unsigned(4, size) + b"\1\x60\0\0").types
     with pytest.raises(Invalid):
@@ -55,7 +55,6 @@ def test_numbers_are_read_in_every_legal_length() -> None:
 
 
 def test_sections_join_to_the_module() -> None:
-    """Nothing is lost by tokens, whole module or not."""
     for data in modules(50):
         assert b"".join(grammar.tokens(data)) == data
         assert b"".join(grammar.tokens(data[:-3])) == data[:-3]
@@ -77,13 +76,12 @@ def test_sections_join_to_the_module() -> None:
     ],
 )
 def test_rules_are_kept(data: bytes, rule: str) -> None:
-    """What breaks a rule is refused by its name."""
     with pytest.raises(Invalid, match=rule):
         validate(decode(data))
 
 
 def test_proposals_are_no_statement() -> None:
-    """What some engines have and others not is neither valid nor invalid."""
+    """A feature that only some engines support is neither valid nor invalid."""
     with pytest.raises(Unsupported):
         decode(HEADER + b"\x0d\3\1\0\0")
 
@@ -93,7 +91,6 @@ def test_proposals_are_no_statement() -> None:
     [grammar.mutate, grammar.mutate_loaded, grammar.mutate_hostile, grammar.mutate_embedded],
 )
 def test_mutation_is_repeatable_fast_and_bounded(mutate: object) -> None:
-    """The same random numbers give the same bytes; hundreds a second; never too long."""
     assert callable(mutate)
     started = time.process_time()
     for max_size in (5, 4096):
@@ -112,7 +109,7 @@ def test_mutation_is_repeatable_fast_and_bounded(mutate: object) -> None:
 
 
 def test_mutations_are_of_all_verdicts() -> None:
-    """Valid, invalid by many rules, and no statement."""
+    """They are valid, unsupported, or invalid under many different rules."""
     rng = random.Random(1)
     found = set()
     data = b""
@@ -125,7 +122,6 @@ def test_mutations_are_of_all_verdicts() -> None:
 
 
 def test_wasmtime_has_the_same_verdict() -> None:
-    """On seeds and on mutations of generated modules."""
     pytest.importorskip("wasmtime")
     from fuzzfarm.targets.wasm.subjects import wasmtime
 
@@ -138,7 +134,6 @@ def test_wasmtime_has_the_same_verdict() -> None:
 
 
 def test_seeds_are_named_by_their_hash() -> None:
-    """And each has a line that says what it shows."""
     import hashlib
 
     origins = (SEEDS.parent / "ORIGINS.md").read_text()
@@ -149,7 +144,9 @@ def test_seeds_are_named_by_their_hash() -> None:
 
 @pytest.mark.parametrize("letter", ["r", "x"])
 def test_what_was_emptied_is_used_again(letter: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Steps follow from each other: a dropped segment is copied from, without a trap, often."""
+    """Generated steps depend on each other, so `table.init` often reads a dropped segment without a
+    trap.
+    """
     seen = 0
     code = CODES["table.init"]
     plain = operations._OTHERS[code]
@@ -177,7 +174,10 @@ def test_what_was_emptied_is_used_again(letter: str, monkeypatch: pytest.MonkeyP
 
 
 def test_most_programs_end() -> None:
-    """A function calls those behind it; recursion ends comparing, so it is rare."""
+    """A function mostly calls later functions.
+
+    Deep recursion stops the comparison, so it must be rare.
+    """
     deep = 0
     for data in modules(150):
         checked = validate(decode(data))
