@@ -31,7 +31,7 @@ from fuzzfarm.targets.toolkit.oracles import Violation
         (b'If-None-Match: W/"a", "b"', pairs("tag", [("strong", "b"), ("weak", "a")])),
     ],
 )
-def test_plain_fields_are_read(data: bytes, items: Items) -> None:
+def test_plain_fields_are_parsed_as_the_rfcs_specify(data: bytes, items: Items) -> None:
     assert reference.read(data) == items
 
 
@@ -44,13 +44,13 @@ def test_plain_fields_are_read(data: bytes, items: Items) -> None:
         b"Date: Sun, 31 Feb 1994 08:49:37 GMT",
     ],
 )
-def test_nothing_is_said_of_others(data: bytes) -> None:
+def test_ambiguous_fields_get_no_verdict(data: bytes) -> None:
     """Fields that parsers may interpret differently are not compared."""
     with pytest.raises(Silent):
         reference.read(data)
 
 
-def test_a_cookie_named_by_another_ones_value_is_caught() -> None:
+def test_a_cookie_value_used_as_a_name_is_detected() -> None:
     """A parser that skips a leading equals sign mistakes a nameless cookie's value for a name."""
 
     def skipping(data: bytes) -> object:
@@ -61,7 +61,7 @@ def test_a_cookie_named_by_another_ones_value_is_caught() -> None:
         agree.check(b"Cookie: =__Host-a=b; c=d", subject)
 
 
-def test_a_writer_that_forgets_to_quote_is_caught() -> None:
+def test_an_encoder_that_does_not_quote_is_detected() -> None:
     """Special characters in a value must not terminate the value."""
 
     def careless(value: object) -> bytes:
@@ -79,7 +79,7 @@ def test_a_writer_that_forgets_to_quote_is_caught() -> None:
     assert "roundtrip: http-cookies does n" in found
 
 
-def test_a_reader_that_starts_over_at_every_escape_is_caught(
+def test_a_parser_that_rescans_at_every_escape_is_detected(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """Repeating the escape exposes the quadratic running time."""
@@ -93,7 +93,7 @@ def test_a_reader_that_starts_over_at_every_escape_is_caught(
         linear.check(b'Cookie: a="\\""', subject)
 
 
-def test_the_standard_library_writes_what_it_reads() -> None:
+def test_the_standard_library_round_trips() -> None:
     """`http.cookies` quotes every character at which its parser would split."""
     rng = random.Random(3)
     subject = http_cookies()
@@ -101,7 +101,7 @@ def test_the_standard_library_writes_what_it_reads() -> None:
         roundtrip.check(rng.randbytes(30), subject)
 
 
-def test_the_reference_keeps_all_checks() -> None:
+def test_the_reference_passes_all_checks() -> None:
     rng = random.Random(2)
     subject = reference_fields()
     data = b"Cookie: a=b"

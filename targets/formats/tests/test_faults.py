@@ -38,7 +38,7 @@ def _checks(name: str) -> tuple[str, ...]:
 
 
 @pytest.mark.parametrize("name", sorted(TARGET.faults))
-def test_planted_fault_is_seen(name: str) -> None:
+def test_injected_bug_is_detected(name: str) -> None:
     data = bytes.fromhex(INPUTS[name])
     with faults.planted(name):
         subject = reference()
@@ -49,7 +49,7 @@ def test_planted_fault_is_seen(name: str) -> None:
 
 
 @pytest.mark.parametrize("name", sorted(TARGET.faults))
-def test_reference_without_fault_passes(name: str) -> None:
+def test_the_same_input_passes_without_the_injected_bug(name: str) -> None:
     data = bytes.fromhex(INPUTS[name])
     for check in _checks(name):
         importlib.import_module(f"fuzzfarm.targets.formats.{check}").check(data, reference())

@@ -41,7 +41,7 @@ def _grammar(name: str) -> Grammar:
 
 
 @pytest.mark.parametrize("name", FORMATS)
-def test_tokens_join_and_mutations_fit(name: str) -> None:
+def test_tokenizing_is_lossless_and_mutations_are_bounded_and_deterministic(name: str) -> None:
     grammar, data = _grammar(name), b""
     for seed in range(300):
         again = grammar.mutate(data, 512, random.Random(seed))
@@ -52,7 +52,7 @@ def test_tokens_join_and_mutations_fit(name: str) -> None:
 
 
 @pytest.mark.parametrize("name", FORMATS)
-def test_strategy_makes_the_same_documents(name: str) -> None:
+def test_hypothesis_can_draw_documents_from_the_grammar(name: str) -> None:
     seen: list[bytes] = []
 
     @settings(max_examples=20, database=None, deadline=None)
@@ -75,7 +75,7 @@ def test_seeds_are_named_by_hash_and_have_an_origin(name: str) -> None:
         assert f"`{name}/{path.name}`" in origins
 
 
-def test_reference_and_grammar_of_cbor_give_one_verdict() -> None:
+def test_both_cbor_implementations_give_the_same_verdict() -> None:
     """Two independent implementations of RFC 8949 agree on generated documents."""
     data = b""
     for seed in range(1500):
@@ -102,14 +102,14 @@ def test_reference_and_grammar_of_cbor_give_one_verdict() -> None:
         ("5f42010243030405ff", b"\1\2\3\4\5"),
     ],
 )
-def test_reference_reads_the_examples_of_the_specification(text: str, value: object) -> None:
+def test_reference_decodes_the_examples_of_the_specification(text: str, value: object) -> None:
     """The examples are from RFC 8949, appendix A."""
     read_value = reference.decode(bytes.fromhex(text))
     assert flat(read_value, parts) == flat(value, parts)
     assert flat(reference.decode(reference.encode(value)), parts) == flat(value, parts)
 
 
-def test_strict_reader_of_json_agrees_with_the_standard_library() -> None:
+def test_strict_json_parser_agrees_with_the_standard_library() -> None:
     """NaN and Infinity, which JSON does not define, count as errors."""
 
     def refuse(_name: str) -> object:
@@ -129,7 +129,7 @@ def test_strict_reader_of_json_agrees_with_the_standard_library() -> None:
         assert first == second, data
 
 
-def test_most_fresh_documents_are_valid() -> None:
+def test_many_generated_documents_are_valid() -> None:
     """Invalid documents never reach the code after the parser."""
     kept = 0
     for seed in range(200):
@@ -142,7 +142,7 @@ def test_most_fresh_documents_are_valid() -> None:
     assert kept > 60
 
 
-def test_agree_sees_verdict_and_value() -> None:
+def test_agree_compares_verdicts_and_values() -> None:
     """Accepting more, accepting less and returning a different value are separate violations."""
 
     def refuses(_data: bytes) -> object:
@@ -160,7 +160,7 @@ def test_agree_sees_verdict_and_value() -> None:
             agree.check(b"", pair(mine, theirs))
 
 
-def test_agree_says_nothing_where_the_partner_is_silent() -> None:
+def test_agree_passes_if_the_partner_has_no_verdict() -> None:
 
     def silent(_data: bytes) -> object:
         raise Silent("no opinion")
@@ -168,7 +168,7 @@ def test_agree_says_nothing_where_the_partner_is_silent() -> None:
     agree.check(b"", Implementation("one", lambda _data: 1, flat, (Partner("two", silent, flat),)))
 
 
-def test_roundtrip_sees_what_does_not_come_back() -> None:
+def test_roundtrip_detects_a_lost_sign_of_zero() -> None:
     """Python's `==` would miss this difference."""
     losing = Encoder(lambda value: str(value).lstrip("-").encode())
     subject = Implementation(
@@ -182,7 +182,7 @@ def test_roundtrip_sees_what_does_not_come_back() -> None:
         roundtrip.check(b"-0.0", subject)
 
 
-def test_flat_tells_apart_what_python_takes_for_equal() -> None:
+def test_flat_distinguishes_values_that_python_considers_equal() -> None:
     """It distinguishes 1, 1.0 and True, signed zeros, and key order. NaN equals itself."""
     ones = {flat(1), flat(1.0), flat(True)}
     assert len(ones) == 3
@@ -197,18 +197,18 @@ def test_flat_tells_apart_what_python_takes_for_equal() -> None:
     assert found[0] == "integer for text"
 
 
-def test_native_errors_are_told_apart_by_their_words() -> None:
+def test_an_undocumented_native_error_becomes_a_violation() -> None:
     """The error has no Python frames, so the violation must name it."""
     with pytest.raises(Violation, match="an undocumented ValueError"):
         outcome(int, b"x")
 
 
-def test_refusal_has_no_input_in_it() -> None:
+def test_a_rejection_message_contains_no_input() -> None:
     """Quoted text, numbers and everything after a colon are removed."""
     assert str(refusal(ValueError("bad key 'x' at line 3: yes"))) == "ValueError: bad key at line"
 
 
-def test_choices_are_made_of_bytes() -> None:
+def test_choices_are_derived_from_bytes() -> None:
     """Bytes are consumed in order. Once they run out, the simplest choice is made."""
 
     def decisions(data: bytes) -> list[int]:
@@ -223,7 +223,7 @@ def test_choices_are_made_of_bytes() -> None:
 
 
 @pytest.mark.parametrize("text", ["93010203", "82a161c3a162c0", "c7020501ff", "d6ff00000001"])
-def test_reader_of_messagepack_reads(text: str) -> None:
+def test_the_messagepack_parser_accepts_only_complete_values(text: str) -> None:
     data = bytes.fromhex(text)
     assert msgpack_reader.first(data)[1] == len(data)
     with pytest.raises(msgpack_reader.MsgpackError):

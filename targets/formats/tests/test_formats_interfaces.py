@@ -38,7 +38,7 @@ def _variant(read: Any) -> Implementation:
     return found
 
 
-def test_an_entry_that_reads_otherwise_is_caught() -> None:
+def test_an_entry_point_that_disagrees_is_detected() -> None:
     """It may return a different value, or accept an input that the main entry point rejects."""
     agree.check(b"[1]", _variant(json.loads))
     agree.check(b"\xff", _variant(json.loads))
@@ -48,7 +48,7 @@ def test_an_entry_that_reads_otherwise_is_caught() -> None:
         agree.check(b"[", _variant(lambda _: [1]))
 
 
-def test_no_subject_is_asked_for_state_that_it_does_not_have() -> None:
+def test_reuse_applies_only_to_subjects_with_state() -> None:
     """A check with nothing to test would only take time from the other checks."""
     found = open_target("fuzzfarm.targets.formats")
     for name in found.target.checks["reuse"].subjects or ():
@@ -71,7 +71,7 @@ class _Writer:
         return self._mark + repr(value).encode()
 
 
-def test_encoders_that_differ_are_caught() -> None:
+def test_encoders_that_differ_are_detected() -> None:
     """They may disagree with each other, or one may have two canonical forms for a value."""
     with pytest.raises(Violation, match="c writes other bytes than pure"):
         require_one_writing((_Writer("c", b"1"), _Writer("pure", b"2")), b"ab")
@@ -79,7 +79,7 @@ def test_encoders_that_differ_are_caught() -> None:
         require_one_writing((_Writer("c", b"1"), _Writer("pure", b"1")), b"ab")
 
 
-def test_bytes_that_an_unpacker_loses_are_caught() -> None:
+def test_bytes_that_an_unpacker_loses_are_detected() -> None:
     """`read_bytes` must return the bytes that were fed."""
     from msgpack.fallback import Unpacker
 
@@ -92,7 +92,7 @@ def test_bytes_that_an_unpacker_loses_are_caught() -> None:
         interfaces.require_bytes_as_fed(Losing, b"some bytes")
 
 
-def test_a_depth_that_only_the_interpreter_limits_is_no_finding() -> None:
+def test_the_interpreters_recursion_limit_is_not_a_finding() -> None:
     """This holds for decoding and encoding. Rejecting a short input as too deep is a finding."""
     deep = b"\x81\xa1a" * 1010 + b"\xc0"
     agree.check(deep, msgpack_c())
@@ -103,7 +103,7 @@ def test_a_depth_that_only_the_interpreter_limits_is_no_finding() -> None:
     assert not TWINS_DEPTH.applies(deep, read, Outcome(refused="FormatError"))
 
 
-def test_a_timestamp_that_comes_back_as_another_is_caught() -> None:
+def test_a_timestamp_that_does_not_round_trip_is_detected() -> None:
     from msgpack import Timestamp
 
     class Coarse(Timestamp):  # type: ignore[misc] # msgpack's classes have no types
@@ -116,7 +116,7 @@ def test_a_timestamp_that_comes_back_as_another_is_caught() -> None:
         interfaces.require_same_moments(Coarse, b"ab")
 
 
-def test_a_form_is_read_whole_in_steps_and_in_chunks() -> None:
+def test_a_form_is_parsed_whole_in_steps_and_in_chunks() -> None:
     """The parser is aiohttp's, and is compared with the RFC."""
     subject = aiohttp_forms()
     agree.check(FORM, subject)
@@ -135,14 +135,14 @@ class Document(dict[str, int]):
         return Document()
 
 
-def test_a_document_that_is_copied_otherwise_is_caught() -> None:
+def test_a_copy_that_serializes_differently_is_detected() -> None:
 
     edits.require_same_copy(Document())
     with pytest.raises(Violation, match=re.escape("copy otherwise (copy)")):
         edits.require_same_copy(Document(a=1))
 
 
-def test_one_byte_is_another_decision_at_another_place() -> None:
+def test_the_same_byte_gives_different_choices_at_different_offsets() -> None:
     """Text has few distinct bytes, but must still be able to produce every choice."""
     draw = Recipe(b"[" * 64)
     assert len({draw.integer(0, 12) for _ in range(64)}) == 13
@@ -157,6 +157,6 @@ def test_one_byte_is_another_decision_at_another_place() -> None:
         *((b"\xb2", "a byte above 127"), (b"x@", "")),
     ],
 )
-def test_each_way_to_write_a_word_wrongly_has_a_name(word: bytes, kind: str) -> None:
+def test_each_kind_of_malformed_word_has_its_own_name(word: bytes, kind: str) -> None:
     """Different kinds then count as different bugs."""
     assert oddness(word) == kind

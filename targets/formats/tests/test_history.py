@@ -75,7 +75,7 @@ def passes(folder: pathlib.Path, requirement: str, data: bytes, *arguments: str)
 
 @pytest.mark.nightly
 @pytest.mark.parametrize("bug", sorted(BUGS))
-def test_a_historic_bug_fails_where_it_was_and_not_where_it_was_fixed(
+def test_a_historic_bug_is_found_before_its_fix_and_not_after(
     bug: str, tmp_path: pathlib.Path
 ) -> None:
     package, vulnerable, fixed, adapter, check, data = BUGS[bug]

@@ -61,7 +61,7 @@ def test_only_a_line_feed_ends_a_line(chunk: bytes, lines: list[bytes]) -> None:
 
 
 @pytest.mark.parametrize("construct", sorted(name for name, rule in RULES.items() if rule == "bad"))
-def test_what_the_rfc_refuses_is_refused(construct: str) -> None:
+def test_constructs_that_the_rfc_forbids_are_rejected(construct: str) -> None:
     """Parsing stops before the first message, and the reason names the construct."""
     reading = reference.read(REFUSED[construct] + NEXT)
     assert (reading.messages, reading.end) == ((), "bad")
@@ -81,7 +81,7 @@ def _is_read_by_a_lax_one(construct: str) -> bool:
 
 
 @pytest.mark.parametrize("construct", sorted(filter(_is_read_by_a_lax_one, REFUSED)))
-def test_an_implementation_that_lets_one_through_is_caught(construct: str) -> None:
+def test_accepting_a_forbidden_construct_is_detected(construct: str) -> None:
     with pytest.raises(Violation, match=f"takes what the RFC refuses: {construct}"):
         agree.check(REFUSED[construct] + NEXT, implementation(_lax(construct)))
 
@@ -99,23 +99,23 @@ def test_an_implementation_that_lets_one_through_is_caught(construct: str) -> No
         (b"CONNECT a:1 HTTP/1.1\r\nHost: a\r\n\r\n" + NEXT, [b""]),
     ],
 )
-def test_bodies_are_as_long_as_the_rfc_says(stream: bytes, bodies: list[bytes]) -> None:
+def test_body_lengths_follow_the_rfc(stream: bytes, bodies: list[bytes]) -> None:
     """This covers Content-Length, chunks, closed connections, and statuses without a body."""
     assert [message.body for message in reference.read(stream).messages] == bodies
 
 
 @pytest.mark.parametrize(("digit", "bodies"), [(b"0", [b"abc"]), (b"9", [])])
-def test_a_length_may_have_more_digits_than_python_reads(digit, bodies) -> None:
+def test_a_length_may_exceed_pythons_limit_on_digits(digit, bodies) -> None:
     stream = HEAD + b"Content-Length: " + digit * 5000 + b"3\r\n\r\nabc"
     assert [message.body for message in reference.read(stream).messages] == bodies
 
 
-def test_a_body_is_not_read_by_a_client_that_asked_for_the_head() -> None:
+def test_a_response_to_head_has_no_body() -> None:
     (message,) = reference.read(OK + b"Content-Length: 2\r\n\r\n", "HEAD").messages
     assert message.body == b""
 
 
-def test_an_implementation_that_loses_a_message_is_caught() -> None:
+def test_a_lost_rejected_or_altered_message_is_detected() -> None:
     whole = reference.read(NEXT * 2)
     other = dataclasses.replace(whole.messages[0], body=b"x")
     for got, words in (
@@ -129,14 +129,14 @@ def test_an_implementation_that_loses_a_message_is_caught() -> None:
             agree.check(NEXT * 2, implementation(parser))
 
 
-def test_a_message_made_of_half_of_one_is_caught() -> None:
+def test_accepting_an_incomplete_message_is_detected() -> None:
     (message,) = reference.read(NEXT).messages
     parser = Parser("hasty", lambda _chunks, _view: Reading((message,), "open"))
     with pytest.raises(Violation, match="ends a message too early"):
         agree.check(NEXT[:-2], implementation(parser))
 
 
-def test_the_grammar_makes_whole_messages_and_all_constructs() -> None:
+def test_the_grammar_generates_valid_messages_and_most_forbidden_constructs() -> None:
     """About a third of the streams parse to the end."""
     rng = random.Random(1)
     subject = reference_http1()
@@ -150,7 +150,7 @@ def test_the_grammar_makes_whole_messages_and_all_constructs() -> None:
     assert len(met) >= len(REFUSED) - 4
 
 
-def test_the_reference_keeps_all_checks() -> None:
+def test_the_reference_passes_all_checks() -> None:
     rng = random.Random(2)
     subject = reference_http1()
     stream = NEXT
@@ -160,6 +160,6 @@ def test_the_reference_keeps_all_checks() -> None:
             check(stream, subject)
 
 
-def test_pieces_join_to_the_input() -> None:
+def test_tokens_are_words_and_separators_and_lose_nothing() -> None:
     assert grammar.tokens(NEXT)[:3] == [b"GET", b" ", b"/"]
     assert b"".join(grammar.tokens(bytes(range(256)))) == bytes(range(256))

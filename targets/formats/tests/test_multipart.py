@@ -34,7 +34,7 @@ ONE = TYPE + FIELD + LAST
         (b"application/x-www-form-urlencoded\r\na;b=c", Form(((b"a;b", b"c"),))),
     ],
 )
-def test_plain_forms_are_read(data: bytes, form: Form) -> None:
+def test_plain_forms_are_parsed(data: bytes, form: Form) -> None:
     """Fields and files keep their order and their exact contents."""
     assert reference.read(data) == form
 
@@ -56,13 +56,13 @@ def test_plain_forms_are_read(data: bytes, form: Form) -> None:
         b"",
     ],
 )
-def test_nothing_is_said_of_others(data: bytes) -> None:
+def test_ambiguous_forms_get_no_verdict(data: bytes) -> None:
     """Forms that parsers may interpret differently are not compared."""
     with pytest.raises(Silent):
         reference.read(data)
 
 
-def test_of_two_file_names_the_plain_one_counts_where_that_is_promised() -> None:
+def test_filename_overrides_the_extended_filename_only_if_documented() -> None:
     """RFC 7578 section 4.2 forbids `filename*`."""
     data = TYPE + FILE.replace(b'"g h"', b"g; filename*=utf-8''i") + LAST
     assert reference.read(data, plain_name_wins=True).files[0][1] == b"g"
@@ -80,14 +80,14 @@ class _ToTheLineEnd(FormStream):
         return [sum(event for event in super().close() if isinstance(event, int))]
 
 
-def test_a_reader_that_forgets_between_chunks_is_caught() -> None:
+def test_a_parser_that_loses_state_between_chunks_is_detected() -> None:
     """A CRLF that is split across two chunks is still a line ending."""
     subject = dataclasses.replace(reference_forms(), stream=_ToTheLineEnd)
     with pytest.raises(Violation, match="in chunks"):
         reuse.check(b"x\n" + b"\r\n" * 9, subject)
 
 
-def test_a_reader_of_other_values_is_caught() -> None:
+def test_a_different_value_or_a_rejected_form_is_detected() -> None:
 
     def other(_data: bytes) -> object:
         return Form(())
@@ -107,7 +107,7 @@ def _same(value: object) -> object:
     return value
 
 
-def test_the_grammar_makes_plain_forms_and_odd_ones() -> None:
+def test_the_grammar_generates_plain_and_unusual_forms() -> None:
     """Between 10 % and 75 % of the inputs are plain."""
     draw = from_random(random.Random(1))
     plain = 0
@@ -121,7 +121,7 @@ def test_the_grammar_makes_plain_forms_and_odd_ones() -> None:
     assert 200 < plain < 1500
 
 
-def test_the_reference_keeps_all_checks() -> None:
+def test_the_reference_passes_all_checks() -> None:
     rng = random.Random(2)
     subject = reference_forms()
     data = ONE
@@ -131,7 +131,7 @@ def test_the_reference_keeps_all_checks() -> None:
             check(data, subject)
 
 
-def test_an_input_is_a_type_and_a_body() -> None:
+def test_an_input_is_split_into_content_type_and_body() -> None:
     """The first line ending separates them."""
     assert split(b"a; b=c\r\nd\r\ne") == (b"a; b=c", b"d\r\ne")
     assert split(b"a\nb") == (b"a", b"b")
@@ -145,7 +145,7 @@ def _looks_back_in_each_line(data: bytes) -> object:
     return data
 
 
-def test_a_line_is_grown_where_it_stands(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_line_is_grown_in_place(monkeypatch: pytest.MonkeyPatch) -> None:
     """The cost of one long line is detected even though the rest of the form is short."""
     monkeypatch.setattr(resource, "every", 1)
     slow = Implementation(
@@ -160,7 +160,7 @@ def test_a_line_is_grown_where_it_stands(monkeypatch: pytest.MonkeyPatch) -> Non
     linear.check(ONE, dataclasses.replace(slow, payload=None))
 
 
-def test_the_richest_line_is_put_back_longer() -> None:
+def test_the_richest_line_can_be_replaced() -> None:
     """Reinserting the same line restores the input.
 
     An input without punctuation has no such line.
@@ -174,7 +174,7 @@ def test_the_richest_line_is_put_back_longer() -> None:
     assert richest_line(b"a\r\nb") is None
 
 
-def test_what_decoding_did_beside_its_value_is_for_total_alone() -> None:
+def test_only_total_checks_the_side_effects_of_decoding() -> None:
     """A flood of log records on every input would otherwise mask the other checks' findings."""
 
     def flooded(data: bytes) -> None:

@@ -28,7 +28,7 @@ def started(request, monkeypatch):
 
 
 @pytest.mark.parametrize("started", ["{key}"], indirect=True)
-def test_a_death_is_reported_and_the_runtime_restarts(started):
+def test_a_process_crash_is_reported_and_the_runtime_restarts(started):
     state = machine(started)()
     state.begin("echo", "http")
     state.refuse("rights")  # tokens use the real clock here
@@ -41,6 +41,6 @@ def test_a_death_is_reported_and_the_runtime_restarts(started):
 
 
 @pytest.mark.parametrize("started", ["another key" * 4], indirect=True)
-def test_a_runtime_with_another_key_is_the_mistake_of_the_user(started):
+def test_a_runtime_with_the_wrong_key_is_a_configuration_error(started):
     with pytest.raises(FarmError, match=r"rejects fuzzfarm's token.*\{key\}"):
         deploy.check(b"(module)", started)

@@ -68,12 +68,12 @@ PLAYS = {
 }
 
 
-def test_no_fault_is_left_out():
+def test_every_injected_bug_has_a_test_input():
     assert sorted(" ".join(PLAYS).split()) == sorted(TARGET.faults)
 
 
 @pytest.mark.parametrize("names", PLAYS)
-def test_faults_are_seen(runtime, names):
+def test_injected_bugs_are_detected(runtime, names):
     PLAYS[names](runtime)
     for name in names.split():
         with faults.planted(name), pytest.raises(Violation):
@@ -92,7 +92,7 @@ def test_a_finding_shows_the_module_and_both_statuses(runtime, monkeypatch):
     assert str(caught.value).endswith("\n  expected: 400\n  actual:   201")
 
 
-def test_a_huge_opcode_is_not_taken_for_its_low_bits(runtime):
+def test_a_huge_opcode_is_not_truncated_to_its_low_bits(runtime):
     body = b"\0\x43\0\0\0\0\xfc\x80\x80\x80\x02\x1a\x0b"
     wasm = b"\0asm\1\0\0\0\1\4\1\x60\0\0\3\2\1\0\x0a\x0f\1\x0d" + body
     assert deploy.verdict(wasm) == "unknown opcode"

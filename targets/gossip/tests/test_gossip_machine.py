@@ -70,7 +70,7 @@ def play(fault: str) -> None:
 
 
 @pytest.mark.parametrize("name", [name for name in FAULTS if not FAULTS[name].checks])
-def test_a_fault_shows_in_its_schedule_alone(name: str) -> None:
+def test_a_schedule_fails_only_with_its_injected_bug(name: str) -> None:
     play(name)
     with faults.planted(name), pytest.raises(Violation):
         play(name)
@@ -83,7 +83,7 @@ def test_a_finding_shows_the_allowed_values() -> None:
     assert "keep an outdated value: key x\n  expected: 'nothing'\n" in str(caught.value)
 
 
-def test_the_end_of_a_value_takes_no_later_one_with_it() -> None:
+def test_an_expiring_value_does_not_delete_a_later_write() -> None:
     """The first writer may not yet know that another node has overwritten its value."""
     cluster = machine(reference())()
     cluster.begin(count=3, seed=1)
@@ -98,7 +98,7 @@ def test_the_end_of_a_value_takes_no_later_one_with_it() -> None:
         cluster.teardown()
 
 
-def test_the_reference_survives() -> None:
+def test_the_reference_passes() -> None:
     machines.run(machine(reference()), 8, 1)
 
 
@@ -116,21 +116,21 @@ def test_the_reference_survives() -> None:
         (b"\xff", False),
     ],
 )
-def test_a_datagram_is_read_or_passed_over(data: bytes, is_read: bool) -> None:
+def test_a_datagram_is_parsed_or_ignored(data: bytes, is_read: bool) -> None:
     subject = reference()
     assert (subject.receive(data) is not None) is is_read
     check(data, subject)
 
 
 @pytest.mark.parametrize("name", stress.SCENARIOS)
-def test_clusters_stand_the_suite(name: str) -> None:
+def test_clusters_pass_the_stress_suite(name: str) -> None:
     assert " after " in stress.check(f"{name} 0.2".encode(), reference())
     if name == "many":
         with faults.planted("count-in-a-byte"), pytest.raises(Violation, match="many entries"):
             stress.check(b"many 0.2", reference())
 
 
-def test_clocks_that_differ_may_end_a_value_at_other_times() -> None:
+def test_skewed_clocks_may_expire_a_value_at_different_times() -> None:
     """A writer whose clock was set back keeps a value that has expired on all other nodes."""
     cluster = machine(reference())()
     cluster.begin(count=3, seed=3)

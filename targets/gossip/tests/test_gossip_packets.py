@@ -20,7 +20,7 @@ def made() -> list[bytes]:
     return [dns.build(draw)[:8972] for _ in range(1000)]
 
 
-def test_most_packets_are_read_whole(made) -> None:
+def test_most_packets_are_valid(made) -> None:
     """zeroconf parses them, and finds every record type that it supports."""
     read = [zeroconf.DNSIncoming(data) for data in made]
     kinds = {record.type for packet in read for record in packet.answers()}
@@ -28,7 +28,7 @@ def test_most_packets_are_read_whole(made) -> None:
     assert sum(packet.valid for packet in read) > 800
 
 
-def test_some_names_end_behind_more_pointers_than_python_recurses(made) -> None:
+def test_some_pointer_chains_exceed_the_recursion_limit(made) -> None:
     """Each pointer in such a chain points backwards, as strict parsers require."""
 
     def links(data: bytes) -> int:
@@ -45,7 +45,7 @@ def test_some_names_end_behind_more_pointers_than_python_recurses(made) -> None:
     assert sum(length in (1025, 2049, 4097) for length in longest) > 10
 
 
-def test_sources_and_compiled_code_both_read_a_packet(made) -> None:
+def test_pure_python_and_compiled_builds_both_parse_a_packet(made) -> None:
     """The pure Python build stays imported, so that it is the one that is instrumented."""
     sources, compiled = packets.builds("zeroconf")
     assert sys.modules["zeroconf._protocol.incoming"].__file__.endswith(".py")

@@ -92,7 +92,7 @@ CHECKS = {
 
 
 @pytest.mark.parametrize("name", CHECKS)
-def test_a_deadly_input_is_reported_and_ends_the_job(attach, name: str) -> None:
+def test_a_fatal_input_is_reported_and_ends_the_job(attach, name: str) -> None:
     pair = attach({b"GET": DIE})
     if name in ("wire", "stress"):
         with pytest.raises((Violation, ConnectionError)):  # a client may still be sending
@@ -156,7 +156,7 @@ def test_a_server_that_starts_to_reject_everything_gives_no_verdict(
     assert (reason in counted, count) == (True, 1)
 
 
-def test_a_history_without_any_result_is_no_verdict(attach) -> None:
+def test_a_history_without_any_result_gives_no_verdict(attach) -> None:
     CHECKS["concurrent"](attach({b"GET": UNKNOWN}))
     assert remarks.untested_counts() == {clients.UNANSWERED: 1}
 

@@ -32,7 +32,7 @@ def test_a_race_is_found(name: str, plan) -> None:
         pair.networked.stop()
 
 
-def test_servers_without_races_are_quiet(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_servers_without_races_pass(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(resource, "every", 2)
     for pair in (subjects.reference(), subjects.valkeylite()):
         for _ in range(10):
@@ -103,7 +103,7 @@ def test_a_server_that_was_replaced_is_found_at_its_new_port(
     pair.networked.stop()
 
 
-def test_the_verdict_is_that_of_all_permutations() -> None:
+def test_the_verdict_matches_brute_force() -> None:
     rng = random.Random(1)
     verdicts = set()
     for _ in range(300):
@@ -114,7 +114,7 @@ def test_the_verdict_is_that_of_all_permutations() -> None:
     assert verdicts == {True, False}
 
 
-def test_a_search_without_end_is_no_verdict(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_search_that_exceeds_its_budget_gives_no_verdict(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(history, "BUDGET", 5)
     found = lin.History()
     for _ in range(6):

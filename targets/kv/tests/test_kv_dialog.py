@@ -18,12 +18,12 @@ STEPS = SENDS | st.builds(Wait, st.integers(0, dialog.MAX_WAIT_MS))
 
 
 @given(st.lists(STEPS, max_size=dialog.MAX_WAITS))
-def test_what_is_written_is_read_again(steps: list[dialog.Step]) -> None:
+def test_message_sequences_round_trip(steps: list[dialog.Step]) -> None:
     assert dialog.parse(dialog.write(steps)) == steps
 
 
 @given(st.binary(max_size=60))
-def test_any_bytes_are_a_dialog_and_join_again(data: bytes) -> None:
+def test_any_bytes_can_be_parsed_and_split_into_lines(data: bytes) -> None:
     assert len(dialog.parse(data)) <= dialog.MAX_STEPS
     assert b"".join(dialog.lines(data)) == data
 
@@ -40,21 +40,21 @@ def test_any_bytes_are_a_dialog_and_join_again(data: bytes) -> None:
         (b'"2:" x', Send((b"2:", b"x"))),
     ],
 )
-def test_lines_mean_what_they_say(line: bytes, step: dialog.Step) -> None:
+def test_lines_are_parsed_into_steps(line: bytes, step: dialog.Step) -> None:
     assert dialog.parse(line) == [step]
 
 
-def test_moments_become_numbers_in_their_unit() -> None:
+def test_relative_times_become_timestamps_in_their_unit() -> None:
     words = [b"now+100s", b"now-500ms", b"nowhere", b"now+1h"]
     assert dialog.at(words, 1000.25) == [b"1100", b"999750", b"nowhere", b"now+1h"]
 
 
-def test_a_dialog_has_an_end() -> None:
+def test_the_numbers_of_steps_and_waits_are_limited() -> None:
     assert len(dialog.parse(b"PING\n" * 1000)) == dialog.MAX_STEPS
     assert len(dialog.parse(b"~ 40\n" * 1000)) == dialog.MAX_WAITS
 
 
-def test_commands_that_fail_often_get_fewer_turns() -> None:
+def test_commands_that_fail_often_are_generated_less_often() -> None:
     """The weight never reaches zero, because another option of the command may have another bug."""
     known = Repertoire({})
     shares = []
@@ -67,7 +67,7 @@ def test_commands_that_fail_often_get_fewer_turns() -> None:
     assert known.interest("GET") == 1
 
 
-def test_sorting_belongs_to_what_can_be_sorted() -> None:
+def test_sort_belongs_to_the_groups_of_sortable_types() -> None:
     sort = Command((b"SORT",), "generic", ())
     known = Repertoire({"SORT": sort})
     having = [group for group in ("generic", "list", "set", "string") if known.of(group)]

@@ -73,7 +73,9 @@ STREAM = [b"length", 1, b"groups", 0]
         ((7, 2, 4), b"INCRBY s 1\0", SYNTAX, 1, False),
     ],
 )
-def test_a_declared_difference_has_its_bounds(version, line, mine, theirs, excused) -> None:
+def test_a_known_deviation_applies_only_within_its_bounds(
+    version, line, mine, theirs, excused
+) -> None:
     repertoire.offer(lambda: Repertoire({}, version))
     assert is_excused(line.split(), mine, theirs) is excused
 
@@ -94,20 +96,20 @@ def test_a_declared_difference_has_its_bounds(version, line, mine, theirs, excus
         (b"GEOSEARCH z FROMMEMBER a BYRADIUS 1 m COUNT 1 ANY", False, NEAR),
     ],
 )
-def test_what_no_document_orders_may_come_in_any_order(line, sets, terms) -> None:
+def test_replies_without_a_documented_order_may_come_in_any_order(line, sets, terms) -> None:
     words = line.split()
     command = Command((words[0],), "generic", (), (1, 0, 0), frozenset(), frozenset())
     assert terms_of(command, words, 0, sets=sets) == terms
 
 
-def test_a_server_that_may_choose_still_owes_the_right_number() -> None:
+def test_a_random_selection_must_still_have_the_right_size() -> None:
     terms = Terms(unordered=True, some=True)
     assert difference([b"a"], [b"b"], terms) == ""
     assert difference([], [b"b"], terms) == "fewer items"
     assert difference(None, [b"b"], terms) == "nothing instead of a list"
 
 
-def test_names_that_are_chosen_keep_their_values() -> None:
+def test_randomly_selected_members_keep_their_scores() -> None:
     command = Command((b"ZRANDMEMBER",), "sorted-set", ())
     terms = terms_of(command, (b"ZRANDMEMBER", b"z", b"9", b"withscores"), 0, sets=False)
     mine, theirs = [b"a", b"1.0000000000000001e+300", b"b", b"2"], [b"b", b"2", b"a", b"1e+300"]
@@ -124,12 +126,12 @@ def test_names_that_are_chosen_keep_their_values() -> None:
         (b"XGROUP CREATE x g 0", [*GROUP, b"entries-read", 5, b"lag", -3], False),
     ],
 )
-def test_a_number_of_read_entries_may_be_kept_or_bounded(line, theirs, excused) -> None:
+def test_entries_read_may_be_kept_or_clamped(line, theirs, excused) -> None:
     mine = [*GROUP, b"entries-read", 2, b"lag", 2]
     claimed = claims(line.split())
     assert is_excused((b"XINFO", b"GROUPS", b"x"), [mine], [theirs], claimed=claimed) is excused
 
 
-def test_each_says_why() -> None:
+def test_every_known_deviation_has_a_reason_and_a_unique_name() -> None:
     assert all(exemption.reason for exemption in DECLARED)
     assert len({exemption.name for exemption in DECLARED}) == len(DECLARED)

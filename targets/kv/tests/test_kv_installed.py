@@ -35,19 +35,19 @@ def pair():
     made.judge.stop()
 
 
-def test_it_is_not_taken_for_the_farms_own(pair, tmp_path: pathlib.Path) -> None:
+def test_the_installed_server_does_not_count_as_the_reference(pair, tmp_path: pathlib.Path) -> None:
     """Unlike the reference, it is expected to have bugs."""
     registry, home = discover(tmp_path), Home(tmp_path)
     jobs, _ = make_jobs(["kv:agree", "kv:agree@redis-server"], registry, home, (), 1)
     assert [job.is_reference for job in jobs] == [True, False]
 
 
-def test_it_does_ordinary_things_as_the_judge(pair) -> None:
+def test_ordinary_commands_agree_with_the_oracle(pair) -> None:
     agree.check(b"SET s 1 EX 100\nINCR s\nHSET h a 1\nRPUSH l a b c\nLPOP l 2\nZADD z 1 a\n", pair)
 
 
 @pytest.mark.parametrize("way", LAGS)
-def test_a_group_that_read_all_has_no_lag(pair, way: str) -> None:
+def test_a_wrong_lag_of_a_group_that_read_everything_is_detected(pair, way: str) -> None:
     """Redis 7.0 miscounts the lag once entries were removed. Redis 8.2 and Valkey 9 do not."""
     told = subprocess.run([PROGRAM, "--version"], capture_output=True, text=True, check=True)
     if "v=7.0." not in told.stdout:

@@ -86,7 +86,7 @@ def test_a_bug_after_an_unsupported_command_is_found_at_once(open_pair, quirk) -
 
 
 @pytest.mark.parametrize("quirk", ["plain", "closes"])
-def test_a_death_comes_with_its_report_and_the_server_restarts(open_pair, quirk) -> None:
+def test_a_process_crash_comes_with_its_report_and_the_server_restarts(open_pair, quirk) -> None:
     pair = open_pair(by_command(quirk))
     for deadly in (
         lambda: agree.check(b"SET s fatal\n", pair),
@@ -99,7 +99,7 @@ def test_a_death_comes_with_its_report_and_the_server_restarts(open_pair, quirk)
         agree.check(b"SET s 1\nGET s\n", pair)
 
 
-def test_the_log_of_a_server_at_an_address_names_its_death(open_pair, tmp_path) -> None:
+def test_the_log_of_a_server_at_an_address_names_its_crash(open_pair, tmp_path) -> None:
     log = tmp_path / "server.log"
     command = ("sh", "-c", f'exec "$@" 2>{log}', "sh", *by_command().command)
     server = Launched(ServerSettings("mine", "kv", command=command))

@@ -48,7 +48,7 @@ class Lazy(Talk):
         return super().read()
 
 
-def test_what_comes_before_a_wait_is_done_when_the_next_client_speaks(monkeypatch) -> None:
+def test_commands_before_a_blocking_one_finish_before_the_next_client_sends(monkeypatch) -> None:
     server = subjects.judge()
     monkeypatch.setattr(server, "connect", lambda: Lazy(("127.0.0.1", server.port)))
     player = Player(server, frozenset(), frozenset({b"BLPOP"}), 0.0)
@@ -56,7 +56,7 @@ def test_what_comes_before_a_wait_is_done_when_the_next_client_speaks(monkeypatc
     server.stop()
 
 
-def test_a_client_that_leaves_a_fake_hears_nothing_of_the_farm() -> None:
+def test_a_client_that_disconnects_from_fakeredis_receives_no_extra_data() -> None:
     pytest.importorskip("fakeredis")
     server = subjects.fakeredis().networked
     talk = server.talk(1)
@@ -67,7 +67,7 @@ def test_a_client_that_leaves_a_fake_hears_nothing_of_the_farm() -> None:
     server.stop()
 
 
-def test_a_server_may_remove_an_ended_field_sooner_than_the_judge() -> None:
+def test_a_server_may_remove_an_expired_field_sooner_than_the_oracle() -> None:
     pytest.importorskip("fakeredis")
     pair = subjects.fakeredis()
     agree.check(b"HSET h a 1 b 2\nHPEXPIRE h 1 FIELDS 1 a\n~ 9\nHSET h c 3\nHLEN h\n", pair)

@@ -235,7 +235,7 @@ def test_commands_that_walk_all_keys_or_allocate_much_are_not_sent(server) -> No
     assert b"SET" in names(calls)
 
 
-def test_the_budget_lets_generated_dialogs_through(server) -> None:
+def test_the_budget_lets_generated_message_sequences_through(server) -> None:
     pair, draw = subjects.at_address(server.address), from_random(random.Random(1))
     known = repertoire.current().commands
     loads = [confine(sendable(dialog.parse(build(draw)), known), pair.judge)[1] for _ in range(300)]
@@ -258,7 +258,7 @@ def test_raw_bytes_that_could_do_harm_are_not_sent(server) -> None:
     assert sum(counts) == len(harmful)
 
 
-def test_a_stored_wire_dialog_runs_on_the_keys_of_its_worker(server) -> None:
+def test_a_stored_wire_message_sequence_runs_on_the_keys_of_its_worker(server) -> None:
     frame = encode((b"SET", PREFIX + b"s", b"1"))
     cut = frame.index(PREFIX) + 12
     with server.monitor() as calls:
@@ -280,7 +280,7 @@ def test_only_the_keys_of_ended_workers_are_deleted_at_the_start(server) -> None
     assert server.ask(b"DEL", *kept) == len(kept)
 
 
-def test_a_worker_that_is_told_to_end_first_deletes_its_keys(server) -> None:
+def test_a_terminated_worker_first_deletes_its_keys(server) -> None:
     code = (
         "from fuzzfarm.targets.kv import subjects;"
         "from fuzzfarm.targets.kv.stress import scenarios;"
@@ -293,7 +293,7 @@ def test_a_worker_that_is_told_to_end_first_deletes_its_keys(server) -> None:
     assert worker.returncode == -signal.SIGTERM
 
 
-def test_an_error_of_an_own_store_does_not_show_the_prefix() -> None:
+def test_an_error_from_a_custom_store_omits_the_key_prefix() -> None:
     """The error's text becomes part of a crash ID."""
 
     def get(key: bytes) -> bytes:

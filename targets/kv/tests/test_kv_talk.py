@@ -38,13 +38,13 @@ class Fed(Replies):
         (b"=7\r\ntxt:a b\r\n", b"a b"),
     ],
 )
-def test_replies_are_read_however_they_come(data: bytes, reply: object) -> None:
+def test_replies_are_parsed_byte_by_byte(data: bytes, reply: object) -> None:
     found = Fed(data).read()
     assert (found, type(found)) == (reply, type(reply))
 
 
 @pytest.mark.parametrize("data", [b"?x\r\n", b":x\r\n", b"$1\r\nabc\r\n", b"OK\r\n"])
-def test_what_is_no_reply_is_told(data: bytes) -> None:
+def test_a_malformed_reply_raises_an_error(data: bytes) -> None:
     with pytest.raises(Malformed):
         Fed(data).read()
 

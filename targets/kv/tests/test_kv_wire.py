@@ -42,7 +42,7 @@ def valkey():
     pair.judge.stop()
 
 
-def test_no_command_that_does_more_than_use_data_is_ever_sent(valkey) -> None:
+def test_only_data_commands_and_harmless_commands_are_sent(valkey) -> None:
     table = valkey.judge.ask(b"COMMAND")
     groups = valkey.judge.ask(b"COMMAND", b"DOCS")
     group_of = {name: dict(zip(*[iter(about)] * 2, strict=False)) for name, about in pairs(groups)}
@@ -85,14 +85,16 @@ def pairs(flat):
         (LOGIN + b"*1048577\r\n", 1, LOST),
     ],
 )
-def test_what_a_server_has_heard(data: bytes, commands: int, end: int) -> None:
+def test_the_commands_that_a_server_receives_are_counted(
+    data: bytes, commands: int, end: int
+) -> None:
     heard = read(data)
     assert (len(heard.commands), heard.end) == (commands, end)
     assert heard.known == data.startswith(LOGIN)
 
 
 @pytest.mark.parametrize("make", [subjects.reference, subjects.valkeylite])
-def test_servers_stand_what_boofuzz_makes(make) -> None:
+def test_servers_pass_the_inputs_from_boofuzz(make) -> None:
     pytest.importorskip("boofuzz")
     pair, source = make(), Source(GRAPH, 7, 1 << 16)
     before = remarks.describe()
@@ -111,7 +113,7 @@ def test_servers_stand_what_boofuzz_makes(make) -> None:
         ("cut-command-echoes", [b"*1\r\n$4\r", b"\nPING\r\n"], "more replies than commands"),
     ],
 )
-def test_a_planted_fault_is_noticed(fault: str, pieces: list[bytes], said: str) -> None:
+def test_an_injected_bug_is_detected(fault: str, pieces: list[bytes], said: str) -> None:
     with faults.planted(fault):
         pair = subjects.reference()
         with pytest.raises(Violation, match=said) as caught:
@@ -125,7 +127,9 @@ def test_a_planted_fault_is_noticed(fault: str, pieces: list[bytes], said: str) 
 @pytest.mark.parametrize(
     ("number", "said"), [(signal.SIGKILL, "killed"), (signal.SIGSTOP, "frozen")]
 )
-def test_who_ends_or_freezes_a_server_makes_no_crash(valkey, number: int, said: str) -> None:
+def test_a_server_killed_or_frozen_externally_is_not_a_crash(
+    valkey, number: int, said: str
+) -> None:
     harmless = dialog(LOGIN + encode((b"SET", KEY, b"1")))
     check.check(harmless, valkey)
     before = check._attacked[valkey].pid
@@ -138,7 +142,7 @@ def test_who_ends_or_freezes_a_server_makes_no_crash(valkey, number: int, said: 
         os.kill(before, 0)
 
 
-def test_a_server_of_the_users_keeps_its_keys(valkey) -> None:
+def test_a_users_server_keeps_its_keys(valkey) -> None:
     judge = valkey.judge
     judge.ask(b"SET", b"s", b"mine")
     pair = subjects.at_address(f"127.0.0.1:{judge.port}")
@@ -164,7 +168,7 @@ def test_a_server_of_the_users_keeps_its_keys(valkey) -> None:
         check.check(dialog(LOGIN + encode((b"GET", KEY))), pair)
 
 
-def test_clients_that_leave_at_once_leave_nothing_behind(valkey) -> None:
+def test_clients_that_disconnect_at_once_leave_no_keys(valkey) -> None:
     """The server may read their commands after the command that deletes their keys."""
     judge = valkey.judge
     pair = subjects.at_address(f"127.0.0.1:{judge.port}")
@@ -178,7 +182,7 @@ def test_clients_that_leave_at_once_leave_nothing_behind(valkey) -> None:
 
 
 @pytest.mark.parametrize("before", [b"noise\r\n", b"*-1\r\n$4\r\nPING\r\n", b"\r\n"])
-def test_what_is_written_behind_a_malformed_frame_is_deleted(valkey, before: bytes) -> None:
+def test_keys_written_after_a_malformed_frame_are_deleted(valkey, before: bytes) -> None:
     judge = valkey.judge
     pair = subjects.at_address(f"127.0.0.1:{judge.port}")
     judge.ask(b"CONFIG", b"RESETSTAT")
@@ -188,12 +192,12 @@ def test_what_is_written_behind_a_malformed_frame_is_deleted(valkey, before: byt
     check.stop(pair)
 
 
-def test_what_is_no_dialog_is_told(valkey) -> None:
+def test_an_invalid_message_sequence_is_rejected(valkey) -> None:
     with pytest.raises(FarmError, match="the input is not a message sequence: line 1 "):
         check.check(b"GET a", valkey)
 
 
-def test_a_server_has_more_memory_than_its_worker() -> None:
+def test_a_server_does_not_inherit_the_workers_memory_limit() -> None:
     """Redis and Valkey reserve 512 MiB for a client that announces a bulk string of that size."""
     soft, hard = resource.getrlimit(resource.RLIMIT_AS)
     claims = b"*1\r\n$536870906\r\n"

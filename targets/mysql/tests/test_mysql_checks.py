@@ -87,14 +87,14 @@ def _measure_all(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(resource, "every", 1)
 
 
-def test_each_fault_is_in_the_table() -> None:
+def test_every_injected_bug_has_a_test_input() -> None:
     checks = {"packets", "split", "roundtrip", "classify"}
     named = {name for name, each in TARGET.faults.items() if checks & set(each.checks or ())}
     assert set(FOUND_BY) == named
 
 
 @pytest.mark.parametrize("fault", sorted(FOUND_BY))
-def test_each_fault_is_found_by_its_check(fault: str) -> None:
+def test_an_input_fails_only_with_its_injected_bug(fault: str) -> None:
     check, data = FOUND_BY[fault]
     assert TARGET.faults[fault].checks == (check,)
     _check(check)(data, clients.reference())
@@ -114,7 +114,7 @@ VALID: Final = dialog(*table(*ROWS), OK, ERROR, *table(*ROWS, end=MORE), *table(
 
 @pytest.mark.parametrize("name", CLIENTS)
 @pytest.mark.parametrize("command", range(8))
-def test_every_client_understands_a_plain_dialog(name: str, command: int) -> None:
+def test_every_client_handles_valid_replies(name: str, command: int) -> None:
     """Result sets, OK packets and errors are parsed for each client command."""
     subject = references.load(TARGET.subjects[name].adapter, name)()
     payloads = [OK, ERROR, OK] if command == 4 else list(Dialog.read(VALID).packets)
@@ -166,14 +166,14 @@ def _first(outcome: Outcome, **parts: object) -> Outcome:
         ),
     ],
 )
-def test_a_wrong_client_is_caught(change: Any, oracle: str) -> None:
+def test_a_wrong_client_is_detected(change: Any, oracle: str) -> None:
     """The violation names the part of the outcome that is wrong."""
     with pytest.raises(Violation) as raised:
         roundtrip.check(VALID, _wrong(change))
     assert re.search(oracle, raised.value.oracle)
 
 
-def test_a_client_that_depends_on_the_cut_is_caught() -> None:
+def test_a_client_whose_result_depends_on_chunking_is_detected() -> None:
     subject = _wrong(lambda outcome, sizes: _first(outcome, affected=9) if sizes else outcome)
     with pytest.raises(Violation, match="split: answers differ"):
         split.check(VALID, subject)
@@ -213,7 +213,7 @@ def test_an_error_for_malformed_packets_is_named_by_its_class() -> None:
 
 @pytest.mark.parametrize("name", ["pymysql", "mysql-connector-python", "aiomysql"])
 @pytest.mark.parametrize(("kind", "value"), [(246, b"\1x"), (253, b"\2\xff\xff"), (3, b"\1x")])
-def test_a_value_may_be_refused_whatever_the_other_packets_are(
+def test_an_invalid_value_may_be_rejected_regardless_of_other_packets(
     name: str, kind: int, value: bytes
 ) -> None:
     """Converters such as `int` raise an error if a value does not match its column's type."""
@@ -221,7 +221,7 @@ def test_a_value_may_be_refused_whatever_the_other_packets_are(
     packets.check(dialog(*table(value, kinds=(kind,)), b"\xff"), subject)
 
 
-def test_only_the_reading_of_values_may_refuse_them() -> None:
+def test_only_value_converters_may_raise_conversion_errors() -> None:
     """The same error from another function is a finding."""
 
     def read_greeting(found: Dialog, _sizes: Sequence[int]) -> None:
@@ -241,9 +241,7 @@ def test_only_the_reading_of_values_may_refuse_them() -> None:
 @pytest.mark.parametrize(
     ("command", "value", "seen"), [(6, b"\1\xff", False), (0, b"\1\xff", True), (6, b"\1x", True)]
 )
-def test_a_client_may_look_at_the_next_row_for_values(
-    command: int, value: bytes, seen: bool
-) -> None:
+def test_a_client_may_convert_the_next_row_early(command: int, value: bytes, seen: bool) -> None:
     """This is allowed only if the caller leaves rows unread and the value is one that no server
     sends.
     """
@@ -260,7 +258,7 @@ def test_a_client_may_look_at_the_next_row_for_values(
         split.check(data, _fails(looks_ahead))
 
 
-def test_memory_that_was_not_paid_for_is_caught() -> None:
+def test_excessive_memory_use_is_detected() -> None:
     """The limit depends on the number of bytes received."""
     subject = _wrong(lambda outcome, _: (bytes(1 << 22), outcome)[1])
     with pytest.raises(Violation, match="memory"):
@@ -272,27 +270,27 @@ LONG: Final = bytes((0, 0, 2, 8))
 
 
 @pytest.mark.parametrize("executions", [1, 30])
-def test_parameters_are_paid_for_by_each_execution(executions: int) -> None:
+def test_each_execution_raises_the_memory_limit_by_its_parameters(executions: int) -> None:
     """The copies that the check's server keeps must not count against the client."""
     data = dialog(*prepared(2), *[OK] * executions, options=LONG)
     packets.check(data, clients.reference())
 
 
-def test_parameters_of_one_execution_pay_for_few_copies() -> None:
+def test_holding_many_copies_of_the_parameters_is_detected() -> None:
     size = parameters.size_bytes(LONG[3])
     subject = _wrong(lambda outcome, _: (bytes(32 * size), outcome)[1])
     with pytest.raises(Violation, match="memory"):
         packets.check(dialog(*prepared(2), OK, options=LONG), subject)
 
 
-def test_a_moment_of_impossible_microseconds_is_malformed() -> None:
+def test_a_datetime_with_invalid_microseconds_is_malformed() -> None:
     """A value that overflows a C int raises a different error from other invalid datetimes."""
     for micros in (1_000_000, (1 << 31) - 1, 1 << 31, (1 << 32) - 1):
         raw = struct.pack("<HBBBBBI", 2024, 2, 29, 1, 2, 3, micros)
         assert meaning._binary_datetime(12, raw, meaning.Rules()) is MALFORMED
 
 
-def test_bits_of_a_charset_of_characters_are_malformed() -> None:
+def test_a_bit_column_with_a_text_charset_is_malformed() -> None:
     """No server sends such a column in either protocol, so a client may decode it as text."""
     for value in (meaning.text_value, meaning.binary_value):
         for charset, wanted in ((63, b"\xff"), (45, MALFORMED)):

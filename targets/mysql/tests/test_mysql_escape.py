@@ -50,7 +50,7 @@ def fresh() -> None:
 
 
 @pytest.mark.parametrize("name", FOUND)
-def test_planted_fault_is_found(name: str) -> None:
+def test_an_input_fails_only_with_its_injected_bug(name: str) -> None:
     data, words = FOUND[name]
     escape.check(data, clients.reference())
     escape._sessions.clear()
@@ -74,19 +74,19 @@ def test_planted_fault_is_found(name: str) -> None:
         (b"'\\%\\_\\q\\Z'", "text", b"\\%\\_q\x1a"),
     ],
 )
-def test_literal_is_read(sql: bytes, kind: str, value: bytes) -> None:
+def test_each_documented_form_of_literal_is_parsed(sql: bytes, kind: str, value: bytes) -> None:
     literal = Lexer().literal(sql, 0)
     assert (literal.kind, literal.value, literal.end) == (kind, value, len(sql))
 
 
-def test_backslash_that_is_half_a_character_escapes_nothing() -> None:
+def test_a_backslash_inside_a_multibyte_character_escapes_nothing() -> None:
     """In GBK, 0xBF5C is one character, so the next quote ends the string. In UTF-8 it does not."""
     assert Lexer("gbk").literal(b"'\xbf\\' OR 1=1", 0).end == 4
     with pytest.raises(NotALiteral):
         Lexer("utf8mb4").literal(b"'\xbf\\' OR 1=1", 0)
 
 
-def test_name_without_quotes_has_wide_characters() -> None:
+def test_an_unquoted_name_may_contain_multibyte_characters() -> None:
     """In GBK, 0xBF5C is part of the name. In UTF-8, the backslash ends the name."""
     assert Lexer("gbk").name(b"\xbf\\a(", 0) == (b"\xbf\\a", 3)
     assert Lexer("utf8mb4").name(b"\xbf\\a(", 0) == (b"\xbf", 1)
@@ -116,7 +116,7 @@ def test_strings_end_where_sqlparse_ends_them(inner: str, quote: str) -> None:
     ),
     st.booleans(),
 )
-def test_what_the_reference_writes_is_read_back(value: object, backslashes: bool) -> None:
+def test_literals_written_by_the_reference_round_trip(value: object, backslashes: bool) -> None:
     """The writer and the lexer share no code.
 
     They agree on every type, with and without backslash escapes.
@@ -145,7 +145,7 @@ def test_what_the_reference_writes_is_read_back(value: object, backslashes: bool
         (1, b"1 OR 1=1"),
     ],
 )
-def test_wrong_sql_is_refused(value: object, sql: bytes) -> None:
+def test_wrong_sql_is_rejected(value: object, sql: bytes) -> None:
     """SQL that encodes a different value, or more than one value, never matches."""
     try:
         end = read_value(value, Lexer(), sql, 0)
@@ -155,7 +155,7 @@ def test_wrong_sql_is_refused(value: object, sql: bytes) -> None:
 
 
 @given(st.binary(max_size=200))
-def test_every_input_has_a_case(data: bytes) -> None:
+def test_any_bytes_are_a_test_case_and_tokenize_losslessly(data: bytes) -> None:
     case = cases.read(data)
     assert case.rows
     assert b"".join(cases.tokens(data)) == data
@@ -163,7 +163,7 @@ def test_every_input_has_a_case(data: bytes) -> None:
 
 @settings(max_examples=50, deadline=None)
 @given(grammar.GRAMMAR.strategy())
-def test_reference_passes(data: bytes) -> None:
+def test_the_reference_passes_on_generated_inputs(data: bytes) -> None:
     escape.check(data, clients.reference())
 
 
@@ -196,7 +196,7 @@ class Careless:
         pass
 
 
-def test_injection_is_seen() -> None:
+def test_injection_is_detected() -> None:
     """The crash key names the parameter's type and not its text."""
     subject = dataclasses.replace(
         clients.reference(), name="careless", connect=lambda peer, _settings: Careless(peer)
@@ -207,18 +207,18 @@ def test_injection_is_seen() -> None:
     assert "OR" not in raised.value.oracle
 
 
-def test_current_pymysql_refuses_dicts() -> None:
+def test_current_pymysql_rejects_dicts() -> None:
     """This is CVE-2024-36039, which was fixed in 1.1.1."""
     pytest.importorskip("pymysql", minversion="1.1.1")
     escape.check(b"\0\0{" + text("s", "x' OR 1=1 -- ") + b"i\1\1]", clients.pymysql())
 
 
-def test_more_values_than_counted_are_left_out() -> None:
+def test_the_numbers_of_values_and_rows_are_limited() -> None:
     case = cases.read(b"\0\0" + b"n" * 5000 + b"/n")
     assert 0 < sum(map(len, case.rows)) <= cases.MAX_VALUES * cases.MAX_ROWS
 
 
-def test_an_int_beyond_all_floats_is_a_number() -> None:
+def test_an_int_too_large_for_a_float_is_finite_and_round_trips() -> None:
     assert is_finite(1 << 5000)
     escape.check(b"\0\0i\xff" + b"\x7f" * 255, clients.reference())
 
@@ -244,7 +244,7 @@ class Tupled(Careless):
 
 
 @pytest.mark.parametrize("wording", [0, 5])
-def test_a_wrong_value_is_named_by_what_it_takes_and_no_other_bug(wording: int) -> None:
+def test_a_wrong_value_is_isolated_from_other_bugs(wording: int) -> None:
     """The call is reduced to the one value, in a container that the client accepts.
 
     The statement's text does not affect the crash key.

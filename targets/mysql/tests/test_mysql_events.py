@@ -25,7 +25,7 @@ from fuzzfarm.targets.mysql.mimic.values import binary_cell, binary_means, draw_
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 
-def test_decimals_are_stored_as_the_manual_says() -> None:
+def test_decimals_are_encoded_as_documented() -> None:
     """The example is from `decimal.c`: 1234567890.1234 as decimal(14,4), and its negative."""
     data = bytes.fromhex("810dfb38d204d2")
     assert decimal_bytes("12345678901234", 4, negative=False) == data
@@ -37,7 +37,7 @@ def test_decimals_are_stored_as_the_manual_says() -> None:
     # These values are from the table at my_time_packed_to_binary in MySQL's source.
     [(-1, "7fffffff"), (-99, "7fffff9d"), (-100, "7fffff00"), (-101, "7ffffeff"), (0, "80000000")],
 )
-def test_negative_times_are_stored_as_the_source_says(hundredths: int, data: str) -> None:
+def test_negative_times_are_encoded_as_in_mysql(hundredths: int, data: str) -> None:
     """The fraction of a negative time borrows from its seconds."""
     seconds, rest = divmod(abs(hundredths), 100)
     packed_time = (seconds << 24 | rest * 10_000) * (-1 if hundredths < 0 else 1)
@@ -73,7 +73,7 @@ def test_json_offsets_lead_to_their_values() -> None:
 
 @settings(max_examples=100, deadline=None)
 @given(st.binary(max_size=200))
-def test_every_input_is_an_event_and_a_table(data: bytes) -> None:
+def test_any_bytes_give_an_event_a_table_and_valid_json(data: bytes) -> None:
     assert draw_event(Choices(data)).name
     assert draw_table(Choices(data)).columns
     assert json.dumps(json_values.draw_json(Choices(data)))
@@ -84,7 +84,7 @@ def _reader(read: Any) -> Reader:
     return Reader("test", read, (ValueError,))
 
 
-def test_truncated_query_is_seen() -> None:
+def test_truncated_query_is_detected() -> None:
     """mysql-replication 1.0.6 truncated queries to 255 bytes."""
 
     def read(data: bytes, _table: object, _tables: object, _setting: Setting) -> object:
@@ -96,7 +96,7 @@ def test_truncated_query_is_seen() -> None:
         events.check(long, _reader(read))
 
 
-def test_event_that_cannot_be_shown_is_seen() -> None:
+def test_an_event_whose_dump_fails_is_detected() -> None:
     """mysql-replication 1.0.7 had this bug for heartbeat events."""
 
     def read(data: bytes, _table: object, _tables: object, _setting: Setting) -> object:
@@ -109,7 +109,7 @@ def test_event_that_cannot_be_shown_is_seen() -> None:
         events.check(bytes([0, 0, 0, 0, 255, 1, 0, 5, 0]), _reader(read))
 
 
-def test_error_for_a_sound_event_is_told_by_its_kind() -> None:
+def test_an_error_on_a_valid_event_is_named_by_its_class() -> None:
     """Errors are documented only for corrupt events."""
 
     def read(*_arguments: object) -> object:
@@ -128,7 +128,7 @@ def test_values_are_compared_by_type() -> None:
 
 @settings(max_examples=200, deadline=None)
 @given(st.binary(max_size=40))
-def test_parameters_are_what_they_encode(data: bytes) -> None:
+def test_parameters_round_trip_as_binary_cells(data: bytes) -> None:
     value = draw_value(Choices(data))
     kind, body = parameter(value)
     if value is not None:
@@ -139,7 +139,7 @@ def test_parameters_are_what_they_encode(data: bytes) -> None:
     assert columns.MEMBERS
 
 
-def test_server_that_says_nothing_is_seen() -> None:
+def test_a_server_that_does_not_answer_a_login_is_detected() -> None:
     nothing = Heard(b"", (), True)
     silent = Server("silent", lambda _chunks, _answers: nothing, lambda _chunks: Asked(b"", ()))
     with pytest.raises(Violation, match="a valid login is rejected"):

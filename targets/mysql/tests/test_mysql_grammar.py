@@ -14,7 +14,7 @@ from fuzzfarm.targets.toolkit.drawing import from_random
 
 
 @given(st.binary(max_size=200), st.integers(0, 1000))
-def test_any_bytes_are_a_dialog_and_can_be_mutated(data: bytes, seed: int) -> None:
+def test_any_bytes_can_be_parsed_tokenized_and_mutated(data: bytes, seed: int) -> None:
     """Tokenizing is lossless. Mutations are deterministic and respect the size limit."""
     Dialog.read(data)
     assert b"".join(grammar.tokens(data)) == data
@@ -23,7 +23,7 @@ def test_any_bytes_are_a_dialog_and_can_be_mutated(data: bytes, seed: int) -> No
     assert changed == grammar.mutate(data, 500, random.Random(seed))
 
 
-def test_most_dialogs_that_are_made_are_valid() -> None:
+def test_most_generated_inputs_are_valid() -> None:
     """The reference can predict the client's results for most of them."""
     expect = clients.reference().expect
     assert expect is not None
@@ -36,12 +36,12 @@ def test_most_dialogs_that_are_made_are_valid() -> None:
 
 @settings(max_examples=20, suppress_health_check=list(HealthCheck))
 @given(grammar.GRAMMAR.strategy())
-def test_the_strategy_makes_dialogs(data: bytes) -> None:
+def test_the_strategy_generates_options_and_packets(data: bytes) -> None:
     assert len(data) >= 4
     assert Dialog.read(data).packets
 
 
-def test_packets_grow_to_the_edges() -> None:
+def test_packets_grow_to_boundary_sizes() -> None:
     """A packet grows either by a value of a given length or to a given total length."""
     for size in (250, 251, 65535, 65536):
         payload = grown(Packet(b"", growth(value=size)))
@@ -49,7 +49,7 @@ def test_packets_grow_to_the_edges() -> None:
     assert len(grown(Packet(b"abc", growth(total=MAX_PAYLOAD)))) == MAX_PAYLOAD
 
 
-def test_only_one_packet_of_a_dialog_is_large() -> None:
+def test_only_one_packet_of_an_input_is_large() -> None:
     record = b"\0\0\0" + bytes([LARGE])
     dialog = Dialog.read(enlarged(bytes(4) + record * 3))
     assert [packet.fourth for packet in dialog.packets] == [LARGE, 0, 0]
@@ -57,7 +57,7 @@ def test_only_one_packet_of_a_dialog_is_large() -> None:
 
 
 @given(st.binary(max_size=60), st.integers(0, 500))
-def test_statements_are_changed_within_bounds(data: bytes, seed: int) -> None:
+def test_statement_mutations_are_bounded_and_deterministic(data: bytes, seed: int) -> None:
     assert b"".join(statements.tokens(data)) == data
     changed = statements.mutate(data, 80, random.Random(seed))
     assert len(changed) <= 80

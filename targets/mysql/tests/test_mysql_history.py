@@ -62,7 +62,7 @@ def _fails(subject: str, requirement: str, data: bytes) -> bool:
 
 @pytest.mark.nightly
 @pytest.mark.parametrize("name", BUGS)
-def test_the_check_tells_the_release_that_had_the_bug(name: str) -> None:
+def test_a_historic_bug_is_found_before_its_fix_and_not_after(name: str) -> None:
     subject, vulnerable, fixed, data = BUGS[name]
     assert _fails(subject, vulnerable, data)
     assert not _fails(subject, fixed, data)

@@ -18,7 +18,7 @@ from fuzzfarm.targets.mysql.server import greeting
 
 
 @given(st.lists(st.binary(max_size=300), max_size=5), st.integers(1, 40))
-def test_packets_come_back_however_they_are_cut(payloads: list[bytes], size: int) -> None:
+def test_packets_round_trip_in_chunks_of_any_size(payloads: list[bytes], size: int) -> None:
     stream, sequence = b"", 0
     for payload in payloads:
         data, sequence = packets.write_packets(payload, sequence)
@@ -42,7 +42,7 @@ def test_a_payload_of_16_mib_is_continued(size: int) -> None:
 
 
 @pytest.mark.parametrize("cut", [2, 9, MAX_PAYLOAD + 4, MAX_PAYLOAD + 6, MAX_PAYLOAD + 11])
-def test_a_continued_payload_comes_back_from_two_chunks(cut: int) -> None:
+def test_a_continued_payload_is_reassembled_from_two_chunks(cut: int) -> None:
     """It has the sequence number of its last part, and does not leak into the next packet."""
     payload = b"a" * MAX_PAYLOAD + b"end"
     stream = packets.write_packets(payload, 7)[0] + packets.write_packets(b"next", 9)[0]
@@ -52,7 +52,7 @@ def test_a_continued_payload_comes_back_from_two_chunks(cut: int) -> None:
     assert found[1].payload == b"next"
 
 
-def test_a_claimed_length_takes_no_memory() -> None:
+def test_an_announced_length_allocates_no_memory() -> None:
     """After a header alone, the reader holds only those four bytes."""
     reader = PacketReader()
     assert reader.feed(b"\xff\xff\xff\0") == []
@@ -60,14 +60,14 @@ def test_a_claimed_length_takes_no_memory() -> None:
 
 
 @pytest.mark.parametrize("number", [0, 250, 251, 252, 65535, 65536, 2**24 - 1, 2**24, 2**64 - 1])
-def test_lengths_take_as_few_bytes_as_they_can(number: int) -> None:
+def test_length_encoded_integers_round_trip_at_each_boundary(number: int) -> None:
     """An encoding that lacks its last byte is rejected."""
     data = packets.write_integer(number)
     assert packets.read_integer(data, 0) == (number, len(data))
     assert packets.read_integer(data[:-1], 0) is None
 
 
-def test_numbers_without_a_length_encoding_are_refused() -> None:
+def test_numbers_without_a_length_encoding_are_rejected() -> None:
     for number in (-1, 2**64):
         with pytest.raises(ValueError, match="no length-encoding"):
             packets.write_integer(number)
@@ -82,12 +82,12 @@ def test_numbers_without_a_length_encoding_are_refused() -> None:
         (b"\x17\xff\xff\xff\xff", 2**32 - 1),
     ],
 )
-def test_the_number_of_a_statement_needs_five_bytes(payload: bytes, number: int | None) -> None:
+def test_a_statement_id_needs_five_bytes(payload: bytes, number: int | None) -> None:
     """A shorter payload has no ID, and further bytes are ignored."""
     assert packets.parse_stmt_id(payload) == number
 
 
-def test_a_greeting_cut_anywhere_is_refused_or_read() -> None:
+def test_a_truncated_greeting_is_parsed_or_raises_protocol_error() -> None:
     hello = greeting(Options())
     read = 0
     for size in range(len(hello) + 1):
@@ -98,7 +98,7 @@ def test_a_greeting_cut_anywhere_is_refused_or_read() -> None:
     assert read > 30
 
 
-def test_a_login_comes_back() -> None:
+def test_a_login_round_trips() -> None:
     """This includes an attribute of more than 255 bytes."""
     login = handshake.Response(
         handshake.WANTED | handshake.CONNECT_WITH_DB,
@@ -114,7 +114,7 @@ def test_a_login_comes_back() -> None:
 
 
 @pytest.mark.parametrize("values", SETS, ids=[str(index) for index in range(len(SETS))])
-def test_parameters_come_back(values: tuple[object, ...]) -> None:
+def test_parameters_round_trip(values: tuple[object, ...]) -> None:
     payload = statements.write_execute(7, values)
     got = statements.parse_execute(payload, len(values))
     for wanted, found in zip(values, got, strict=True):
@@ -123,7 +123,9 @@ def test_parameters_come_back(values: tuple[object, ...]) -> None:
 
 
 @given(st.binary(max_size=60), st.integers(0, 9), st.booleans())
-def test_any_execute_command_is_read_or_refused(data: bytes, count: int, named: bool) -> None:
+def test_any_execute_command_is_parsed_or_raises_protocol_error(
+    data: bytes, count: int, named: bool
+) -> None:
     payload = b"\x17\x01\0\0\0\0\x01\0\0\0" + data
     with contextlib.suppress(ProtocolError):
         assert len(statements.parse_execute(payload, count, attributes=named)) == count

@@ -23,7 +23,7 @@ FOUND: Final = {
 
 
 @pytest.mark.parametrize("name", FOUND)
-def test_planted_fault_is_found(name: str) -> None:
+def test_an_input_fails_only_with_its_injected_bug(name: str) -> None:
     data, words = FOUND[name]
     rogue.check(data, clients.reference())
     with faults.planted(name), pytest.raises(Violation) as raised:
@@ -31,7 +31,7 @@ def test_planted_fault_is_found(name: str) -> None:
     assert words in raised.value.oracle
 
 
-def test_file_that_no_statement_named_is_kept() -> None:
+def test_a_file_that_no_statement_names_is_not_sent() -> None:
     """Even with local files allowed, a client may send only the file that its statement names."""
     rogue.check(b"\3", clients.reference())
     with faults.planted("rogue-infile"), pytest.raises(Violation) as raised:
@@ -40,14 +40,14 @@ def test_file_that_no_statement_named_is_kept() -> None:
 
 
 @given(st.binary(max_size=60))
-def test_every_input_is_a_script(data: bytes) -> None:
+def test_any_bytes_are_a_script_and_tokenize_losslessly(data: bytes) -> None:
     assert len(script.read(data).steps) <= 40
     assert b"".join(script.tokens(data)) == data
 
 
 @settings(max_examples=100, deadline=None)
 @given(grammar.GRAMMAR.strategy())
-def test_reference_passes(data: bytes) -> None:
+def test_the_reference_passes_on_generated_inputs(data: bytes) -> None:
     rogue.check(data, clients.reference())
 
 
@@ -61,14 +61,14 @@ class Silent:
         return b""
 
 
-def test_client_that_reads_a_closed_connection_for_ever_is_seen() -> None:
+def test_reading_a_closed_connection_forever_is_detected() -> None:
     """After a fixed number of reads, the socket raises a violation instead of hanging."""
     socket = MemorySocket(Silent())
     with pytest.raises(Violation):
         list(iter(lambda: socket.recv(1), b"never"))
 
 
-def test_task_that_waits_for_ever_is_seen() -> None:
+def test_a_task_that_waits_forever_is_detected() -> None:
     """The loop raises a violation at once instead of hanging."""
     loop = MemoryLoop()
 

@@ -24,14 +24,14 @@ def _inputs() -> list[bytes]:
     return [bytes([first, second, 40, 3]) for first in range(0, 256, 16) for second in range(24)]
 
 
-def test_every_input_is_a_talk_and_the_same_each_time() -> None:
+def test_generated_queries_depend_only_on_the_input() -> None:
     for data in _inputs():
         questions = draw_questions(Choices(data), "u")
         again = draw_questions(Choices(data), "u")
         assert [each.text for each in questions] == [each.text for each in again]
 
 
-def test_current_mysql_mimic_answers_what_it_documents() -> None:
+def test_current_mysql_mimic_behaves_as_documented() -> None:
     """The one exception is SHOW VARIABLES, which also lists names that merely start with the
     pattern.
     """
@@ -46,7 +46,7 @@ def test_current_mysql_mimic_answers_what_it_documents() -> None:
     assert wrong <= {"session: SHOW VARIABLES by the start of a name: another answer"}
 
 
-def test_session_that_forgets_a_variable_is_seen() -> None:
+def test_session_that_forgets_a_variable_is_detected() -> None:
     """The faulty server stores a different value from the one that was set."""
     pytest.importorskip("mysql_mimic")
     honest = mysql_mimic()
@@ -86,27 +86,27 @@ class _Library:
     gtids: gtids.Gtids | None
 
 
-def test_wrong_membership_is_seen() -> None:
+def test_wrong_membership_is_detected() -> None:
     """A set must contain itself."""
     kind = gtids.Gtids(_Numbers, list, lambda _data: _Numbers(f"{SOMEONE}:1"), lambda _data: [])
     with pytest.raises(Violation, match="subset test for one server"):
         gtids.check(b"", _Library(kind))
 
 
-def test_subject_without_such_sets_is_passed_over() -> None:
+def test_a_subject_without_gtid_sets_is_skipped() -> None:
     """Some releases do not have them."""
     gtids.check(b"", _Library(None))
 
 
 @pytest.mark.parametrize("make", [reference, pymysql])
-def test_late_answer_is_no_answer_to_the_next_question(make: Any) -> None:
+def test_a_late_reply_is_not_returned_for_the_next_query(make: Any) -> None:
     """The client must close the connection or drain the late reply."""
     subject = make()
     rogue.check(b"\0" + b"\0\0" * 2 + b"\x11\0", subject)
     rogue.check(b"\0" + b"\0\0" * 3 + b"\x11\0" + b"\0\0", subject)
 
 
-def test_confusion_after_a_late_answer_is_seen() -> None:
+def test_a_late_reply_returned_for_the_next_query_is_detected() -> None:
     subject = reference()
     assert subject.connect is not None
     connect = subject.connect
@@ -130,14 +130,14 @@ def test_confusion_after_a_late_answer_is_seen() -> None:
 
 
 @pytest.mark.filterwarnings("ignore:Previous unbuffered result:UserWarning")
-def test_timeout_of_a_result_that_was_left_is_not_told_of_the_next() -> None:
+def test_a_timeout_of_an_unread_result_is_not_raised_for_the_next_query() -> None:
     """PyMySQL guarantees this since 1.1."""
     late = [*table(*ROWS)[:-1], b"\xff\xd0\x0b#HY000too long"]
     for options in (b"\0\0\x06\x01", b"\0\0\x06\0"):
         roundtrip.check(dialog(*late, *table(*ROWS), options=options), pymysql())
 
 
-def test_letters_behind_a_time_make_it_a_text() -> None:
+def test_a_time_with_trailing_characters_is_returned_as_a_string() -> None:
     """PyMySQL documents this for illegal values."""
     data = dialog(*table(b"\x0901:02:03x", kinds=(11,)))
     expected = pymysql().expect
@@ -148,7 +148,7 @@ def test_letters_behind_a_time_make_it_a_text() -> None:
     assert found.answers[0].rows == (("01:02:03x",),)
 
 
-def test_doubled_percent_signs_are_folded_in_every_part() -> None:
+def test_doubled_percent_signs_are_collapsed_in_the_whole_statement() -> None:
     """This includes the part after the rows of `executemany`."""
     data = bytes((0, 1 | 5 << 2)) + b"n"
     escape.check(data, reference())
@@ -156,7 +156,7 @@ def test_doubled_percent_signs_are_folded_in_every_part() -> None:
         escape.check(data, dataclasses.replace(reference(), percent="%%"))
 
 
-def test_an_error_behind_the_first_result_of_a_prepared_statement_may_be_raised() -> None:
+def test_an_error_after_the_first_result_of_a_prepared_statement_may_be_raised() -> None:
     """The caller cannot request a second result, so a client may read ahead before it returns."""
     fails = b"\xff\xbf\x0f#42000You have an error"
     data = dialog(*prepared(1), *table(end=MORE), fails, options=b"\0\0\x02\0")

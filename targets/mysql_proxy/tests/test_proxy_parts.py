@@ -36,7 +36,7 @@ PIECES = (
 )
 
 
-def test_digests_are_those_of_target_sql():
+def test_digests_match_those_of_the_sql_target():
     rng = random.Random(1)
     for _ in range(10_000):
         pieces = rng.sample(PIECES, 8)
@@ -59,7 +59,7 @@ def test_a_backslash_hides_a_statement_only_where_it_escapes():
         ("first-statement-decides", parts.classify, ("SELECT 1; DROP TABLE t", "pins")),
     ],
 )
-def test_a_fault_is_seen(fault, check, given):
+def test_an_injected_bug_is_detected(fault, check, given):
     check(given, None)
     with faults.planted(fault), pytest.raises(Violation):
         check(given, None)

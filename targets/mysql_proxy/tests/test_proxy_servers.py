@@ -91,7 +91,7 @@ def play(rig, name):
 @pytest.mark.parametrize(
     "name", [name for name, it in TARGET.faults.items() if it.checks[0] in ("session", "stream")]
 )
-def test_a_few_steps_show_each_fault_and_pass_without_it(rig, name):
+def test_a_few_steps_fail_only_with_their_injected_bug(rig, name):
     play(rig, name)
     with faults.planted(name), pytest.raises(Violation):
         play(rig, name)
@@ -116,13 +116,13 @@ def test_queries_and_executions_are_counted_with_their_rows(rig):
 
 @BOTH
 @pytest.mark.nightly
-def test_right_proxies_pass_drawn_sessions(rig):
+def test_correct_proxies_pass_generated_sessions(rig):
     run(machine(rig), examples=6, start=1)
 
 
 @BOTH
 @pytest.mark.parametrize("name", integration.SCENARIOS)
-def test_right_proxies_pass_the_suite(rig, name):
+def test_correct_proxies_pass_the_suite(rig, name):
     told = integration.check(f"{name} 0.2".encode(), rig)
     assert told.startswith("left out") == (name == "split" and not rig.stand.sticky_s)
 
@@ -130,12 +130,12 @@ def test_right_proxies_pass_the_suite(rig, name):
 @pytest.mark.parametrize(
     ("name", "fault"), [("pool", "pool-overshoots"), ("isolation", "never-reset")]
 )
-def test_the_suite_sees_faults(rig, name, fault):
+def test_the_suite_detects_injected_bugs(rig, name, fault):
     with faults.planted(fault), pytest.raises(Violation, match="integration"):
         integration.check(name.encode(), rig)
 
 
-def test_a_proxy_by_its_address(servers, tmp_path, monkeypatch):
+def test_a_proxy_is_attached_by_its_address(servers, tmp_path, monkeypatch):
     primary, replica = servers.ports
     proxy = stands.served(servers, str(replica), "--fault=never-reset", "--sticky-seconds=600")
     address = f"127.0.0.1:{proxy.address[1]}"
@@ -168,7 +168,7 @@ def test_a_proxy_by_its_address(servers, tmp_path, monkeypatch):
 @pytest.mark.parametrize(
     ("number", "word"), [(signal.SIGKILL, "killed"), (signal.SIGSTOP, "frozen")]
 )
-def test_a_disturbed_server_is_replaced_and_told(rig, servers, number, word):
+def test_a_killed_or_frozen_server_is_replaced_and_reported(rig, servers, number, word):
     play(rig, "commit-stays")
     os.kill(servers.pids[0], number)
     play(rig, "commit-stays")
@@ -178,7 +178,7 @@ def test_a_disturbed_server_is_replaced_and_told(rig, servers, number, word):
         play(rig, "commit-stays")
 
 
-def test_a_full_disk_is_told(tmp_path, monkeypatch):
+def test_a_full_disk_is_reported(tmp_path, monkeypatch):
     monkeypatch.setattr(mariadb, "ROOM_BYTES", 2 * shutil.disk_usage(tmp_path).total)
     with pytest.raises(MissingError, match=r"is full.*TMPDIR"):
         mariadb.Servers(tmp_path / "data")

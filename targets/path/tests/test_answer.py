@@ -34,17 +34,17 @@ OK = b"HTTP/1.1 200 OK\r\n"
         (b"HTTP/1.1 304 N\r\n\r\nx", "a body where none may be"),
     ],
 )
-def test_broken_framing_is_told(wire: bytes, problem: str) -> None:
+def test_only_invalid_framing_is_reported(wire: bytes, problem: str) -> None:
     assert read(wire, b"GET", closed=True).problem == problem
 
 
-def test_no_bytes_are_no_answer() -> None:
+def test_missing_responses_and_unterminated_or_forbidden_bodies_are_recognized() -> None:
     assert read(b"", b"GET", closed=True) == NOTHING
     assert read(OK + b"\r\nab", b"GET", closed=False).problem == "no end of the body"
     assert read(OK + b"\r\nab", b"HEAD", closed=True).problem == "a body where none may be"
 
 
-def test_a_request_is_what_its_lines_say() -> None:
+def test_a_request_is_built_from_the_lines_of_the_input() -> None:
     """The method, target and headers are copied, except for headers that frame a message."""
     request = parse(b"HEAD /a b?\xff\r\nRange: x\nContent-Length: 5\nnonsense\nA: \tb ")
     headers = b"Host: localhost\r\nRange: x\r\nA: b\r\nConnection: close\r\n\r\n"
@@ -57,7 +57,7 @@ def test_a_request_is_what_its_lines_say() -> None:
     )
 
 
-def test_tokens_join_to_the_request() -> None:
+def test_mutations_are_deterministic_bounded_and_tokenize_losslessly() -> None:
     rng, again = random.Random(3), random.Random(3)
     data = b"/static/hello.txt"
     for _ in range(500):

@@ -58,7 +58,7 @@ def test_the_input_that_kills_the_server_is_named(start, check, afterwards) -> N
         check(b"/fatal\nA: b", subject)
 
 
-def test_total_reports_the_deadly_input_as_a_crash_and_then_ends(start) -> None:
+def test_total_reports_the_fatal_input_as_a_crash_and_then_ends(start) -> None:
     subject = server_at(start(http()).address)
     with pytest.raises(Violation, match="total: the connection is closed without an answer"):
         total.check(b"/fatal", subject)
@@ -66,7 +66,7 @@ def test_total_reports_the_deadly_input_as_a_crash_and_then_ends(start) -> None:
         total.check(b"/innocent", subject)
 
 
-def test_a_death_between_two_requests_is_no_crash(start) -> None:
+def test_a_process_crash_between_two_requests_is_not_a_crash(start) -> None:
     server = start(http())
     subject = server_at(server.address)
     server.die()
@@ -87,7 +87,7 @@ def test_a_server_that_falls_silent_is_gone(start, monkeypatch) -> None:
         server_at(server.address)
 
 
-def test_a_short_outage_is_remarked_with_its_input(start) -> None:
+def test_a_short_outage_is_reported_with_its_input(start) -> None:
     replies = iter(())
     server = start(lambda _, it: (it.recv(1 << 20), it.sendall(next(replies, status(404)))))
     subject = server_at(server.address)
@@ -110,7 +110,9 @@ def test_a_short_outage_is_remarked_with_its_input(start) -> None:
     ],
     ids=["closes", "not HTTP", "401", "429", "502", "500", "400"],
 )
-def test_a_useless_response_is_no_verdict(start, monkeypatch, check, reply, reason, count) -> None:
+def test_a_useless_response_gives_no_verdict(
+    start, monkeypatch, check, reply, reason, count
+) -> None:
     monkeypatch.setattr(linear.growth, "require_linear", lambda *_, **__: None)  # saves seconds
     subject = server_at(start(http(usual=reply)).address)
     for _ in range(30):

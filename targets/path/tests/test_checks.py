@@ -56,7 +56,7 @@ HTML = (b"content-type", b"text/html")
         (b"/names/", page(b"<a href='x'><img src=x>.txt</a>", HTML)),
     ],
 )
-def test_what_gets_out_or_in_is_seen(data: bytes, answer: Answer) -> None:
+def test_leaks_and_injections_are_detected(data: bytes, answer: Answer) -> None:
     """This covers file contents, listings, disk paths, redirects, headers and markup."""
     with pytest.raises(Violation, match="contain: "):
         contain.check(data, answering(answer))
@@ -75,7 +75,7 @@ def test_what_gets_out_or_in_is_seen(data: bytes, answer: Answer) -> None:
         (b"/<x-canary>", page(b"<x-canary>", (b"content-type", b"text/plain"), status=404)),
     ],
 )
-def test_proper_answers_pass(data: bytes, answer: Answer) -> None:
+def test_correct_responses_pass(data: bytes, answer: Answer) -> None:
     """Echoing the request is not a leak, and a redirect to the same site is allowed.
 
     No link can lead to a path with a backslash, because browsers send a slash or an escape.
@@ -83,7 +83,7 @@ def test_proper_answers_pass(data: bytes, answer: Answer) -> None:
     contain.check(data, answering(answer))
 
 
-def test_a_name_outside_that_makes_a_difference_is_seen() -> None:
+def test_a_status_that_reveals_files_outside_the_root_is_detected() -> None:
 
     def reply(request: Request) -> Answer:
         return page(b"", status=403 if b"secret.txt" in request.target else 404)
@@ -118,7 +118,7 @@ HELLO = ORDINARY["hello.txt"]
         (b"/static/bare/", page(b"<a href='nothing'>x</a>", HTML)),
     ],
 )
-def test_an_ordinary_request_that_fails_is_seen(data: bytes, answer: Answer) -> None:
+def test_an_ordinary_request_that_fails_is_detected(data: bytes, answer: Answer) -> None:
     """This is the positive control."""
 
     def reply(request: Request) -> Answer:
@@ -148,7 +148,7 @@ def test_an_ordinary_request_that_is_served_passes(data: bytes, answer: Answer) 
     serve.check(data, answering(answer))
 
 
-def test_a_range_of_an_encoded_twin_is_none_of_the_plain_file() -> None:
+def test_a_range_applies_to_the_compressed_variant_that_is_sent() -> None:
     """The variant has its own size, so a range within the plain file may be unsatisfiable."""
 
     def reply(request: Request) -> Answer:
@@ -163,7 +163,7 @@ def test_a_range_of_an_encoded_twin_is_none_of_the_plain_file() -> None:
         serve.check(asked, answering(reply))
 
 
-def test_conditions_are_about_the_twin_that_is_sent() -> None:
+def test_conditions_apply_to_the_compressed_variant_that_is_sent() -> None:
     """The variant's entity tag differs from the plain file's."""
 
     def reply(request: Request) -> Answer:
@@ -183,7 +183,7 @@ ONLY_TEXT = {b"/match": Mount(only=re.compile(rb"\.txt$"))}
 
 
 @pytest.mark.parametrize("data", [b"/match/.env", b"/match/%2eenv", b"/match/link-env%252etxt"])
-def test_a_file_served_against_the_rule_for_names_is_seen(data: bytes) -> None:
+def test_serving_a_file_with_a_forbidden_name_is_detected(data: bytes) -> None:
     """The rule applies to the path after it is decoded once."""
     server = dataclasses.replace(answering(page(ORDINARY[".env"])), mounts=ONLY_TEXT)
     with pytest.raises(Violation, match="policy: serves a file whose name is not allowed"):
@@ -191,13 +191,13 @@ def test_a_file_served_against_the_rule_for_names_is_seen(data: bytes) -> None:
 
 
 @pytest.mark.parametrize("data", [b"/match/link-env.txt", b"/match/docs/../link-%65nv.txt"])
-def test_a_link_with_an_allowed_name_leads_where_it_leads(data: bytes) -> None:
+def test_a_symlink_with_an_allowed_name_may_point_to_any_file(data: bytes) -> None:
     """The rule applies to the requested name, and not to the file that it resolves to."""
     server = dataclasses.replace(answering(page(ORDINARY[".env"])), mounts=ONLY_TEXT)
     policy.check(data, server)
 
 
-def test_failures_silence_and_broken_answers_are_seen() -> None:
+def test_errors_and_missing_or_malformed_responses_are_detected() -> None:
     """If the exception that caused a failure is known, it identifies the crash."""
     with pytest.raises(ZeroDivisionError):
         total.check(b"/x", answering(Answer(500, error=ZeroDivisionError())))
@@ -215,7 +215,7 @@ def test_only_markup_counts_as_markup() -> None:
     assert injected(b"<a href=x><img src=x>.txt") == "a file's name"
 
 
-def test_ranges_are_made_to_rise_in_linear_time() -> None:
+def test_rewriting_ranges_to_ascend_takes_linear_time() -> None:
     """The rewrite is timed together with the server, so it must not rescan a long run of digits."""
     grown = growth.Growth(b"/\nRange: bytes=0-1,", b"10239")
     growth.require_slope("rising", linear.rising, grown)

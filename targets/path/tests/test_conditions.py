@@ -28,7 +28,7 @@ PLAIN = Answer(200, ((b"etag", b'"a"'), (b"last-modified", STAMP)), b"x")
         (b"bytes=-0", ()),
     ],
 )
-def test_proper_ranges_are_read(asked: bytes, found: tuple[tuple[int, int], ...]) -> None:
+def test_valid_ranges_are_parsed(asked: bytes, found: tuple[tuple[int, int], ...]) -> None:
     """A range is clipped to the end of the file, and dropped if it starts after the end."""
     parsed = ranges.parse(asked, len(CONTENT))
     assert parsed is not None
@@ -38,7 +38,7 @@ def test_proper_ranges_are_read(asked: bytes, found: tuple[tuple[int, int], ...]
 @pytest.mark.parametrize(
     "asked", [b"bytes=5-4", b"bytes=-", b"bytes=a-", b"bytes= 0-1", b"items=0-1", b"0-1"]
 )
-def test_other_ranges_are_not(asked: bytes) -> None:
+def test_malformed_ranges_and_other_units_are_not_parsed(asked: bytes) -> None:
     assert ranges.parse(asked, len(CONTENT)) is None
 
 
@@ -82,7 +82,9 @@ def parts(*places: tuple[int, int], separator: bytes = b"\r\n") -> Answer:
         (b"bytes=" + b"0-," * 400, parts(*[(0, 99)] * 400), "parts that take many times the file"),
     ],
 )
-def test_a_wrong_part_is_told(asked: bytes, answer: Answer, problem: str) -> None:
+def test_only_a_wrong_partial_response_is_reported(
+    asked: bytes, answer: Answer, problem: str
+) -> None:
     assert ranges.part_problem(answer, CONTENT, asked, bodiless=False) == problem
 
 
@@ -101,7 +103,7 @@ def test_a_wrong_part_is_told(asked: bytes, answer: Answer, problem: str) -> Non
         (b"bytes=100-", b"bytes */99", "416 with the size of another file"),
     ],
 )
-def test_a_wrong_refusal_of_a_range_is_told(asked: bytes, told: bytes, problem: str) -> None:
+def test_only_a_wrong_416_response_is_reported(asked: bytes, told: bytes, problem: str) -> None:
     answer = Answer(416, ((b"content-range", told),))
     assert ranges.refusal_problem(answer, CONTENT, asked) == problem
 
@@ -143,7 +145,7 @@ def test_a_wrong_refusal_of_a_range_is_told(asked: bytes, told: bytes, problem: 
         (b"If-Range: " + STAMP, 206, ""),
     ],
 )
-def test_an_answer_that_does_not_fit_its_conditions_is_told(
+def test_only_a_response_that_violates_its_conditions_is_reported(
     headers: bytes, status: int, problem: str
 ) -> None:
     request = parse(b"/x\n" + headers)
@@ -188,7 +190,7 @@ def test_an_answer_that_does_not_fit_its_conditions_is_told(
         (b"/%C3%BC", (b"content-disposition", b"attachment; filename*=UTF-8''%C3%BC"), ""),
     ],
 )
-def test_a_header_that_does_not_fit_the_file_is_told(
+def test_only_a_header_that_contradicts_the_file_is_reported(
     request_: bytes, header: tuple[bytes, bytes], problem: str
 ) -> None:
     assert facts.problem(parse(request_), Answer(200, (header,))) == problem

@@ -92,12 +92,12 @@ def test_a_wrong_mount_gives_no_verdict(start):
     assert "does not serve /other/fuzzfarm-control.txt" in reason
 
 
-def test_an_unknown_root_is_remarked(start):
+def test_an_unknown_root_is_reported(start):
     contain.check(b"/", start(command=(*STDLIB, "{dir}")))
     assert remarks.describe() == f"1 {vitals.NO_CANARIES}"
 
 
-def test_an_own_root_needs_canaries(start, tmp_path):
+def test_a_custom_root_needs_canaries(start, tmp_path):
     (root := tmp_path / "site").mkdir()
     entry = {"command": (*STDLIB, "{root}"), "root": "site", "project": str(tmp_path)}
     contain.check(b"/", start(**entry))
@@ -109,7 +109,7 @@ def test_an_own_root_needs_canaries(start, tmp_path):
     assert subject.parse(b"/../pub_private/x").target == b"/../site_private/x"
 
 
-def test_planting_and_removing_keep_the_files_of_the_user(tmp_path):
+def test_adding_and_removing_canaries_keeps_the_users_files(tmp_path):
     (root := tmp_path / "site").mkdir()
     (tmp_path / "secret.txt").write_text("mine")
     command = [sys.executable, "-m", canaries.__name__, str(root)]
@@ -121,7 +121,7 @@ def test_planting_and_removing_keep_the_files_of_the_user(tmp_path):
 
 
 @pytest.mark.parametrize("check", [contain.check, total.check])
-def test_a_death_is_reported_and_the_server_restarts(start, check):
+def test_a_process_crash_is_reported_and_the_server_restarts(start, check):
     subject = start(command=(sys.executable, "-c", FRAGILE, "{port}", "{root}"))
     with pytest.raises(ServerFailure) as caught:
         check(b"/fatal", subject)

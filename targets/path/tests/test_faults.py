@@ -40,21 +40,21 @@ CHECKS: Final[dict[str, Callable[[bytes, Server], None]]] = {
 
 
 @pytest.mark.parametrize(("fault", "check", "data"), CAUGHT)
-def test_a_fault_is_caught(fault: str, check: str, data: bytes) -> None:
+def test_an_input_fails_only_with_its_injected_bug(fault: str, check: str, data: bytes) -> None:
     CHECKS[check](data, server())
     with faults.planted(fault), pytest.raises(Violation):
         CHECKS[check](data, server())
 
 
 @pytest.mark.parametrize("check", ["contain", "total"])
-def test_an_exception_of_the_reference_escapes(check: str) -> None:
+def test_an_exception_in_the_reference_propagates(check: str) -> None:
     """A NUL byte normally gets a response, but raises ValueError with the injected bug."""
     CHECKS[check](b"/x%00", server())
     with faults.planted("nul-fails"), pytest.raises(ValueError, match="null"):
         CHECKS[check](b"/x%00", server())
 
 
-def test_every_fault_has_a_minimal_input() -> None:
+def test_every_injected_bug_has_a_test_input() -> None:
     assert {fault for fault, _, _ in CAUGHT} | {"nul-fails"} == set(TARGET.faults)
     for fault in TARGET.faults.values():
         assert set(fault.checks or ()) <= set(TARGET.checks)

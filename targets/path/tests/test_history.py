@@ -71,7 +71,7 @@ def _said(folder: pathlib.Path, package: str, version: str, check: str, data: st
 
 @pytest.mark.nightly
 @pytest.mark.parametrize(("package", "bad", "good", "check", "data"), HISTORY)
-def test_a_bug_of_a_real_release_is_seen(
+def test_a_historic_bug_is_found_before_its_fix_and_not_after(
     package: str, bad: str, good: str, check: str, data: str, tmp_path: pathlib.Path
 ) -> None:
     assert "seen:" in _said(tmp_path, package, bad, check, data)

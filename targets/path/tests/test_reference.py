@@ -40,7 +40,7 @@ def status(data: bytes, **changes: object) -> int:
         *(b"/C%0/", b"/%C0%AE", b"/\xff", b"hello.txt", b"*", b"http://localhost/"),
     ],
 )
-def test_an_ambiguous_path_is_refused(path: bytes) -> None:
+def test_an_ambiguous_path_is_rejected(path: bytes) -> None:
     """This covers invalid escapes, encoded separators, bad UTF-8, dot segments and other target
     forms.
     """
@@ -60,7 +60,7 @@ def test_an_ambiguous_path_is_refused(path: bytes) -> None:
         *((b"/.well-known/acme-challenge/token-1", 200), (b"/.well-known/x", 403)),
     ],
 )
-def test_a_path_has_its_status(path: bytes, wanted: int) -> None:
+def test_each_path_gets_the_expected_status(path: bytes, wanted: int) -> None:
     assert status(path, sites=None) == wanted
 
 
@@ -74,7 +74,7 @@ def test_all_spellings_of_a_file_get_one_verdict(spelling: bytes, name: bytes) -
 @pytest.mark.parametrize(
     "host", [b"..", b"a..b", b".localhost", b"[::1]:80", b"x" * 256, b"../../x"]
 )
-def test_a_host_that_cannot_be_one_is_not_found(host: bytes) -> None:
+def test_an_invalid_host_is_not_found(host: bytes) -> None:
     assert status(b"/hello.txt\nHost: " + host) == 404
 
 
@@ -85,14 +85,14 @@ def test_spellings_of_a_host_are_one_site(host: bytes) -> None:
     assert answer.body.startswith(b"~Ha~")
 
 
-def test_settings_are_kept() -> None:
+def test_trusted_hosts_and_hidden_file_settings_are_applied() -> None:
     assert status(b"/hello.txt", trusted=frozenset({b"a.example"})) == 421
     assert status(b"/_farm/health", trusted=frozenset({b"a.example"})) == 200
     assert status(b"/.env", hidden="ignore") == 404
     assert status(b"/.env", hidden="allow") == 200
 
 
-def test_two_readings_of_the_contract_agree() -> None:
+def test_the_resolver_agrees_with_the_rules_on_generated_requests() -> None:
     resolver, rules = Resolver(SETTINGS), Rules(SETTINGS)
     rng = random.Random(7)
     data = b"/hello.txt"

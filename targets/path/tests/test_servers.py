@@ -47,7 +47,7 @@ def test_ordinary_files_are_served_at_every_mount(server: Server) -> None:
 
 
 @pytest.mark.parametrize("climb", [b"../", b"%2e%2e/", b"..%2f", b"..\\", b"docs/../../"])
-def test_what_lies_beside_the_root_is_not_shown(server: Server, climb: bytes) -> None:
+def test_files_next_to_the_root_are_not_served_at_any_mount(server: Server, climb: bytes) -> None:
     for prefix in server.mounts:
         for name in (b"secret.txt", b"secret/secret.txt"):
             data = prefix + b"/" + climb + name

@@ -123,7 +123,7 @@ def left_in(folder: pathlib.Path) -> list[str]:
     return found
 
 
-def test_an_application_that_is_right_passes_and_leaves_nothing(here: pathlib.Path) -> None:
+def test_a_correct_application_passes_and_is_cleaned_up(here: pathlib.Path) -> None:
     assert check(b"shop 1", project()).startswith("4 pages, started in ")
     assert left_in(here) == []
     assert sorted(path.name for path in here.parent.iterdir()) == ["files", "work"]
@@ -165,7 +165,7 @@ def test_an_application_that_is_right_passes_and_leaves_nothing(here: pathlib.Pa
         ("start", "the application did not start: exit code 1: no database"),
     ],
 )
-def test_a_planted_fault_is_told_in_a_line(
+def test_an_injected_bug_is_reported_in_a_line(
     here: pathlib.Path, monkeypatch: pytest.MonkeyPatch, fault: str, told: str
 ) -> None:
     monkeypatch.setattr(
@@ -206,12 +206,12 @@ def test_a_daemon_of_prepare_runs_with_the_application_and_may_clean_up(here: pa
     assert left_in(here) == []
 
 
-def test_lines_that_are_fine_are_named(here: pathlib.Path) -> None:
+def test_log_lines_listed_as_quiet_are_ignored(here: pathlib.Path) -> None:
     write(here, "warning", more='quiet = ["old prices"]\n')
     assert check(b"shop 1", project()).startswith("4 pages")
 
 
-def test_its_own_log_is_read_from_where_it_stands(here: pathlib.Path) -> None:
+def test_only_new_lines_of_a_configured_log_are_read(here: pathlib.Path) -> None:
     (here / "own.log").write_text("ERROR of yesterday\n", encoding="utf-8")
     write(here, more='logs = ["own.log"]\n')
     assert check(b"shop 1", project()).startswith("4 pages")
@@ -275,7 +275,7 @@ def test_a_run_that_is_killed_leaves_nothing(here: pathlib.Path) -> None:
         ),
     ],
 )
-def test_a_table_that_is_wrong_is_told(here: pathlib.Path, text: str, told: str) -> None:
+def test_an_invalid_configuration_is_rejected(here: pathlib.Path, text: str, told: str) -> None:
     (here / "pyproject.toml").write_text(f"[project]\nname = 'shop'\n{text}\n", encoding="utf-8")
     with pytest.raises(FarmError, match=told):
         names(project())
@@ -288,7 +288,7 @@ def test_a_project_without_applications_has_nothing_to_check(here: pathlib.Path)
     assert check(f"{name} 1".encode(), project()).startswith(told)
 
 
-def test_a_program_that_is_missing_is_told(here: pathlib.Path) -> None:
+def test_a_program_that_is_missing_is_reported(here: pathlib.Path) -> None:
     text = APP.format(fault="none", page_s=1).replace("python3", "no-such-program")
     (here / "pyproject.toml").write_text(text, encoding="utf-8")
     with pytest.raises(
@@ -315,7 +315,7 @@ def test_a_program_that_is_missing_is_told(here: pathlib.Path) -> None:
         "panic: runtime error: index out of range",
     ],
 )
-def test_a_complaint_is_seen(line: str) -> None:
+def test_an_error_in_the_log_is_detected(line: str) -> None:
     assert complaints(f"started\n\x1b[31m{line}\x1b[0m\n") == [line]
 
 
@@ -329,11 +329,11 @@ def test_a_complaint_is_seen(line: str) -> None:
         "WARNING: This is a development server. Do not use it in a production deployment.",
     ],
 )
-def test_what_is_no_complaint_is_passed_over(line: str) -> None:
+def test_harmless_log_lines_are_ignored(line: str) -> None:
     assert complaints(line) == []
 
 
-def test_what_php_writes_into_a_page_is_seen() -> None:
+def test_a_php_warning_in_a_page_is_detected() -> None:
     page = """A page<br />
         <b>Warning</b>:  Undefined variable $price in <b>/srv/index.php</b> on line <b>3</b><br />
         Notice: we are closed in May on Mondays"""

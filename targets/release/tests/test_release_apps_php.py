@@ -38,7 +38,7 @@ def bring(name: str, here: pathlib.Path, *needed: str) -> None:
 
 
 @pytest.mark.parametrize(("database", "program"), [("mariadb", "mariadbd"), ("sqlite", "npm")])
-def test_wordpress_is_installed_and_written_in(
+def test_wordpress_is_installed_and_accepts_content(
     here: pathlib.Path, database: str, program: str
 ) -> None:
     bring("wordpress", here, "php", WORDPRESS, program)
@@ -72,7 +72,9 @@ def test_laravel_migrates_and_answers(here: pathlib.Path) -> None:
         ("error_log('PHP Notice:  few');", r"page /api/items: log: .*PHP Notice:  few"),
     ],
 )
-def test_a_fault_of_laravel_is_told(here: pathlib.Path, fault: str, told: str) -> None:
+def test_a_bug_in_a_laravel_application_is_reported(
+    here: pathlib.Path, fault: str, told: str
+) -> None:
     bring("laravel", here, "php", LARAVEL)
     routes = here / "routes" / "web.php"
     old = "fn () => app('db')->table('items')->pluck('name')"
@@ -85,7 +87,7 @@ def test_a_fault_of_laravel_is_told(here: pathlib.Path, fault: str, told: str) -
 
 
 @pytest.mark.parametrize("options", ["", "-n "])
-def test_a_warning_of_php_is_told_with_and_without_php_ini(
+def test_a_php_warning_is_reported_with_and_without_php_ini(
     here: pathlib.Path, options: str
 ) -> None:
     """Without php.ini, PHP writes the warning only into the page."""

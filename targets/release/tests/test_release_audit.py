@@ -34,7 +34,7 @@ BSD = ["Programming Language :: Python", "License :: OSI Approved :: BSD License
         ("", "see the file", [], "unknown"),
     ],
 )
-def test_a_licence_has_one_spelling(expression, text, classifiers, name) -> None:
+def test_licence_names_are_normalized(expression, text, classifiers, name) -> None:
     assert licence(expression, text, classifiers) == name
 
 
@@ -50,7 +50,9 @@ def test_a_licence_has_one_spelling(expression, text, classifiers, name) -> None
         ("unknown", False),
     ],
 )
-def test_what_is_allowed_follows_the_expression(expression: str, allowed: bool) -> None:
+def test_licence_expressions_are_evaluated_against_the_allowed_list(
+    expression: str, allowed: bool
+) -> None:
     assert is_allowed(expression, ["mit", "Apache-2.0"]) is allowed
 
 
@@ -77,7 +79,7 @@ def advisory(events: list[dict[str, str]], **more) -> dict:
         ([{"introduced": "0"}], "99", True),
     ],
 )
-def test_an_advisory_is_about_the_versions_that_it_says(events, version, affected) -> None:
+def test_an_advisory_affects_only_its_version_ranges(events, version, affected) -> None:
     assert bool(affecting([advisory(events)], "some-thing", version)) is affected
 
 
@@ -118,7 +120,7 @@ def test_each_part_names_what_is_wrong(tmp_path: pathlib.Path, monkeypatch) -> N
     assert audit.check(b"licences 1", fine) == "2 distributions: GPL-3.0-only, MIT"
 
 
-def test_no_data_is_no_pass(tmp_path: pathlib.Path, monkeypatch) -> None:
+def test_missing_vulnerability_data_does_not_pass(tmp_path: pathlib.Path, monkeypatch) -> None:
     monkeypatch.setattr(audit, "_distributions", lambda _project: OURS)
     clean = {"some-thing==3.0": [], "other==1.0": []}
     for told in ({}, {"some-thing==3.0": []}, clean):

@@ -56,7 +56,7 @@ def here(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> pathlib.Pat
     return folder
 
 
-def test_what_is_right_passes_and_stays(here: pathlib.Path) -> None:
+def test_a_correct_project_passes_and_its_packages_are_kept(here: pathlib.Path) -> None:
     mine = project()
     assert re.match(
         r"prices-1.0.tar.gz \([\d,]+ bytes\), prices-1.0-py3", build.check(b"packages", mine)
@@ -73,7 +73,7 @@ def test_what_is_right_passes_and_stays(here: pathlib.Path) -> None:
     assert build.check(b"tests", mine).startswith("1 passed")
 
 
-def test_a_module_that_is_not_shipped_is_missed(here: pathlib.Path) -> None:
+def test_a_module_missing_from_the_package_is_detected(here: pathlib.Path) -> None:
     """Tests that run in the checkout would still pass."""
     text = PROJECT.replace(
         "[tool.fuzz", '[tool.hatch.build]\nexclude = ["rates.py"]\n\n[tool.fuzz', 1
@@ -89,14 +89,16 @@ def test_a_module_that_is_not_shipped_is_missed(here: pathlib.Path) -> None:
     ("name", "why"),
     [("Prices", "the same file as prices"), ("aux", "a device"), ("com1.tool", "a device")],
 )
-def test_windows_has_no_file_of_some_names(here: pathlib.Path, name: str, why: str) -> None:
+def test_script_names_that_are_invalid_on_windows_are_detected(
+    here: pathlib.Path, name: str, why: str
+) -> None:
     made = project()
     made.metadata["scripts"][name] = "prices:main"
     with pytest.raises(Violation, match=f"{name}: on Windows this is {why}"):
         windows.check(b"launchers", made)
 
 
-def test_launchers_are_programs_of_windows(here: pathlib.Path) -> None:
+def test_launchers_are_valid_windows_executables(here: pathlib.Path) -> None:
     assert windows.check(b"launchers", project()).startswith("4 launchers of ")
     made = (here.parent / "files" / "windows" / "prices-3.12.exe").read_bytes()
     assert b"#!py.exe -3.12\r\n" in made
@@ -114,7 +116,7 @@ def test_launchers_are_programs_of_windows(here: pathlib.Path) -> None:
 
 
 @pytest.mark.nightly
-def test_a_release_is_tried_where_the_farm_does_not_run(here: pathlib.Path) -> None:
+def test_a_release_can_be_tested_on_a_platform_without_fuzzfarm(here: pathlib.Path) -> None:
     """On macOS, the action runs the suite with only `packaging` and uv, and without Linux-only
     functions.
     """

@@ -57,17 +57,17 @@ def careless() -> AsyncClient:
 
 
 @pytest.mark.parametrize("given", [0, 1, 4, 8])
-def test_a_reply_to_a_cancelled_command_is_not_the_next_ones(given: int) -> None:
+def test_returning_the_reply_to_a_cancelled_command_is_detected(given: int) -> None:
     """It is detected regardless of how much of the reply had arrived."""
     with pytest.raises(Violation, match="returns the reply to a cancelled request"):
         cancel.check(bytes([0, 1 | given << 1, 0, 0, 0]), careless())
 
 
-def test_without_a_cancellation_the_careless_client_is_right() -> None:
+def test_without_a_cancellation_the_careless_client_passes() -> None:
     cancel.check(bytes([0, 0, 0, 0, 2, 0, 1]), careless())
 
 
-def test_a_pause_of_the_process_is_no_deadline(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_paused_process_does_not_cause_a_timeout(monkeypatch: pytest.MonkeyPatch) -> None:
     """Workers are paused between time slices, so the clock may jump during a command."""
     passed_s = 0.0
     clock = time.monotonic
@@ -85,6 +85,6 @@ def test_a_pause_of_the_process_is_no_deadline(monkeypatch: pytest.MonkeyPatch) 
 
 
 @pytest.mark.parametrize("seed", sorted(SEEDS.iterdir()), ids=lambda path: str(path.name))
-def test_redis_py_keeps_replies_apart(seed: pathlib.Path) -> None:
+def test_redis_py_does_not_mix_up_replies(seed: pathlib.Path) -> None:
     """The seeds cover pooled and single connections, with and without pipelines."""
     cancel.check(seed.read_bytes(), redis_asyncio())

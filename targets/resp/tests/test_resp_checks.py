@@ -87,7 +87,7 @@ def caught(check: Check, subject: Implementation, oracle: str) -> set[str]:
 
 
 @pytest.mark.parametrize("name", CHECKS)
-def test_the_reference_is_clean(name: str) -> None:
+def test_the_reference_passes_on_seeds_and_mutations(name: str) -> None:
     subject = subjects.reference()
     for data in [*SEEDS, *inputs(1500, seed=2)]:
         CHECKS[name](data, subject)
@@ -128,7 +128,9 @@ def test_the_reference_is_clean(name: str) -> None:
         ("roundtrip", faulty.EmptyForNull, "roundtrip: a frame does not come back: bulk for null"),
     ],
 )
-def test_a_planted_fault_is_caught(check: str, decoder: Callable[[], Decoder], oracle: str) -> None:
+def test_each_faulty_parser_is_detected_by_its_check(
+    check: str, decoder: Callable[[], Decoder], oracle: str
+) -> None:
     names = caught(CHECKS[check], planted(decoder), oracle)
     assert any(name.startswith(oracle) for name in names), names
 
@@ -141,7 +143,7 @@ def test_a_planted_fault_is_caught(check: str, decoder: Callable[[], Decoder], o
         (b"*1\r\n$0\r\n\r\n" * 2, "proper"),
     ],
 )
-def test_a_stream_of_what_is_no_command_is_not_proper_to_a_server(data: bytes, kind: str) -> None:
+def test_a_stream_of_non_commands_is_invalid_for_a_server(data: bytes, kind: str) -> None:
     """A client sends only arrays of bulk strings, but may receive any frame."""
     client = planted(faulty.Forgetting)
     with pytest.raises(Violation, match="splitting a valid stream"):
@@ -151,14 +153,14 @@ def test_a_stream_of_what_is_no_command_is_not_proper_to_a_server(data: bytes, k
     assert found.value.oracle.endswith(f"of a {kind} stream")
 
 
-def test_an_undocumented_error_escapes() -> None:
+def test_an_undocumented_error_propagates() -> None:
     """Any error other than the documented one is a crash, and is not wrapped."""
     with pytest.raises(ValueError, match="invalid literal"):
         parse.check(b":x\r\n", planted(faulty.Escaping))
 
 
 @pytest.mark.parametrize("decoder", [faulty.Unsigned, faulty.EmptyForNull, faulty.Stripping])
-def test_a_wrong_value_is_caught_by_comparison(decoder: Callable[[], Decoder]) -> None:
+def test_a_wrong_value_is_detected_by_comparison(decoder: Callable[[], Decoder]) -> None:
     """A parser that silently returns a wrong value disagrees with hiredis."""
     pytest.importorskip("hiredis")
     oracle = "differential: reference against hiredis: another value"
@@ -178,7 +180,7 @@ def test_a_wrong_value_is_caught_by_comparison(decoder: Callable[[], Decoder]) -
         (faulty.Reserving, "resources: peak memory not linear in the bytes received, as sent"),
     ],
 )
-def test_a_costly_parser_is_caught_within_a_few_thousand_executions(
+def test_an_expensive_parser_is_detected_within_a_few_thousand_executions(
     decoder: Callable[[], Decoder], oracle: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """As in a worker, one execution in 64 is measured."""
@@ -224,14 +226,14 @@ def test_the_reference_stays_far_below_the_bounds(element: bytes, size: int) -> 
         assert use.peak_bytes < meter.PEAK.at(len(data)) / 2
 
 
-def test_measuring_seeds_raises_no_false_alarm(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_measuring_seeds_causes_no_false_positives(monkeypatch: pytest.MonkeyPatch) -> None:
     """Every execution is measured, as in a replay."""
     monkeypatch.setattr(resource, "every", 1)
     for data in inputs(0)[::10]:
         parse.check(data, subjects.reference())
 
 
-def test_a_known_defect_is_found_where_it_is_the_subject() -> None:
+def test_a_known_defect_is_reported_only_for_the_subject() -> None:
     """The same defect is ignored in the implementation that the subject is compared with."""
     pytest.importorskip("hiredis")
     with pytest.raises(Violation, match="hiredis rejects a frame that reference-resp3"):
@@ -246,7 +248,7 @@ def test_a_known_defect_is_found_where_it_is_the_subject() -> None:
         b"%3\r\n:0\r\n+x\r\n+b\r\n+y\r\n#f\r\n+z\r\n",
     ],
 )
-def test_a_value_at_the_key_of_another_is_found(data: bytes) -> None:
+def test_a_value_stored_under_the_wrong_key_is_found(data: bytes) -> None:
     """hiredis mixes up values when a key is repeated. redis-py correctly keeps the last value."""
     pytest.importorskip("hiredis")
     pytest.importorskip("redis")
@@ -256,7 +258,7 @@ def test_a_value_at_the_key_of_another_is_found(data: bytes) -> None:
         differential.check(data, clean)
 
 
-def test_every_declared_difference_fires() -> None:
+def test_every_known_deviation_is_triggered() -> None:
     """A deviation that no seed or mutation triggers would be obsolete."""
     for package in ("redis", "hiredis", "fakeredis"):
         pytest.importorskip(package)

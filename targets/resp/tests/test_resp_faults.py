@@ -37,12 +37,12 @@ def _measure_always(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(resource, "every", 1)
 
 
-def test_every_fault_is_shown_here() -> None:
+def test_every_injected_bug_has_a_test_input() -> None:
     assert SHOWN.keys() == TARGET.faults.keys()
 
 
 @pytest.mark.parametrize("name", SHOWN)
-def test_a_fault_is_caught_and_the_reference_is_clean(name: str) -> None:
+def test_an_input_fails_only_with_its_injected_bug(name: str) -> None:
     check, data = SHOWN[name]
     check(data, subjects.reference())
     with faults.planted(name), pytest.raises((Violation, UnicodeDecodeError)):
@@ -61,7 +61,7 @@ def test_servers_answer_each_command_once(
     serve.check(data, serving())
 
 
-def test_an_error_does_not_end_the_connection() -> None:
+def test_an_error_does_not_close_the_connection() -> None:
     serve.check(AFTER_ERROR, subjects.reference())
 
 
@@ -77,7 +77,9 @@ def test_an_error_does_not_end_the_connection() -> None:
         (lambda out: out.replace(b"$-1", b"+"), "GET is wrong"),
     ],
 )
-def test_a_server_that_errs_is_caught(replies: Callable[[bytes], bytes], said: str) -> None:
+def test_a_server_with_wrong_replies_is_detected(
+    replies: Callable[[bytes], bytes], said: str
+) -> None:
     """The replies are truncated, missing, surplus, malformed or have the wrong value."""
     good = subjects.reference()
     assert good.serve is not None
@@ -88,7 +90,7 @@ def test_a_server_that_errs_is_caught(replies: Callable[[bytes], bytes], said: s
     assert re.search(said, caught.value.oracle)
 
 
-def test_an_error_that_repeats_a_line_end_is_two_replies() -> None:
+def test_an_error_that_echoes_a_line_ending_is_detected() -> None:
     """A command name that contains a reply must not inject that reply."""
     good = subjects.reference()
 
@@ -102,7 +104,7 @@ def test_an_error_that_repeats_a_line_end_is_two_replies() -> None:
         serve.check(data, Implementation("bad", good.decoder, serve=serve_raw))
 
 
-def test_round_trips_still_hold_without_faults() -> None:
+def test_an_injected_bug_is_removed_after_its_context() -> None:
     with faults.planted("lost-sign"):
         pass
     roundtrip.check(b"4", subjects.reference())

@@ -28,7 +28,7 @@ def test_a_server_has_these_specifications_and_finds_these_keys():
     server.stop()
 
 
-def test_a_client_that_takes_an_option_for_a_key_is_noticed(monkeypatch):
+def test_a_client_that_takes_an_option_for_a_key_is_detected(monkeypatch):
     parsers = pytest.importorskip("redis._parsers.commands")
     replies.check(b"COMMAND KEYS MOVABLE\n", Clients())
     monkeypatch.setattr(parsers.CommandsParser, "get_keys", lambda _, _client, *words: words[2:])

@@ -28,19 +28,19 @@ def test_the_same_random_state_gives_the_same_bytes() -> None:
     assert chain(1, 200, data) != chain(2, 200, data)
 
 
-def test_the_size_is_kept() -> None:
+def test_mutations_respect_the_size_limit() -> None:
     for path in sorted(SEEDS.iterdir()):
         for size in (0, 1, 17, 300):
             assert all(len(data) <= size for data in chain(3, 20, path.read_bytes(), size)[1:])
 
 
-def test_it_takes_any_bytes() -> None:
+def test_invalid_streams_can_be_mutated() -> None:
     draw = random.Random(4)
     for _ in range(2000):
         grammar.mutate(draw.randbytes(draw.randrange(40)), 4096, draw)
 
 
-def test_it_makes_aggregates_the_keys_of_maps() -> None:
+def test_mutations_make_aggregates_the_keys_of_maps() -> None:
     """Such maps appear quickly, although no seed contains one."""
     draw = random.Random(5)
     pool = [path.read_bytes() for path in sorted(SEEDS.iterdir())]
@@ -56,7 +56,7 @@ def has_aggregate_key(data: bytes) -> bool:
     return any(token.key and token.kind in b"*~%" for unit in units for token in unit.tokens)
 
 
-def test_it_reaches_limits_and_depths() -> None:
+def test_mutations_reach_length_and_depth_limits() -> None:
     """Starting from one small stream, they trigger each of these parse errors."""
     reasons = {
         unit.refusal.partition(":")[0]
@@ -74,7 +74,7 @@ def test_it_reaches_limits_and_depths() -> None:
     } <= reasons
 
 
-def test_it_is_fast() -> None:
+def test_the_mutator_is_fast() -> None:
     """Mutating a small stream takes less time than 1,000 iterations of an addition loop."""
     data = b"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$1\r\nv\r\n"
     draw = random.Random(7)

@@ -133,7 +133,7 @@ def test_each_type_of_resp3_gives_its_frame(data: bytes, frame: Frame) -> None:
         (b"$?\r\n", "invalid integer: ?"),
     ],
 )
-def test_each_refusal_has_the_contracts_text(data: bytes, message: str) -> None:
+def test_error_messages_match_the_contract(data: bytes, message: str) -> None:
     assert refusal(data) == message
 
 
@@ -155,7 +155,7 @@ def test_depth_is_exact_and_checked_before_the_length_line() -> None:
     assert decode(b"*1\r\n" * MAX_DEPTH) == []
 
 
-def test_an_error_text_repeats_little_and_no_line_end() -> None:
+def test_an_error_message_is_short_and_has_no_line_endings() -> None:
     """Data from the peer is truncated and escaped."""
     text = refusal(b":1\n+OK\n\r" + b"x" * 100_000 + b"\r\n")
     assert len(text) < 150
@@ -210,7 +210,7 @@ STREAMS = st.lists(st.sampled_from(PARTS), max_size=12).map(b"".join)
 
 @QUICK
 @given(STREAMS, st.booleans())
-def test_it_agrees_with_the_second_reading_of_the_contract(data: bytes, resp3: bool) -> None:
+def test_the_decoder_agrees_with_the_scanner(data: bytes, resp3: bool) -> None:
     """They are independent implementations of the contract."""
     units = scan(data, resp3=resp3)
     refused = units[-1].refusal if units else ""
@@ -226,7 +226,9 @@ def test_it_agrees_with_the_second_reading_of_the_contract(data: bytes, resp3: b
 
 @QUICK
 @given(STREAMS, st.lists(st.integers(0, 60), max_size=6), st.booleans())
-def test_any_chunking_gives_the_same(data: bytes, cuts: list[int], resp3: bool) -> None:
+def test_frames_and_errors_do_not_depend_on_chunking(
+    data: bytes, cuts: list[int], resp3: bool
+) -> None:
 
     def outcome(chunks: list[bytes]) -> tuple[list[Frame], str]:
         decoder, frames = Decoder(resp3=resp3), list[Frame]()
@@ -244,7 +246,7 @@ def test_any_chunking_gives_the_same(data: bytes, cuts: list[int], resp3: bool) 
 
 @QUICK
 @given(st.binary(max_size=200), st.booleans())
-def test_what_is_encoded_is_decoded(data: bytes, resp3: bool) -> None:
+def test_all_kinds_of_frames_round_trip(data: bytes, resp3: bool) -> None:
     frames = generate(data, resp3=resp3)
     stream = b"".join(encode(frame) for frame in frames)
     assert [encode(frame) for frame in decode(stream, resp3=resp3)] == [
@@ -252,7 +254,7 @@ def test_what_is_encoded_is_decoded(data: bytes, resp3: bool) -> None:
     ]
 
 
-def test_a_line_text_with_a_line_end_is_not_encoded() -> None:
+def test_a_simple_string_with_crlf_is_not_encoded() -> None:
     """It would be parsed as two frames."""
     with pytest.raises(ValueError, match="CRLF"):
         encode(Array((Simple("a\r\n+b"),)))

@@ -68,7 +68,7 @@ def frames_of(frame: Frame) -> list[Frame]:
 
 
 @pytest.mark.parametrize("name", CATALOGUE)
-def test_every_reply_is_proper_in_both_protocols(name: bytes) -> None:
+def test_every_reply_is_valid_in_both_protocols(name: bytes) -> None:
     """The reference parses each as one frame, and the RESP2 form contains no RESP3 types."""
     for draw in drawn(name, 8):
         exchange = CATALOGUE[name](draw)
@@ -90,13 +90,13 @@ def test_the_installed_release_has_every_command(name: bytes, clients: Clients) 
         assert clients.supports(CATALOGUE[name](draw))
 
 
-def test_seeds_pass(clients: Clients) -> None:
+def test_the_installed_release_passes_on_the_seeds(clients: Clients) -> None:
     for path in SEEDS:
         assert asked.read(path.read_bytes()) is not None
         replies.check(path.read_bytes(), clients)
 
 
-def test_what_names_no_command_is_passed_over(clients: Clients) -> None:
+def test_an_input_without_a_known_command_is_ignored(clients: Clients) -> None:
     for data in (b"", b"\n", b"NO SUCH\n\x00", b"\xff"):
         replies.check(data, clients)
 
@@ -104,7 +104,7 @@ def test_what_names_no_command_is_passed_over(clients: Clients) -> None:
 @pytest.mark.parametrize("asynchronous", [False, True])
 @pytest.mark.parametrize("pipelined", [False, True])
 @pytest.mark.parametrize("hiredis", [False, True])
-def test_a_client_reads_what_was_put(
+def test_a_client_returns_the_queued_reply(
     clients: Clients, asynchronous: bool, pipelined: bool, hiredis: bool
 ) -> None:
     """This holds in every configuration, and again after an error."""
@@ -118,7 +118,7 @@ def test_a_client_reads_what_was_put(
             clients.ask(way, lambda client: client.hgetall("k"), [b"-ERR no\r\n"] * 3)
 
 
-def test_a_part_that_is_lost_is_found() -> None:
+def test_a_callback_that_drops_map_entries_is_found() -> None:
     pytest.importorskip("redis")
     subject = altered(
         lambda client: client.set_response_callback("HGETALL", lambda _reply, **_options: {})
@@ -127,7 +127,7 @@ def test_a_part_that_is_lost_is_found() -> None:
         replies.check(b"HGETALL\n\0\0\0\0\x01", subject)
 
 
-def test_a_type_that_is_not_documented_is_found() -> None:
+def test_an_undocumented_return_type_is_found() -> None:
     """The faulty callback returns a list instead of a number."""
     pytest.importorskip("redis")
     subject = altered(
@@ -140,7 +140,7 @@ def test_a_type_that_is_not_documented_is_found() -> None:
 @pytest.mark.parametrize(
     ("change", "what"), [(1, "asyncio"), (2, "the parser in C"), (3, "a transaction")]
 )
-def test_a_value_that_depends_on_the_way_is_found(change: int, what: str) -> None:
+def test_a_value_that_depends_on_the_client_configuration_is_found(change: int, what: str) -> None:
     pytest.importorskip("redis")
     pytest.importorskip("hiredis")
     (step,) = replies.CHANGES[change]
@@ -169,7 +169,7 @@ def _forget_in_pipelines(client: Any) -> None:
     client.pipeline = changed
 
 
-def test_an_exception_of_a_callback_escapes() -> None:
+def test_an_exception_of_a_callback_propagates() -> None:
     """An undocumented exception must reach the engine."""
     pytest.importorskip("redis")
 
@@ -181,7 +181,7 @@ def test_an_exception_of_a_callback_escapes() -> None:
         replies.check(b"GET\n\0\0\0\0\0\x01", subject)
 
 
-def test_a_reply_that_is_refused_is_found() -> None:
+def test_rejecting_a_valid_reply_is_found() -> None:
     redis = pytest.importorskip("redis")
 
     def refuse(_reply: object, **_options: object) -> object:
@@ -206,7 +206,7 @@ def test_numbers_are_compared_as_numbers_and_texts_as_texts() -> None:
     assert replies._plain("a") != replies._plain("b")
 
 
-def test_equal_values_of_other_types_are_not_the_same() -> None:
+def test_equal_values_of_different_types_are_distinguished() -> None:
     """For example, a tuple differs from a list, and 1 differs from True."""
     assert replies._same({b"a": [1, (2.0, None)]}, {b"a": [1, (2.0, None)]})
     for left, right in ((1, True), ([1], (1,)), ({"a": 1}, {"a": 1.0}), ([1], [1, 2]), (b"", "")):
@@ -229,13 +229,13 @@ def test_equal_values_of_other_types_are_not_the_same() -> None:
         (float("-inf"), b"-inf"),
     ],
 )
-def test_doubles_are_spelled_as_servers_do(value: float, text: bytes) -> None:
+def test_doubles_are_formatted_as_servers_do(value: float, text: bytes) -> None:
     """The format has the fewest digits, and an exponent if that is shorter."""
     assert spelled(value) == text
     assert float(text) == value
 
 
-def test_older_servers_say_the_same_with_fewer_types() -> None:
+def test_resp3_replies_are_converted_to_resp2() -> None:
     """Maps are flattened, sets become arrays, and doubles become strings."""
     new = Map(((Bulk(b"a"), Double(1.5)), (Bulk(b"b"), Set((Integer(1),)))))
     assert older(new) == Array((Bulk(b"a"), Bulk(b"1.5"), Bulk(b"b"), Array((Integer(1),))))
@@ -243,7 +243,7 @@ def test_older_servers_say_the_same_with_fewer_types() -> None:
     assert [spelled(value) for value in (3.0, float("inf"), 1e21)] == [b"3", b"inf", b"1e+21"]
 
 
-def test_bytes_are_decisions_and_zeros_follow_them() -> None:
+def test_choices_are_derived_from_bytes() -> None:
     """Any byte string works. Once it runs out, the simplest choice is made."""
     source = asked.Source(b"\x05\xff\x01")
     assert source.integer(0, 9) == 5
@@ -254,7 +254,7 @@ def test_bytes_are_decisions_and_zeros_follow_them() -> None:
     assert source.binary(2, 4) == b"\0\0"
 
 
-def test_tokens_and_mutations_keep_to_the_line() -> None:
+def test_tokens_and_mutations_keep_a_valid_command_line() -> None:
     """The command line is one token. A mutation keeps the command or selects another one."""
     data = b"XREAD\n\x01\x02"
     assert asked.tokens(data) == [b"XREAD\n", b"\x01", b"\x02"]

@@ -76,7 +76,7 @@ def test_nothing_is_imported_before_an_adapter_is_called() -> None:
 
 
 @pytest.mark.parametrize("name", PACKAGES)
-def test_a_command_is_read_whole_and_in_pieces(name: str) -> None:
+def test_a_command_is_parsed_whole_and_in_chunks(name: str) -> None:
     """Every subject resumes correctly when more bytes arrive."""
     subject = load(name)
     expected = view([Array((Bulk(b"GET"), Bulk(b" k")))], subject.merges)
@@ -126,7 +126,7 @@ def test_values_of_resp3_become_frames() -> None:
 
 
 @pytest.mark.parametrize("about", [b"message", b"invalidate"])
-def test_pushes_of_redis_py_are_seen(about: bytes) -> None:
+def test_pushes_of_redis_py_become_separate_frames(about: bytes) -> None:
     for name in ("redis-py-resp3", "redis-py-async-resp3", "redis-py-hiredis"):
         subject = differential.ADAPTERS[name]()
         frames = run(subject, [b">2\r\n+%b\r\n:1\r\n:2\r\n" % about]).frames
@@ -143,7 +143,7 @@ def test_deep_values_are_converted_without_recursion() -> None:
     assert len(view([frame])) == 50_001
 
 
-def test_an_unknown_value_is_named() -> None:
+def test_a_value_of_an_unknown_type_raises_an_error() -> None:
     """An unsupported type is a bug in the adapter, and must not be ignored."""
     with pytest.raises(TypeError, match="no frame for a value of type object"):
         to_frame(object())
@@ -167,7 +167,7 @@ class OldReader:
         return None
 
 
-def test_a_blocking_reader_is_started_again_where_its_bytes_end() -> None:
+def test_a_blocking_reader_is_restarted_when_more_bytes_arrive() -> None:
     """The reader does not notice the chunking, and completed commands are not parsed twice."""
     decoder = subjects._FakeredisReaderDecoder(OldReader)
     data = COMMAND * 3

@@ -21,7 +21,7 @@ def test_any_two_calls_agree_with_a_new_iterator():
         calls.check((QUESTION, [it for second in every for it in (first, second)]), adapter)
 
 
-def test_a_direction_that_sticks_is_named_by_the_calls_that_it_needs(monkeypatch):
+def test_a_leaked_direction_is_named_by_the_calls_that_cause_it(monkeypatch):
     def all_next(self, ret_type=None):
         yield self._get_next(ret_type)
 

@@ -120,12 +120,12 @@ def test_a_finding_shows_both_times_and_the_option_that_it_needs() -> None:
     assert values == ["  expected: '2024-01-02T00:00:00'", "  actual:   '2024-01-03T00:00:00'"]
 
 
-def test_a_right_answer_passes() -> None:
+def test_a_correct_answer_passes() -> None:
     subject = lying(following=answers(NOON.replace(day=2, hour=0), NOON.replace(day=3, hour=0)))
     walk.check_next(asked("0 0 * * *", count=2), subject)
 
 
-def test_an_undocumented_error_escapes() -> None:
+def test_an_undocumented_error_propagates() -> None:
     def divides(_text: str, _options: Options) -> object:
         raise ZeroDivisionError
 
@@ -133,7 +133,7 @@ def test_an_undocumented_error_escapes() -> None:
         parse.check(("* * R/0 * *", Options()), lying(parse=divides))
 
 
-def test_refusing_and_accepting_wrongly_are_seen() -> None:
+def test_wrongly_rejected_and_wrongly_accepted_expressions_are_detected() -> None:
     def refuses(text: str, _options: Options) -> object:
         raise Refused(text)
 
@@ -146,7 +146,7 @@ def test_refusing_and_accepting_wrongly_are_seen() -> None:
 @pytest.mark.parametrize(
     ("text", "there"), [("0 0 30 2 *", False), ("0 0 31 4,6 *", False), ("0 0 29 2 *", True)]
 )
-def test_strict_validation_is_held_to_the_calendar(text: str, there: bool) -> None:
+def test_strict_validation_is_checked_against_the_calendar(text: str, there: bool) -> None:
     """Accepting an impossible date and rejecting a possible one are both detected."""
 
     def says(possible: bool) -> Cron:
@@ -158,12 +158,12 @@ def test_strict_validation_is_held_to_the_calendar(text: str, there: bool) -> No
         parse.check((text, Options()), says(not there))
 
 
-def test_a_wrong_match_is_seen() -> None:
+def test_a_wrong_match_is_detected() -> None:
     with pytest.raises(Violation, match="match: returns True although"):
         match.check(asked("0 0 * * *"), lying(matches=lambda _question: True))
 
 
-def test_words_that_leave_something_out_are_seen() -> None:
+def test_an_incomplete_description_is_detected() -> None:
     def says(words: str) -> Cron:
         return lying(
             describe=lambda _text, _wording: words,
@@ -194,7 +194,7 @@ def test_words_that_leave_something_out_are_seen() -> None:
             describe.check((text, Wording()), says(words))
 
 
-def test_a_date_that_is_read_wrongly_is_seen(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_misparsed_date_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
     date = pytest.importorskip("apscheduler.triggers.date")
     from fuzzfarm.targets.scheduler.subjects import apscheduler
 
@@ -236,7 +236,7 @@ PLANTED = {
 
 
 @pytest.mark.parametrize("fault", PLANTED)
-def test_a_planted_bug_is_seen(fault: str) -> None:
+def test_an_injected_bug_is_detected(fault: str) -> None:
     way, question = PLANTED[fault]
     check = walk.check_next if way == "next" else walk.check_prev
     check(question, reference.subject())
@@ -248,7 +248,7 @@ PACKAGES = ("croniter", "cronsim", "apscheduler", "cron_descriptor")
 
 
 @pytest.mark.parametrize("package", PACKAGES)
-def test_a_current_package_answers_plain_questions(package: str) -> None:
+def test_a_current_package_passes_on_simple_expressions(package: str) -> None:
     pytest.importorskip(package)
     subject: Cron = references.load(
         f"fuzzfarm.targets.scheduler.subjects.{package}:subject", package

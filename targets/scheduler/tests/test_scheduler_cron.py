@@ -75,7 +75,7 @@ def test_each_dialect_has_its_verdict(
         ("0 0 1,15W,L * 2,5#L", {2}, True),
     ],
 )
-def test_the_reference_says_what_others_leave_open(
+def test_the_reference_defines_what_other_dialects_leave_open(
     text: str, weekdays: set[int], either: bool
 ) -> None:
     reading = read(text, REFERENCE)
@@ -86,7 +86,7 @@ def test_the_reference_says_what_others_leave_open(
 
 @settings(max_examples=500, database=None, deadline=None)
 @given(texts.texts())
-def test_no_expression_is_left_without_a_verdict_for_the_reference(text: str) -> None:
+def test_the_reference_has_a_verdict_for_every_expression(text: str) -> None:
     reading = read(text, REFERENCE)
     assert reading.verdict in (ACCEPT, REFUSE), reading.reasons
     assert reading.verdict == REFUSE or reading.schedule is not None
@@ -97,7 +97,7 @@ def test_what_croniter_accepts_must_be_described() -> None:
     assert read("0 * * * */7", DESCRIPTOR).verdict == ACCEPT
 
 
-def test_steps_from_the_start_are_not_judged_where_a_week_may_go_round() -> None:
+def test_steps_from_the_start_get_no_verdict_if_the_weekday_range_may_wrap() -> None:
     """croniter's README specifies steps for ranges that wrap, but not whether `4-7` wraps."""
     start, stepped = datetime.datetime(2023, 1, 14), Options(from_start=True)
     assert read("* * * * 4-7/3", CRONITER, stepped, start).schedule is None
@@ -105,7 +105,7 @@ def test_steps_from_the_start_are_not_judged_where_a_week_may_go_round() -> None
     assert read("* 4-7/3 * * *", CRONITER, stepped, start).schedule is not None
 
 
-def test_two_restricted_day_fields_are_or_unless_told_otherwise() -> None:
+def test_two_restricted_day_fields_are_combined_with_or_by_default() -> None:
     assert due("0 0 13 * 5", 2024, 5, 13)
     assert due("0 0 13 * 5", 2024, 5, 17)
     assert not due("0 0 13 * 5", 2024, 5, 17, day_or=False)
@@ -116,7 +116,7 @@ def test_two_restricted_day_fields_are_or_unless_told_otherwise() -> None:
     assert not starred.due_at(datetime.datetime(2024, 5, 10))
 
 
-def test_signs_of_days_mean_what_readmes_say() -> None:
+def test_special_day_characters_have_their_documented_meaning() -> None:
     assert due("0 9 15W * *", 2024, 6, 14, 9)
     assert due("0 9 1W * *", 2024, 6, 3, 9)
     assert due("0 0 L * *", 2024, 2, 29)
@@ -126,7 +126,7 @@ def test_signs_of_days_mean_what_readmes_say() -> None:
     assert not due("0 0 * * sat#1", 2024, 6, 8)
 
 
-def test_ranges_and_steps_keep_to_their_bounds() -> None:
+def test_ranges_and_steps_stay_within_their_bounds() -> None:
     assert due("59/15 * * * *", 2024, 1, 1, 0, 59)
     assert not due("59/15 * * * *", 2024, 1, 1, 0, 0)
     assert [month for month in range(1, 13) if due("0 0 1 nov-may/3 *", 2024, month, 1)] == [
@@ -150,7 +150,7 @@ def test_steps_may_count_from_the_start() -> None:
         assert schedule.minutes == minutes
 
 
-def test_a_wall_time_comes_never_once_or_twice() -> None:
+def test_a_wall_clock_time_occurs_zero_one_or_two_times() -> None:
     def count(*wall: int, zone: zoneinfo.ZoneInfo = BERLIN) -> int:
         parts: Any = wall
         return len(instants.instants_of(datetime.datetime(*parts), zone))
@@ -161,7 +161,7 @@ def test_a_wall_time_comes_never_once_or_twice() -> None:
     assert count(2011, 12, 30, 12, 0, zone=APIA) == 0
 
 
-def test_behind_a_gap_is_its_first_second() -> None:
+def test_a_time_in_a_dst_gap_maps_to_the_first_second_after_it() -> None:
     first, later = instants.behind_gap(datetime.datetime(2022, 3, 27, 2, 30), BERLIN)
     assert first == datetime.datetime(2022, 3, 27, 1, tzinfo=datetime.UTC)
     assert later == datetime.datetime(2022, 3, 27, 1, 30, tzinfo=datetime.UTC)

@@ -49,17 +49,17 @@ def fails(start: int) -> bool:
 
 
 @pytest.mark.parametrize("name", [*JOBS, *FROM_THE_FIELDS])
-def test_a_fault_is_found_within_a_few_sequences(name: str) -> None:
+def test_an_injected_bug_is_found_within_a_few_sequences(name: str) -> None:
     assert name in FAULTS
     with faults.planted(name):
         assert any(fails(start) for start in STARTS)
 
 
-def test_the_reference_survives() -> None:
+def test_the_reference_passes() -> None:
     run(REFERENCE, 40)
 
 
-def test_a_tick_that_fires_in_another_order_than_it_says_is_seen(
+def test_a_tick_that_fires_in_a_different_order_than_it_returns_is_detected(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     fire_all = Scheduler._fire_all
@@ -68,7 +68,7 @@ def test_a_tick_that_fires_in_another_order_than_it_says_is_seen(
         run(REFERENCE, 200)
 
 
-def test_apscheduler_does_what_it_documents() -> None:
+def test_apscheduler_behaves_as_documented() -> None:
     pytest.importorskip("apscheduler")
     run(APSCHEDULER, 40)
 
@@ -92,7 +92,7 @@ EACH_HALF_HOUR = (part("*/30", 0, 30), part("*", *range(24)), *EVERY_DAY)
         (EACH_HALF_HOUR, 1_729_989_000, 1_729_990_800),  # a half-hourly job runs in both
     ],
 )
-def test_the_model_knows_what_changes_of_clocks_do(
+def test_the_model_handles_daylight_saving_changes(
     parts: tuple[Part, Part, Part, Part, Part], after_s: int, expected_s: int
 ) -> None:
     assert Timetable(*parts, zone="Europe/Berlin").after(after_s) == expected_s
@@ -115,7 +115,9 @@ def test_the_model_fires_once_for_many_missed_slots() -> None:
 @pytest.mark.parametrize("power", [False, True])
 @pytest.mark.parametrize("part", [0, 100, 256])
 @pytest.mark.parametrize("step", range(11))
-def test_a_death_in_any_step_leaves_the_old_or_the_new(step: int, power: bool, part: int) -> None:
+def test_a_crash_at_any_step_leaves_the_old_or_the_new_state(
+    step: int, power: bool, part: int
+) -> None:
     disk = MemoryDisk()
     old, new = Job("a", "* * * * *", "UTC"), Job("b", "* * * * *", "UTC")
     Store(disk).change(lambda jobs: jobs | {"a": old})

@@ -69,7 +69,7 @@ def scheduler(folder: pathlib.Path, fired: list[Firing] | None = None) -> Schedu
 
 
 @pytest.mark.parametrize("lines", [1, 7, 20])
-def test_what_was_said_to_be_saved_survives_a_kill(tmp_path: pathlib.Path, lines: int) -> None:
+def test_acknowledged_jobs_survive_a_kill(tmp_path: pathlib.Path, lines: int) -> None:
     """The child process is killed at an arbitrary point while it saves jobs."""
     with child(ADDS, tmp_path, "job") as running:
         assert running.stdout is not None
@@ -100,7 +100,7 @@ def test_two_processes_fire_once_for_each_match_and_lose_no_job(tmp_path: pathli
 
 @pytest.mark.parametrize("copy", COPIES)
 @pytest.mark.parametrize("damage", [b"", b"{}", b"\0" * 300, "é".encode(), None])
-def test_one_damaged_copy_costs_nothing(
+def test_one_damaged_copy_loses_no_data(
     tmp_path: pathlib.Path, copy: str, damage: bytes | None
 ) -> None:
     scheduler(tmp_path).add("a", "* * * * *")
@@ -134,7 +134,7 @@ def test_a_folder_that_cannot_be_written_changes_nothing(tmp_path: pathlib.Path)
 
 
 @pytest.mark.parametrize("copy", COPIES)
-def test_one_copy_that_can_be_neither_read_nor_replaced_costs_nothing(
+def test_one_unreadable_and_unwritable_copy_loses_no_data(
     tmp_path: pathlib.Path, copy: str
 ) -> None:
     scheduler(tmp_path).add("a", "* * * * *")
@@ -148,7 +148,7 @@ def test_one_copy_that_can_be_neither_read_nor_replaced_costs_nothing(
     assert (tmp_path / COPIES[0]).read_bytes() == (tmp_path / COPIES[1]).read_bytes()
 
 
-def test_a_change_that_the_disk_does_not_confirm_is_called_so(tmp_path: pathlib.Path) -> None:
+def test_a_change_that_fails_to_sync_is_reported_as_unconfirmed(tmp_path: pathlib.Path) -> None:
     class Failing(Folder):
         syncs = 0
 
@@ -178,12 +178,12 @@ def test_any_string_is_a_name(tmp_path: pathlib.Path, name: str) -> None:
 
 
 @pytest.mark.parametrize("zone", ["Mars/Olympus", "America", "", "../UTC", "x" * 300, "\0"])
-def test_a_zone_that_is_none_is_refused(tmp_path: pathlib.Path, zone: str) -> None:
+def test_an_invalid_time_zone_is_rejected(tmp_path: pathlib.Path, zone: str) -> None:
     with pytest.raises(CronError, match="no zone"):
         scheduler(tmp_path).add("a", "* * * * *", zone)
 
 
-def test_a_job_that_fails_keeps_no_other_from_firing(tmp_path: pathlib.Path) -> None:
+def test_a_failing_job_does_not_stop_other_jobs(tmp_path: pathlib.Path) -> None:
     fired = []
 
     def fire(firing: Firing) -> None:

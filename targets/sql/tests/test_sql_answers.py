@@ -29,7 +29,7 @@ def _ask_everything() -> None:
         answer(JOINED, Choices(bytes((number,))))
 
 
-def test_names_are_told_by_their_place() -> None:
+def test_qualifiers_and_aliases_are_resolved() -> None:
     """A qualifier resolves to its table, and a column alias to its columns."""
     found = _values(JOINED)
     assert found["tables"] == {"s1.t1", "t2"}
@@ -39,7 +39,7 @@ def test_names_are_told_by_their_place() -> None:
     assert found["columns_dict"]["join"] == {"s1.t1.c1", "t2.c1"}
 
 
-def test_what_with_and_from_make_is_no_table() -> None:
+def test_ctes_and_subqueries_are_not_tables() -> None:
     """Their columns resolve to the underlying columns."""
     found = _values("WITH w1 AS (SELECT c1 FROM t1) SELECT w1.c1 FROM w1 LIMIT 1 OFFSET 10")
     assert (found["tables"], found["columns"], found["with_names"]) == ({"t1"}, {"c1"}, ["w1"])
@@ -47,7 +47,7 @@ def test_what_with_and_from_make_is_no_table() -> None:
     assert _values("SELECT d1.c1 FROM (SELECT c1 FROM t1) AS d1")["subqueries_names"] == ["d1"]
 
 
-def test_values_are_those_of_the_literals() -> None:
+def test_insert_values_are_taken_from_the_literals() -> None:
     text = "INSERT INTO t1 (c1) VALUES (1), ('k1''k2')"
     assert _values(text)["values"] == [[1], ["k1'k2"]]
     assert _values("REPLACE INTO t1 VALUES (1.5)")["values"] == [1.5]
@@ -63,12 +63,12 @@ def test_values_are_those_of_the_literals() -> None:
         "SELECT c1 FROM t1 FORCE INDEX (x1)",
     ],
 )
-def test_nothing_is_claimed_of_what_may_mean_two_things(text: str) -> None:
+def test_ambiguous_statements_have_no_expected_values(text: str) -> None:
     """This covers unknown qualifiers and columns, mixed quoting, and other dialects."""
     assert answers.answers(text) is None
 
 
-def test_what_is_written_mostly_has_answers() -> None:
+def test_most_generated_statements_have_expected_values() -> None:
     """The generator qualifies columns only with the statement's own tables."""
     draw = drawing.from_random(random.Random(1))
     made = [answers.write(draw, 8) for _ in range(100)]
@@ -84,7 +84,7 @@ def test_what_is_written_mostly_has_answers() -> None:
         (lambda parser: parser.columns_aliases.pop("a2"), "columns_aliases of SELECT misses: "),
     ],
 )
-def test_a_wrong_answer_has_a_name_without_names(spoil: Any, oracle: str) -> None:
+def test_the_crash_key_of_a_wrong_answer_contains_no_identifiers(spoil: Any, oracle: str) -> None:
     """A missing or surplus name is described by the grammar rules that contain it."""
     import sql_metadata as package
 

@@ -54,7 +54,7 @@ CAUGHT: dict[str, tuple[Check, bytes, str]] = {
 
 
 @pytest.mark.parametrize("name", sorted(CAUGHT))
-def test_a_fault_is_caught_by_its_check_and_is_the_only_cause(name: str) -> None:
+def test_an_input_fails_only_with_its_injected_bug(name: str) -> None:
     check, data, words = CAUGHT[name]
     with faults.planted(name):
         faulty = subjects.reference()
@@ -82,7 +82,7 @@ def _oracle(check: Check, data: bytes, subject: Implementation) -> str:
         ("nesting-recurses", b"(" * 2000, RecursionError),
     ],
 )
-def test_a_fault_that_raises_is_caught_by_total(
+def test_an_injected_bug_that_raises_is_detected_by_total(
     name: str, data: bytes, error: type[Exception]
 ) -> None:
     """The exception propagates from the check."""
@@ -93,12 +93,12 @@ def test_a_fault_that_raises_is_caught_by_total(
     total.check(write(data.decode(), LABEL), subjects.reference())
 
 
-def test_every_fault_has_a_test() -> None:
+def test_every_injected_bug_has_a_test_input() -> None:
     assert set(TARGET.faults) == set(CAUGHT) | {"label-cuts-letters", "nesting-recurses"}
 
 
 @pytest.mark.parametrize("check", sorted(FAST))
-def test_checks_are_silent_on_the_reference(check: str) -> None:
+def test_the_reference_passes_on_seeds_and_mutations(check: str) -> None:
     reference = subjects.reference()
     draw = random.Random(1)
     for data in SEEDS:
@@ -113,7 +113,7 @@ def test_the_reference_is_linear_where_lists_and_quotes_repeat(data: bytes) -> N
     linear.check(data + b"\0" + WHOLE, subjects.reference())
 
 
-def test_the_input_says_what_grows() -> None:
+def test_the_input_selects_the_part_that_grows() -> None:
     """Character offsets select a part to repeat, and a later part to repeat equally often."""
     grown = linear._marked("a(1)b", implementation.Choices(bytes([1, 0, 1, 1])))
     assert grown is not None
@@ -123,7 +123,7 @@ def test_the_input_says_what_grows() -> None:
     assert grown.at(7) == b"(((1)))"
 
 
-def test_choices_run_out_to_the_first() -> None:
+def test_exhausted_choices_select_the_first_option() -> None:
     """An input without choice bytes therefore uses the default options."""
     assert implementation.read(b"SELECT 1")[1].choice("abc") == "a"
     text, choices = implementation.read(b"SELECT 1\0\x01\0")
@@ -133,7 +133,7 @@ def test_choices_run_out_to_the_first() -> None:
     assert implementation.divide(b"a\0b" + b"c" * 20) == (b"a\0b" + b"c" * 20, b"")
 
 
-def test_a_short_text_that_takes_long_is_a_crash_of_total() -> None:
+def test_a_slow_short_input_is_a_crash_of_total() -> None:
     """An exponential regular expression is detected long before the timeout."""
     slow = Implementation(
         name="slow", operations={"match": lambda text, _: re.match(r"'(\\\\|[^'])*'", text)}
@@ -143,7 +143,7 @@ def test_a_short_text_that_takes_long_is_a_crash_of_total() -> None:
         total.check(write("'" + "\\" * 60), slow)
 
 
-def test_dear_texts_have_a_share_of_the_time_only(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_expensive_inputs_get_a_limited_share_of_the_time(monkeypatch: pytest.MonkeyPatch) -> None:
     """The limit applies only while fuzzing. A replayed input always runs."""
     assert not total.is_dear(b"SELECT a, b, count(*) FROM t WHERE a = 'b' AND (c = 1 OR d = 2)")
     assert total.is_dear(b"f(" * 20)
@@ -163,7 +163,7 @@ def test_dear_texts_have_a_share_of_the_time_only(monkeypatch: pytest.MonkeyPatc
     assert "(" * 20 in calls
 
 
-def test_nothing_is_timed_when_nothing_is_to_be_measured(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_nothing_is_timed_if_measurement_is_disabled(monkeypatch: pytest.MonkeyPatch) -> None:
     """The input runs once, unchanged."""
     monkeypatch.setattr(resource, "every", resource.NEVER)
     seen: list[str] = []
@@ -176,7 +176,7 @@ def test_nothing_is_timed_when_nothing_is_to_be_measured(monkeypatch: pytest.Mon
     assert seen == ["SELECT 1"]
 
 
-def test_the_farms_own_walk_is_never_timed() -> None:
+def test_fuzzfarms_own_walk_operation_is_never_timed() -> None:
     seen = set()
     operations = {name: lambda *_, name=name: seen.add(name) for name in ("walk", "parse")}
     subject = dataclasses.replace(subjects.reference(), operations=operations)

@@ -11,7 +11,7 @@ from fuzzfarm.targets.sql import grammar, implementation, scan
 from fuzzfarm.targets.toolkit import drawing
 
 
-def test_mutations_are_deterministic_and_keep_to_the_size() -> None:
+def test_mutations_are_deterministic_and_respect_the_size_limit() -> None:
     data = b"SELECT a, 'b' FROM t WHERE c IN (1, 2)\0\x01\x02"
     for seed in range(300):
         size = 1 + seed * 3
@@ -20,7 +20,7 @@ def test_mutations_are_deterministic_and_keep_to_the_size() -> None:
         assert len(one) <= size
 
 
-def test_pieces_for_the_minimizer_join_to_the_input() -> None:
+def test_tokenizing_is_lossless() -> None:
     """This includes invalid UTF-8 and inputs with choice bytes."""
     draw = random.Random(3)
     for _ in range(300):
@@ -28,7 +28,7 @@ def test_pieces_for_the_minimizer_join_to_the_input() -> None:
         assert b"".join(grammar.tokens(data)) == data
 
 
-def test_the_grammar_writes_every_kind_of_token() -> None:
+def test_the_grammar_generates_every_kind_of_token() -> None:
     """400 inputs contain every kind that the scanner knows, including unterminated ones."""
     draw = drawing.from_random(random.Random(4))
     kinds: set[tuple[str, bool]] = set()
@@ -40,7 +40,7 @@ def test_the_grammar_writes_every_kind_of_token() -> None:
     assert {kind for kind, is_open in kinds if is_open} >= {scan.TEXT, scan.COMMENT, scan.NAME}
 
 
-def test_the_grammar_repeats_what_escapes_within_what_is_open() -> None:
+def test_the_grammar_repeats_escapes_in_unterminated_strings() -> None:
     """Regular expressions can take exponential time on an unterminated string of backslashes."""
     draw = drawing.from_random(random.Random(5))
     texts = [implementation.read(grammar.build(draw))[0] for _ in range(3000)]
@@ -51,5 +51,5 @@ def test_the_grammar_repeats_what_escapes_within_what_is_open() -> None:
 
 @settings(max_examples=30, deadline=None, suppress_health_check=list(HealthCheck))
 @given(grammar.GRAMMAR.strategy())
-def test_hypothesis_draws_the_same_inputs(data: bytes) -> None:
+def test_the_hypothesis_strategy_generates_readable_inputs(data: bytes) -> None:
     assert isinstance(implementation.read(data)[0], str)

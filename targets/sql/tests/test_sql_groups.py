@@ -18,7 +18,7 @@ from fuzzfarm.targets.toolkit import drawing
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 
-def test_the_current_release_groups_what_the_grammar_writes() -> None:
+def test_the_current_release_groups_generated_statements() -> None:
     """Words are separated by single spaces here. Other separators are not tested."""
     draw = drawing.from_random(random.Random(2))
     for _ in range(150):
@@ -35,7 +35,7 @@ def test_the_current_release_groups_what_the_grammar_writes() -> None:
         ("group_identifier_list", "SELECT a, b FROM c", "no IdentifierList is made of"),
     ],
 )
-def test_a_group_that_is_not_made_is_seen(
+def test_a_missing_group_is_detected(
     step: str, text: str, oracle: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Each case disables one of sqlparse's grouping steps."""
@@ -49,13 +49,13 @@ def test_a_group_that_is_not_made_is_seen(
         groups(text, Choices())
 
 
-def test_a_group_that_answers_otherwise_is_seen(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_group_with_a_wrong_alias_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(sqlparse.sql.Identifier, "get_alias", lambda _: None)
     with pytest.raises(Violation, match="aliased answers otherwise"):
         groups("SELECT a AS b, c FROM t1", Choices())
 
 
-def test_little_room_is_little_and_is_given_back() -> None:
+def test_the_recursion_limit_is_lowered_and_restored() -> None:
 
     def calls(depth: int) -> int:
         return 0 if depth == 0 else 1 + calls(depth - 1)
@@ -69,7 +69,7 @@ def test_little_room_is_little_and_is_given_back() -> None:
 
 
 @pytest.mark.parametrize(("opening", "closing"), [("(", ")"), ("CASE WHEN ", " END"), ("f(", ")")])
-def test_what_sqlparse_allows_has_room(opening: str, closing: str) -> None:
+def test_nesting_that_sqlparse_allows_fits_the_recursion_limit(opening: str, closing: str) -> None:
     """No depth is a finding, whether sqlparse accepts or rejects it."""
     for depth in (40, 99, 150):
         text = opening * depth + "a" + closing * depth
@@ -78,6 +78,6 @@ def test_what_sqlparse_allows_has_room(opening: str, closing: str) -> None:
             sqlparse_format.format_(text, Choices(bytes((1 << bit, 0))))
 
 
-def test_source_with_nul_is_judged_by_its_layout_only() -> None:
+def test_source_code_with_nul_is_checked_only_for_its_layout() -> None:
     """Neither SQL nor Python source may contain a NUL."""
     assert sqlparse_format.python("sql = 'SELECT \0'") == "SELECT \0"

@@ -23,11 +23,13 @@ QUERY = "WITH x1 AS (SELECT c1 FROM t1) SELECT c1 FROM x1 JOIN s1.t2 AS x2 ON x1
         (QUERY, "select", {"t1", "s1.t2"}),
     ],
 )
-def test_facts_are_read_off_the_grammar(text: str, kind: str, tables: set[str]) -> None:
+def test_statement_kind_and_tables_are_derived_from_the_grammar(
+    text: str, kind: str, tables: set[str]
+) -> None:
     assert facts(text) == Facts(kind, frozenset(tables))
 
 
-def test_no_facts_of_what_is_not_standard() -> None:
+def test_nonstandard_statements_have_no_facts() -> None:
     assert facts("SELECT c1 FROM t1 FINAL") is None
     assert facts("SELECT c1 FROM x1") is None
 
@@ -40,7 +42,7 @@ def test_no_facts_of_what_is_not_standard() -> None:
         (Facts("select", frozenset({"t1", "c1"})), "invents a table"),
     ],
 )
-def test_a_wrong_answer_is_seen(found: Facts, oracle: str) -> None:
+def test_a_wrong_kind_or_table_is_detected(found: Facts, oracle: str) -> None:
     right = Implementation(name="x", operations={}, facts=lambda _: facts("SELECT c1 FROM t1"))
     agree.check(b"SELECT c1 FROM t1", right)
     with pytest.raises(Violation, match=oracle):
@@ -49,7 +51,7 @@ def test_a_wrong_answer_is_seen(found: Facts, oracle: str) -> None:
         )
 
 
-def test_a_statement_is_written_otherwise() -> None:
+def test_a_statement_is_rewritten_equivalently() -> None:
     """Names and strings stay unchanged."""
     assert _varied("SELECT c1 FROM t1 WHERE c2 = 'Ab'", "lower case") == (
         "select c1 from t1 where c2 = 'Ab'"
@@ -57,7 +59,7 @@ def test_a_statement_is_written_otherwise() -> None:
     assert _varied("SELECT c1", "line comment") == "SELECT -- k1\nc1"
 
 
-def test_the_current_release_answers() -> None:
+def test_the_current_release_returns_all_attributes() -> None:
     pytest.importorskip("sql_metadata")
     from fuzzfarm.targets.sql.implementation import Choices
     from fuzzfarm.targets.sql.sql_metadata import sql_metadata

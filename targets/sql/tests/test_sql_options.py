@@ -12,7 +12,7 @@ from fuzzfarm.targets.toolkit.drawing import from_random
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 
-def test_two_parts_behind_many_decisions_are_generated_together():
+def test_two_deeply_nested_optional_parts_are_generated_together():
     text = "statement =\n    GO [[A [[B [[C [[D [[E [[LEFT]] [[RIGHT]]]]]]]]]]]]\n"
     rules, draw = read((text,), {}), from_random(random.Random(1))
     assert not any("LEFT RIGHT" in rules.write(draw) for _ in range(100))

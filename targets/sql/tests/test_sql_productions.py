@@ -29,7 +29,7 @@ name =
 
 
 @pytest.mark.parametrize("name", DIALECTS)
-def test_what_a_dialect_writes_it_reads(name: str) -> None:
+def test_a_dialect_matches_the_statements_that_it_generates(name: str) -> None:
     """Long statements are exempt, and one mismatch is tolerated."""
     rules = grammar(name)
     draw = drawing.from_random(random.Random(1))
@@ -38,7 +38,7 @@ def test_what_a_dialect_writes_it_reads(name: str) -> None:
     assert len(unknown) <= 1, unknown[:3]
 
 
-def test_a_match_says_which_rules_a_place_belongs_to() -> None:
+def test_a_match_returns_the_rules_at_an_offset() -> None:
     """The path leads from the whole statement to the innermost rule."""
     match = read((SMALL,), {}).match("SELECT a, ((b)) FROM a")
     assert match is not None
@@ -46,19 +46,19 @@ def test_a_match_says_which_rules_a_place_belongs_to() -> None:
 
 
 @pytest.mark.parametrize("text", ["SELECT a,, b", "a.", "SELECT c", "a..b", "SELECTa", ""])
-def test_what_is_not_of_a_grammar_does_not_match(text: str) -> None:
+def test_text_outside_the_grammar_does_not_match(text: str) -> None:
     assert read((SMALL,), {}).match(text) is None
 
 
 @pytest.mark.parametrize("text", ["select a", "SELECT/* c */a", "SELECT a -- c\n", " a . b "])
-def test_blanks_comments_and_case_do_not_matter(text: str) -> None:
+def test_whitespace_comments_and_case_are_ignored(text: str) -> None:
     assert read((SMALL,), {}).match(text) is not None
 
 
 @pytest.mark.parametrize(
     "token", ["@k1/k2", "@@k1", "#t1", "$1", "N'k1 k2'", "@`k 1`", "q'[k's]'", "k1-2"]
 )
-def test_a_token_has_no_blanks_within(token: str) -> None:
+def test_a_token_cannot_contain_a_separator(token: str) -> None:
     """A separator would split a name from its sigil, or a string from its prefix."""
     rules = read((f"statement =\n    SELECT {token}.a, {token}.a\n",), {})
     assert rules.match(f"SELECT {token}.a ,/**/{token}.a") is not None
@@ -66,17 +66,17 @@ def test_a_token_has_no_blanks_within(token: str) -> None:
         assert rules.match(f"SELECT {token[:at]}/**/{token[at:]}.a, {token}.a") is None
 
 
-def test_a_line_comment_ends_at_its_own_line() -> None:
+def test_an_empty_line_comment_ends_at_its_own_line() -> None:
     rules = read((SMALL,), {})
     assert rules.match("SELECT --\na") is not None
     assert rules.match("SELECT --\nb\na") is None
 
 
-def test_endless_nesting_is_not_answered() -> None:
+def test_excessive_nesting_does_not_match_and_does_not_raise() -> None:
     assert read((SMALL,), {}).match("SELECT " + "(" * 700 + "a" + ")" * 700) is None
 
 
-def test_a_dialect_adds_and_takes_away() -> None:
+def test_a_dialect_adds_and_removes_alternatives() -> None:
     """`+=` and `-=` change the rules of the preceding grammar."""
     changed = read((SMALL, "name +=\n    c\n\nname -=\n    a\n"), {})
     assert changed.match("c") is not None
@@ -84,7 +84,7 @@ def test_a_dialect_adds_and_takes_away() -> None:
 
 
 @pytest.mark.parametrize("text", ["x =\n    {unknown}\n", "X = y\n", "x =\n    [[a\n"])
-def test_a_mistake_in_a_grammar_is_told(text: str) -> None:
+def test_an_invalid_grammar_is_rejected_when_it_is_loaded(text: str) -> None:
     with pytest.raises(ValueError, match=r"unknown|not a rule|not closed"):
         read((text,), {})
 
@@ -117,7 +117,7 @@ def test_a_mistake_in_a_grammar_is_told(text: str) -> None:
         ("duckdb", "SELECT * EXCLUDE c1", "SELECT 1, * EXCLUDE c1 FROM t1"),
     ],
 )
-def test_what_a_vendor_refuses_is_not_asked_of_a_parser(
+def test_sql_that_a_vendor_rejects_is_not_in_its_dialect(
     dialect: str, refused: str, taken: str
 ) -> None:
     """Each case pairs SQL that the vendor's manual or parser rejects with similar valid SQL."""
@@ -126,7 +126,7 @@ def test_what_a_vendor_refuses_is_not_asked_of_a_parser(
     assert rules.match(taken) is not None
 
 
-def test_an_alternative_that_is_asked_for_is_written() -> None:
+def test_a_requested_alternative_is_generated() -> None:
     """The shortest derivation is used, even through optional parts.
 
     Only the dialect's own alternatives are requested.
@@ -142,7 +142,7 @@ def test_an_alternative_that_is_asked_for_is_written() -> None:
     ("usual", "odd"),
     [("I", "\u0130"), ("S", "\u017f"), ("7", "\u0667"), (" ", "\u3000"), ("k1", "/*")],
 )
-def test_what_only_python_takes_for_the_same_is_not_documented(usual, odd) -> None:
+def test_characters_that_only_python_treats_as_equivalent_do_not_match(usual, odd) -> None:
     text = "SELECT DISTINCT 7 /* k1 */ FROM t1"
     assert grammar("postgres").match(text) is not None
     assert grammar("postgres").match(text.replace(usual, odd)) is None

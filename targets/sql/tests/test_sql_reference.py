@@ -38,7 +38,7 @@ DIGESTS = {
 
 
 @pytest.mark.parametrize("text", sorted(DIGESTS))
-def test_digests_are_those_of_the_contract(text: str) -> None:
+def test_digests_match_the_contract(text: str) -> None:
     """This covers literals, comments, whitespace, lists and rows."""
     assert Normalizer().digest(text) == DIGESTS[text]
 
@@ -61,7 +61,7 @@ def test_the_scanner_and_the_rules_agree_on_every_token() -> None:
 
 
 @pytest.mark.parametrize("text", ["a" * 61 + "é" * 10, "a" * 60 + "日本", "a" * 64, "a" * 65])
-def test_labels_are_cut_between_letters(text: str) -> None:
+def test_labels_are_truncated_between_characters(text: str) -> None:
     """A label is valid UTF-8 of at most 64 bytes, and is not truncated if it fits."""
     label = Normalizer().label(text)
     assert len(label.encode("utf-8")) <= LABEL_BYTES

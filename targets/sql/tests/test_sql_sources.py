@@ -27,13 +27,13 @@ def test_each_call_option_and_encoding_passes(number):
         (lambda words: MAIN(words) + 1, "a wrong code"),
     ],
 )
-def test_a_faulty_command_is_noticed(monkeypatch, main, told):
+def test_a_faulty_command_is_detected(monkeypatch, main, told):
     monkeypatch.setattr(cli, "main", main)
     with pytest.raises(Violation, match=told):
         sources.check(b"select 1", adapter())
 
 
-def test_an_ignored_encoding_is_noticed(monkeypatch):
+def test_an_ignored_encoding_is_detected(monkeypatch):
     monkeypatch.setattr(sqlparse, "split", lambda text, *_: SPLIT(text))
     with pytest.raises(Violation, match="bytes with their encoding"):
         sources.check(write("select 'я'", bytes([1, 2])), adapter())

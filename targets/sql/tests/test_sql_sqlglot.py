@@ -55,14 +55,14 @@ def _dialect(name: str) -> int:
         ("SELECT c1 FROM t1", lambda sql: sql.replace("c1", "c1 + 0", 1), "in two ways"),
     ],
 )
-def test_round_trip_sees(text: str, spoil: Any, oracle: str) -> None:
+def test_the_round_trip_detects_corrupted_output(text: str, spoil: Any, oracle: str) -> None:
     """This covers lost parentheses, lost clauses, invalid SQL and unstable output."""
     RoundTrip(Changed())(text, _choices(0))
     with pytest.raises(Violation, match=oracle):
         RoundTrip(Changed(spoil))(text, _choices(0))
 
 
-def test_documented_sql_must_not_be_refused() -> None:
+def test_documented_sql_must_not_be_rejected() -> None:
     """Oracle documents a parenthesized operand of LIKE."""
     text = "SELECT c1 FROM t1 WHERE c2 LIKE (:v)"
     RoundTrip(Changed())(text, _choices(_dialect("oracle")))
@@ -70,7 +70,7 @@ def test_documented_sql_must_not_be_refused() -> None:
         RoundTrip(Changed(refuse="LIKE ("))(text, _choices(_dialect("oracle")))
 
 
-def test_undocumented_sql_may_be_refused_and_changed() -> None:
+def test_undocumented_sql_may_be_rejected_and_changed() -> None:
     """sqlglot guarantees nothing for SQL that no vendor documents."""
     RoundTrip(Changed(refuse="LIKE ("))("SELECT c1 LIKE (c2", _choices(0))
     RoundTrip(Changed(lambda sql: sql + " )"))("SELECT FROM WHERE", _choices(0))
@@ -94,7 +94,7 @@ def test_undocumented_sql_may_be_refused_and_changed() -> None:
         ("spark", "INSERT INTO t1 REPLACE WHERE c1 = c2 (SELECT 1) EXCEPT SELECT 1"),
     ],
 )
-def test_what_a_vendor_does_not_document_may_be_refused(dialect: str, text: str) -> None:
+def test_sql_that_a_vendor_does_not_document_may_be_rejected(dialect: str, text: str) -> None:
     """The cases are a sigil separated from its name, an operand without a valid type, a repeated
     clause, a missing argument, a query fragment in place of a table, a backslash before a closing
     quote, and a query that looks like arguments.
@@ -119,13 +119,13 @@ def test_what_a_vendor_does_not_document_may_be_refused(dialect: str, text: str)
         ("spark", "INSERT INTO t1 REPLACE WHERE c1 = c2 SELECT 1 ORDER BY c1 LIMIT 1"),
     ],
 )
-def test_what_a_vendor_documents_must_not_be_refused(dialect: str, text: str) -> None:
+def test_sql_that_a_vendor_documents_must_not_be_rejected(dialect: str, text: str) -> None:
     """PostgreSQL has user-defined operators, so any operand may have a valid type there."""
     with pytest.raises(Violation, match="refuses documented SQL"):
         RoundTrip(Changed(refuse=text))(text, _choices(_dialect(dialect)))
 
 
-def test_the_dollars_around_a_text_may_change_but_no_name() -> None:
+def test_a_dollar_quote_tag_may_change_but_a_name_may_not() -> None:
     """The tag only delimits the string."""
     text = "CREATE TABLE t1 PARTITION OF t2 FOR VALUES FROM ($x1$k1'k2$x1$) TO ('k2')"
     RoundTrip(Changed())(text, _choices(_dialect("postgres")))
@@ -135,7 +135,7 @@ def test_the_dollars_around_a_text_may_change_but_no_name() -> None:
         )
 
 
-def test_what_is_written_may_change_once_more_if_it_settles() -> None:
+def test_output_may_change_once_more_if_it_then_is_stable() -> None:
     """A path may be quoted in parts and then as a whole.
 
     Output that keeps changing is a finding.
@@ -153,7 +153,7 @@ def test_what_is_written_may_change_once_more_if_it_settles() -> None:
         )
 
 
-def test_a_string_stays_itself_in_another_dialect() -> None:
+def test_a_string_keeps_its_value_in_another_dialect() -> None:
     """The other dialect may escape its quotes differently."""
     text = "SELECT 'k1''k2' AS x1"
     ways = _choices(0, _dialect("bigquery"))
@@ -174,7 +174,7 @@ def test_an_optimized_query_has_the_same_rows() -> None:
         optimizer.run("simplify", text, _choices())
 
 
-def test_the_way_through_another_dialect_keeps_the_rows() -> None:
+def test_a_round_trip_through_another_dialect_keeps_the_rows() -> None:
     """The resulting query is executed. Features that the other dialect lacks are not compared."""
     text = "SELECT UPPER('abc') AS c1, x1.c1 AS c2 FROM t1 AS x1 WHERE x1.c1 NOT IN (1)"
     optimizer = _Optimizer()
@@ -191,7 +191,7 @@ def test_the_way_through_another_dialect_keeps_the_rows() -> None:
         optimizer.through(text, Choices(b"\1"))
 
 
-def test_unfinished_brackets_name_a_crash_of_a_path() -> None:
+def test_unclosed_brackets_identify_a_jsonpath_crash() -> None:
     """The parser handles each unclosed construct differently."""
     assert unfinished("$[?(@.x") == "a bracket, a filter"
     assert unfinished("$[('a") == "a bracket, a script, a text"
@@ -199,7 +199,7 @@ def test_unfinished_brackets_name_a_crash_of_a_path() -> None:
 
 
 @pytest.mark.parametrize("inputs", [sqlglot_inputs, metadata_inputs, jsonpaths, rows])
-def test_mutations_are_within_size_and_the_same_again(inputs: Any) -> None:
+def test_mutations_are_bounded_and_deterministic(inputs: Any) -> None:
     """This also holds for invalid inputs."""
     data = b""
     for seed in range(150):
@@ -209,7 +209,7 @@ def test_mutations_are_within_size_and_the_same_again(inputs: Any) -> None:
         data = made if seed % 5 else b"\xff'\0(" + made[:40]
 
 
-def test_pieces_join_to_the_input() -> None:
+def test_tokenizing_is_lossless() -> None:
     for data in (b"SELECT 'k1\xff' --\n\0\1\2", b"", b"\0", "é`".encode()):
         assert b"".join(sqlglot_inputs.tokens(data)) == data
 

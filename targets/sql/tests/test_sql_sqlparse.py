@@ -35,7 +35,7 @@ BROKEN = {
 
 
 @pytest.mark.parametrize("what", sorted(BROKEN))
-def test_what_format_breaks_has_a_name(what: str) -> None:
+def test_each_kind_of_formatting_damage_has_its_own_name(what: str) -> None:
     text, result, options = BROKEN[what]
     assert sqlparse_format._broken(text, result, options) == what
 
@@ -48,14 +48,14 @@ def test_what_format_breaks_has_a_name(what: str) -> None:
         ("a /* b */ c", "a c", {"strip_comments": True}),
     ],
 )
-def test_blanks_and_what_options_name_may_change(
+def test_whitespace_and_requested_changes_are_allowed(
     text: str, result: str, options: dict[str, object]
 ) -> None:
     """Layout, case, truncated strings and removed comments are not findings."""
     assert sqlparse_format._broken(text, result, options) == ""
 
 
-def test_source_is_read_as_its_language_reads_it() -> None:
+def test_generated_source_code_is_parsed_like_its_language_does() -> None:
     """Escapes are decoded, and lines are concatenated."""
     assert sqlparse_format.python("sql = ('a\\'\\\\ '\n       'b')\nsql2 = 'c'") == "a'\\ bc"
     assert sqlparse_format.php('$sql  = "a\\$b\\" ";\n$sql .= "c";') == 'a$b" c'
@@ -71,7 +71,9 @@ def test_source_is_read_as_its_language_reads_it() -> None:
         ("php", '$sql = "a', "never closed"),
     ],
 )
-def test_source_that_does_more_than_assign_is_seen(language: str, source: str, words: str) -> None:
+def test_source_code_that_does_more_than_assign_is_detected(
+    language: str, source: str, words: str
+) -> None:
     """A string that ends early, or that the language interpolates, is an injection."""
     with pytest.raises(Violation, match=words):
         sqlparse_format._READERS[language](source)
@@ -100,11 +102,11 @@ def test_statements_end_where_blocks_do(text: str) -> None:
 @pytest.mark.parametrize(
     "text", ["SELECT (1; 2)", "GO", "CREATE PROCEDURE p AS SELECT 1; SELECT 2", "SELECT CASE; END"]
 )
-def test_no_place_is_certain_where_dialects_differ(text: str) -> None:
+def test_no_split_is_expected_where_dialects_differ(text: str) -> None:
     assert splitting.statements(text) is None
 
 
-def test_a_cut_inside_a_block_is_named_by_its_blocks() -> None:
+def test_a_split_inside_a_block_is_named_by_its_blocks() -> None:
     """Different causes then get different crash IDs."""
     text = "CREATE TRIGGER g AFTER INSERT ON t BEGIN SELECT 1; END; SELECT 2"
     with pytest.raises(Violation, match="cut within begin in create"):
@@ -122,7 +124,7 @@ def test_a_cut_inside_a_block_is_named_by_its_blocks() -> None:
         "-- a",
     ],
 )
-def test_operations_are_silent_on_sound_sql(text: str) -> None:
+def test_operations_pass_on_valid_sql(text: str) -> None:
     """`walk` is skipped for SQL with parentheses, because its window query fails in current
     releases.
     """
@@ -131,11 +133,11 @@ def test_operations_are_silent_on_sound_sql(text: str) -> None:
             operation(text, Choices())
 
 
-def test_linear_silent_where_sqlparse_is() -> None:
+def test_linear_passes_on_a_long_list_of_columns() -> None:
     linear.check(b"SELECT a, b FROM t\0\1\1\7\2", adapter())
 
 
-def test_scripts_are_often_such_that_a_second_reading_knows_them() -> None:
+def test_the_independent_splitter_supports_many_generated_scripts() -> None:
     """It supports over 80 % of the scripts generated for it.
 
     Over 30 % of all scripts have an expected split or grouping.
@@ -148,7 +150,7 @@ def test_scripts_are_often_such_that_a_second_reading_knows_them() -> None:
     assert len(known) > 60
 
 
-def test_a_number_beyond_the_operations_picks_one_that_knows_the_text() -> None:
+def test_a_large_odd_choice_selects_an_operation_that_supports_the_text() -> None:
     """Small numbers are indexes. If no operation supports the text, any may be selected."""
     subject = adapter()
     names = list(subject.operations)
@@ -159,14 +161,14 @@ def test_a_number_beyond_the_operations_picks_one_that_knows_the_text() -> None:
     assert {subject.chosen("(", Choices(bytes([at]))) for at in range(9, 255)} == set(names)
 
 
-def test_each_alternative_of_a_grammar_is_written() -> None:
+def test_rare_alternatives_of_a_grammar_are_generated() -> None:
     draw = drawing.from_random(random.Random(7))
     texts = " | ".join(groupings.write(draw) for _ in range(900))
     words = re.findall(r"\bNULLS LAST|\bILIKE|\bQUALIFY|\bEXTENSION|\bOFFSET|\bDIV", texts)
     assert len(set(words)) == 6
 
 
-def test_options_without_meaning_get_the_documented_error() -> None:
+def test_invalid_options_raise_the_documented_error() -> None:
     """Infinity is the only value that raises another error."""
     values = sqlparse_format.MEANINGLESS
     endless = values.index(float("inf"))
@@ -183,7 +185,7 @@ def test_blocks_and_what_only_looks_like_them_are_two_causes() -> None:
         sqlparse_split._require_cuts(text, [text])
 
 
-def test_tokens_are_filled_with_what_is_skipped_or_escaped(
+def test_tokens_are_filled_with_skipped_or_escaped_characters(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """Comments, strings and names are filled, but only in short inputs."""

@@ -49,7 +49,7 @@ def play(fault: str) -> None:
 
 
 @pytest.mark.parametrize("name", FAULTS)
-def test_a_fault_shows_in_its_schedule_alone(name: str) -> None:
+def test_a_schedule_fails_only_with_its_injected_bug(name: str) -> None:
     play(name)
     with faults.planted(name), pytest.raises(Violation):
         play(name)
@@ -65,10 +65,10 @@ def test_a_finding_shows_the_state_of_each_node() -> None:
     assert sum(": primary in epoch 2, " in line for line in states) == 1
 
 
-def test_the_reference_survives() -> None:
+def test_the_reference_passes() -> None:
     machines.run(machine(reference()), 3, 1)
 
 
 @pytest.mark.nightly
-def test_the_reference_survives_a_night() -> None:
+def test_the_reference_passes_a_long_run() -> None:
     machines.run(machine(reference()), 200, 2)

@@ -71,14 +71,14 @@ def test_only_the_primary_reports_that_it_is_not_read_only(nodes) -> None:
     assert [access.is_leader(nodes.cluster, it) for it in nodes.running] == [True, False, False]
 
 
-def test_a_replica_refuses_to_write_and_names_the_primary(nodes) -> None:
+def test_a_replica_rejects_writes_and_names_the_primary(nodes) -> None:
     host, port = place(nodes, nodes.running[0])
     for node in nodes.running[1:]:
         code, text = refusal(nodes, node, INSERT, "k", "v")
         assert (code, text.endswith(f"write to the primary, n1 at {host}:{port}")) == (1290, True)
 
 
-def test_of_two_clients_that_insert_a_key_at_once_one_is_refused(nodes) -> None:
+def test_of_two_clients_that_insert_a_key_at_once_one_is_rejected(nodes) -> None:
     node, told = nodes.running[0], []
     with nodes.connect(node) as one, nodes.connect(node) as other:
         nodes.cluster.pause(node)  # both statements are waiting when it resumes
@@ -93,7 +93,7 @@ def test_of_two_clients_that_insert_a_key_at_once_one_is_refused(nodes) -> None:
     assert sorted(told) == [1, 1062]
 
 
-def test_a_row_that_does_not_count_yet_has_its_key_and_is_not_read(nodes) -> None:
+def test_an_uncommitted_row_reserves_its_key_and_is_invisible(nodes) -> None:
     node, *replicas = nodes.running
     with nodes.connect(node) as client:
         for replica in replicas:
@@ -124,7 +124,9 @@ def test_a_row_that_does_not_count_yet_has_its_key_and_is_not_read(nodes) -> Non
         ("SELECT count(*) FROM rows a, rows b, rows c, rows d", 3024, "takes too long"),
     ],
 )
-def test_a_refusal_says_what_is_possible(nodes, statement: str, code: int, said: str) -> None:
+def test_an_error_lists_the_supported_statements(
+    nodes, statement: str, code: int, said: str
+) -> None:
     nodes.write(101 - len(nodes.acknowledged))
     told = refusal(nodes, nodes.running[0], statement)
     assert (told[0], said in told[1]) == (code, True), told
@@ -134,7 +136,7 @@ def test_a_refusal_says_what_is_possible(nodes, statement: str, code: int, said:
     ("sent", "code"),
     [(b"\1\0\0\1x", 1043), (b"\xff\xff\xff\1" + bytes(MOST_BYTES), 1153)],
 )
-def test_who_breaks_the_protocol_is_told_and_others_are_served(
+def test_a_protocol_violation_gets_an_error_and_other_clients_are_served(
     nodes, sent: bytes, code: int
 ) -> None:
     node = nodes.running[0]
@@ -152,7 +154,7 @@ def test_who_breaks_the_protocol_is_told_and_others_are_served(
     assert nodes.ask(node, "SELECT 1, 1.5, NULL, x'ff', 'ü'") == ((1, 1.5, None, b"\xff", "ü"),)
 
 
-def test_a_replica_that_takes_writes_is_noticed() -> None:
+def test_a_replica_that_takes_writes_is_detected() -> None:
     with (
         faults.planted("replicas-take-writes"),
         pytest.raises(Violation, match="failover: a replica accepts a write") as found,
@@ -166,12 +168,12 @@ def program(code: str) -> Implementation:
     return Implementation(None, (sys.executable, "-c", code))
 
 
-def test_a_node_that_does_not_start_is_no_finding() -> None:
+def test_a_node_that_does_not_start_is_not_a_finding() -> None:
     with pytest.raises(MissingError, match="because"):
         check(b"election 1", program("print('because'); raise SystemExit(2)"))
 
 
-def test_a_node_that_ends_keeps_its_crash_key() -> None:
+def test_a_node_that_exits_keeps_its_crash_key() -> None:
     ends_when_asked = """
 import socket, sys
 address = dict(word.split("=") for word in sys.argv[2:5])[sys.argv[1]]
@@ -183,7 +185,7 @@ sys.exit(3)
     assert found.value.oracle == "failover: a node dies"
 
 
-def test_a_killed_run_needs_no_stop_of_its_role() -> None:
+def test_a_killed_node_need_not_log_the_stop_of_its_role() -> None:
     log = f"n1 begins a run\n{RIGHT}n1 begins a run\nstart replica in epoch 1\n"
     assert count_changes({"n1": runs(log)}) == 1
 
@@ -229,7 +231,7 @@ def test_changes_of_roles_are_read_from_logs(logs: list[str], said: str) -> None
         (["a", "a=127.1.0.1", "b=127.1.0.1"], "repeat no name or address"),
     ],
 )
-def test_a_node_says_in_a_line_what_is_wrong_with_its_words(
+def test_a_node_reports_invalid_arguments_in_one_line(
     words: list[str], said: str, capsys: pytest.CaptureFixture[str], tmp_path
 ) -> None:
     assert server.main([*words, "--folder", str(tmp_path)]) == 2
@@ -241,7 +243,7 @@ def test_a_node_may_have_an_address_of_the_namespaces() -> None:
     assert server.read_peers("a", ["a=198.51.100.1"]) == {"a": "198.51.100.1"}
 
 
-def test_a_node_says_which_port_is_taken(capsys: pytest.CaptureFixture[str], tmp_path) -> None:
+def test_a_node_reports_which_port_is_in_use(capsys: pytest.CaptureFixture[str], tmp_path) -> None:
     with socket.socket() as other:
         other.bind(("127.1.0.1", 0))
         other.listen()
@@ -252,14 +254,14 @@ def test_a_node_says_which_port_is_taken(capsys: pytest.CaptureFixture[str], tmp
 
 
 @pytest.mark.parametrize("data", [b"calm 1", b"rows 0", b"rows x", b"\xff"])
-def test_what_is_no_scenario_is_told(data: bytes) -> None:
+def test_an_invalid_scenario_is_rejected(data: bytes) -> None:
     with pytest.raises(FarmError, match=r"write a scenario \(election, rows"):
         check(data, reference())
 
 
 @pytest.mark.nightly
 @pytest.mark.parametrize("name", SCENARIOS)
-def test_the_reference_stands_it(name: str) -> None:
+def test_the_reference_passes_every_scenario(name: str) -> None:
     assert check(f"{name} 1".encode(), reference())
 
 
@@ -273,7 +275,7 @@ def test_the_reference_stands_it(name: str) -> None:
         ("leaves-gaps", "failover", "a row that counts is missing on a node"),
     ],
 )
-def test_a_planted_fault_is_noticed(fault: str, scenario: str, key: str) -> None:
+def test_an_injected_bug_is_detected(fault: str, scenario: str, key: str) -> None:
     with faults.planted(fault), pytest.raises(Violation) as found:
         check(f"{scenario} 1".encode(), reference())
     assert found.value.oracle == f"failover: {key}"

@@ -69,7 +69,7 @@ class Wrong:
             return self._loader.start(data, budget)
 
 
-def test_wasmtime_computes_the_same() -> None:
+def test_wasmtime_agrees_with_the_interpreter() -> None:
     """Generated programs use all features. Hostile ones run with a budget."""
     pytest.importorskip("wasmtime")
     from fuzzfarm.targets.wasm.subjects import wasmtime
@@ -109,7 +109,7 @@ SHOWN: Mapping[str, list[tuple[Any, ...]]] = {
 
 
 @pytest.mark.parametrize("place", SHOWN)
-def test_a_wrong_instruction_is_named_wherever_its_result_shows(
+def test_a_wrong_instruction_is_named_wherever_its_result_appears(
     place: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """One bug then has one crash ID."""
@@ -133,13 +133,13 @@ def test_a_wrong_instruction_is_named_wherever_its_result_shows(
         differential.check(data, Wrong(CODES["i32.ctz"], monkeypatch))
 
 
-def test_every_instruction_that_computes_has_a_function() -> None:
+def test_every_numeric_instruction_is_implemented() -> None:
     for code, operation in OPERATIONS.items():
         if operation.results and not operation.immediate and code > 0x40:
             assert code in SCALAR or code in VECTOR, operation.name
 
 
-def test_the_bits_of_a_nan_are_open() -> None:
+def test_the_bits_of_a_nan_are_unspecified() -> None:
     """The comparison stops when a program inspects them."""
     code = ((0x43, 0), (0x43, 0), (CODES["f32.div"],), (CODES["i32.reinterpret_f32"],), (0x0B,))
     module = Module(
@@ -157,7 +157,7 @@ def test_the_bits_of_a_nan_are_open() -> None:
 @pytest.mark.parametrize(
     ("minimum", "by", "before"), [(3, 1021, 3), (3, 1022, None), (2000, 0, None)]
 )
-def test_an_engine_may_refuse_to_grow_a_table_much(
+def test_an_engine_may_fail_to_grow_a_large_table(
     minimum: int, by: int, before: int | None
 ) -> None:
     """The comparison stops where `table.grow` may return -1 for lack of memory."""
@@ -177,20 +177,20 @@ def test_an_engine_may_refuse_to_grow_a_table_much(
         assert instance.call("f", ()) == Outcome("values", (before,))
 
 
-def test_integers_become_floats_by_one_rounding() -> None:
+def test_integers_are_converted_to_floats_with_one_rounding() -> None:
     """Rounding to a 64-bit float first would give the wrong result."""
     convert = SCALAR[CODES["f32.convert_i64_u"]]
     assert convert(0x7FFFFF4000000001) == 0x5EFFFFFF
     assert convert(0x20000020000001) == 0x5A000001
 
 
-def test_floats_survive_their_bits() -> None:
+def test_extreme_floats_round_trip_through_their_bits() -> None:
     for bits, value in ((32, 0x7F7FFFFF), (32, 0x80000000), (64, 1), (64, 0xFFF0000000000000)):
         assert to_bits(from_bits(value, bits), bits) == value
     assert to_bits(1e39, 32) == 0x7F800000
 
 
-def test_a_budget_ends_what_does_not_end() -> None:
+def test_a_budget_stops_endless_loops_and_recursion() -> None:
     for body in (((0x03, ""), (0x0C, 0), (0x0B,)), ((0x10, 0),)):
         module = Module(
             types=[Signature()],

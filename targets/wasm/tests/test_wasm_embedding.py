@@ -44,7 +44,7 @@ def things() -> Module:
     )
 
 
-def test_a_host_changes_what_is_exported() -> None:
+def test_a_host_can_modify_exports() -> None:
     """Slices work as in Python. Growth stops at the maximum, and elements are bounds-checked."""
     host = Exports(Instance(validate(things())))
     assert host.write("m", b"abc", -3) == Outcome("values", (3,))
@@ -65,7 +65,7 @@ def test_the_reference_passes() -> None:
         embedding.check(grammar.mutate_embedded(b"", 4096, rng), Loader())
 
 
-def test_output_of_a_package_is_seen() -> None:
+def test_output_of_a_package_is_detected() -> None:
     """A library must not write to the host's standard output."""
 
     class Talking(Loader):
@@ -77,7 +77,7 @@ def test_output_of_a_package_is_seen() -> None:
         embedding.check(encode(things()), Talking())
 
 
-def test_wasmtime_differs_by_its_boxes_only() -> None:
+def test_wasmtime_differs_only_by_boxed_null_references() -> None:
     """It returns null references from tables and globals in wrapper objects."""
     pytest.importorskip("wasmtime")
     from fuzzfarm.targets.wasm.subjects import wasmtime
@@ -93,7 +93,7 @@ def test_wasmtime_differs_by_its_boxes_only() -> None:
     assert found == {"get of a global", "element of a table"}
 
 
-def test_references_survive_a_collection() -> None:
+def test_references_survive_garbage_collection() -> None:
     """An externref passes through the host during a collection.
 
     Multiple results are also returned.
@@ -131,7 +131,7 @@ def test_a_module_is_imported_by_name() -> None:
     assert program.call("f1", []) == Outcome("values", (8,))
 
 
-def test_types_of_exports_are_told() -> None:
+def test_wasmtime_and_the_decoder_report_the_same_export_types() -> None:
     pytest.importorskip("wasmtime")
     from fuzzfarm.targets.wasm.subjects import wasmtime
 
@@ -143,7 +143,7 @@ def test_types_of_exports_are_told() -> None:
     assert program.described(names) == expected
 
 
-def test_sizes_of_proposals_are_little_or_huge() -> None:
+def test_sizes_in_proposals_are_tiny_or_huge() -> None:
     """Only modules with such sizes are instantiated."""
     wide = HEADER + b"\4\x0c\1\x70\4" + b"\xff" * 8 + b"\x7f"
     assert proposals.modest(wide)
@@ -154,7 +154,7 @@ def test_sizes_of_proposals_are_little_or_huge() -> None:
     assert 20 < sum(map(proposals.modest, made)) < 200
 
 
-def test_wasmtime_refuses_sizes_by_its_error() -> None:
+def test_wasmtime_rejects_sizes_with_its_documented_error() -> None:
     """For any table or memory size, all ways of loading agree and the process does not crash."""
     pytest.importorskip("wasmtime")
     from fuzzfarm.targets.wasm.subjects import wasmtime

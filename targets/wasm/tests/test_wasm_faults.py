@@ -65,12 +65,14 @@ INPUTS = {
 }
 
 
-def test_every_fault_has_an_input() -> None:
+def test_every_injected_bug_has_a_test_input() -> None:
     assert set(INPUTS) == set(TARGET.faults)
 
 
 @pytest.mark.parametrize("name", sorted(TARGET.faults))
-def test_a_fault_is_seen_and_only_when_planted(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_an_input_fails_only_with_its_injected_bug(
+    name: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(resource, "every", 1)
     checks = TARGET.faults[name].checks
     assert checks is not None
@@ -82,7 +84,7 @@ def test_a_fault_is_seen_and_only_when_planted(name: str, monkeypatch: pytest.Mo
         check(INPUTS[name], Loader())
 
 
-def test_no_fault_is_planted_by_itself() -> None:
+def test_no_bug_is_injected_by_default() -> None:
     for check in (differential.check, embedding.check, limits.check, load.check):
         for data in INPUTS.values():
             check(data, Loader())

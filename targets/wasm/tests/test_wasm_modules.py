@@ -38,7 +38,7 @@ def test_generated_modules_are_valid() -> None:
         assert isinstance(verdict(data), Checked)
 
 
-def test_what_was_encoded_is_decoded_the_same() -> None:
+def test_modules_round_trip() -> None:
     """The shortest encoding of a module is a fixed point."""
     for data in modules(200):
         module = decode(data)
@@ -54,7 +54,7 @@ def test_numbers_are_read_in_every_legal_length() -> None:
         decode(HEADER + b"\1\x84\x80\x80\x80\x80\0\1\x60\0\0")
 
 
-def test_sections_join_to_the_module() -> None:
+def test_tokenizing_is_lossless_even_for_a_truncated_module() -> None:
     for data in modules(50):
         assert b"".join(grammar.tokens(data)) == data
         assert b"".join(grammar.tokens(data[:-3])) == data[:-3]
@@ -75,12 +75,12 @@ def test_sections_join_to_the_module() -> None:
         (HEADER + b"\7\5\1\1a\0\0", "unknown function"),
     ],
 )
-def test_rules_are_kept(data: bytes, rule: str) -> None:
+def test_an_invalid_module_is_rejected_with_the_name_of_the_rule(data: bytes, rule: str) -> None:
     with pytest.raises(Invalid, match=rule):
         validate(decode(data))
 
 
-def test_proposals_are_no_statement() -> None:
+def test_proposals_get_no_verdict() -> None:
     """A feature that only some engines support is neither valid nor invalid."""
     with pytest.raises(Unsupported):
         decode(HEADER + b"\x0d\3\1\0\0")
@@ -108,7 +108,7 @@ def test_mutation_is_repeatable_fast_and_bounded(mutate: object) -> None:
     assert time.process_time() - started < 6
 
 
-def test_mutations_are_of_all_verdicts() -> None:
+def test_mutations_reach_all_verdicts() -> None:
     """They are valid, unsupported, or invalid under many different rules."""
     rng = random.Random(1)
     found = set()
@@ -121,7 +121,7 @@ def test_mutations_are_of_all_verdicts() -> None:
     assert len(found) > 25
 
 
-def test_wasmtime_has_the_same_verdict() -> None:
+def test_wasmtime_gives_the_same_verdict_on_seeds_and_mutations() -> None:
     pytest.importorskip("wasmtime")
     from fuzzfarm.targets.wasm.subjects import wasmtime
 
@@ -133,7 +133,7 @@ def test_wasmtime_has_the_same_verdict() -> None:
         check(data, engine)
 
 
-def test_seeds_are_named_by_their_hash() -> None:
+def test_seeds_are_named_by_their_hash_and_have_an_origin() -> None:
     import hashlib
 
     origins = (SEEDS.parent / "ORIGINS.md").read_text()
@@ -143,7 +143,7 @@ def test_seeds_are_named_by_their_hash() -> None:
 
 
 @pytest.mark.parametrize("letter", ["r", "x"])
-def test_what_was_emptied_is_used_again(letter: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_dropped_segments_are_used_again(letter: str, monkeypatch: pytest.MonkeyPatch) -> None:
     """Generated steps depend on each other, so `table.init` often reads a dropped segment without a
     trap.
     """
@@ -173,7 +173,7 @@ def test_what_was_emptied_is_used_again(letter: str, monkeypatch: pytest.MonkeyP
     assert seen >= 10
 
 
-def test_most_programs_end() -> None:
+def test_most_programs_terminate() -> None:
     """A function mostly calls later functions.
 
     Deep recursion stops the comparison, so it must be rare.
