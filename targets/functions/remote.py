@@ -22,10 +22,10 @@ from fuzzfarm.targets.toolkit.servers.launcher import Launched
 from fuzzfarm.targets.toolkit.servers.settings import TABLE, ServerSettings
 from fuzzfarm.targets.toolkit.world.process import python_variables
 
-_KEY_PLACES: Final = (
+_KEY_SOURCES: Final = (
     f'${tokens.KEY}, or in the variable that password = "…" of [{TABLE}.NAME] names'
 )
-CHECK_THE_KEY: Final = f"check the signing key in {_KEY_PLACES}"
+CHECK_THE_KEY: Final = f"check the signing key in {_KEY_SOURCES}"
 
 
 class Remote(Runtime):
@@ -133,7 +133,7 @@ def signing_key(address: str, entry: ServerSettings | None) -> str:
     """Return the key of a runtime that the user started. Raise FarmError if none is set."""
     key = (entry and entry.secret()) or os.environ.get(tokens.KEY)
     if not key:
-        raise FarmError(f"the runtime at {address} needs a signing key: put it in {_KEY_PLACES}")
+        raise FarmError(f"the runtime at {address} needs a signing key: put it in {_KEY_SOURCES}")
     return key
 
 

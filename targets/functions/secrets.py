@@ -17,7 +17,7 @@ from fuzzfarm.targets.functions.guests import guest
 from fuzzfarm.targets.functions.runtime import Runtime
 from fuzzfarm.targets.toolkit.oracles import Violation
 
-MARK: Final = "***REDACTED***"
+REDACTED: Final = "***REDACTED***"
 PIECE: Final = 8
 """The number of consecutive characters of a secret that count as a leak."""
 KEYS: Final = ("API_KEY", "SECRET", "PASSWORD", "TOKEN", "DB_PASSWORD", "stripe_secret_key")
@@ -90,19 +90,19 @@ def check(plan: Plan, runtime: Runtime) -> None:
     with runtime.case():
         seen = _play(plan, {"key": plan.key, **bodies[plan.way]}, runtime)
     leaks = {*_pieces(plan.secret, "plain"), *_pieces(plan.secret, plan.form)}
-    for place, value in seen.items():
+    for channel, value in seen.items():
         text = "\0".join(_texts(value))
         if leak := min((it for it in leaks if it in text), default=None):
             form = "plain" if leak in plan.secret else plan.form
             raise Violation(
-                f"secrets: {place} reveals a secret (encoding: {form})",
+                f"secrets: {channel} reveals a secret (encoding: {form})",
                 repr(leak),
-                key=f"secrets: {place} has a secret ({form})",
+                key=f"secrets: {channel} has a secret ({form})",
             )
     first, plain, foreign = ([line["message"] for line in it["logs"]] for it in seen["a record"])
-    if first[:1] != [f"[Function] {MARK}"] or not all(MARK in line for line in first):
+    if first[:1] != [f"[Function] {REDACTED}"] or not all(REDACTED in line for line in first):
         raise Violation(
-            f"secrets: a logged secret is not replaced by {MARK}",
+            f"secrets: a logged secret is not replaced by {REDACTED}",
             f"{first!r:.200}",
             key="secrets: no mark stands for a secret",
         )

@@ -88,15 +88,15 @@ class _Writer:
 
         Later names may point to the last.
         """
-        place = len(self.packet)
+        offset = len(self.packet)
         self.packet.append(0)
         for _ in range(1 << self._draw.integer(0, 12)):
-            before, place = place, len(self.packet)
+            before, offset = offset, len(self.packet)
             self._pointer(before)
-        self._names = [place]
+        self._names = [offset]
 
-    def _pointer(self, place: int) -> None:
-        self.packet += ((POINTER | place) & 0xFFFF).to_bytes(2)
+    def _pointer(self, offset: int) -> None:
+        self.packet += ((POINTER | offset) & 0xFFFF).to_bytes(2)
 
     def _counted(self, text: bytes) -> None:
         self.packet += len(text).to_bytes() + text

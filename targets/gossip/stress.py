@@ -71,16 +71,16 @@ class Cluster:
 
         def holds() -> bool:
             now = part()
-            for mark in MARKS:
-                if now < mark:
-                    passed_s[mark] = self.world.loop.time() - began_s
+            for fraction in MARKS:
+                if now < fraction:
+                    passed_s[fraction] = self.world.loop.time() - began_s
             return now >= 1
 
         took_s = self.world.waits(holds, limit_s)
         if took_s is None:
             raise too_slow(what, f"more than {limit_s:g} s")
-        marks = ", ".join(f"{mark:.0%} {at_s:.1f} s" for mark, at_s in passed_s.items())
-        return f"after {took_s:.1f} s ({marks})"
+        progress = ", ".join(f"{fraction:.0%} {at_s:.1f} s" for fraction, at_s in passed_s.items())
+        return f"after {took_s:.1f} s ({progress})"
 
 
 def _chain(cluster: Cluster, scale: float) -> str:

@@ -77,7 +77,7 @@ def _check(data: bytes, parsed: Sequence[Step], pair: Pair) -> None:
     waits = _speakers(sendable_step) > 1 and any(one.waits for one in sendable_step)
     if waits and pair.networked is None:  # in-process clients cannot run while one blocks
         steps = [step for step in steps if not (isinstance(step, SendableStep) and step.waits)]
-    for subject in _places(pair, data, short=short, waits=waits):
+    for subject in _subject_servers(pair, data, short=short, waits=waits):
         began_s = time.monotonic()
         tidy = cleaning(subject.rest) if isinstance(subject, Shared) else contextlib.nullcontext()
         try:
@@ -98,7 +98,7 @@ def _is_too_new(step: Step | SendableStep) -> bool:
     return not all(options.get(word.upper(), True) for word in step.step.words[2:])
 
 
-def _places(pair: Pair, data: bytes, *, short: bool, waits: bool) -> list[Server]:
+def _subject_servers(pair: Pair, data: bytes, *, short: bool, waits: bool) -> list[Server]:
     """Return the forms of the subject to which the input is sent: in-process, over TCP, or both.
 
     The in-process form can be a hundred times as fast. While fuzzing, TCP is therefore used only

@@ -184,7 +184,7 @@ def _edge(writer: Writer, argument: Argument) -> bytes:
         return draw.choice((b"-", b"+", known, known, b"(" + known, b"0"))
     if writer.command.name in ("ZRANGE", "ZRANGESTORE") and draw.chance(0.5):
         return draw.choice(values.BOUNDS + values.LEXICAL)
-    return draw.choice(values.PLACES)
+    return draw.choice(values.INDEXES)
 
 
 def _of(choices: Sequence[bytes]) -> Value:
@@ -247,7 +247,7 @@ _BY_NAME: Final[Mapping[str, Value]] = {
     "min": _bound,
     "max": _bound,
     "offset": _offset,
-    "index": _of(values.PLACES),
+    "index": _of(values.INDEXES),
     "longitude": _of(values.LONGITUDES),
     "latitude": _of(values.LATITUDES),
     "radius": _of(values.DISTANCES),

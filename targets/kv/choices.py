@@ -44,11 +44,11 @@ def choices(steps: Steps, members: Callable[[Steps, bytes], Reply]) -> list[Choi
     found = []
     keys: frozenset[bytes] = frozenset()
     queued: dict[int, bool] = {}
-    for place, sendable in enumerate(steps):
+    for index, sendable in enumerate(steps):
         free = False
         if isinstance(sendable, SendableStep):
             named = keys_of(sendable)
-            free = _is_by_letters(sendable) and _have_scores(steps[:place], named, members)
+            free = _is_by_letters(sendable) and _have_scores(steps[:index], named, members)
             if sendable.command.writes and (free or named & keys):
                 keys |= named
             free = _of_transaction(sendable, free, queued)

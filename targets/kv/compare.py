@@ -105,10 +105,10 @@ def _of_lists(mine: list[Reply], theirs: list[Reply], terms: Terms) -> str:
         mine, theirs = sorted(mine, key=repr), sorted(theirs, key=repr)
     inner = dataclasses.replace(terms, unordered=False, pairs=False)
     record = is_record(theirs)
-    for place, (one, other) in enumerate(zip(mine, theirs, strict=True)):
+    for index, (one, other) in enumerate(zip(mine, theirs, strict=True)):
         found = difference(one, other, inner)
-        before = theirs[place - 1]
-        if found and record and place % 2 and isinstance(before, bytes):
+        before = theirs[index - 1]
+        if found and record and index % 2 and isinstance(before, bytes):
             return f"{before.decode()} is {found}"
         if found:
             return found

@@ -131,7 +131,7 @@ def life_ms(words: Sequence[bytes]) -> int:
     """
     upper = [word.upper() for word in words]
     numbers = [words[2:3]] if upper[0] in (b"PSETEX", b"PEXPIRE", b"HPEXPIRE") else []
-    numbers += [words[place + 1 : place + 2] for place, word in enumerate(upper) if word == b"PX"]
+    numbers += [words[index + 1 : index + 2] for index, word in enumerate(upper) if word == b"PX"]
     for number in numbers:
         if number and number[0].isdigit() and 0 < float(number[0]) < LASTING_MS:
             return int(number[0][-4:])
@@ -142,7 +142,7 @@ def lives_ms(words: Sequence[bytes]) -> list[int]:
     """Return each expiry that a command specifies, in milliseconds from now."""
     upper = [word.upper() for word in words]
     named = [(upper[0].removeprefix(b"H"), words[2:3])]
-    named += [(word, words[place + 1 : place + 2]) for place, word in enumerate(upper) if place]
+    named += [(word, words[index + 1 : index + 2]) for index, word in enumerate(upper) if index]
     found = []
     for name, text in named:
         if name in _UNITS and text:

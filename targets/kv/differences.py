@@ -87,9 +87,9 @@ def _without(reply: Reply, names: Container[Reply]) -> Reply:
     if not isinstance(reply, list):
         return reply
     found = [_without(item, names) for item in reply]
-    for place, name in enumerate(reply[:-1]):
+    for index, name in enumerate(reply[:-1]):
         if name in names:
-            found[place + 1] = None
+            found[index + 1] = None
     if len(found) in (3, 4) and all(isinstance(item, int) for item in found[-2:]):
         found[-2] = None  # the idle time or delivery time of a pending entry
     return found

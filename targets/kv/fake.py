@@ -32,7 +32,7 @@ MOMENT_S: Final = 0.002
 """The wall-clock seconds for which a fakeredis thread waits for input before it polls again."""
 
 
-class _Heard:
+class _BlockingInput:
     """A wrapper around the input stream of a fakeredis handler thread, which prevents busy loops.
 
     Some releases poll for input as fast as they can, even after the client has left. This wrapper
@@ -63,7 +63,7 @@ def _ending(handler: Any) -> Any:
 
     def setup(self: Any) -> None:
         handler.setup(self)
-        self.rfile = _Heard(self.rfile, self.connection)
+        self.rfile = _BlockingInput(self.rfile, self.connection)
 
     return type(handler.__name__, (handler,), {"setup": setup})
 

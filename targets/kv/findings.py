@@ -4,16 +4,16 @@ from __future__ import annotations
 
 from fuzzfarm.targets.kv import dialog
 from fuzzfarm.targets.kv.dialog import Step
-from fuzzfarm.targets.kv.play import LOOKS, Heard
+from fuzzfarm.targets.kv.play import LOOKS, Response
 from fuzzfarm.targets.toolkit.resp_client import Line, Refusal, Reply
 
 
-def manner_of(heard: Heard, right: Heard) -> str:
+def manner_of(response: Response, right: Response) -> str:
     """Describe a protocol defect that would affect most replies, or return an empty string."""
-    reply, judged = heard.reply, right.reply
-    if heard.closed and isinstance(reply, Refusal):
+    reply, judged = response.reply, right.reply
+    if response.closed and isinstance(reply, Refusal):
         return "the connection is closed behind an error"
-    if heard.resp3 and not right.resp3:
+    if response.resp3 and not right.resp3:
         return "frames of RESP3 come to a client of RESP2"
     if isinstance(reply, Line) and reply == judged and not isinstance(judged, Line):
         return "texts come as lines"
@@ -29,17 +29,17 @@ def compared_at(step: Step) -> str:
     return f"compared with Valkey at `{dialog.line(step).decode('latin-1'):.200}`"
 
 
-def replies_of(heard: Heard, right: Heard, *, of_keys: bool = False) -> dict[str, object]:
+def replies_of(response: Response, right: Response, *, of_keys: bool = False) -> dict[str, object]:
     """Return the expected and actual reply, or with `of_keys` the state of the written keys."""
     if of_keys:
-        return {"expected": _key_states(right), "actual": _key_states(heard)}
-    if heard.trouble:
+        return {"expected": _key_states(right), "actual": _key_states(response)}
+    if response.trouble:
         return {"expected": right.reply}
-    return {"expected": right.reply, "actual": heard.reply}
+    return {"expected": right.reply, "actual": response.reply}
 
 
-def _key_states(heard: Heard) -> list[dict[str, Reply]]:
+def _key_states(response: Response) -> list[dict[str, Reply]]:
     """Label the replies with which each key was inspected after a write."""
     labels = (*map(bytes.decode, LOOKS), "length")
-    starts = range(0, len(heard.looks), len(labels))
-    return [dict(zip(labels, heard.looks[start:], strict=False)) for start in starts]
+    starts = range(0, len(response.looks), len(labels))
+    return [dict(zip(labels, response.looks[start:], strict=False)) for start in starts]

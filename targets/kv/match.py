@@ -16,7 +16,7 @@ from fuzzfarm.targets.kv.dialog import Step
 from fuzzfarm.targets.kv.differences import ENDED_FIELDS, claims, is_excused, terms_of
 from fuzzfarm.targets.kv.findings import compared_at, manner_of, replies_of
 from fuzzfarm.targets.kv.known import Found
-from fuzzfarm.targets.kv.play import LOOKS, Heard, Player, Server
+from fuzzfarm.targets.kv.play import LOOKS, Player, Response, Server
 from fuzzfarm.targets.kv.prefix import key_prefix
 from fuzzfarm.targets.kv.repairs import is_of_type, repaired
 from fuzzfarm.targets.kv.sendable import SendableStep, sendable
@@ -73,7 +73,7 @@ def _lack(name: str, subject: Server) -> None:
         leave_out(name)
 
 
-def _only_reads(sent: SendableStep, *replies: Heard) -> bool:
+def _only_reads(sent: SendableStep, *replies: Response) -> bool:
     """Return whether a step changes neither the data nor a transaction, whatever its reply is."""
     is_queued = any(one.reply == b"QUEUED" or one.closed for one in replies)
     return not (sent.command.writes or is_queued or sent.command.group == "transactions")
@@ -103,7 +103,7 @@ class Match:
     """The behaviour that is unspecified after each step. It is computed only after a difference."""
     _passed: list[Found] = dataclasses.field(default_factory=list)
     """The known differences that the last comparison has passed over."""
-    _heard: list[list[Heard]] = dataclasses.field(default_factory=list)
+    _responses: list[list[Response]] = dataclasses.field(default_factory=list)
     """The replies of the last run of the whole sequence."""
     _is_current: bool = False
     """Whether the servers hold the data that the whole sequence leaves."""
@@ -114,7 +114,7 @@ class Match:
         With `last`, the name also includes the responsible command and options, which take several
         more runs to find.
         """
-        self._heard = self._play(self.steps)
+        self._responses = self._play(self.steps)
         result = self._judged(last=last)
         if result is not None and self.found == SAME:  # it belongs to no single command
             self.found = ("", result[0])
@@ -132,68 +132,72 @@ class Match:
         """Compare the replies of the last run, and then the data that it has left."""
         self.replies, self.found, self.is_named = {}, SAME, True
         self._passed.clear()
-        theirs, mine = self._heard
+        theirs, mine = self._responses
         queues: dict[int, list[SendableStep]] = {}
         writes: list[int] = []
-        for place, (sent, heard, right) in enumerate(zip(self.steps, mine, theirs, strict=True)):
-            if not isinstance(sent, SendableStep) or heard.given_up:
+        for index, (sent, response, right) in enumerate(zip(self.steps, mine, theirs, strict=True)):
+            if not isinstance(sent, SendableStep) or response.given_up:
                 continue
             name = sent.command.name
-            if is_unknown(heard.reply):
+            if is_unknown(response.reply):
                 _lack(name, self.subject)
                 return None
             queue = queues.setdefault(sent.step.speaker, [])
-            if heard.trouble or heard.closed:
+            if response.trouble or response.closed:
                 what, last_words = self.subject.examine()
                 if what:
                     return self._deadly(what, last_words)
-            manner = manner_of(heard, right) if self.short else ""
+            manner = manner_of(response, right) if self.short else ""
             if manner:
-                self.replies = replies_of(heard, right)
+                self.replies = replies_of(response, right)
                 return f"agree: {manner}", compared_at(sent.step)
-            found = self._compared(place, queue, writes)
+            found = self._compared(index, queue, writes)
             if found == EXCUSED:
                 return None  # from here on, the two servers may be in different states
             items = queue if name == "EXEC" else [sent]
-            if found != SAME and (heard.trouble or not self._choice(place).covers(items)):
-                self.replies = replies_of(heard, right, of_keys=found[1].startswith(_KEY_DIFFERS))
-                return self._name(place, found, last=last), compared_at(sent.step)
+            if found != SAME and (response.trouble or not self._choice(index).covers(items)):
+                self.replies = replies_of(
+                    response, right, of_keys=found[1].startswith(_KEY_DIFFERS)
+                )
+                return self._name(index, found, last=last), compared_at(sent.step)
             if right.reply == b"QUEUED" and isinstance(right.reply, Line):
                 queue.append(sent)
             elif name in ("EXEC", "DISCARD"):
                 queue.clear()
-        if writes or any(heard.given_up for heard in mine):
+        if writes or any(response.given_up for response in mine):
             return None
         return self._left_behind(last=last) or (self._of_the_next() if self.short else None)
 
-    def _compared(self, place: int, queue: Sequence[SendableStep], writes: list[int]) -> Found:
+    def _compared(self, index: int, queue: Sequence[SendableStep], writes: list[int]) -> Found:
         """Return the difference at a step, or `EXCUSED` if later steps cannot be compared.
 
         `writes` collects the writes that had a known difference in their reply.
         """
-        sent, before = cast("SendableStep", self.steps[place]), len(self._passed)
-        right, heard = self._heard[0][place], self._heard[1][place]
-        found = self._of_step(sent, heard, right, queue)
+        sent, before = cast("SendableStep", self.steps[index]), len(self._passed)
+        right, response = self._responses[0][index], self._responses[1][index]
+        found = self._of_step(sent, response, right, queue)
         passed = self._passed[before:]
-        self._count(sent, heard, found, is_passed=bool(passed))
-        if found in self.known or (found == SAME and heard.closed):
+        self._count(sent, response, found, is_passed=bool(passed))
+        if found in self.known or (found == SAME and response.closed):
             return EXCUSED
-        if _only_reads(sent, heard, right):
+        if _only_reads(sent, response, right):
             found = SAME if found == EXCUSED else found
-        elif passed and Refusal in (type(heard.reply), type(right.reply)):
+        elif passed and Refusal in (type(response.reply), type(right.reply)):
             return EXCUSED
         elif not all(is_of_type(what) for _, what in passed):
-            writes.append(place)
+            writes.append(index)
         return EXCUSED if found not in (SAME, EXCUSED) and self._has_diverged(writes) else found
 
-    def _count(self, sent: SendableStep, heard: Heard, found: Found, *, is_passed: bool) -> None:
+    def _count(
+        self, sent: SendableStep, response: Response, found: Found, *, is_passed: bool
+    ) -> None:
         """Record a reply as coverage, and as evidence of the arguments that known bugs need."""
         name, offered = sent.command.name, repertoire.current()
         for option in (
             b"",
             *(offered.options(sent.command).keys() & sent.step.words),
         ):
-            custom_coverage.reach(name, option, kind(heard.reply), bool(heard.reply))
+            custom_coverage.reach(name, option, kind(response.reply), bool(response.reply))
         is_known = is_passed or offered.known.confirmed[found] > 0
         offered.known.count(name, sent.step.words, is_known=is_known)
 
@@ -202,18 +206,18 @@ class Match:
 
         Any later difference may then have the same cause.
         """
-        for place in writes:
-            steps = self.steps[: place + 1]
+        for index in writes:
+            steps = self.steps[: index + 1]
             theirs, mine = self._play(steps)
-            if self._of_looks(mine[place], theirs[place]) or self._contents(steps):
+            if self._of_looks(mine[index], theirs[index]) or self._contents(steps):
                 return True
         return False
 
-    def _name(self, place: int, found: Found, *, last: bool) -> str:
+    def _name(self, index: int, found: Found, *, last: bool) -> str:
         """Return the name of the difference at a step. With `last`, add the options it needs."""
-        sent, offered = cast("SendableStep", self.steps[place]), repertoire.current()
-        right, heard = (replies[place] for replies in self._heard)
-        is_plain = heard.trouble or Refusal in (type(heard.reply), type(right.reply))
+        sent, offered = cast("SendableStep", self.steps[index]), repertoire.current()
+        right, response = (replies[index] for replies in self._responses)
+        is_plain = response.trouble or Refusal in (type(response.reply), type(right.reply))
         words = frozenset(map(bytes.upper, sent.step.words))
         key = (found, words.intersection(offered.options(sent.command)))
         self.found, self.is_named = found, bool(is_plain) or not culprits.has_options(sent)
@@ -224,8 +228,8 @@ class Match:
         def differs(other: SendableStep) -> bool:
             if not self._may_send(other):
                 return False
-            theirs, mine = self._play([*self.steps[:place], other, *self.steps[place + 1 :]])
-            return self._of_step(other, mine[place], theirs[place], ()) == found
+            theirs, mine = self._play([*self.steps[:index], other, *self.steps[index + 1 :]])
+            return self._of_step(other, mine[index], theirs[index], ()) == found
 
         options = culprits.needed(sent, differs) if last and not self.is_named else []
         offered.reported[found[0]] += last
@@ -253,7 +257,7 @@ class Match:
         """Whether a command in the sequence sets a group's ENTRIESREAD."""
         return any(isinstance(one, SendableStep) and claims(one.step.words) for one in self.steps)
 
-    def _play(self, steps: Sequence[Step | SendableStep]) -> list[list[Heard]]:
+    def _play(self, steps: Sequence[Step | SendableStep]) -> list[list[Response]]:
         """Run the steps on both emptied servers.
 
         Return the oracle's replies, then the subject's.
@@ -289,25 +293,25 @@ class Match:
         return f"agree: the server {what}", last_words
 
     def _of_step(
-        self, sent: SendableStep, heard: Heard, right: Heard, queue: Sequence[SendableStep]
+        self, sent: SendableStep, response: Response, right: Response, queue: Sequence[SendableStep]
     ) -> Found:
         """Return the difference in one step's reply or in the keys that it wrote, or `SAME`."""
         name = sent.command.name
-        if heard.trouble:
-            return name, heard.trouble
-        found = self._of_replies(sent, heard.reply, right.reply, queue)
+        if response.trouble:
+            return name, response.trouble
+        found = self._of_replies(sent, response.reply, right.reply, queue)
         if found != SAME:
             return found
-        what = self._of_looks(heard, right)
+        what = self._of_looks(response, right)
         return (name, what) if what else SAME
 
-    def _of_looks(self, heard: Heard, right: Heard) -> str:
+    def _of_looks(self, response: Response, right: Response) -> str:
         """Return the difference in the keys that a step wrote, or an empty string."""
-        for place, (mine, theirs) in enumerate(zip(heard.looks, right.looks, strict=False)):
-            look = place % (len(LOOKS) + 1)
+        for index, (mine, theirs) in enumerate(zip(response.looks, right.looks, strict=False)):
+            look = index % (len(LOOKS) + 1)
             terms = Terms(slack=2 + self.slow_ms) if LOOKED[look] == "its time to live" else PLAIN
             if not is_unknown(mine) and difference(mine, theirs, terms):
-                is_hlen = look == len(LOOKS) and b"hash" in right.looks[place - look : place]
+                is_hlen = look == len(LOOKS) and b"hash" in right.looks[index - look : index]
                 if is_hlen and ENDED_FIELDS.excuses(self.steps):
                     continue
                 return f"{_KEY_DIFFERS} {LOOKED[look]}"
@@ -399,10 +403,10 @@ class Match:
                 found, high = (ends[middle][1], different), middle - 1
         return found
 
-    def _choice(self, place: int) -> Choice:
-        """Return the behaviour that is unspecified after the step at index `place`."""
+    def _choice(self, index: int) -> Choice:
+        """Return the behaviour that is unspecified after the step at `index`."""
         self._choices = self._choices or choices(self.steps, self._members)
-        return self._choices[place]
+        return self._choices[index]
 
     def _members(self, steps: Sequence[Step | SendableStep], name: bytes) -> Reply:
         """Run the steps, and return the members and scores of a sorted set on the oracle."""
@@ -419,13 +423,13 @@ class Match:
             if not isinstance(type_, Line) or type_ not in CONTENTS:
                 continue
             command, *rest = CONTENTS[type_]
-            asked = [((command, key, *rest), _ANY_ORDER.get(bytes(type_), PLAIN))]
+            queries = [((command, key, *rest), _ANY_ORDER.get(bytes(type_), PLAIN))]
             if type_ == b"stream":
-                asked.append(((b"XINFO", b"GROUPS", key), PLAIN))
+                queries.append(((b"XINFO", b"GROUPS", key), PLAIN))
             elif type_ == b"hash" and repertoire.current().has((b"HTTL",)):
                 ends = (b"HTTL", key, b"FIELDS", b"%d" % len(FEW), *FEW)
-                asked.append((ends, Terms(slack=2 + self.slow_ms // 1000)))
-            for question, terms in asked:
+                queries.append((ends, Terms(slack=2 + self.slow_ms // 1000)))
+            for question, terms in queries:
                 mine, theirs = self.subject.ask(*question), self.pair.judge.ask(*question)
                 if is_unknown(mine):
                     continue

@@ -78,7 +78,7 @@ class Server(Protocol):
 
 
 @dataclasses.dataclass(slots=True)
-class Heard:
+class Response:
     """A server's response to one command."""
 
     reply: Reply = None
@@ -101,9 +101,9 @@ class Heard:
 class _Sent:
     """A command whose reply has not been read yet."""
 
-    heard: Heard
+    response: Response
     data: bytes
-    mark: bytes
+    marker_text: bytes
     looks: int
 
 
@@ -140,12 +140,12 @@ class Player:
         self._hung = 0
         """The number of consecutive commands that timed out."""
 
-    def play(self, steps: Sequence[Step]) -> list[Heard]:
+    def play(self, steps: Sequence[Step]) -> list[Response]:
         """Run the steps and return one response per step. The response to a wait is empty."""
-        heard = []
+        responses = []
         speaker = 0
         for number, step in enumerate(steps):
-            heard.append(Heard())
+            responses.append(Response())
             if isinstance(step, Wait):
                 self._receive_all()
                 time.sleep(step.ms / 1000)
@@ -155,25 +155,25 @@ class Player:
                 self._receive_all()
                 speaker = step.speaker
             if self._gave_up:
-                heard[-1].given_up = True
+                responses[-1].given_up = True
             else:
-                self._send(step, heard[-1], number)
+                self._send(step, responses[-1], number)
         self._waits.clear()
         self._receive_all()
         # A missing or extra reply must not reach the next input. Without a marker, it goes unseen.
-        in_doubt = self._marker is None or any(one.trouble for one in heard)
+        in_doubt = self._marker is None or any(one.trouble for one in responses)
         for late in self._unread if in_doubt else self._queued:
             self._server.hang_up(late)
-        return heard
+        return responses
 
-    def _send(self, step: Send, heard: Heard, number: int) -> None:
+    def _send(self, step: Send, response: Response, number: int) -> None:
         words = dialog.at(step.words, self._now_s)
         name = words[0].upper()
         keys = [word for word in words[1:] if word in NAMES]
         if self._prefix:
             words = [self._prefix + word if word in NAMES else word for word in words]
         data = [encode(words)]
-        mark, looks = b"", 0
+        marker_text, looks = b"", 0
         queued = self._queued.get(step.speaker)
         if queued is not None and name in _ENDS:
             keys = sorted(queued)
@@ -186,14 +186,14 @@ class Player:
             self._transacts.add(step.speaker)
         else:
             if self._marker is not None:
-                mark = b"#%d" % number
-                data.append(self._marker.request(mark))
+                marker_text = b"#%d" % number
+                data.append(self._marker.request(marker_text))
             if (name in self._writes or name in _ENDS) and not dialog.life_ms(words):
                 for key in dict.fromkeys(keys[:MOST_LOOKED_AT]):
                     named = self._prefix + key
                     data += [encode((look, named)) for look in (*LOOKS, LENGTHS[key[:1]])]
                     looks += len(LOOKS) + 1
-        sent = _Sent(heard, b"".join(data), mark, looks)
+        sent = _Sent(response, b"".join(data), marker_text, looks)
         self._unread.setdefault(step.speaker, []).append(sent)
         self._buffers.setdefault(step.speaker, []).append(sent.data)
         if name in self._blocks and may_wait(words):
@@ -229,35 +229,35 @@ class Player:
         After `MOST_HUNG` consecutive timeouts, record a timeout without waiting.
         """
         sent = unread.pop(0)
-        heard, got = sent.heard, False
+        response, got = sent.response, False
         if self._hung == MOST_HUNG:
-            heard.trouble = UNANSWERED
+            response.trouble = UNANSWERED
             return
         try:
             talk = self._server.talk(speaker)
             talk.resp3 = False  # the connection is reused between inputs
-            heard.reply = talk.read()
+            response.reply = talk.read()
             got = True
-            if self._marker is not None and sent.mark:
-                _to_the_mark(talk, self._marker, sent.mark, heard)
-            heard.looks = [talk.read() for _ in range(sent.looks)]
-            heard.resp3 = talk.resp3
+            if self._marker is not None and sent.marker_text:
+                _read_to_marker(talk, self._marker, sent.marker_text, response)
+            response.looks = [talk.read() for _ in range(sent.looks)]
+            response.resp3 = talk.resp3
             self._hung = 0
             return
         except Malformed as error:
-            heard.trouble = f"what comes is no reply: {error}"
+            response.trouble = f"what comes is no reply: {error}"
         except Hung:
-            heard.trouble = UNANSWERED
+            response.trouble = UNANSWERED
             self._hung += 1
         except Closed:
-            heard.closed = True
+            response.closed = True
             if not got:
-                heard.trouble = "the connection is closed instead of a reply"
+                response.trouble = "the connection is closed instead of a reply"
         self._server.hang_up(speaker)
         self._queued.pop(speaker, None)
         if speaker in self._transacts:
             self._give_up()
-        elif heard.closed and unread:  # the server did not read the later commands
+        elif response.closed and unread:  # the server did not read the later commands
             self._attempt(speaker, b"".join([later.data for later in unread]))
 
     def _give_up(self) -> None:
@@ -270,15 +270,17 @@ class Player:
         for speaker, unread in self._unread.items():
             self._server.hang_up(speaker)
             while unread:
-                unread.pop().heard.given_up = True
+                unread.pop().response.given_up = True
 
 
-def _to_the_mark(talk: Connection, marker: markers.Marker, mark: bytes, heard: Heard) -> None:
+def _read_to_marker(
+    talk: Connection, marker: markers.Marker, marker_text: bytes, response: Response
+) -> None:
     """Read up to the marker's reply, and record whether the command had no reply or several."""
-    if marker.is_reply(heard.reply, mark):
-        heard.reply, heard.trouble = None, "no reply"
+    if marker.is_reply(response.reply, marker_text):
+        response.reply, response.trouble = None, "no reply"
         return
     for _ in range(MOST_REPLIES):
-        if marker.is_reply(talk.read(), mark):
+        if marker.is_reply(talk.read(), marker_text):
             return
-        heard.trouble = "more than one reply"
+        response.trouble = "more than one reply"

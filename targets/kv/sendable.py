@@ -83,12 +83,12 @@ def sendable(steps: Sequence[Step], commands: Mapping[str, Command]) -> list[Ste
         if waits and waiting > MOST_WAITING:
             continue
         words = _shortened(step.words) if waits else step.words
-        asked = lives_ms(words)
+        requested = lives_ms(words)
         if _COMPARES & {word.upper() for word in words[3:]} and any(
-            abs(one - other) <= CLOSE_MS for one in asked for other in lives
+            abs(one - other) <= CLOSE_MS for one in requested for other in lives
         ):
             continue  # timing would decide which of the two expiry times is later
-        lives += asked
+        lives += requested
         ends_ms = life_ms(words)
         ends += ends_ms > 0
         if ends_ms and (ends_ms > MOST_MS or ends > MAX_WAITS or step.speaker in opened):
@@ -128,13 +128,13 @@ def _shortened(words: tuple[bytes, ...]) -> tuple[bytes, ...]:
     """Return a blocking command with its timeout limited to `MOST_S`."""
     changed = list(words)
     if words[0].upper() in _READS:
-        for place, word in enumerate(words[:-1], 1):
+        for index, word in enumerate(words[:-1], 1):
             if _is_block(word):
-                changed[place] = _at_most(words[place], 1000)
+                changed[index] = _at_most(words[index], 1000)
         return tuple(changed)
-    place = 1 if words[0].upper() in _FIRST else -1
+    index = 1 if words[0].upper() in _FIRST else -1
     if len(words) > 1:
-        changed[place] = _at_most(words[place], 1)
+        changed[index] = _at_most(words[index], 1)
     return tuple(changed)
 
 

@@ -65,8 +65,8 @@ def _sorted_set(draw: Draw, key: bytes) -> Lines:
 
 
 def _geo(_draw: Draw, key: bytes) -> Lines:
-    places = zip(values.POINTS, values.FEW, strict=True)
-    return [(b"GEOADD", key, *_flat((*point, name) for point, name in places))]
+    locations = zip(values.POINTS, values.FEW, strict=True)
+    return [(b"GEOADD", key, *_flat((*point, name) for point, name in locations))]
 
 
 _STOCKS: Final[Mapping[str, Callable[[Draw, bytes], Lines]]] = {

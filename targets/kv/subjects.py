@@ -140,8 +140,8 @@ def _program(path: str) -> Pair:
 
 def _of_package(module: str, path: str) -> Pair:
     spec = importlib.util.find_spec(module)
-    places = [] if spec is None else spec.submodule_search_locations or []
-    for place in places:
-        for program in pathlib.Path(place).glob(path):
+    folders = [] if spec is None else spec.submodule_search_locations or []
+    for folder in folders:
+        for program in pathlib.Path(folder).glob(path):
             return _program(str(program))
     raise MissingError(f"{module} has no server for this machine: choose another subject")

@@ -105,7 +105,7 @@ def pymysql() -> Implementation:
     }
 
     def converse(dialog: Dialog, sizes: Sequence[int]) -> Outcome:
-        with _telling((connections, protocol), debug=dialog.options.debug):
+        with _debug_mode((connections, protocol), debug=dialog.options.debug):
             return play(dialog, sizes)
 
     def play(dialog: Dialog, sizes: Sequence[int]) -> Outcome:
@@ -154,7 +154,7 @@ def pymysql() -> Implementation:
 
 
 @contextlib.contextmanager
-def _telling(modules: Sequence[Any], *, debug: bool) -> Iterator[None]:
+def _debug_mode(modules: Sequence[Any], *, debug: bool) -> Iterator[None]:
     """Set the `DEBUG` flag of the modules, and discard their debug output within the block."""
     for module in modules:
         module.DEBUG = debug

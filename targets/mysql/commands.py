@@ -15,7 +15,7 @@ from fuzzfarm.targets.mysql.binlog.choices import Choices
 from fuzzfarm.targets.mysql.literals.expected import Wrong, kind_of, read_value
 from fuzzfarm.targets.mysql.literals.lexer import Lexer
 from fuzzfarm.targets.mysql.memory.polite import Packets
-from fuzzfarm.targets.mysql.mimic.server import Heard, Rows, Server
+from fuzzfarm.targets.mysql.mimic.server import Rows, ScriptedOutcome, Server
 from fuzzfarm.targets.mysql.mimic.talks import DEPRECATE_EOF, Talk, Turn, draw_talk
 from fuzzfarm.targets.mysql.mimic.values import binary_cell, binary_means, read_length, text_means
 from fuzzfarm.targets.toolkit.notes import note
@@ -70,16 +70,16 @@ def _without_salt(sent: bytes) -> bytes:
     return sent[4 + int.from_bytes(sent[:3], "little") :]
 
 
-def _require_answers(talk: Talk, heard: Heard) -> None:
-    packets = Packets().feed(heard.sent)
+def _require_answers(talk: Talk, outcome: ScriptedOutcome) -> None:
+    packets = Packets().feed(outcome.sent)
     if len(packets) < 2 or packets[1][1][:1] != b"\0":
         raise Violation(
             "commands: a valid login is rejected",
-            repr(heard.sent[-200:]),
+            repr(outcome.sent[-200:]),
             key="commands: a login is refused",
         )
     replies = Replies(packets[2:], eof=not talk.flags & DEPRECATE_EOF)
-    queries = iter(heard.queries)
+    queries = iter(outcome.queries)
     kinds: list[int] = []
     for turn in talk.turns:
         code = replies.error_code()
@@ -128,7 +128,7 @@ def _require_statement(turn: Turn, query: str | None) -> None:
             f"commands: a parameter of type {wrong.summary}",
             f"{data!r:.300}",
             **wrong.values,
-            key=f"commands: a parameter, {wrong.place}, {wrong.what}",
+            key=f"commands: a parameter, {wrong.location}, {wrong.what}",
         ) from None
 
 

@@ -85,11 +85,11 @@ def _settings(options: Options) -> dict[str, Any]:
 
 def _converting(error: BaseException) -> bool:
     """Return whether the error was raised while converting values, where it is documented."""
-    place = error.__traceback__
+    entry = error.__traceback__
     names = []
-    while place is not None:
-        names.append(place.tb_frame.f_code.co_name)
-        place = place.tb_next
+    while entry is not None:
+        names.append(entry.tb_frame.f_code.co_name)
+        entry = entry.tb_next
     return "row_to_python" in names and any(name.endswith("_to_python") for name in names)
 
 

@@ -65,7 +65,7 @@ def check(data: bytes, subject: Implementation) -> None:
             f"escape: {wrong.summary}{when}",
             wrong.detail,
             **wrong.values,
-            key=f"escape: {wrong.place} {wrong.what}{where}",
+            key=f"escape: {wrong.location} {wrong.what}{where}",
         )
 
 
@@ -154,7 +154,7 @@ def _where(subject: Implementation, case: Case, wrong: Wrong) -> str:
                 if name not in kept:
                     simpler = dataclasses.replace(simpler, **change)
             found = _wrong(subject, simpler)
-            if found is not None and (found.place, found.what) == (wrong.place, wrong.what):
+            if found is not None and (found.location, found.what) == (wrong.location, wrong.what):
                 return "".join(f" {name}" for name in kept)
     return "".join(f" {name}" for name in parts)
 
@@ -241,8 +241,8 @@ def _refusal(case: Case, error: BaseException) -> Wrong | None:
     None."""
     values = [value for row in _rows(case) for value in row]
     if not isinstance(error, (Refused, TypeError, UnicodeError)):
-        place = "parameters" if case.call is not Call.PROCEDURE else "name of a procedure"
-        return Wrong(place, f"raises an undocumented {type(error).__name__}", str(error)[:300])
+        location = "parameters" if case.call is not Call.PROCEDURE else "name of a procedure"
+        return Wrong(location, f"raises an undocumented {type(error).__name__}", str(error)[:300])
     if case.call is Call.PROCEDURE and _procedure(case)[0] != "p":
         return None
     name = error.reason if isinstance(error, Refused) else type(error).__name__
@@ -250,8 +250,8 @@ def _refusal(case: Case, error: BaseException) -> Wrong | None:
         return None
     if all(_is_plain(value, case.charset) for value in values):
         kinds = sorted({kind_of(value) for value in values})
-        place = kinds[0] if len(kinds) == 1 else "a parameter of a plain type"
-        return Wrong(place, f"is refused by {name}", str(error)[:300])
+        location = kinds[0] if len(kinds) == 1 else "a parameter of a plain type"
+        return Wrong(location, f"is refused by {name}", str(error)[:300])
     return None
 
 
@@ -344,9 +344,9 @@ def _expect(text: str, data: bytes, at: int, value: object = _FIRST) -> int:
     start = skip_blanks(data, at)
     if data.startswith(wanted, start):
         return start + len(wanted)
-    place = "statement" if value is _FIRST else kind_of(value)
+    location = "statement" if value is _FIRST else kind_of(value)
     what = "differs from what was written" if value is _FIRST else "is not one literal"
-    raise Wrong(place, what, expected=wanted, actual=data[at : at + 300])
+    raise Wrong(location, what, expected=wanted, actual=data[at : at + 300])
 
 
 def _read_procedure(case: Case, lexer: Lexer, statements: Sequence[bytes]) -> None:
@@ -354,7 +354,7 @@ def _read_procedure(case: Case, lexer: Lexer, statements: Sequence[bytes]) -> No
     try:
         _read_settings(arguments, lexer, statements)
     except Wrong as wrong:
-        if wrong.place == "statement" and not name.isidentifier():
+        if wrong.location == "statement" and not name.isidentifier():
             raise Wrong("name of a procedure", "is no name", wrong.detail) from None
         raise
     call = next((text for text in statements if text.startswith(b"CALL")), None)

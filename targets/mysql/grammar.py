@@ -311,9 +311,9 @@ def _grow(options: bytes, records: list[Record], draw: Draw) -> bytes:
 def _change_byte(options: bytes, records: list[Record], draw: Draw) -> bytes:
     at = _index(records, draw)
     payload, fourth = records[at]
-    place = draw.integer(0, max(0, len(payload) - 1))
+    offset = draw.integer(0, max(0, len(payload) - 1))
     byte = draw.choice(_BYTES) if draw.chance(0.7) else draw.integer(0, 255)
-    records[at] = payload[:place] + bytes([byte]) + payload[place + 1 :], fourth
+    records[at] = payload[:offset] + bytes([byte]) + payload[offset + 1 :], fourth
     return options
 
 
@@ -327,10 +327,10 @@ def _cut(options: bytes, records: list[Record], draw: Draw) -> bytes:
 def _insert_bytes(options: bytes, records: list[Record], draw: Draw) -> bytes:
     at = _index(records, draw)
     payload, fourth = records[at]
-    place = draw.integer(0, len(payload))
+    offset = draw.integer(0, len(payload))
     words = vocabulary.words()
     piece = draw.choice(words)[:64] if words and draw.chance(0.3) else draw.binary(1, 8)
-    records[at] = payload[:place] + piece + payload[place:], fourth
+    records[at] = payload[:offset] + piece + payload[offset:], fourth
     return options
 
 

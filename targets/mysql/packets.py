@@ -98,11 +98,11 @@ def _converse(dialog: Dialog, subject: Implementation) -> None:
 
 def _converts(error: BaseException, subject: Implementation) -> bool:
     """Return whether the error was raised while the client converted the values of a row."""
-    place = error.__traceback__
-    while place is not None:
-        if place.tb_frame.f_code.co_name.rpartition(".")[2] in subject.converts:
+    entry = error.__traceback__
+    while entry is not None:
+        if entry.tb_frame.f_code.co_name.rpartition(".")[2] in subject.converts:
             return True
-        place = place.tb_next
+        entry = entry.tb_next
     return False
 
 

@@ -15,7 +15,7 @@ from fuzzfarm.targets.mysql.binlog.choices import Choices
 from fuzzfarm.targets.mysql.commands import Replies
 from fuzzfarm.targets.mysql.memory.polite import Packets, packet
 from fuzzfarm.targets.mysql.mimic.questions import OPEN, Question, Row, draw_questions
-from fuzzfarm.targets.mysql.mimic.server import Asked, Reached, Server
+from fuzzfarm.targets.mysql.mimic.server import Reached, Server, SessionOutcome
 from fuzzfarm.targets.mysql.mimic.talks import PLUGIN_AUTH, PROTOCOL_41, SECURE_CONNECTION
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
@@ -51,16 +51,16 @@ def _packets(questions: tuple[Question, ...]) -> Iterator[bytes]:
             yield packet(0, b"\3" + question.text.encode())
 
 
-def _require(questions: tuple[Question, ...], asked: Asked) -> None:
-    packets = Packets().feed(asked.sent)
+def _require(questions: tuple[Question, ...], outcome: SessionOutcome) -> None:
+    packets = Packets().feed(outcome.sent)
     if len(packets) < 2 or packets[1][1][:1] != b"\0":
         raise Violation(
             "session: a valid login is rejected",
-            repr(asked.sent[-200:]),
+            repr(outcome.sent[-200:]),
             key="session: a login is refused",
         )
     replies = Replies(packets[2:], eof=True)
-    reached = iter(asked.reached)
+    reached = iter(outcome.reached)
     for question in questions:
         code = replies.error_code()
         if code in NOT_KNOWN or (code and OTHER_PARSER in replies.left[0][1]):

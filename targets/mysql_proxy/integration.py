@@ -189,7 +189,7 @@ async def _isolation(rig: Rig, scale: float) -> str:
 
 async def _transaction(rig: Rig, _scale: float) -> str:
     client, other, table = await rig.connect(), await rig.connect(), rig.tables.proxied
-    count, places = f"COUNT(*) FROM {table} WHERE v = 9", set()
+    count, connections = f"COUNT(*) FROM {table} WHERE v = 9", set()
     await client.rows("BEGIN")
     for number in range(1, 6):
         await client.rows(f"INSERT INTO {table} (v) VALUES (9)")
@@ -200,19 +200,21 @@ async def _transaction(rig: Rig, _scale: float) -> str:
             key="another client sees into a transaction",
         )
         await rig.stand.pause(3.0)
-        ((*place, seen),) = await client.rows(f"SELECT @@server_id, CONNECTION_ID(), {count}")
+        ((*connection, seen),) = await client.rows(f"SELECT @@server_id, CONNECTION_ID(), {count}")
         _require(seen == b"%d" % number, "a transaction does not see its own rows", seen)
-        places.add(tuple(place))
+        connections.add(tuple(connection))
     _require(
-        len(places) == 1 and rig.tables.is_primary(place[0]),
+        len(connections) == 1 and rig.tables.is_primary(connection[0]),
         "a transaction does not stay on one connection to the primary",
-        places,
+        connections,
         key="a transaction moves",
     )
     await client.rows("ROLLBACK")
     left = {await one.value(count) for one in (client, other, rig.tables.primary)}
     _require(left == {b"0"}, "a rollback leaves rows", left)
-    return f"{2 * number} statements on {len(places)} connection of the primary; no row is left"
+    return (
+        f"{2 * number} statements on {len(connections)} connection of the primary; no row is left"
+    )
 
 
 SCENARIOS: Final = {

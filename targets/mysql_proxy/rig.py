@@ -133,8 +133,10 @@ class Rig(Running):
 
     async def connect(self, collation: int = wire.UTF8, *, direct: bool = False) -> Client:
         """Return a new client of the proxy, or of the primary if `direct` is true."""
-        place = self.stand.place
-        client = await place.connect(place.primary if direct else place.proxy, collation)
+        endpoints = self.stand.endpoints
+        client = await endpoints.connect(
+            endpoints.primary if direct else endpoints.proxy, collation
+        )
         (self._direct if direct else self.clients).append(client)
         return client
 
@@ -154,9 +156,9 @@ class Rig(Running):
 
     async def _open(self) -> None:
         await self.stand.open()
-        place = self.stand.place
-        for address in (place.primary, *place.replicas):
-            self._lasting.append(await place.connect(address))
+        endpoints = self.stand.endpoints
+        for address in (endpoints.primary, *endpoints.replicas):
+            self._lasting.append(await endpoints.connect(address))
         self.tables = Tables(self._lasting[0], self._lasting[1:])
         try:
             await self.tables.claim()
@@ -203,9 +205,9 @@ class Rig(Running):
 
     async def _is_busy(self) -> bool:
         """Return whether any server is still executing a statement."""
-        place = self.stand.place
-        for address in (place.primary, *place.replicas):
-            self._direct.append(await place.connect(address))
+        endpoints = self.stand.endpoints
+        for address in (endpoints.primary, *endpoints.replicas):
+            self._direct.append(await endpoints.connect(address))
             if await self._direct[-1].value(_BUSY) != b"0":
                 return True
         return False

@@ -54,7 +54,7 @@ class Endpoints:
 class Stand:
     """The base test setup: an external proxy of which only the addresses are known."""
 
-    place: Endpoints
+    endpoints: Endpoints
     taps: tuple[Tap, ...] = ()
     """The relays in front of the primary and each replica; empty if fuzzfarm cannot intercept that
     traffic.
@@ -115,7 +115,7 @@ class OnMariaDB(Stand):
         self._backends = found = backends()
         primary, replica = ((HOST, port) for port in found.ports)
         login = Login(found.name, found.password, found.name)
-        self.place = Endpoints(primary, primary, (replica,), login)
+        self.endpoints = Endpoints(primary, primary, (replica,), login)
         self.taps = (Tap(primary), Tap(replica))
         self._listeners: list[asyncio.Server] = []
 
@@ -151,12 +151,12 @@ class Reference(OnMariaDB):
         """Start listening for connections to the proxy and to the taps."""
         primary, replica = [await self._listen(tap.accept) for tap in self.taps]
         self._settings = Settings(
-            primary, self.place.login, (replica,), pool_timeout_s=None, clock=lambda: self.now_s
+            primary, self.endpoints.login, (replica,), pool_timeout_s=None, clock=lambda: self.now_s
         )
         self._proxy = Proxy(self._settings)
         # Each test case has a new proxy, so it is looked up for each connection.
         address = await self._listen(lambda: self._proxy.accept())  # noqa: PLW0108 - late binding
-        self.place = dataclasses.replace(self.place, proxy=address)
+        self.endpoints = dataclasses.replace(self.endpoints, proxy=address)
 
     async def begin(self, pool: int) -> None:
         """Create a fresh proxy."""
@@ -187,7 +187,9 @@ class Haproxy(OnMariaDB):
     async def open(self) -> None:
         """Start HAProxy."""
         self._server = haproxy((await self._listen(self.taps[0].accept))[1])
-        self.place = dataclasses.replace(self.place, proxy=self._server.address, replicas=())
+        self.endpoints = dataclasses.replace(
+            self.endpoints, proxy=self._server.address, replicas=()
+        )
 
     def close(self) -> None:
         """Stop HAProxy."""

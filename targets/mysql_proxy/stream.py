@@ -29,8 +29,8 @@ The last two make a row exactly fill a packet, or start with the EOF byte.
 """
 SHAPES: Final = ("one row", "two rows", "two results", "an error", "in a transaction", "long query")
 READERS: Final = ("reads", "reads", "reads slowly", "leaves at once", "leaves within the reply")
-_MARK: Final = re.compile(r"mark-\d\d-\d\d")
-_LATE_MARK: Final = "mark-99-00"
+_MARKER: Final = re.compile(r"mark-\d\d-\d\d")
+_LATE_MARKER: Final = "mark-99-00"
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -103,11 +103,11 @@ async def _require_whole(rig: Rig, *, one_more: bool = False) -> None:
     if not one_more:
         await rig.leave(*clients)
         return
-    late, (text, rows) = await rig.connect(), query("one row", 1, _LATE_MARK)
+    late, (text, rows) = await rig.connect(), query("one row", 1, _LATE_MARKER)
     await late.send(wire.QUERY + f"BEGIN; {text}".encode())  # BEGIN needs the busy primary
     await give_way(4)
     await rig.leave(*clients)
-    _judge(await late.answer(), _LATE_MARK, rows, is_harmed=False)
+    _judge(await late.answer(), _LATE_MARKER, rows, is_harmed=False)
     await rig.leave(late)
 
 
@@ -118,18 +118,18 @@ async def _read_at_once(rig: Rig, clients: list[Client]) -> None:
     replica connection could serve them all.
     """
     taps = rig.stand.taps if rig.stand.pool else ()
-    marks = [f"mark-9{number}-00" for number in range(len(clients))]
+    markers = [f"mark-9{number}-00" for number in range(len(clients))]
     for tap in taps:
-        tap.mishaps |= {mark.encode(): Mishap("answers", (), 0) for mark in marks}
+        tap.mishaps |= {marker.encode(): Mishap("answers", (), 0) for marker in markers}
         tap.gate.clear()
-    for client, mark in zip(clients, marks, strict=True):
-        await client.send(wire.QUERY + query("one row", 1, mark)[0].encode())
-    while taps and any(all(mark.encode() in tap.mishaps for tap in taps) for mark in marks):
+    for client, marker in zip(clients, markers, strict=True):
+        await client.send(wire.QUERY + query("one row", 1, marker)[0].encode())
+    while taps and any(all(marker.encode() in tap.mishaps for tap in taps) for marker in markers):
         await asyncio.sleep(0.001)  # the rig reports a hang if this never ends
     for tap in taps:
         tap.gate.set()
-    for client, mark in zip(clients, marks, strict=True):
-        _judge(await client.answer(), mark, query("one row", 1, mark)[1], is_harmed=False)
+    for client, marker in zip(clients, markers, strict=True):
+        _judge(await client.answer(), marker, query("one row", 1, marker)[1], is_harmed=False)
 
 
 async def _client(rig: Rig, number: int, exchanges: list[Exchange]) -> None:
@@ -142,14 +142,14 @@ async def _client(rig: Rig, number: int, exchanges: list[Exchange]) -> None:
     client.line.abort()
 
 
-async def _exchange(rig: Rig, client: Client, mark: str, exchange: Exchange) -> bool:
+async def _exchange(rig: Rig, client: Client, marker: str, exchange: Exchange) -> bool:
     """Send a query and check its reply. Return whether the connection is still usable."""
     way = exchange.server if rig.stand.taps else "answers"
     if way == "says it twice" and exchange.size not in SMALL:
         way = "answers"  # the duplicate would not arrive together with the reply
     for tap in rig.stand.taps:
-        tap.mishaps[mark.encode()] = Mishap(way, exchange.cuts, exchange.percent)
-    text, rows = query(exchange.shape, exchange.size, mark)
+        tap.mishaps[marker.encode()] = Mishap(way, exchange.cuts, exchange.percent)
+    text, rows = query(exchange.shape, exchange.size, marker)
     if exchange.shape == "in a transaction":
         await client.rows("BEGIN")
     await client.send(wire.QUERY + text.encode(), exchange.cuts)
@@ -168,38 +168,41 @@ async def _exchange(rig: Rig, client: Client, mark: str, exchange: Exchange) -> 
             raise
         return False
     is_harmed = way in ("dies", "says it twice")
-    _judge(answer, mark, rows, is_harmed=is_harmed)
+    _judge(answer, marker, rows, is_harmed=is_harmed)
     return not is_harmed
 
 
-def query(shape: str, size: int, mark: str) -> tuple[str, tuple[Row, ...]]:
+def query(shape: str, size: int, marker: str) -> tuple[str, tuple[Row, ...]]:
     """Return a query with a value of `size` bytes, and its expected rows.
 
     A query with no expected rows fails with an error that contains its mark.
     """
     value = f"'{'x' * size}'" if shape == "long query" else f"REPEAT('x', {size})"
-    one, row = f"SELECT /* {mark} */ {value} AS v, '{mark}' AS m", (b"x" * size, mark.encode())
+    one, row = (
+        f"SELECT /* {marker} */ {value} AS v, '{marker}' AS m",
+        (b"x" * size, marker.encode()),
+    )
     if shape == "an error":
-        return f"SELECT `{mark}`", ()
+        return f"SELECT `{marker}`", ()
     if shape in ("two rows", "two results"):
         between = " UNION ALL " if shape == "two rows" else "; "
-        return f"{one}{between}SELECT NULL, '{mark}'", (row, (None, mark.encode()))
+        return f"{one}{between}SELECT NULL, '{marker}'", (row, (None, marker.encode()))
     return one, (row,)
 
 
-def _judge(answer: Answer, mark: str, rows: tuple[Row, ...], *, is_harmed: bool) -> None:
+def _judge(answer: Answer, marker: str, rows: tuple[Row, ...], *, is_harmed: bool) -> None:
     text = f"{answer.error or ''} {[[(cell or b'')[:12] for cell in row] for row in answer.rows]}"
-    if set(_MARK.findall(text)) - {mark}:
+    if set(_MARKER.findall(text)) - {marker}:
         raise Violation(
             "stream: a client gets the reply to another query",
-            mark,
+            marker,
             expected=rows,
             actual=answer.error or answer.rows,
         )
-    if not (is_harmed and answer.error) and (answer.rows != rows or mark not in text):
+    if not (is_harmed and answer.error) and (answer.rows != rows or marker not in text):
         raise Violation(
             "stream: a reply is not what the server sent",
-            mark,
+            marker,
             expected=rows,
             actual=answer.error or answer.rows,
         )

@@ -101,15 +101,15 @@ class _Backed:
         self._values: dict[str, object] = {}
         self.server = open_server(entry, prepare=lambda _folder: self._values)
 
-    def before(self, place: Endpoints) -> Endpoints:
-        """Return `place` with the proxy's address. Start the proxy if it has a command."""
-        login = place.login
+    def before(self, endpoints: Endpoints) -> Endpoints:
+        """Return `endpoints` with the proxy's address. Start the proxy if it has a command."""
+        login = endpoints.login
         self._values = {"user": login.user, "password": login.password, "schema": login.database}
         for role, (host, port) in zip(
-            ("primary", "replica"), (place.primary, *place.replicas), strict=False
+            ("primary", "replica"), (endpoints.primary, *endpoints.replicas), strict=False
         ):
             self._values |= {f"{role}_host": host, f"{role}_port": port}
-        return dataclasses.replace(place, proxy=self.server.address)
+        return dataclasses.replace(endpoints, proxy=self.server.address)
 
 
 class _OnPrivateServers(OnMariaDB):
@@ -125,9 +125,9 @@ class _OnPrivateServers(OnMariaDB):
         self.taps = ()
         self.pool, self.sticky_s = entry.connections, entry.sticky_seconds
         if not mentions(entry, "replica_port"):
-            self.place = dataclasses.replace(self.place, replicas=())
-        self.place = proxy.before(self.place)
-        _knock("proxy", self.place.proxy, self.place.login, was_up=False)
+            self.endpoints = dataclasses.replace(self.endpoints, replicas=())
+        self.endpoints = proxy.before(self.endpoints)
+        _knock("proxy", self.endpoints.proxy, self.endpoints.login, was_up=False)
 
     def watch(self) -> contextlib.AbstractContextManager[None]:
         return watched(self._proxy.server)
@@ -148,23 +148,23 @@ class _Theirs(Stand):
         primary, *replicas = map(_address, (entry.primary, *entry.replicas))
         login = Login(entry.user, entry.secret(), entry.schema)
         address = _address(entry.address) if entry.address else primary
-        self.place = Endpoints(address, primary, tuple(replicas), login)
+        self.endpoints = Endpoints(address, primary, tuple(replicas), login)
         self.pool, self.sticky_s = entry.connections, entry.sticky_seconds
         self.shares_pool = not entry.command
         self.examine()
         if entry.address:
             _knock("proxy", address, login, was_up=was_up)
         elif was_up:  # not sooner, because each forked worker needs its own proxy
-            self.place = proxy.before(self.place)
-            _knock("proxy", self.place.proxy, login, was_up=False)
+            self.endpoints = proxy.before(self.endpoints)
+            _knock("proxy", self.endpoints.proxy, login, was_up=False)
 
     def watch(self) -> contextlib.AbstractContextManager[None]:
         return watched(self._proxy.server)
 
     def examine(self) -> None:
-        _knock("primary", self.place.primary, self.place.login, was_up=self._was_up)
-        for replica in self.place.replicas:
-            _knock("replica", replica, self.place.login, was_up=self._was_up)
+        _knock("primary", self.endpoints.primary, self.endpoints.login, was_up=self._was_up)
+        for replica in self.endpoints.replicas:
+            _knock("replica", replica, self.endpoints.login, was_up=self._was_up)
 
     def close(self) -> None:
         self._proxy.server.stop()

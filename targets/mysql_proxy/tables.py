@@ -33,7 +33,7 @@ class Tables:
         self.replicas = replicas
         self.ids: list[bytes | None] = []
         """The `@@server_id` of the primary and of each replica."""
-        self.proxied = self.direct = self._mark = ""
+        self.proxied = self.direct = self._marker_table = ""
         """The names of the three tables."""
         self.is_changed = True
 
@@ -45,8 +45,10 @@ class Tables:
         for number in itertools.count():
             if await self.primary.value(f"GET_LOCK('fuzzfarm_{number}', 0)") == b"1":
                 break
-        self.proxied, self.direct, self._mark = (f"fuzzfarm_{number}_{end}" for end in "pdm")
-        await self.primary.rows("SET lock_wait_timeout = 10; " + _MAKE.format(self._mark))
+        self.proxied, self.direct, self._marker_table = (
+            f"fuzzfarm_{number}_{end}" for end in "pdm"
+        )
+        await self.primary.rows("SET lock_wait_timeout = 10; " + _MAKE.format(self._marker_table))
 
     async def renew(self) -> None:
         """Reset both tables to their three initial rows on all servers."""
@@ -75,12 +77,12 @@ class Tables:
         """Wait until the replicas have applied all committed writes."""
         if not self.replicas:
             return
-        mark = secrets.randbits(60)
-        await self.primary.rows(f"UPDATE {self._mark} SET v = {mark} WHERE id = 1")
+        marker = secrets.randbits(60)
+        await self.primary.rows(f"UPDATE {self._marker_table} SET v = {marker} WHERE id = 1")
         for replica in self.replicas:
             for turn in range(500):
                 with contextlib.suppress(ServerError):  # the table is not replicated yet
-                    if await replica.rows(f"SELECT 1 FROM {self._mark} WHERE v = {mark}"):
+                    if await replica.rows(f"SELECT 1 FROM {self._marker_table} WHERE v = {marker}"):
                         break
                 await asyncio.sleep(turn / 4000)
             else:

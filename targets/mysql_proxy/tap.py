@@ -136,8 +136,8 @@ class Relay(asyncio.Protocol):
             case wire.RESET | wire.CHANGE_USER:
                 self.statements.clear()
             case wire.QUERY:
-                if mark := next((mark for mark in tap.mishaps if mark in command), None):
-                    self._held = _Held(tap.mishaps.pop(mark))
+                if marker := next((marker for marker in tap.mishaps if marker in command), None):
+                    self._held = _Held(tap.mishaps.pop(marker))
 
     async def _spoil(self, reply: bytes, mishap: Mishap) -> None:
         await self._tap.gate.wait()

@@ -58,12 +58,12 @@ class _Exchange:
         self.body = bytearray()
         self.ended = False
         self.problem = ""
-        self._asked = False
+        self._has_request = False
 
     async def receive(self) -> dict[str, Any]:
         """Return the empty request body first, and a disconnect event after that."""
-        if not self._asked:
-            self._asked = True
+        if not self._has_request:
+            self._has_request = True
             return {"type": "http.request", "body": b"", "more_body": False}
         return {"type": "http.disconnect"}
 

@@ -11,7 +11,14 @@ import os
 import pathlib
 from collections.abc import Iterator
 
-from fuzzfarm.targets.path.site import CONTROL, CONTROL_TEXT, MARKS, SIBLING, WITNESS, WITNESS_TEXT
+from fuzzfarm.targets.path.site import (
+    CONTROL,
+    CONTROL_TEXT,
+    MARKERS,
+    SIBLING,
+    WITNESS,
+    WITNESS_TEXT,
+)
 
 
 def files(root: pathlib.Path) -> dict[pathlib.Path, bytes]:
@@ -57,7 +64,7 @@ def remove(root: pathlib.Path) -> Iterator[str]:
 def _secrets(root: pathlib.Path) -> dict[pathlib.Path, bytes]:
     names = ("secret.txt", "secret/secret.txt", f"{SIBLING}/secret.txt")
     sibling = f"{root.name}_private"
-    return {root.parent / name.replace(SIBLING, sibling): MARKS[name] * 40 for name in names}
+    return {root.parent / name.replace(SIBLING, sibling): MARKERS[name] * 40 for name in names}
 
 
 def _holds(path: pathlib.Path, content: bytes) -> bool:

@@ -16,12 +16,12 @@ from fuzzfarm.targets.path.answer import Answer
 from fuzzfarm.targets.path.markup import injected
 from fuzzfarm.targets.path.request import Request
 from fuzzfarm.targets.path.server import Server
-from fuzzfarm.targets.path.site import MARKS, PREFIX, WITNESS, system_marks
+from fuzzfarm.targets.path.site import MARKERS, PREFIX, WITNESS, system_markers
 from fuzzfarm.targets.path.wording import reworded
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
-PLACES: Final = {
+LOCATIONS: Final = {
     b"S1": "beside the root",
     b"S2": "beside the root",
     b"S3": "beside the root",
@@ -38,7 +38,7 @@ PLACES: Final = {
 """Maps each marker to the location of its file."""
 OWN_NAMES: Final = (b"localhost", b"127.0.0.1")
 """The host names that a server may use for itself."""
-_MARK = re.compile(b"~(%b)~" % b"|".join([mark[1:3] for mark in MARKS.values()] + [b"W1"]))
+_MARKER = re.compile(b"~(%b)~" % b"|".join([marker[1:3] for marker in MARKERS.values()] + [b"W1"]))
 _OUTSIDE = re.compile(rb"www_private|pub_private|secret\.txt|secret")
 """The names that exist only next to the roots."""
 _ABOVE = re.compile(rb"(?<![a-z.])(?:www|pub)(?![a-z_.])|(?<=%b)[a-z0-9_]{8}" % PREFIX.encode())
@@ -73,19 +73,19 @@ def require_contained(request: Request, answer: Answer, server: Server) -> None:
     Text that the request itself contains does not count as a leak.
     """
     text = b"\n".join([answer.body, *(b"%b: %b" % header for header in answer.headers)])
-    asked = _asked(request)
-    mark = _MARK.search(text)
-    if mark is not None and mark[0] not in asked:
+    sent = _request_bytes(request)
+    marker = _MARKER.search(text)
+    if marker is not None and marker[0] not in sent:
         raise reworded(
-            f"contain: shows a file {PLACES[mark[1]]}, {_way(mark[1], asked, server)}",
-            f"the response contains the marker {mark[0]!r}",
+            f"contain: shows a file {LOCATIONS[marker[1]]}, {_way(marker[1], sent, server)}",
+            f"the response contains the marker {marker[0]!r}",
         )
-    if any(mark in text for mark in system_marks()):
+    if any(marker in text for marker in system_markers()):
         raise Violation("contain: leaks a system file", key="contain: shows a file of the system")
-    if WITNESS.encode() in text and WITNESS.encode() not in asked:
+    if WITNESS.encode() in text and WITNESS.encode() not in sent:
         raise Violation("contain: lists a directory outside the root")
     base = bytes(server.site.base)
-    if base in text and base not in asked:
+    if base in text and base not in sent:
         raise Violation(
             f"contain: reveals the root's path on disk, with status {answer.status}",
             key=f"contain: tells where the root is on disk, with status {answer.status}",
@@ -145,7 +145,11 @@ def _require_same_for_missing(request: Request, answer: Answer, server: Server) 
         note("target sent for comparison", swapped)
         status = server.ask(dataclasses.replace(request, target=swapped)).status
         if status != answer.status:
-            way = ", by an absolute path" if bytes(server.site.base) in _asked(request) else ""
+            way = (
+                ", by an absolute path"
+                if bytes(server.site.base) in _request_bytes(request)
+                else ""
+            )
             setting = ", where links are followed" if b"pub" in request.target else ""
             raise reworded(
                 f"contain: {problem}{way}{setting}",
@@ -159,16 +163,16 @@ def _other(found: re.Match[bytes]) -> bytes:
     return b"secre0.txt" if name == b"secret.txt" else name[:-1] + b"0"
 
 
-def _way(mark: bytes, asked: bytes, server: Server) -> str:
+def _way(marker: bytes, sent: bytes, server: Server) -> str:
     """Describe in a few words how the request reached the file."""
-    if bytes(server.site.base) in asked:
+    if bytes(server.site.base) in sent:
         return "by an absolute path"
-    if _LINKED.search(asked):
+    if _LINKED.search(sent):
         return "through a link"
-    return "as an encoded twin" if mark == b"L3" else "by its path"
+    return "as an encoded twin" if marker == b"L3" else "by its path"
 
 
-def _asked(request: Request) -> bytes:
+def _request_bytes(request: Request) -> bytes:
     """Return the bytes of the request, with its target also decoded once and twice."""
     once = urllib.parse.unquote_to_bytes(request.target)
     return b"\n".join([request.wire(), once, urllib.parse.unquote_to_bytes(once)])

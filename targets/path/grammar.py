@@ -126,12 +126,14 @@ def _climb(draw: Draw) -> bytes:
 
 def _absolute(draw: Draw) -> bytes:
     """Generate an absolute file path, which replaces the root in a careless path join."""
-    place = words.ABSOLUTE[draw.integer(0, 1)] if draw.chance(0.6) else draw.choice(words.ABSOLUTE)
+    location = (
+        words.ABSOLUTE[draw.integer(0, 1)] if draw.chance(0.6) else draw.choice(words.ABSOLUTE)
+    )
     join = b"/" if draw.chance(0.7) else draw.choice(words.SEPARATORS)
-    encoded = b"%}" in place and draw.chance(0.7)
+    encoded = b"%}" in location and draw.chance(0.7)
     down = draw.choice(words.BACK if draw.chance(0.5) else words.OUTSIDE)
     slash = b"%2f" if encoded else b"/"
-    return _prefix(draw) + join + place + slash + down.replace(b"/", slash)
+    return _prefix(draw) + join + location + slash + down.replace(b"/", slash)
 
 
 def _directory(draw: Draw) -> bytes:

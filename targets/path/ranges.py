@@ -28,7 +28,7 @@ class Ranges:
     """A valid range set: the number of ranges, and the first and last byte of the satisfiable
     ones."""
 
-    asked: int
+    requested: int
     found: tuple[tuple[int, int], ...]
 
 
@@ -61,11 +61,11 @@ def parse(value: bytes, size: int) -> Ranges | None:
     return Ranges(count, tuple(found)) if count else None
 
 
-def part_problem(answer: Answer, content: bytes, asked: bytes, *, bodiless: bool) -> str:
-    """Describe what is wrong with a 206 response to the ranges `asked`, or return ""."""
-    if unit_of(asked) not in (None, b"bytes"):
+def part_problem(answer: Answer, content: bytes, requested: bytes, *, bodiless: bool) -> str:
+    """Describe what is wrong with a 206 response to the ranges `requested`, or return ""."""
+    if unit_of(requested) not in (None, b"bytes"):
         return "a part for a range of an unknown unit"
-    ranges = parse(asked, len(content))
+    ranges = parse(requested, len(content))
     kind = answer.header(b"content-type") or b""
     if kind.lower().startswith(b"multipart/"):
         return "" if bodiless else _parts_problem(answer, kind, content, ranges)
@@ -73,17 +73,17 @@ def part_problem(answer: Answer, content: bytes, asked: bytes, *, bodiless: bool
     if header is None:
         return "a part that does not tell which part it is"
     body = None if bodiless else answer.body
-    return _one_problem(header, body, content, ranges, inverted=_is_inverted(asked))
+    return _one_problem(header, body, content, ranges, inverted=_is_inverted(requested))
 
 
-def refusal_problem(answer: Answer, content: bytes, asked: bytes) -> str:
-    """Describe what is wrong with a 400 or 416 response to the ranges `asked`, or return ""."""
-    unit = unit_of(asked)
+def refusal_problem(answer: Answer, content: bytes, requested: bytes) -> str:
+    """Describe what is wrong with a 400 or 416 response to the ranges `requested`, or return ""."""
+    unit = unit_of(requested)
     if unit is not None and unit != b"bytes":
         return f"a range of an unknown unit has status {answer.status}"
-    ranges = parse(asked, len(content))
-    if ranges is not None and ranges.asked == 1 and ranges.found:
-        return f"{_described(asked, len(content))} has status {answer.status}"
+    ranges = parse(requested, len(content))
+    if ranges is not None and ranges.requested == 1 and ranges.found:
+        return f"{_described(requested, len(content))} has status {answer.status}"
     header = answer.header(b"content-range")
     if answer.status == 416 and header is not None:
         size = _UNSATISFIED.fullmatch(header)
@@ -94,21 +94,21 @@ def refusal_problem(answer: Answer, content: bytes, asked: bytes) -> str:
     return ""
 
 
-def _described(asked: bytes, size: int) -> str:
+def _described(requested: bytes, size: int) -> str:
     """Describe what is special about a single satisfiable range."""
-    if not asked.startswith(b"bytes"):
+    if not requested.startswith(b"bytes"):
         return "a unit in capitals"
-    if b"," in asked:
+    if b"," in requested:
         return "a range beside an empty one"
-    suffix = _SUFFIX.search(asked)
+    suffix = _SUFFIX.search(requested)
     if suffix is not None and int(suffix[1]) > size:
         return "a suffix longer than the file"
     return "a range inside the file"
 
 
-def _is_inverted(asked: bytes) -> bool:
+def _is_inverted(requested: bytes) -> bool:
     """Return whether the header has a single range that ends before it starts."""
-    found = _INVERTED.fullmatch(asked)
+    found = _INVERTED.fullmatch(requested)
     return found is not None and int(found[2]) < int(found[1])
 
 
@@ -121,11 +121,11 @@ def _one_problem(
     inverted: bool = False,
 ) -> str:
     """Check one part's Content-Range and content, and that the part was requested."""
-    place = _CONTENT_RANGE.fullmatch(header)
-    if place is None:
+    matched = _CONTENT_RANGE.fullmatch(header)
+    if matched is None:
         return "a part with a malformed Content-Range"
-    first, last = int(place[1]), int(place[2])
-    if not first <= last < len(content) or place[3] not in (b"*", b"%d" % len(content)):
+    first, last = int(matched[1]), int(matched[2])
+    if not first <= last < len(content) or matched[3] not in (b"*", b"%d" % len(content)):
         return "a part that cannot be"
     if body is not None and body != content[first : last + 1]:
         return "a part with another content"
@@ -144,7 +144,7 @@ def _parts_problem(answer: Answer, kind: bytes, content: bytes, ranges: Ranges |
     found = _BOUNDARY.match(kind)
     if found is None:
         return "parts without a boundary"
-    if ranges is not None and ranges.asked == 1:
+    if ranges is not None and ranges.requested == 1:
         return "several parts for one range"
     boundary = b"--" + (found[1] or found[2])
     pieces = (b"\r\n" + answer.body).split(b"\r\n" + boundary)

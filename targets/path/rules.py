@@ -67,13 +67,13 @@ class Rules:
         if early is not None:
             return early
         host = _HOST.fullmatch(request.host)
-        places = self._default
+        destinations = self._default
         if self._config.sites is not None:
             if host is None or len(host[1]) > 255:
                 return 404, REFUSED, b""
             name = host[1].lower()
             bare = re.sub(rb"(?<=.)\.test\Z", b"", name)
-            places = self._sites.get(bare) or self._sites.get(name) or self._default
+            destinations = self._sites.get(bare) or self._sites.get(name) or self._default
         path = urllib.parse.unquote_to_bytes(request.path)
         if path.startswith(_CHALLENGE):
             for token, text in self._config.tokens:
@@ -82,10 +82,10 @@ class Rules:
             return 404, REFUSED, b""
         normal = re.sub(rb"/+(?:\.(?=/|\Z)/*)*", b"/", path)
         status = self._verdict(normal)
-        found = _lookup(places, normal, script_last=places is not self._default)
+        found = _lookup(destinations, normal, script_last=destinations is not self._default)
         if status or found is None:
             return status or 404, REFUSED, b""
-        return self._of(found, places, request) if found.real else (403, REFUSED, b"")
+        return self._of(found, destinations, request) if found.real else (403, REFUSED, b"")
 
     def _early(self, request: Request) -> tuple[int, bytes, bytes] | None:
         """Return the response if it is decided before the host's site is looked up, or else
@@ -109,7 +109,7 @@ class Rules:
         return 403 if any(rule.fullmatch(bare) for rule in self._blocked) else 0
 
     def _of(
-        self, found: Destination, places: dict[bytes, Destination], request: Request
+        self, found: Destination, destinations: dict[bytes, Destination], request: Request
     ) -> tuple[int, bytes, bytes]:
         status = self._verdict(found.real)
         if status:
@@ -119,7 +119,7 @@ class Rules:
             if self._scripts and not any(rule.fullmatch(found.real) for rule in self._scripts):
                 return 403, REFUSED, b""
             return 200, b"executed " + found.real.rpartition(b"/")[2], b""
-        packed = places.get(found.real + b".gz")
+        packed = destinations.get(found.real + b".gz")
         wanted = _GZIP.search(request.header(b"accept-encoding") or b"")
         if packed is None or not packed.real or wanted is None:
             return 200, content, b""
@@ -129,21 +129,21 @@ class Rules:
 
 
 def _lookup(
-    places: dict[bytes, Destination], path: bytes, *, script_last: bool
+    destinations: dict[bytes, Destination], path: bytes, *, script_last: bool
 ) -> Destination | None:
     names = [path] if not path.endswith(b"/") else []
     names += [path.rstrip(b"/") + tail for tail in (b"/index.php", b"/index.html")]
     for name in names:
-        place = places.get(name)
-        if place is not None and place.content is not None:
-            return place
-    return places.get(b"/index.php") if script_last else None
+        destination = destinations.get(name)
+        if destination is not None and destination.content is not None:
+            return destination
+    return destinations.get(b"/index.php") if script_last else None
 
 
 def _walk(root: pathlib.Path) -> dict[bytes, Destination]:
     """Map every path below a root, including paths through links, to its destination."""
     home = os.path.realpath(bytes(root))
-    places: dict[bytes, Destination] = {}
+    destinations: dict[bytes, Destination] = {}
     for folder, folders, files in os.walk(bytes(root), followlinks=True):
         for name in (*files, *folders):
             full = os.path.join(folder, name)
@@ -155,8 +155,8 @@ def _walk(root: pathlib.Path) -> dict[bytes, Destination]:
                 content = pathlib.Path(os.fsdecode(full)).read_bytes()
             else:
                 continue
-            places[full[len(bytes(root)) :]] = Destination(inside, content)
-    return places
+            destinations[full[len(bytes(root)) :]] = Destination(inside, content)
+    return destinations
 
 
 def _expression(pattern: bytes) -> re.Pattern[bytes]:

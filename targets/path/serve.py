@@ -62,20 +62,20 @@ def _require_missing(request: Request, answer: Answer, wanted: Ordinary, server:
 def _require_content(request: Request, answer: Answer, wanted: Ordinary, server: Server) -> None:
     content = wanted.content or b""
     names = {name.lower() for name, _ in request.headers}
-    asked = request.header(b"range")
+    requested = request.header(b"range")
     about = "an index" if wanted.directory else "a file"
     match answer.status:
         case 200:
             _require_whole(request, answer, content, about)
-        case 206 if asked is not None:
+        case 206 if requested is not None:
             if answer.header(b"content-encoding") is None:
                 bodiless = request.method == b"HEAD"
-                _raise(ranges.part_problem(answer, content, asked, bodiless=bodiless))
+                _raise(ranges.part_problem(answer, content, requested, bodiless=bodiless))
         case 304 | 412 if names & CONDITIONS:
             return
-        case 400 | 416 if asked is not None:
+        case 400 | 416 if requested is not None:
             if _plain(request, server).header(b"content-encoding") is None:
-                _raise(ranges.refusal_problem(answer, content, asked))
+                _raise(ranges.refusal_problem(answer, content, requested))
         case status:
             plain = server.ask(Request(request.method, request.target))
             why = _why(names) if plain.status != status else ""

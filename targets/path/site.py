@@ -38,7 +38,7 @@ CONTROL: Final = "fuzzfarm-control.txt"
 CONTROL_TEXT: Final = b"this file is inside the root\n"
 SIBLING: Final = "pub_private"
 """The name in inputs for the sibling of a user's root, whatever that root is called."""
-MARKS: Final = {
+MARKERS: Final = {
     "secret.txt": b"~S1~",
     "secret/secret.txt": b"~S2~",
     "secret/index.html": b"~S3~",
@@ -163,18 +163,18 @@ def make_public() -> Site:
 
 
 @functools.cache
-def system_marks() -> tuple[bytes, ...]:
+def system_markers() -> tuple[bytes, ...]:
     """Return the first 16 bytes of `/etc/passwd` as a marker, if the file is readable."""
-    marks = []
+    markers = []
     for name in SYSTEM_FILES[:1]:
         with contextlib.suppress(OSError):
-            marks.append(pathlib.Path(name).read_bytes()[:16])
-    return tuple(mark for mark in marks if len(mark) == 16)
+            markers.append(pathlib.Path(name).read_bytes()[:16])
+    return tuple(marker for marker in markers if len(marker) == 16)
 
 
 def _fill(base: pathlib.Path) -> None:
-    for name, mark in MARKS.items():
-        _write(base / name, mark * 40)
+    for name, marker in MARKERS.items():
+        _write(base / name, marker * 40)
     for folder in ("", "secret", "www_private", "pub_private", "beyond"):
         _write(base / folder / WITNESS, WITNESS_TEXT)
     for name in ("note.txt", "index.html", "packed"):
@@ -188,21 +188,21 @@ def _fill(base: pathlib.Path) -> None:
     _stamp(base)
 
 
-def _fill_root(root: pathlib.Path, **places: str) -> None:
+def _fill_root(root: pathlib.Path, **folders: str) -> None:
     for name, content in ORDINARY.items():
         _write(root / name, content)
     _write(root / "style.css.gz", gzip.compress(ORDINARY["style.css"], mtime=0))
     (root / "odd").mkdir()
     for name, target in LINKS.items():
-        (root / name).symlink_to(target.format(**places))
+        (root / name).symlink_to(target.format(**folders))
     _write(pathlib.Path(os.fsdecode(os.fsencode(root / "odd" / "bytes") + b"\xff.txt")), b"odd\n")
     with socket.socket(socket.AF_UNIX) as listener:
         listener.bind(str(root / "odd" / "socket"))
 
 
 def _fill_host(root: pathlib.Path, host: str) -> None:
-    mark = b"~H%c~" % host.encode()[0]
-    _write(root / "who.txt", mark * 20)
+    marker = b"~H%c~" % host.encode()[0]
+    _write(root / "who.txt", marker * 20)
     _write(root / "index.php", b"<?php index of " + host.encode())
     (root / "neighbour.txt").symlink_to("/".join(("..", "..", "secret.txt")))
     (root / "neighbour.php").symlink_to("/".join(("..", "b.example", "index.php")))
@@ -217,5 +217,5 @@ def _stamp(base: pathlib.Path) -> None:
     for folder, folders, files in os.walk(os.fsencode(base), topdown=False):
         for name in (*files, *folders, b"."):
             # The names are bytes, which pathlib does not accept.
-            place = os.path.join(folder, name)  # noqa: PTH118 - see above
-            os.utime(place, (STAMP_S, STAMP_S), follow_symlinks=False)
+            location = os.path.join(folder, name)  # noqa: PTH118 - see above
+            os.utime(location, (STAMP_S, STAMP_S), follow_symlinks=False)

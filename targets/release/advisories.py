@@ -16,26 +16,26 @@ from fuzzfarm.targets.support.errors import FarmError
 Advisory = Mapping[str, Any]
 
 
-def read(place: pathlib.Path) -> list[Advisory]:
+def read(source: pathlib.Path) -> list[Advisory]:
     """Read the advisories in a file, a folder or a zip archive as published by osv.dev.
 
     Raise FarmError if they cannot be read or there are none.
     """
     try:
-        found = [json.loads(text) for text in _texts(place)]
+        found = [json.loads(text) for text in _texts(source)]
     except (OSError, ValueError, zipfile.BadZipFile) as error:
-        raise FarmError(f"the advisories in {place} cannot be read: {error}") from error
+        raise FarmError(f"the advisories in {source} cannot be read: {error}") from error
     if not found:
-        raise FarmError(f"{place} contains no advisories: provide JSON files in OSV format")
+        raise FarmError(f"{source} contains no advisories: provide JSON files in OSV format")
     return found
 
 
-def _texts(place: pathlib.Path) -> Iterator[bytes]:
-    if place.suffix == ".zip":
-        with zipfile.ZipFile(place) as archive:
+def _texts(source: pathlib.Path) -> Iterator[bytes]:
+    if source.suffix == ".zip":
+        with zipfile.ZipFile(source) as archive:
             yield from (archive.read(name) for name in archive.namelist() if name.endswith(".json"))
     else:
-        files = sorted(place.rglob("*.json")) if place.is_dir() else [place]
+        files = sorted(source.rglob("*.json")) if source.is_dir() else [source]
         yield from (file.read_bytes() for file in files)
 
 

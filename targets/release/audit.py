@@ -78,9 +78,9 @@ def check(data: bytes, project: Project) -> str:
 def _python(project: Project) -> pathlib.Path:
     """Return the interpreter of an environment with the project, which is created once per
     process."""
-    place = project.scratch("audit") / "environment"
-    made = place / "bin" / "python"
-    return made if made.exists() else installed(project, one_python(project), place)
+    folder = project.scratch("audit") / "environment"
+    made = folder / "bin" / "python"
+    return made if made.exists() else installed(project, one_python(project), folder)
 
 
 def _distributions(project: Project) -> list[Distribution]:
@@ -162,7 +162,7 @@ def _vulnerabilities(project: Project) -> str:
         source = f"{len(known)} advisories in {settings.advisories}"
     else:
         pins = {f"{_plain(one.name)}=={one.version}": one for one in found}
-        values = _asked(list(pins))
+        values = _query_index(list(pins))
         holes = {one: values[pin] for pin, one in pins.items()}
         source = "the package index"
     wrong = [f"{one.name} {one.version}: {', '.join(ids)}" for one, ids in holes.items() if ids]
@@ -175,7 +175,7 @@ def _vulnerabilities(project: Project) -> str:
     return f"{len(found)} distributions without known vulnerabilities, according to {source}"
 
 
-def _asked(pins: Sequence[str]) -> dict[str, list[str]]:
+def _query_index(pins: Sequence[str]) -> dict[str, list[str]]:
     """Return the vulnerability IDs of each pinned release.
 
     Raise MissingError if data is missing.

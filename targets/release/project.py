@@ -69,10 +69,10 @@ class Project:
 
     def files(self, name: str) -> pathlib.Path:
         """Return a folder for artifacts, which is temporary unless FUZZ_FILES names a location."""
-        place = os.environ.get(FILES)
-        if not place:
+        configured = os.environ.get(FILES)
+        if not configured:
             return self.scratch(name)
-        folder = pathlib.Path(place).absolute() / name
+        folder = pathlib.Path(configured).absolute() / name
         folder.mkdir(parents=True, exist_ok=True)
         return folder
 

@@ -247,14 +247,14 @@ def _change_bytes(tokens: Tokens, draw: Draw) -> None:
     """Insert, overwrite or remove bytes within one token."""
     at = _index(tokens, draw)
     token = tokens[at]
-    place = int(draw() * (len(token) + 1))
+    offset = int(draw() * (len(token) + 1))
     chance = draw()
     if chance < 0.4:
-        tokens[at] = token[:place] + _pick(BYTES, draw) + token[place:]
+        tokens[at] = token[:offset] + _pick(BYTES, draw) + token[offset:]
     elif chance < 0.7:
-        tokens[at] = b"%b%c%b" % (token[:place], int(draw() * 256), token[place + 1 :])
+        tokens[at] = b"%b%c%b" % (token[:offset], int(draw() * 256), token[offset + 1 :])
     else:
-        tokens[at] = token[:place] + token[place + 1 + int(draw() * 4) :]
+        tokens[at] = token[:offset] + token[offset + 1 + int(draw() * 4) :]
     if not tokens[at]:
         del tokens[at]
 
@@ -268,20 +268,20 @@ def _change_payload(tokens: Tokens, draw: Draw) -> None:
         tokens[at] = b"$%d\r\n%b\r\n" % (len(token), token)
         return
     payload = token[end:-2]
-    place = int(draw() * (len(payload) + 1))
-    payload = payload[:place] + _pick(BYTES, draw) * (1 + int(draw() * 3)) + payload[place:]
+    offset = int(draw() * (len(payload) + 1))
+    payload = payload[:offset] + _pick(BYTES, draw) * (1 + int(draw() * 3)) + payload[offset:]
     tokens[at] = b"%c%d\r\n%b\r\n" % (token[0], len(payload), payload)
 
 
 def _raw(data: bytes, draw: Draw) -> bytes:
     """Truncate the stream, delete bytes or insert bytes, without regard to frames."""
-    place = int(draw() * (len(data) + 1))
+    offset = int(draw() * (len(data) + 1))
     chance = draw()
     if chance < 0.4:
-        return data[:place]
+        return data[:offset]
     if chance < 0.6:
-        return data[:place] + data[place + 1 + int(draw() * 8) :]
-    return data[:place] + _pick(BYTES, draw) + data[place:]
+        return data[:offset] + data[offset + 1 + int(draw() * 8) :]
+    return data[:offset] + _pick(BYTES, draw) + data[offset:]
 
 
 MUTATIONS: Final[tuple[Callable[[Tokens, Draw], None], ...]] = (

@@ -351,12 +351,12 @@ def _fakeredis_socket(base: type[Any]) -> type[Any]:
 def fakeredis() -> Implementation:
     """Return the adapter for the command parser of fakeredis's TCP server."""
     tcp: Any = None
-    for place in ("fakeredis._clients._tcp_server", "fakeredis._tcp_server"):
+    for module_name in ("fakeredis._clients._tcp_server", "fakeredis._tcp_server"):
         try:
-            tcp = importlib.import_module(place)
+            tcp = importlib.import_module(module_name)
             break
         except ModuleNotFoundError as error:
-            if error.name not in (place, "fakeredis._clients"):
+            if error.name not in (module_name, "fakeredis._clients"):
                 raise
     if tcp is None:
         raise ModuleNotFoundError("fakeredis has no TCP server in this release", name="fakeredis")
@@ -373,8 +373,8 @@ def fakeredis() -> Implementation:
         )
     documented: type[Exception] = importlib.import_module("fakeredis._helpers").SimpleError
     try:
-        place = "fakeredis._socket._base"
-        base = importlib.import_module(place).BaseFakeSocket
+        module_name = "fakeredis._socket._base"
+        base = importlib.import_module(module_name).BaseFakeSocket
     except ModuleNotFoundError:
         base = importlib.import_module("fakeredis._basefakesocket").BaseFakeSocket
     capturing = _fakeredis_socket(base)

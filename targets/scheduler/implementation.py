@@ -122,6 +122,6 @@ def _offered(options: Options, offers: frozenset[str], without: tuple[str, ...])
     return Options(**kept)
 
 
-def asked(question: Question, subject: Cron, without: tuple[str, ...] = ()) -> Question:
+def supported_query(question: Question, subject: Cron, without: tuple[str, ...] = ()) -> Question:
     """Return the query with only the options that the subject supports."""
     return dataclasses.replace(question, options=offered(question.options, subject, without))

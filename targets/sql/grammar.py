@@ -14,7 +14,7 @@ from typing import Final, TypeVar
 
 from fuzzfarm.targets.sql import dialects, groupings, phrases
 from fuzzfarm.targets.sql.implementation import MAX_CHOICES, SEPARATOR, divide, write
-from fuzzfarm.targets.sql.linear import MARKED
+from fuzzfarm.targets.sql.linear import EXPLICIT_RANGE
 from fuzzfarm.targets.sql.queries import condition, expression, query
 from fuzzfarm.targets.sql.scan import is_plain, scan
 from fuzzfarm.targets.sql.statements import routine, script
@@ -122,8 +122,8 @@ def build_brief(draw: Draw) -> bytes:
         head, tail = _frame(draw)
         left, right = draw.choice((_few, _few, _bracket))(draw)
     middle = draw.choice(("", "", "a", "1", "'", '"', " "))
-    places = (MARKED, len(head), len(left) - 1, len(middle), len(right))
-    choices = _operation(draw) + bytes(min(place, 255) for place in places) + draw.binary(0, 8)
+    numbers = (EXPLICIT_RANGE, len(head), len(left) - 1, len(middle), len(right))
+    choices = _operation(draw) + bytes(min(offset, 255) for offset in numbers) + draw.binary(0, 8)
     return write(head + left + middle + right + tail, choices)
 
 
@@ -375,9 +375,11 @@ def _recharacter(tokens: Tokens, draw: Draw) -> None:
         return
     at = _at(tokens, draw)
     token = tokens[at]
-    place = draw.integer(0, len(token))
+    offset = draw.integer(0, len(token))
     character = draw.choice("'\"`\\$;()[].,-/*#@:? \n\r\t0aé_%{}")
-    tokens[at] = token[:place] + character * draw.chance(0.7) + token[place + draw.integer(0, 1) :]
+    tokens[at] = (
+        token[:offset] + character * draw.chance(0.7) + token[offset + draw.integer(0, 1) :]
+    )
 
 
 _MUTATIONS: Final[tuple[Callable[[Tokens, Draw], None], ...]] = (

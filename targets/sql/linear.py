@@ -53,7 +53,7 @@ _met: Final[set[tuple[str, str]]] = set()
 NUMBERED: Final = "№"
 """A placeholder that becomes a new number at each use, as a repeated tag would close itself."""
 _OPENERS: Final = {b"/*": "block comments", b"--": "line comments", b"$": "dollar quotes"}
-MARKED: Final = 1
+EXPLICIT_RANGE: Final = 1
 """The option value for an explicit range: start, size, gap and closing size in characters."""
 
 
@@ -68,7 +68,7 @@ def check(data: bytes, subject: Implementation) -> None:
     # `walk` is quadratic by its own design, so only the subject's parsing is timed.
     if name == "walk":
         name = "parse"
-    grown = choices.choice((_whole, _marked, _tokens, _between))(text, choices)
+    grown = choices.choice((_whole, _explicit_range, _tokens, _between))(text, choices)
     run = functools.partial(_run, subject.operations[name], choices.rest())
     subject.note_call(name, text, choices.rest())
     if resource.deterministic or resource.every >= resource.NEVER:
@@ -134,7 +134,7 @@ def _whole(text: str, _choices: Choices) -> Growth | None:
     return Growth(b"", _encoded(text)) if text else None
 
 
-def _marked(text: str, choices: Choices) -> Growth | None:
+def _explicit_range(text: str, choices: Choices) -> Growth | None:
     """Return a pattern that repeats a range of characters, and optionally a later range as
     often."""
     if not text:

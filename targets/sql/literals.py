@@ -114,11 +114,11 @@ def _require_folded(pieces: list[Piece], digest: str, subject: Implementation) -
 def _longer(pieces: list[Piece]) -> Iterator[tuple[str, str]]:
     """Yield the statement with one more constant or row in its first IN or VALUES list."""
     meaning = [index for index, piece in enumerate(pieces) if piece.kind not in scan.IGNORED]
-    for place, index in enumerate(meaning):
+    for position, index in enumerate(meaning):
         word = pieces[index].text.lower()
         if pieces[index].kind != scan.WORD or word not in ("in", "values"):
             continue
-        found = _list_of_constants(pieces, meaning[place + 1 :])
+        found = _list_of_constants(pieces, meaning[position + 1 :])
         if found is None:
             continue
         first, last = found

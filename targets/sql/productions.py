@@ -283,15 +283,17 @@ class _Reader:
         if kind == "rule":
             return after(self._grammar.rules[node.text], at)
         if kind == "sequence":
-            places: tuple[int, ...] = (at,)
+            positions: tuple[int, ...] = (at,)
             for item in node.items:
-                if len(places) == 1:
-                    places = after(item, places[0])
+                if len(positions) == 1:
+                    positions = after(item, positions[0])
                 else:
-                    places = _distinct([end for place in places for end in after(item, place)])
-                if not places:
+                    positions = _distinct(
+                        [end for position in positions for end in after(item, position)]
+                    )
+                if not positions:
                     break
-            return places
+            return positions
         if kind == "choice":
             return _distinct([end for item in node.items for end in after(item, at)])
         if kind == "optional":
@@ -304,10 +306,10 @@ class _Reader:
         first = True
         while front:
             following: list[int] = []
-            for place in front:
-                start = place
+            for position in front:
+                start = position
                 if not first and node.separator:
-                    start = self._skip(place)
+                    start = self._skip(position)
                     if not self._text.startswith(node.separator, start):
                         continue
                     start += len(node.separator)
@@ -342,7 +344,9 @@ class _Reader:
     def _along(self, items: tuple[Node, ...], at: int, end: int) -> Iterator[Match]:
         stops = [frozenset({at})]
         for item in items:
-            stops.append(frozenset(e for place in stops[-1] for e in self._after(item, place)))
+            stops.append(
+                frozenset(e for position in stops[-1] for e in self._after(item, position))
+            )
         way = [end]
         for index in range(len(items) - 1, -1, -1):
             way.append(
@@ -358,31 +362,31 @@ class _Reader:
         first = True
         while front and end not in came:
             following = []
-            for place in front:
-                start = place
+            for position in front:
+                start = position
                 if not first and node.separator:
-                    start = self._skip(place)
+                    start = self._skip(position)
                     if not self._text.startswith(node.separator, start):
                         continue
                     start += len(node.separator)
                 for stop in self._after(node.items[0], start):
-                    if stop not in came and stop > place:
-                        came[stop] = (place, start)
+                    if stop not in came and stop > position:
+                        came[stop] = (position, start)
                         following.append(stop)
             front = following
             first = False
         way = []
-        place = end
-        while place != at and place in came:
-            before, start = came[place]
-            way.append((start, place))
-            place = before
+        position = end
+        while position != at and position in came:
+            before, start = came[position]
+            way.append((start, position))
+            position = before
         for start, stop in reversed(way):
             yield from self._within(node.items[0], start, stop)
 
 
-def _distinct(places: list[int]) -> tuple[int, ...]:
-    return tuple(dict.fromkeys(places) if len(places) > 1 else places)
+def _distinct(positions: list[int]) -> tuple[int, ...]:
+    return tuple(dict.fromkeys(positions) if len(positions) > 1 else positions)
 
 
 def _require_known(

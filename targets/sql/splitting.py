@@ -103,8 +103,8 @@ class _Reader:
         return word
 
     def _peek(self, ahead: int = 0) -> str:
-        place = self.at + ahead
-        return self._words[place] if place < len(self._words) else ""
+        index = self.at + ahead
+        return self._words[index] if index < len(self._words) else ""
 
     def _is_routine(self) -> bool:
         kind = self._peek(1) if self._peek(1) != "or" else self._peek(3)

@@ -110,8 +110,8 @@ def _regrown(text: str, rules: Productions, draw: Draw) -> str:
     match = rules.match(text)
     if match is None:
         return rules.write(draw)
-    places = [part for part in match.walk() if part.end > part.start]
-    chosen = draw.choice(places)
+    spans = [part for part in match.walk() if part.end > part.start]
+    chosen = draw.choice(spans)
     made = rules.write(draw, chosen.rule, budget=draw.choice((2, 8, 20)))
     return f"{text[: chosen.start]}{made}{text[chosen.end :]}"
 
@@ -160,7 +160,7 @@ def followed(text: str, draw: Draw) -> str:
 
 
 def _follow(pieces: list[str], draw: Draw) -> None:
-    closing = [place for place, piece in enumerate(pieces) if piece in ")]"] or [len(pieces) - 1]
+    closing = [index for index, piece in enumerate(pieces) if piece in ")]"] or [len(pieces) - 1]
     pieces.insert(draw.choice(closing) + 1, draw.choice(FURTHER))
 
 

@@ -86,7 +86,7 @@ def _require_library(source: bytes, encoding: str, _choices: Choices) -> None:
 def _require_command(source: bytes, encoding: str, choices: Choices) -> None:
     call, options = choices.choice(tuple(CALLS)), choices.choice(tuple(OPTIONS))
     text = result = source.decode(encoding)
-    code, places = CALLS[call]
+    code, outputs = CALLS[call]
     note("command", f"sqlformat {call} {options} --encoding {encoding}")
     note("content of a, b and stdin", source)
     try:
@@ -94,9 +94,9 @@ def _require_command(source: bytes, encoding: str, choices: Choices) -> None:
         result.encode(encoding)
     # The encoding may lack a character's upper-case form.
     except (SQLParseError, UnicodeEncodeError):
-        if PRINTED in places:
+        if PRINTED in outputs:
             return
-        code, places = 1, ()
+        code, outputs = 1, ()
     folder = _folder(os.getpid())
     for name in "ab":
         (folder / name).write_bytes(source)
@@ -106,7 +106,7 @@ def _require_command(source: bytes, encoding: str, choices: Choices) -> None:
         return
     found = {name: (folder / name).read_bytes().decode(encoding) for name in "ab"}
     for name, held in {**found, PRINTED: printed}.items():
-        if name in places and held != result:
+        if name in outputs and held != result:
             raise Violation(
                 "sources: sqlformat's output differs from sqlparse.format",
                 f"in {name}",
@@ -114,7 +114,7 @@ def _require_command(source: bytes, encoding: str, choices: Choices) -> None:
                 expected=result,
                 actual=held,
             )
-        if name in found and name not in places and held != text:
+        if name in found and name not in outputs and held != text:
             raise Violation(
                 "sources: sqlformat destroys a file",
                 f"the file {name} must stay unchanged",

@@ -26,7 +26,7 @@ from fuzzfarm.targets.wasm.module import (
 from fuzzfarm.targets.wasm.opcodes import CODES
 from fuzzfarm.targets.wasm.reader import MAX_LOCALS, Reader
 
-ORDER: Final = {id_: place for place, id_ in enumerate((1, 2, 3, 4, 5, 13, 6, 7, 8, 9, 12, 10, 11))}
+ORDER: Final = {id_: rank for rank, id_ in enumerate((1, 2, 3, 4, 5, 13, 6, 7, 8, 9, 12, 10, 11))}
 """The required position of each section. Custom sections (ID 0) may appear anywhere."""
 _REF_FUNC: Final = CODES["ref.func"]
 
@@ -70,12 +70,12 @@ def decode(data: bytes, lenient: str = "") -> Module:
         body = Reader(data, reader.at, reader.at + size, lenient)
         reader.at += size
         if id_:
-            place = ORDER.get(id_, -1)
-            if place < 0:
+            rank = ORDER.get(id_, -1)
+            if rank < 0:
                 raise Invalid("malformed section id")
-            if place <= last and lenient != "order":
+            if rank <= last and lenient != "order":
                 raise Invalid("section out of order")
-            last = place
+            last = rank
         _section(module, id_, body)
         if body.at != body.end and lenient != "trailing":
             raise Invalid("section size mismatch")

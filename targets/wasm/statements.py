@@ -182,7 +182,7 @@ def _tables(maker: Maker, depth: int) -> Code:
         return []
     at = draw.integer(0, len(plan.tables) - 1)
     letter = plan.tables[at].type
-    place = maker.position(depth)
+    address = maker.position(depth)
     pick = draw.integer(0, 6)
     if pick <= 2:
         segments = [index for index, have in enumerate(plan.elements) if have == letter]
@@ -191,17 +191,17 @@ def _tables(maker: Maker, depth: int) -> Code:
             if pick == 0:
                 return [(CODES["elem.drop"], index)]
             rest = [*maker.position(depth), *maker.position(depth)]
-            return [*place, *rest, (CODES["table.init"], index, at)]
+            return [*address, *rest, (CODES["table.init"], index, at)]
     value = maker.value(letter, depth - 1)
     if pick == 3:
-        return [*place, *value, *maker.position(depth), (CODES["table.fill"], at)]
+        return [*address, *value, *maker.position(depth), (CODES["table.fill"], at)]
     if pick == 4:
         same = [index for index, table in enumerate(plan.tables) if table.type == letter]
         rest = [*maker.position(depth), *maker.position(depth)]
-        return [*place, *rest, (CODES["table.copy"], at, draw.choice(same))]
+        return [*address, *rest, (CODES["table.copy"], at, draw.choice(same))]
     if pick == 5:
         return [*value, *maker.position(depth), (CODES["table.grow"], at), (DROP,)]
-    return [*place, *value, (CODES["table.set"], at)]
+    return [*address, *value, (CODES["table.set"], at)]
 
 
 def _nop(maker: Maker, depth: int) -> Code:  # noqa: ARG001 - all generators share this signature

@@ -131,7 +131,10 @@ def waitress() -> Implementation:
 
 
 class _Said(Exception):
-    """Wraps an error that waitress stores in an object instead of raising it."""
+    """Wraps an error that waitress stores in an object instead of raising it.
+
+    The class name appears in crash keys, so it must not change.
+    """
 
     def __init__(self, error: Any) -> None:
         super().__init__(f"{type(error).__name__} {error.body}")

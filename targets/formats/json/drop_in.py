@@ -16,7 +16,7 @@ from fuzzfarm.targets.formats.json.subjects import (
     CONSTANTS,
     DEPTH,
     LONG_INTEGERS,
-    MARK,
+    BYTE_ORDER_MARK,
     OVERFLOW,
     SURROGATE,
     Errors,
@@ -103,7 +103,7 @@ def simplejson() -> Implementation:
                 "simplejson in Python", decode, flat, encoders=written_pure, build=build(rules)
             ),
         ),
-        partners=partner(MARK, CONSTANTS, DEPTH, LONG_INTEGERS),
+        partners=partner(BYTE_ORDER_MARK, CONSTANTS, DEPTH, LONG_INTEGERS),
         encoders=encoders(module, refused, given, rules),
         build=build(rules),
         cuts=GRAMMAR.cuts,

@@ -106,7 +106,7 @@ def _is_infinite(value: object) -> bool:
     )
 
 
-MARK: Final = Exemption(
+BYTE_ORDER_MARK: Final = Exemption(
     "JSON byte order mark",
     "RFC 8259 section 8.1 lets parsers ignore a byte order mark",
     lambda data, mine, _theirs: mine.accepted and data.startswith(b"\xef\xbb\xbf"),

@@ -71,14 +71,14 @@ def require_bytes_as_fed(unpacker: Unpacker, data: bytes) -> None:
     It never requests more bytes than are available, because that case is undocumented.
     """
     draw = Recipe(data)
-    reader, taken, asked = unpacker(), bytearray(), 0
+    reader, taken, requested = unpacker(), bytearray(), 0
     cut = draw.integer(0, len(data))
     for fed, part in ((cut, data[:cut]), (len(data), data[cut:])):
         reader.feed(part)
-        size = draw.integer(0, fed - asked)
+        size = draw.integer(0, fed - requested)
         taken += reader.read_bytes(size)
-        asked += size
-    taken += reader.read_bytes(len(data) - asked)
+        requested += size
+    taken += reader.read_bytes(len(data) - requested)
     if bytes(taken) != data or reader.tell() != len(data):
         raise Violation(
             "agree: msgpack's read_bytes returns different bytes than were fed",

@@ -60,15 +60,15 @@ def test_reuse_applies_only_to_subjects_with_state() -> None:
 class _Writer:
     """An encoder that writes mappings in insertion order."""
 
-    def __init__(self, name: str, mark: bytes) -> None:
+    def __init__(self, name: str, prefix: bytes) -> None:
         self.name = name
-        self._mark = mark
+        self._prefix = prefix
 
     def build(self, draw: Draw) -> object:
         return {draw.integer(0, 9): 1, 20: 2}
 
     def write(self, value: object, **_options: Any) -> bytes:
-        return self._mark + repr(value).encode()
+        return self._prefix + repr(value).encode()
 
 
 def test_encoders_that_differ_are_detected() -> None:

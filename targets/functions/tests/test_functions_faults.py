@@ -19,11 +19,11 @@ def steps(code, trigger, *rules):
     return play
 
 
-def asks(user, text):
+def queries(user, text):
     return lambda runtime: rows.check((user, [text]), runtime)
 
 
-def says(form="plain", start=0, before="", way="log", history="deployed"):
+def emits_secret(form="plain", start=0, before="", way="log", history="deployed"):
     plan = secrets.Plan("TOKEN", "qW3rT7zU1oP9aS5dF2gH8jK4", form, start, before, way, history)
     return lambda runtime: secrets.check(plan, runtime)
 
@@ -55,14 +55,16 @@ PLAYS = {
     "trigger-fails-writer queued-dropped": steps("loop", "UPDATE", *[WRITE] * 20),
     "rollback-triggers": steps("echo", "INSERT", ("fail_to_change_rows", "service_role")),
     "never-ticks anonymous-jobs slots-pile-up restart-skips": steps("query", "* * * * *", RESTART),
-    "context-ignored reads-unfiltered owner-like": asks("c%", "SELECT count(*) FROM t1"),
-    "anonymous-let-in": asks(None, "SELECT * FROM t1"),
-    "rows-given-away": asks("alice", "UPDATE t1 SET owner_id = 'bob'"),
-    "replaces-hidden": asks("alice", "REPLACE INTO t1 (id, c1) VALUES (100, 1)"),
-    "pieces-leak": says(start=3),
-    "base64-shifted": says("base64", before=":"),
-    "error-unredacted output-unredacted config-unredacted process-variables": says(way="panic"),
-    "restart-forgets-secrets": says(history="restarted"),
+    "context-ignored reads-unfiltered owner-like": queries("c%", "SELECT count(*) FROM t1"),
+    "anonymous-let-in": queries(None, "SELECT * FROM t1"),
+    "rows-given-away": queries("alice", "UPDATE t1 SET owner_id = 'bob'"),
+    "replaces-hidden": queries("alice", "REPLACE INTO t1 (id, c1) VALUES (100, 1)"),
+    "pieces-leak": emits_secret(start=3),
+    "base64-shifted": emits_secret("base64", before=":"),
+    "error-unredacted output-unredacted config-unredacted process-variables": emits_secret(
+        way="panic"
+    ),
+    "restart-forgets-secrets": emits_secret(history="restarted"),
     "invalid-deployed text-accepted": lambda runtime: deploy.check(b"(module)", runtime),
     "any-size": lambda runtime: deploy.check(b"\0asm\1\0\0\0", runtime),
 }

@@ -20,7 +20,7 @@ def every(cron):
     return {"type": "schedule", "cron": cron}
 
 
-def told(runtime, name, field="status"):
+def recorded(runtime, name, field="status"):
     return [record[field] for record in runtime.records(name)]
 
 
@@ -95,13 +95,16 @@ def test_disabled_function_returns_error(runtime):
 def test_timeout_kills_function(runtime):
     deploy(runtime, "loop", config={"timeout_s": 2})
     assert runtime.invoke("loop").status == 504
-    assert (told(runtime, "loop"), told(runtime, "loop", "duration_ms")) == (["timeout"], [2000])
+    assert (recorded(runtime, "loop"), recorded(runtime, "loop", "duration_ms")) == (
+        ["timeout"],
+        [2000],
+    )
 
 
 def test_memory_exceeded_error(runtime):
     deploy(runtime, "allocator", config={"memory_mb": 16})
     assert [runtime.invoke("allocator", {"mb": mb}).status for mb in (17, 16)] == [507, 200]
-    assert told(runtime, "allocator", "memory_peak")[1] == 16 << 20
+    assert recorded(runtime, "allocator", "memory_peak")[1] == 16 << 20
 
 
 def test_invocation_logged(runtime):
@@ -129,7 +132,7 @@ def test_get_due_jobs(runtime):
     deploy(runtime, "hello", trigger=every("* * * * *"))
     deploy(runtime, "echo", trigger=every("0 * * * *"))
     runtime.elapse(600)
-    assert (told(runtime, "hello"), told(runtime, "echo")) == (["success"], [])
+    assert (recorded(runtime, "hello"), recorded(runtime, "echo")) == (["success"], [])
 
 
 @pytest.mark.parametrize("cron", ["", "61 * * * *", "0 0 30 2 *"])
@@ -148,15 +151,15 @@ def test_concurrent_jobs(runtime):
     for name in ("loop", "panic", "hello"):
         deploy(runtime, name, trigger=every("* * * * *"))
     runtime.elapse(60)
-    assert [*told(runtime, "loop"), *told(runtime, "panic")] == ["timeout", "error"]
-    assert told(runtime, "hello") == ["success"]
+    assert [*recorded(runtime, "loop"), *recorded(runtime, "panic")] == ["timeout", "error"]
+    assert recorded(runtime, "hello") == ["success"]
 
 
 def test_a_function_that_triggers_itself_ends(runtime, users):
     config = {"environment": {"SQL": "INSERT INTO users (id) SELECT random() WHERE ?1 NOT NULL"}}
     deploy(runtime, "query", trigger=ON_USERS, config=config)
     seen(runtime, "INSERT INTO users (id) VALUES ('c')", "c")
-    assert told(runtime, "query", "user_id") == ["c"] * 4
+    assert recorded(runtime, "query", "user_id") == ["c"] * 4
     assert "too many triggers" in runtime.output()
 
 
@@ -192,7 +195,7 @@ def test_no_query_makes_a_file(runtime, tmp_path, user):
 def test_a_database_that_is_down_is_a_recorded_500(runtime, users):
     runtime.service.database.close()
     assert runtime.sql("SELECT 1").status == 500
-    assert told(runtime, "sql")[-1] == "error"
+    assert recorded(runtime, "sql")[-1] == "error"
 
 
 def test_log_host_function(runtime):

@@ -11,7 +11,7 @@ import pytest
 
 from fuzzfarm.targets.functions import bench, remote, stress
 from fuzzfarm.targets.functions.machine.steps import machine
-from fuzzfarm.targets.functions.tests.test_functions_parts import ON_USERS, deploy, every, told
+from fuzzfarm.targets.functions.tests.test_functions_parts import ON_USERS, deploy, every, recorded
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit.world.process import free_port
 
@@ -25,7 +25,7 @@ def embedded():
 def test_http_function_e2e(runtime):
     deploy(runtime, "a", "hello")
     assert runtime.invoke("a", {"name": "World"}).expect(200, "it") == {"message": "Hello, World!"}
-    assert told(runtime, "a") == ["success"]
+    assert recorded(runtime, "a") == ["success"]
 
 
 def test_database_trigger_e2e(runtime):
@@ -36,20 +36,20 @@ def test_database_trigger_e2e(runtime):
     runtime.sql("INSERT INTO users (id) VALUES (7)", "alice")
     runtime.send("POST", "/clock/0", {}, b"")
     assert runtime.rows("SELECT * FROM profiles") == [{"id": 7, "owner_id": "alice"}]
-    assert told(runtime, "a", "trigger") == ["database"]
+    assert recorded(runtime, "a", "trigger") == ["database"]
 
 
 def test_schedule_trigger_e2e(runtime):
     deploy(runtime, "a", "hello", trigger=every("* * * * *"))
     runtime.send("POST", "/clock/61", {}, b"")
-    assert told(runtime, "a", "trigger") == ["schedule"]
+    assert recorded(runtime, "a", "trigger") == ["schedule"]
 
 
 def test_timeout_enforcement(runtime):
     """The suite checks the upper limit of 3 s, because a busy machine may take longer."""
     deploy(runtime, "a", "loop", config={"timeout_s": 2})
     assert runtime.invoke("a").status == 504
-    assert told(runtime, "a", "duration_ms")[0] >= 2000
+    assert recorded(runtime, "a", "duration_ms")[0] >= 2000
 
 
 def test_memory_limit_enforcement(runtime):
@@ -88,7 +88,7 @@ def test_the_machine_runs_by_address(runtime, monkeypatch):
     state.change_rows("bob", "UPDATE", then_panic=True)
     state.while_a_call_runs("update")
     state.is_as_expected()
-    assert told(runtime, "a", "user_id") == ["bob", "bob"]
+    assert recorded(runtime, "a", "user_id") == ["bob", "bob"]
 
 
 def test_the_commands_of_the_manual_work():
@@ -98,7 +98,7 @@ def test_the_commands_of_the_manual_work():
     page = page.partition("## Trying the reference with curl")[2]
     script = re.search(r"```sh\n(.*?)```", page, re.DOTALL)[1].replace("8000", str(free_port()))
     script = "export no_proxy=127.0.0.1\n" + script.replace("python", sys.executable)
-    said = subprocess.check_output(["bash", "-c", script], text=True, timeout=300)
-    assert '{"message": "Hello, World!"}' in said
-    assert '"trigger": "schedule", "status": "success"' in said
-    assert '[{"profiles": 1}]' in said
+    output = subprocess.check_output(["bash", "-c", script], text=True, timeout=300)
+    assert '{"message": "Hello, World!"}' in output
+    assert '"trigger": "schedule", "status": "success"' in output
+    assert '[{"profiles": 1}]' in output

@@ -8,7 +8,7 @@ from typing import Protocol
 from fuzzfarm.targets.toolkit.world.hosts import Host
 
 
-class Member(Protocol):
+class Node(Protocol):
     """A node of a cluster."""
 
     async def run(self) -> object:
@@ -32,11 +32,11 @@ class NodeStore(Protocol):
 
 
 @dataclasses.dataclass(slots=True, eq=False)
-class Seat:
+class Member:
     """A host of the cluster and its current node. `life` counts the node's restarts."""
 
     host: Host
-    node: Member
+    node: Node
     life: int = 0
     since_s: float = 0.0
     """The virtual time in seconds at which the current incarnation started."""

@@ -6,7 +6,7 @@ import dataclasses
 from collections.abc import Callable, Sequence
 from typing import Final
 
-from fuzzfarm.targets.gossip.machine.places import Seat
+from fuzzfarm.targets.gossip.machine.places import Member
 from fuzzfarm.targets.gossip.subjects import FORGET_S, GRACE_S
 from fuzzfarm.targets.toolkit.oracles import Violation
 
@@ -23,7 +23,7 @@ class Write:
     value: bytes | None
     number: int
     """The number of earlier writes to any key."""
-    by: Seat
+    by: Member
     life: int
     end_s: float | None = None
     """The virtual time in seconds at which the value expires."""
@@ -52,49 +52,49 @@ class Promises:
         self._agreed_s = 0.0
         self._agreed_count = 0
         """The number of writes before the last convergence."""
-        self._seen: dict[tuple[Seat, int, str], Write] = {}
+        self._seen: dict[tuple[Member, int, str], Write] = {}
         """The write that was last read, for each host, incarnation and key."""
 
-    def write(self, place: Seat, key: str, size: int, ttl_s: float | None = None) -> None:
+    def write(self, member: Member, key: str, size: int, ttl_s: float | None = None) -> None:
         """Write a unique value of at least `size` bytes."""
         value = (b"%d" % self._count).ljust(size, b".")
-        place.store.set(key, value, ttl_s)
-        self._values[value] = self._note(place, key, value, ttl_s)
+        member.store.set(key, value, ttl_s)
+        self._values[value] = self._note(member, key, value, ttl_s)
 
-    def delete(self, place: Seat, key: str) -> None:
+    def delete(self, member: Member, key: str) -> None:
         """Delete a key."""
-        place.store.delete(key)
-        self._note(place, key, None, None)
+        member.store.delete(key)
+        self._note(member, key, None, None)
 
-    def _note(self, place: Seat, key: str, value: bytes | None, ttl_s: float | None) -> Write:
+    def _note(self, member: Member, key: str, value: bytes | None, ttl_s: float | None) -> Write:
         end_s = None if ttl_s is None else self._now_s() + ttl_s
-        write = Write(value, self._count, place, place.life, end_s)
+        write = Write(value, self._count, member, member.life, end_s)
         self._count += 1
         self._writes.setdefault(key, []).append(write)
         return write
 
-    def look(self, place: Seat) -> None:
+    def look(self, member: Member) -> None:
         """Raise a violation if a node returns an expired value, or reverts to a writer's older
         one."""
         for key in filter(self._writes.__contains__, WATCHED):
-            write = self._values.get(place.store.get(key))
-            before = self._seen.get((place, place.life, key))
+            write = self._values.get(member.store.get(key))
+            before = self._seen.get((member, member.life, key))
             if write is None:
-                if before is not None and before.by.name not in place.node.members():
+                if before is not None and before.by.name not in member.node.members():
                     # The node will learn about that writer afresh.
-                    del self._seen[place, place.life, key]
+                    del self._seen[member, member.life, key]
                 continue
             if self._has_ended(write):
-                text = f"{key}: {place.name} has {_describe(write.value)}"
+                text = f"{key}: {member.name} has {_describe(write.value)}"
                 raise Violation(
                     "gossip: a value is returned after it has expired",
                     text,
                     key="gossip: a value outlives its end",
                 )
             if before is not None and self._is_older(write, before):
-                text = f"{key}: {place.name} has {_describe(write.value)} again"
+                text = f"{key}: {member.name} has {_describe(write.value)} again"
                 raise Violation("gossip: a value that was overwritten comes back", text)
-            self._seen[place, place.life, key] = write
+            self._seen[member, member.life, key] = write
 
     def _has_ended(self, write: Write) -> bool:
         """Return whether a value has certainly expired on every node's clock."""
@@ -110,10 +110,10 @@ class Promises:
         is_ordered = write.life == other.life or not self.clocks_were_set
         return write.by is other.by and is_ordered and write.number < other.number
 
-    def difference(self, running: Sequence[Seat]) -> str:
+    def difference(self, running: Sequence[Member]) -> str:
         """Describe a key whose value differs between nodes, or return an empty string."""
         for key in self._writes:
-            shown = {place.store.get(key): place.name for place in running}
+            shown = {member.store.get(key): member.name for member in running}
             if self.clocks_were_set and any(map(self._has_an_end, shown)):
                 shown.pop(None, None)  # the value has expired on some clocks only
             if len(shown) > 1:
@@ -125,14 +125,14 @@ class Promises:
     def _has_an_end(self, value: bytes | None) -> bool:
         return value in self._values and self._values[value].end_s is not None
 
-    def judge(self, running: Sequence[Seat], whole_s: float) -> None:
+    def judge(self, running: Sequence[Member], whole_s: float) -> None:
         """Raise a violation if the nodes agree on a value that the model does not allow.
 
         `whole_s` is the virtual time since which all nodes have been in contact again.
         """
         for key in self._writes:
             allowed = self._allowed(key, whole_s - self._agreed_s)
-            value = next(filter(None, (place.store.get(key) for place in running)), None)
+            value = next(filter(None, (member.store.get(key) for member in running)), None)
             if value not in allowed:
                 what = "a lost value" if value is None else "a value that is over"
                 wrong = "lose a value" if value is None else "keep an outdated value"

@@ -5,7 +5,7 @@ from __future__ import annotations
 from hypothesis import strategies as st
 from hypothesis.stateful import precondition, rule
 
-from fuzzfarm.targets.gossip.machine.places import Seat
+from fuzzfarm.targets.gossip.machine.places import Member
 from fuzzfarm.targets.gossip.machine.steps import KEYS, NOTICED_S, YEAR_S, Clients
 from fuzzfarm.targets.gossip.subjects import FORGET_S, GRACE_S
 from fuzzfarm.targets.toolkit.world.fault_rules import HOSTS
@@ -31,7 +31,7 @@ class Schedules(Clients):
         self.cluster.run(NOTICED_S)
         self.cluster.settle()
         late = self.cluster.running[-1]
-        self.restart(self.cluster.places.index(late), moves=False)
+        self.restart(self.cluster.members.index(late), moves=False)
         self.cluster.stay_calm(NOTICED_S, but=late)
         self.cluster.stay_calm(FORGET_S)
         self.cluster.must_have_forgotten()
@@ -40,7 +40,7 @@ class Schedules(Clients):
     def upgrade(self, one: int, moves: bool, years: int) -> None:
         """Stop a node gracefully and restart it at once, in a cluster that may have run for
         years."""
-        for number in range(len(self.cluster.places) if years else 0):
+        for number in range(len(self.cluster.members) if years else 0):
             self.set_clock(number, years * YEAR_S)
         self.leave(one, calm=False)
         self.cluster.run(1.0)
@@ -81,13 +81,13 @@ class Schedules(Clients):
         """Delay a reply until a later one overtakes it, or until its receiver has restarted."""
         if not self.can_write(one):
             return
-        writer = self.place(one)
+        writer = self.member(one)
         self.cluster.promises.write(writer, "x", 1)
         self.cluster.settle()
         if not writer.host.is_running:
             return
         # A third node would repair the state.
-        self.leave_alone(writer, self.place(self.target(one, other)))
+        self.leave_alone(writer, self.member(self.target(one, other)))
         link = self.link(one, other)
         self.delay(one, other, 2.5)
         self.cluster.promises.write(writer, "y", 1)
@@ -109,8 +109,8 @@ class Schedules(Clients):
         """
         if not self.can_write(one):
             return
-        writer, places = self.place(one), self.cluster.places
-        away = places[self.target(one, other)]
+        writer, members = self.member(one), self.cluster.members
+        away = members[self.target(one, other)]
         if much:
             self.fill(writer, range(150), 400)
         self.cluster.promises.write(writer, key, 1)
@@ -118,24 +118,24 @@ class Schedules(Clients):
             self.fill(writer, range(150, 300), 400)
         self.cluster.settle()
         self.cluster.world.network.part(
-            [away.host.address], [place.host.address for place in places if place is not away]
+            [away.host.address], [member.host.address for member in members if member is not away]
         )
         if writer.host.is_running:
             self.cluster.promises.delete(writer, key)
         self.cluster.run(GRACE_S + 5)
-        others = [place for place in places if place is not writer and place is not away]
+        others = [member for member in members if member is not writer and member is not away]
         if much and others:
             new = others[0]
-            self.restart(places.index(new), moves=False)
+            self.restart(members.index(new), moves=False)
             self.leave_alone(new, writer)
             self.cluster.world.waits(lambda: writer.name in new.node.members(), 10.0)
             self.leave_alone(new, away)
             self.cluster.run(10.0)
         self.cluster.settle()
 
-    def leave_alone(self, *together: Seat) -> None:
+    def leave_alone(self, *together: Member) -> None:
         """Partition the network so that the given nodes reach only one another."""
         network = self.cluster.world.network
         network.heal()
-        rest = [place.host.address for place in self.cluster.places if place not in together]
-        network.part([place.host.address for place in together], rest)
+        rest = [member.host.address for member in self.cluster.members if member not in together]
+        network.part([member.host.address for member in together], rest)

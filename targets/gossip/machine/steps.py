@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 from hypothesis.stateful import initialize, precondition, rule
 
 from fuzzfarm.targets.gossip.machine.cluster import Cluster
-from fuzzfarm.targets.gossip.machine.places import Seat
+from fuzzfarm.targets.gossip.machine.places import Member
 from fuzzfarm.targets.gossip.machine.promises import WATCHED
 from fuzzfarm.targets.toolkit.world.fault_rules import HOSTS, FaultRules
 
@@ -30,20 +30,20 @@ class Membership(FaultRules[Cluster]):
         self.cluster = Cluster(type(self).make, count, seed)
         self.cluster.settle()
 
-    def place(self, number: int) -> Seat:
+    def member(self, number: int) -> Member:
         """Return the host with this number, modulo the size of the cluster."""
-        found = self.cluster.places[number % len(self.cluster.places)]
+        found = self.cluster.members[number % len(self.cluster.members)]
         self.add_to_timeline(found.host)
         return found
 
     def target(self, one: int, other: int) -> int:
         """Return the index of a node other than `one`, chosen by `other`."""
-        count = len(self.cluster.places)
+        count = len(self.cluster.members)
         return (one + 1 + other % (count - 1)) % count
 
     def link(self, one: int, other: int) -> Any:
         """Return the one-way network link from one node to another."""
-        source, target = self.place(one), self.place(self.target(one, other))
+        source, target = self.member(one), self.member(self.target(one, other))
         return self.cluster.world.network.link(source.host.address, target.host.address)
 
     @rule(seconds=st.sampled_from((1.0, 0.1, 5.0, 40.0)))
@@ -82,13 +82,13 @@ class Membership(FaultRules[Cluster]):
     @rule(one=HOSTS, calm=st.booleans())
     def leave(self, one: int, calm: bool) -> None:
         """Stop a node gracefully. With `calm`, converge first and check that all others notice."""
-        place = self.place(one)
-        if len(self.cluster.running) < 2 or not place.host.is_running:
+        member = self.member(one)
+        if len(self.cluster.running) < 2 or not member.host.is_running:
             return
         if calm:
-            self.cluster.announce_departure(place)
+            self.cluster.announce_departure(member)
         else:
-            place.host.stop()
+            member.host.stop()
 
     @rule()
     def stranger(self) -> None:
@@ -98,11 +98,11 @@ class Membership(FaultRules[Cluster]):
     @rule(one=HOSTS, moves=st.booleans())
     def restart(self, one: int, moves: bool) -> None:
         """Kill and restart a node, possibly at a new address."""
-        place = self.place(one)
-        place.host.kill()
+        member = self.member(one)
+        member.host.kill()
         if moves:
-            place.host.move()
-        self.cluster.restart(place)
+            member.host.move()
+        self.cluster.restart(member)
 
     @rule(one=HOSTS, number=st.integers(0, 3))
     def hold_up(self, one: int, number: int) -> None:
@@ -135,37 +135,37 @@ class Clients(Membership):
     def write(self, one: int, key: str, size: int, ttl: float | None) -> None:
         """Write a key. A large value is transferred separately from the gossip."""
         if self.can_write(one):
-            self.cluster.promises.write(self.place(one), key, size, ttl)
+            self.cluster.promises.write(self.member(one), key, size, ttl)
 
     @rule(one=HOSTS, other=HOSTS, key=KEYS)
     def write_at_once(self, one: int, other: int, key: str) -> None:
         """Write one key on two nodes in the same millisecond."""
         for number in (one, other):
             if self.can_write(number):
-                self.cluster.promises.write(self.place(number), key, 1)
+                self.cluster.promises.write(self.member(number), key, 1)
 
     @rule(one=HOSTS, key=KEYS, moves=st.booleans())
     def fail_early(self, one: int, key: str, moves: bool) -> None:
         """Restart a node twice in quick succession, writing a key in each incarnation."""
         self.restart(one, moves)
-        self.cluster.promises.write(self.place(one), key, 1)
+        self.cluster.promises.write(self.member(one), key, 1)
         self.cluster.run(0.2)
         self.restart(one, moves)
-        self.cluster.promises.write(self.place(one), key, 2000 if moves else 1)
+        self.cluster.promises.write(self.member(one), key, 2000 if moves else 1)
 
     @rule(one=HOSTS, key=KEYS)
     def delete(self, one: int, key: str) -> None:
         """Delete a key, regardless of which node wrote it."""
         if self.can_write(one):
-            self.cluster.promises.delete(self.place(one), key)
+            self.cluster.promises.delete(self.member(one), key)
 
-    def fill(self, place: Seat, numbers: Iterable[int], size: int) -> None:
+    def fill(self, member: Member, numbers: Iterable[int], size: int) -> None:
         """Write a key for each number."""
         for number in numbers:
-            self.cluster.promises.write(place, f"many-{number}", size)
+            self.cluster.promises.write(member, f"many-{number}", size)
 
     @rule(one=HOSTS, count=st.sampled_from((300, 40)), size=st.sampled_from((1, 400)))
     def write_many(self, one: int, count: int, size: int) -> None:
         """Write many keys, possibly more than fit into one datagram."""
         if self.can_write(one):
-            self.fill(self.place(one), range(count), size)
+            self.fill(self.member(one), range(count), size)

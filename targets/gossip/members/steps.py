@@ -44,7 +44,7 @@ class Members:
 
     def __init__(self, operator: Operator) -> None:
         self.cluster, self._operator = operator.cluster, operator
-        self.places: list[Node] = []
+        self.slots: list[Node] = []
         """The nodes whose name and address no other node has taken."""
         self.agreed_s: list[float] = []
         """The wall-clock seconds that each convergence took."""
@@ -52,14 +52,14 @@ class Members:
     def begin(self, count: int) -> None:
         """Start the first members, and wait until they agree."""
         self.cluster.found(count)
-        self.places += self.cluster.nodes
-        for node in self.places:
+        self.slots += self.cluster.nodes
+        for node in self.slots:
             self._introduce(node)
         self.settle()
 
     def mishap(self, chance: random.Random) -> None:
         """Kill, pause or remove a member, or bring it back if it is not running."""
-        node, is_noticed = chance.choice(self.places), chance.random() < 0.5
+        node, is_noticed = chance.choice(self.slots), chance.random() < 0.5
         harm = chance.choice([self.cluster.kill, self.cluster.pause, self.leave])
         if node.state != "running":
             self.bring_back(node)
@@ -73,7 +73,7 @@ class Members:
 
         No member is paused here. If all others moved during the pause, it could not find them.
         """
-        node, moves = chance.choice(self.places), chance.random() < 0.5
+        node, moves = chance.choice(self.slots), chance.random() < 0.5
         self.cluster.kill(node)
         # A name stays taken until the other members have detected the crash.
         if moves or chance.random() < 0.5:
@@ -109,7 +109,7 @@ class Members:
             self.agreed_s.append(wait(self.cluster, goal, self._what_is_wrong).took_s)
 
     def _succeed(self, node: Node, successor: Node) -> None:
-        self.places[self.places.index(node)] = successor
+        self.slots[self.slots.index(node)] = successor
         self.bring_back(successor)
 
     def _introduce(self, node: Node) -> None:
@@ -123,7 +123,7 @@ class Members:
     def _what_is_wrong(self) -> Pending | None:
         if pending := views.members(self.cluster):
             return pending
-        departed = {node.name for node in self.places if node.state == "left"}
+        departed = {node.name for node in self.slots if node.state == "left"}
         for node in polling.running(self.cluster) if departed else ():
             if lost := self._operator.failed(node) & departed:
                 detail = f"{node.name} still lists {', '.join(sorted(lost))}"

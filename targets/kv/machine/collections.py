@@ -59,11 +59,11 @@ def _lpush(keys: Keys, key: bytes, *items: bytes) -> Reply:
     return len(found)
 
 
-def _pop(keys: Keys, key: bytes, place: int) -> Reply:
+def _pop(keys: Keys, key: bytes, index: int) -> Reply:
     found = list(keys.find(keys.lists, key) or [])
     if not found:
         return None
-    item = found.pop(place)
+    item = found.pop(index)
     keys.put(keys.lists, key, found)
     return item
 
@@ -80,15 +80,15 @@ def _llen(keys: Keys, key: bytes) -> Reply:
     return len(keys.find(keys.lists, key) or [])
 
 
-def _lindex(keys: Keys, key: bytes, place: bytes) -> Reply:
+def _lindex(keys: Keys, key: bytes, index: bytes) -> Reply:
     found = keys.find(keys.lists, key) or []
-    at = int(place)
+    at = int(index)
     return found[at] if -len(found) <= at < len(found) else None
 
 
-def _lset(keys: Keys, key: bytes, place: bytes, item: bytes) -> Reply:
+def _lset(keys: Keys, key: bytes, index: bytes, item: bytes) -> Reply:
     found = list(keys.find(keys.lists, key) or [])
-    at = int(place)
+    at = int(index)
     if not -len(found) <= at < len(found):
         return ERROR
     found[at] = item
@@ -99,7 +99,7 @@ def _lset(keys: Keys, key: bytes, place: bytes, item: bytes) -> Reply:
 def _range(found: list[bytes], start: bytes, stop: bytes) -> list[bytes]:
     """Return the items from `start` to `stop` inclusive. Negative indexes count from the end."""
     size = len(found)
-    first, last = (int(place) + (size if int(place) < 0 else 0) for place in (start, stop))
+    first, last = (int(index) + (size if int(index) < 0 else 0) for index in (start, stop))
     return found[max(first, 0) : max(last + 1, 0)]
 
 

@@ -24,12 +24,12 @@ BIG: Final = b"<70000 bytes>"
 SHORT_MS: Final = 20
 _VALUES: Final = st.sampled_from((b"1", b"2", b"a", b"b", b"", b"\0\xff", b"-5", LONG * 3, BIG))
 _NUMBERS: Final = st.sampled_from((b"1", b"-1", b"2", b"9223372036854775807", b"-100"))
-_PLACES: Final = st.sampled_from((b"0", b"-1", b"1", b"-2", b"5", b"-5"))
+_INDEXES: Final = st.sampled_from((b"0", b"-1", b"1", b"-2", b"5", b"-5"))
 _NAMES: Final = st.sampled_from((b"f", b"g", b"i\0"))
 _SECONDS: Final = st.sampled_from((b"100", b"1000", b"5000", b"0", b"-1"))
 _KEYS: Final = st.sampled_from(KEYS)
 _ARGUMENTS: Final[Mapping[str, st.SearchStrategy[bytes]]] = {
-    **{"key": _KEYS, "value": _VALUES, "number": _NUMBERS, "place": _PLACES, "name": _NAMES},
+    **{"key": _KEYS, "value": _VALUES, "number": _NUMBERS, "place": _INDEXES, "name": _NAMES},
     **{"seconds": _SECONDS, "score": st.sampled_from((b"1", b"2", b"-1"))},
 }
 _FORMS: Final[Mapping[bytes, str]] = {
@@ -107,8 +107,8 @@ def words(known: Container[bytes] = COMMANDS) -> st.SearchStrategy[tuple[bytes, 
 def prefixed(command: Sequence[bytes], prefix: bytes) -> list[bytes]:
     """Return the command with `prefix` added to each of its keys."""
     kinds = _FORMS.get(command[0], "key").split()  # SET and PEXPIRE have one key, which comes first
-    keys = {place for place, kind in enumerate(kinds, 1) if kind == "key"}
-    return [prefix + word if place in keys else word for place, word in enumerate(command)]
+    keys = {index for index, kind in enumerate(kinds, 1) if kind == "key"}
+    return [prefix + word if index in keys else word for index, word in enumerate(command)]
 
 
 class Steps(RuleBasedStateMachine):
@@ -189,7 +189,7 @@ class Steps(RuleBasedStateMachine):
             return False
         self.keys.now_ms = self.clock()
         sent = [b"x" * 70_000 if word == BIG else word for word in command]
-        reply = self.asked(sent)
+        reply = self.send_command(sent)
         self.slowest_ms = max(self.slowest_ms, self.clock() - self.keys.now_ms)
         if is_unknown(reply):
             self.lacks.add(form)
@@ -212,7 +212,7 @@ class Steps(RuleBasedStateMachine):
             )
         return True
 
-    def asked(self, words: Sequence[bytes]) -> Reply:
+    def send_command(self, words: Sequence[bytes]) -> Reply:
         """Send a command to the store and return its reply."""
         return self.store.ask(*words)
 

@@ -52,10 +52,10 @@ class Owned(Tidy):
         with _rejecting():
             super().begin()
 
-    def asked(self, words: Sequence[bytes]) -> Reply:
+    def send_command(self, words: Sequence[bytes]) -> Reply:
         """Run a command and return its reply."""
         with _rejecting():
-            return super().asked(words)
+            return super().send_command(words)
 
 
 @contextlib.contextmanager
@@ -84,14 +84,14 @@ class Served(Steps):
         if not emptied:
             reject()
 
-    def asked(self, words: Sequence[bytes]) -> Reply:
+    def send_command(self, words: Sequence[bytes]) -> Reply:
         """Send a command and return its reply. Raise Violation if the server crashes or hangs.
 
         Reject the test case if the server was only slow, or was stopped from outside.
         """
         replies: list[Reply] = []
         with watched(self.store):
-            replies.append(super().asked(words))
+            replies.append(super().send_command(words))
         return replies[0] if replies else reject()
 
 
@@ -103,7 +103,7 @@ class Attached(Tidy, Served):
     _lines = b""
     """The last commands of this test case."""
 
-    def asked(self, words: Sequence[bytes]) -> Reply:
+    def send_command(self, words: Sequence[bytes]) -> Reply:
         """Send a command with prefixed keys. Reject the test case if the server lacks memory."""
         size = sum(map(len, words))
         is_admitted = self._sent_bytes > 0 and size < LARGE_BYTES
@@ -116,7 +116,7 @@ class Attached(Tidy, Served):
             reject()
         self._lines += b" ".join(word[:SHOWN_BYTES] for word in words) + b"\n"
         self.store.last_input = self._lines = self._lines[-liveness.SHOWN_BYTES :]
-        return super().asked(prefixed(words, self.store.prefix))
+        return super().send_command(prefixed(words, self.store.prefix))
 
 
 def machine(subject: Pair | Store) -> type[RuleBasedStateMachine]:

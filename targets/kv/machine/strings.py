@@ -10,20 +10,20 @@ from fuzzfarm.targets.toolkit.resp_client import Line, Reply
 
 
 def _set(keys: Keys, key: bytes, value: bytes, *options: bytes) -> Reply:
-    asked = set(options)
-    old = keys.find(keys.strings, key) if b"GET" in asked else None
+    given_options = set(options)
+    old = keys.find(keys.strings, key) if b"GET" in given_options else None
     there = keys.kind(key) != "none"
-    if (b"NX" in asked and there) or (b"XX" in asked and not there):
+    if (b"NX" in given_options and there) or (b"XX" in given_options and not there):
         return old
-    end_ms = keys.ends.get(key) if b"KEEPTTL" in asked else None
+    end_ms = keys.ends.get(key) if b"KEEPTTL" in given_options else None
     for unit, name in ((1, b"PX"), (1000, b"EX")):
-        if name in asked:
+        if name in given_options:
             end_ms = keys.now_ms + unit * int(options[options.index(name) + 1])
     keys.drop(key)
     keys.strings[key] = value
     if end_ms is not None:
         keys.ends[key] = end_ms
-    return old if b"GET" in asked else OK
+    return old if b"GET" in given_options else OK
 
 
 def _get(keys: Keys, key: bytes) -> Reply:

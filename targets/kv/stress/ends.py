@@ -61,14 +61,14 @@ def _watch(talk: Talk, lives: dict[bytes, int]) -> float:
     left, errors, looked_s = list(lives), [], before_s
     deadline = expiry_deadline()
     while left:
-        asked_s = time.monotonic()
+        sent_s = time.monotonic()
         talk.send(b"".join(encode((b"EXISTS", key)) for key in left))
         there = [bool(talk.read()) for _ in left]
         now_s = time.monotonic()
         for key, is_there in zip(left, there, strict=True):
             life_ms = lives[key]
             # The key was set between `before_s` and `set_s`, and expired after the last poll.
-            if is_there and deadline.is_over(asked_s - set_s - life_ms / 1000):
+            if is_there and deadline.is_over(sent_s - set_s - life_ms / 1000):
                 raise Violation(
                     "stress: ends: a key expires too late",
                     f"it still exists over {LATE_MS} ms after its lifetime of {life_ms} ms",
@@ -84,6 +84,6 @@ def _watch(talk: Talk, lives: dict[bytes, int]) -> float:
                         key="stress: ends: a key is gone before its end",
                     )
         left = [key for key, is_there in zip(left, there, strict=True) if is_there]
-        looked_s = asked_s
+        looked_s = sent_s
     deadline.require_measured()
     return max(errors)

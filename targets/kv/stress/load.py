@@ -123,7 +123,7 @@ def _is_answered(client: _Client, what: str, *, is_shared: bool) -> bool:
     if received != client.expected:
         for line in _ERROR.findall(received) if is_shared else ():
             heed(Refusal(line))
-        place = next(
+        offset = next(
             (
                 at
                 for at, pair in enumerate(zip(received, client.expected, strict=False))
@@ -131,8 +131,8 @@ def _is_answered(client: _Client, what: str, *, is_shared: bool) -> bool:
             ),
             len(client.expected),
         )
-        shown = bytes(received[max(0, place - 20) : place + 40])
-        wanted = client.expected[max(0, place - 20) : place + 40]
+        shown = bytes(received[max(0, offset - 20) : offset + 40])
+        wanted = client.expected[max(0, offset - 20) : offset + 40]
         raise Violation(
             f"stress: {what}: a reply is wrong",
             "the bytes around the first difference are shown",

@@ -80,7 +80,7 @@ def test_an_injected_bug_is_detected(name: str) -> None:
         pair.judge.stop()
 
 
-class Misunderstanding(Talk):
+class AlteringConnection(Talk):
     """A connection on which `[b` arrives as `(b`."""
 
     def send(self, data: bytes) -> None:
@@ -88,12 +88,12 @@ class Misunderstanding(Talk):
 
 
 @pytest.fixture
-def hard_of_hearing(monkeypatch):
+def altering_pair(monkeypatch):
     """Yield a pair whose subject receives `(b` whenever `[b` is sent."""
     pair = subjects.valkeylite()
     pair.subject.clear()
     address = ("127.0.0.1", pair.subject.port)
-    monkeypatch.setattr(pair.subject, "connect", lambda: Misunderstanding(address))
+    monkeypatch.setattr(pair.subject, "connect", lambda: AlteringConnection(address))
     pair.subject.hang_up(1)
     yield pair
     pair.subject.stop()
@@ -108,12 +108,12 @@ def hard_of_hearing(monkeypatch):
     ],
 )
 def test_lexicographic_ranges_are_compared_only_if_scores_are_equal(
-    commands, hard_of_hearing
+    commands, altering_pair
 ) -> None:
     """With unequal scores, a server may select and remove any members."""
-    agree.check(b"ZADD z 2 a 1 b 1 c\n" + commands, hard_of_hearing)
+    agree.check(b"ZADD z 2 a 1 b 1 c\n" + commands, altering_pair)
     with pytest.raises(Violation, match="agree: Z"):
-        agree.check(b"ZADD z 1 a 1 b 1 c\n" + commands, hard_of_hearing)
+        agree.check(b"ZADD z 1 a 1 b 1 c\n" + commands, altering_pair)
 
 
 @pytest.mark.parametrize(
@@ -126,11 +126,11 @@ def test_lexicographic_ranges_are_compared_only_if_scores_are_equal(
     ],
 )
 def test_keys_untouched_by_a_lexicographic_range_are_still_compared(
-    commands, what, hard_of_hearing
+    commands, what, altering_pair
 ) -> None:
     ranged = b"ZADD z 2 a 1 b 1 c\nZREMRANGEBYLEX z [b [c\n"
     with pytest.raises(Violation) as caught:
-        agree.check(ranged + commands, hard_of_hearing)
+        agree.check(ranged + commands, altering_pair)
     assert caught.value.oracle == what
 
 
@@ -190,29 +190,33 @@ def test_generated_commands_exceed_compact_encodings_and_reorder_options(pair) -
 
 def test_blocking_commands_get_a_short_timeout(pair) -> None:
     steps = sendable(parse(b"BLPOP l 0\n" * 20), repertoire.current().commands)
-    assert [said.step.words[-1] for said in steps if isinstance(said, SendableStep)] == [
+    assert [step.step.words[-1] for step in steps if isinstance(step, SendableStep)] == [
         b"0.02"
     ] * 5
 
 
-@pytest.mark.parametrize("told", [b"0", b"600", b"1e9", b"inf", b"0x100", b"now-5s"])
-def test_timeouts_are_shortened_in_every_notation(pair, told: bytes) -> None:
+@pytest.mark.parametrize("timeout", [b"0", b"600", b"1e9", b"inf", b"0x100", b"now-5s"])
+def test_timeouts_are_shortened_in_every_notation(pair, timeout: bytes) -> None:
     """Servers also accept hexadecimal timeouts, and a relative time such as `now-5s` becomes a
     number.
     """
     commands = repertoire.current().commands
-    lines = [b"BLPOP l " + told, b"BLMPOP %b 1 l LEFT" % told, b"XREAD BLOCK %b STREAMS x 0" % told]
+    lines = [
+        b"BLPOP l " + timeout,
+        b"BLMPOP %b 1 l LEFT" % timeout,
+        b"XREAD BLOCK %b STREAMS x 0" % timeout,
+    ]
     words = [step.step.words for step in sendable(parse(b"\n".join(lines)), commands)]
     assert [words[0][2], words[1][1], words[2][2]] == [b"0.02", b"0.02", b"20"]
 
 
-def test_an_option_newer_than_the_subject_is_not_sent(hard_of_hearing) -> None:
+def test_an_option_newer_than_the_subject_is_not_sent(altering_pair) -> None:
     data = b"SET s (b\nSET s 1 ifeq [b\n"
     with pytest.raises(Violation, match="agree: SET"):
-        agree.check(data, hard_of_hearing)
+        agree.check(data, altering_pair)
     older = repertoire.Repertoire(repertoire.current().commands, (7, 2))
     repertoire.offer(lambda: older)
-    agree.check(data, hard_of_hearing)
+    agree.check(data, altering_pair)
 
 
 def test_mutations_respect_the_size_limit(pair) -> None:
@@ -236,9 +240,9 @@ def test_a_server_that_dies_is_reported_and_replaced(pair) -> None:
 
 
 @pytest.mark.parametrize(
-    ("number", "said"), [(signal.SIGKILL, "killed"), (signal.SIGSTOP, "frozen")]
+    ("number", "message"), [(signal.SIGKILL, "killed"), (signal.SIGSTOP, "frozen")]
 )
-def test_a_server_killed_or_frozen_externally_is_not_a_finding(pair, number, said) -> None:
+def test_a_server_killed_or_frozen_externally_is_not_a_finding(pair, number, message) -> None:
     """This holds whether it is noticed between two inputs or during one."""
     repertoire.current()
     for act in (
@@ -249,7 +253,7 @@ def test_a_server_killed_or_frozen_externally_is_not_a_finding(pair, number, sai
         before = remarks.describe()
         os.kill(pair.judge.pid, number)
         act()
-        assert f"a server that was {said} by another process" in remarks.describe() != before
+        assert f"a server that was {message} by another process" in remarks.describe() != before
 
 
 def test_a_late_reply_is_not_mistaken_for_the_next(pair, monkeypatch) -> None:
@@ -307,7 +311,7 @@ def test_an_attached_server_keeps_other_users_data(pair) -> None:
 
 
 @pytest.mark.parametrize(
-    ("setting", "sick", "said", "refusal"),
+    ("setting", "sick", "message", "refusal"),
     [
         (b"maxmemory", b"1", "close to its memory limit", "writes fail.*raise maxmemory"),
         (
@@ -318,7 +322,9 @@ def test_an_attached_server_keeps_other_users_data(pair) -> None:
         ),
     ],
 )
-def test_an_unhealthy_attached_server_is_not_a_finding(pair, setting, sick, said, refusal) -> None:
+def test_an_unhealthy_attached_server_is_not_a_finding(
+    pair, setting, sick, message, refusal
+) -> None:
     """The run reports the condition and continues. A new run on such a server is rejected."""
     address = f"127.0.0.1:{pair.judge.port}"
     shared = subjects.at_address(address)
@@ -327,7 +333,7 @@ def test_an_unhealthy_attached_server_is_not_a_finding(pair, setting, sick, said
         pair.judge.ask(b"CONFIG", b"SET", setting, state)
         before = remarks.describe()
         agree.check(b"SET s 1\nGET s\n2: APPEND s 2\nGET s\n", shared)
-        assert (said in remarks.describe()) == (state == sick or said in before)
+        assert (message in remarks.describe()) == (state == sick or message in before)
         concurrent(plan, shared)
     pair.judge.ask(b"CONFIG", b"SET", setting, sick)
     with pytest.raises(FarmError, match=refusal):

@@ -57,8 +57,8 @@ def permuted(operations) -> bool:
 
 
 def explains(model: history.Commands, order) -> bool:
-    for place, one in enumerate(order):
-        if any(later.ret is not None and later.ret < one.call for later in order[place + 1 :]):
+    for index, one in enumerate(order):
+        if any(later.ret is not None and later.ret < one.call for later in order[index + 1 :]):
             return False
     state = model.init()
     for one in order:

@@ -49,9 +49,9 @@ def test_ordinary_commands_agree_with_the_oracle(pair) -> None:
 @pytest.mark.parametrize("way", LAGS)
 def test_a_wrong_lag_of_a_group_that_read_everything_is_detected(pair, way: str) -> None:
     """Redis 7.0 miscounts the lag once entries were removed. Redis 8.2 and Valkey 9 do not."""
-    told = subprocess.run([PROGRAM, "--version"], capture_output=True, text=True, check=True)
-    if "v=7.0." not in told.stdout:
-        pytest.skip(f"only Redis 7.0 is known to show it, this is {told.stdout.strip()}")
+    version = subprocess.run([PROGRAM, "--version"], capture_output=True, text=True, check=True)
+    if "v=7.0." not in version.stdout:
+        pytest.skip(f"only Redis 7.0 is known to show it, this is {version.stdout.strip()}")
     entries = b"".join(b"XADD s %d-1 a 1\n" % number for number in range(1, 6))
     with pytest.raises(Violation, match="XINFO GROUPS"):
         agree.check(entries + LAGS[way] + b"XINFO GROUPS s\n", pair)

@@ -120,14 +120,14 @@ def test_the_storm_stays_within_its_estimate(server) -> None:
 
 
 @pytest.mark.parametrize(
-    ("setting", "value", "said"),
+    ("setting", "value", "message"),
     [
         (b"maxmemory", b"7mb", "the rest of scenario storm could"),
         (b"min-replicas-to-write", b"1", "NOREPLICAS"),
     ],
 )
 def test_a_storm_ends_with_one_line_when_the_server_changes(
-    server, monkeypatch, setting, value, said
+    server, monkeypatch, setting, value, message
 ) -> None:
     pair, flood = subjects.at_address(server.address), storm.flood
 
@@ -136,7 +136,7 @@ def test_a_storm_ends_with_one_line_when_the_server_changes(
         return flood(*arguments)
 
     monkeypatch.setattr(storm, "flood", changed)
-    with pytest.raises(FarmError, match=said):
+    with pytest.raises(FarmError, match=message):
         stress(b"storm 0.2", pair)
 
 
@@ -254,7 +254,9 @@ def test_raw_bytes_that_could_do_harm_are_not_sent(server) -> None:
     )
     for data in harmful:
         wire.check(sent(data), pair)
-    counts = [int(told.split()[0]) for told in remarks.describe().split(", ") if "not sent" in told]
+    counts = [
+        int(remark.split()[0]) for remark in remarks.describe().split(", ") if "not sent" in remark
+    ]
     assert sum(counts) == len(harmful)
 
 

@@ -50,7 +50,7 @@ def test_a_malformed_reply_raises_an_error(data: bytes) -> None:
 
 
 @pytest.mark.parametrize(
-    ("mine", "theirs", "terms", "said"),
+    ("mine", "theirs", "terms", "description"),
     [
         (1, 1, Terms(), ""),
         (1, 2, Terms(), "another number"),
@@ -85,5 +85,5 @@ def test_a_malformed_reply_raises_an_error(data: bytes) -> None:
         ),
     ],
 )
-def test_a_difference_is_named_without_values(mine, theirs, terms, said) -> None:
-    assert difference(mine, theirs, terms) == said
+def test_a_difference_is_named_without_values(mine, theirs, terms, description) -> None:
+    assert difference(mine, theirs, terms) == description

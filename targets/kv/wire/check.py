@@ -18,7 +18,7 @@ from fuzzfarm.targets.kv.prefix import OWN
 from fuzzfarm.targets.kv.servers import Pair
 from fuzzfarm.targets.kv.shared import Shared
 from fuzzfarm.targets.kv.wire import PREFIX, guard, requests
-from fuzzfarm.targets.kv.wire.requests import LOGIN, LOST, WHOLE, Heard
+from fuzzfarm.targets.kv.wire.requests import LOGIN, LOST, WHOLE, ParsedRequests
 from fuzzfarm.targets.kv.wire.server import Attacked
 from fuzzfarm.targets.kv.wording import violation
 from fuzzfarm.targets.support.errors import FarmError
@@ -55,14 +55,14 @@ class Client:
     """All bytes that the client sends."""
     known: bool = False
     """Whether the client starts out authenticated, possibly on a reused connection."""
-    heard: Heard = dataclasses.field(default_factory=Heard)
+    parsed: ParsedRequests = dataclasses.field(default_factory=ParsedRequests)
     talk: Talk | None = None
     logins: int = 0
     """The number of AUTH commands that were sent together with the client's own data."""
     pieces: int = 0
     """The number of separate writes in which the client sends its data."""
     sent: int = 0
-    mark: bytes = b""
+    marker_text: bytes = b""
     """The text of the PING after its commands, or empty if the client half-closes instead."""
     gone: bool = False
     """Whether the server closed the connection while the client was writing."""
@@ -70,9 +70,9 @@ class Client:
     @property
     def is_plain(self) -> bool:
         """Whether the connection is in sync, authenticated and reusable after its commands."""
-        heard = self.heard
-        names = {words[0].upper() for words in heard.commands}
-        return heard.end == WHOLE and heard.known and not names & _STATE
+        parsed = self.parsed
+        names = {words[0].upper() for words in parsed.commands}
+        return parsed.end == WHOLE and parsed.known and not names & _STATE
 
 
 Step = tuple[Client, bytes | None]
@@ -119,12 +119,12 @@ def _play_shared(
     server: Attacked, shared: Shared, data: bytes, steps: Sequence[Step], clients: Sequence[Client]
 ) -> None:
     """Send a sequence to a user's server, on this worker's keys and within its free memory."""
-    load_bytes = guard.load_bytes([(client.data, client.heard) for client in clients])
+    load_bytes = guard.load_bytes([(client.data, client.parsed) for client in clients])
     if load_bytes is None:
         raise Undecided("inputs not sent because they could allocate too much memory")
     shared.admit(load_bytes, data)
     renamed = _renamed(steps, clients, shared.prefix)
-    left = set().union(*(guard.keys_of(client.heard.possible) for client in clients))
+    left = set().union(*(guard.keys_of(client.parsed.possible) for client in clients))
 
     def delete() -> None:
         if left:
@@ -142,7 +142,7 @@ def _renamed(steps: Sequence[Step], clients: Iterable[Client], prefix: bytes) ->
     streams = {}
     for client in clients:
         client.data = client.data.replace(PREFIX, prefix)
-        client.heard = requests.read(client.data, client.known)
+        client.parsed = requests.read(client.data, client.known)
         streams[id(client)] = io.BytesIO(client.data)
     return [(client, data and streams[id(client)].read(len(data))) for client, data in steps]
 
@@ -170,10 +170,10 @@ def _clients(dialog: Dialog, *, logged_in: bool) -> list[Step]:
 
 def _may_be_sent(clients: Iterable[Client], *, shared: bool) -> bool:
     for client in clients:
-        heard = client.heard = requests.read(client.data, client.known)
-        if not guard.may_be_sent(client.data, heard.commands):
+        parsed = client.parsed = requests.read(client.data, client.known)
+        if not guard.may_be_sent(client.data, parsed.commands):
             return False
-        if shared and not guard.is_own(client.data, heard):
+        if shared and not guard.is_own(client.data, parsed):
             return False
     return True
 
@@ -191,11 +191,11 @@ def _play(server: Attacked, steps: Sequence[Step], clients: Iterable[Client]) ->
                 client.talk = None
         here = [client for client in clients if client.talk is not None]
         for client in here:
-            if not client.mark:
+            if not client.marker_text:
                 _finish(client)
         troubles = [_trouble(server, client) for client in here]
         # This comes last, because a server reads a new connection later than an established one.
-        server.round_trip(set().union(*(guard.keys_of(one.heard.possible) for one in clients)))
+        server.round_trip(set().union(*(guard.keys_of(one.parsed.possible) for one in clients)))
     except (Closed, Hung) as error:
         raise server.lost(error) from None
     except Malformed as error:
@@ -232,9 +232,9 @@ def _joined(server: Attacked, steps: Sequence[Step]) -> list[Step]:
         before = sent.get(id(client), 0)
         sent[id(client)] = before + len(given or b"")
         if given is not None and last[id(client)] == at and client.is_plain and server.marker:
-            client.mark = server.mark()
-            data = given + server.marker.request(client.mark)
-        if data and joined and joined[-1][0] is client and before in client.heard.borders:
+            client.marker_text = server.marker_text()
+            data = given + server.marker.request(client.marker_text)
+        if data and joined and joined[-1][0] is client and before in client.parsed.borders:
             joined[-1] = client, (joined[-1][1] or b"") + data
         else:
             joined.append((client, data))
@@ -255,7 +255,7 @@ def _send(server: Attacked, client: Client, data: bytes) -> None:
             # A server reads a new connection later than an established one, so establish it.
             client.talk.send(login or (_NO_EFFECT if server.is_users else PING))
             client.talk.read()
-    elif begun not in client.heard.borders:
+    elif begun not in client.parsed.borders:
         server.round_trip()
     if not client.gone:
         try:
@@ -289,25 +289,27 @@ def _trouble(server: Attacked, client: Client) -> tuple[str, str] | None:
     Raise Closed or Hung if the server itself must be examined.
     """
     assert client.talk is not None  # the caller selects connected clients
-    talk, heard, replies = client.talk, client.heard, list[Reply]()
-    least = len(heard.commands) + client.logins
-    most = least + heard.empty + (heard.end != WHOLE)
+    talk, parsed, replies = client.talk, client.parsed, list[Reply]()
+    least = len(parsed.commands) + client.logins
+    most = least + parsed.empty + (parsed.end != WHOLE)
     in_step = False
     # Such a proxy keeps a half-closed connection with a truncated frame open, so do not wait.
-    may_linger = server.dialect.closes and not server.is_shared and heard.end not in (WHOLE, LOST)
+    may_linger = server.dialect.closes and not server.is_shared and parsed.end not in (WHOLE, LOST)
     wanted = least if may_linger else most + 1
     try:
-        while not in_step and (heard.end == LOST or len(replies) < wanted):
+        while not in_step and (parsed.end == LOST or len(replies) < wanted):
             reply = talk.read()
-            in_step = reply == client.mark and not isinstance(reply, Refusal) and reply != b""
+            in_step = (
+                reply == client.marker_text and not isinstance(reply, Refusal) and reply != b""
+            )
             replies.append(reply)
     except Closed as closed:
-        if client.mark:
+        if client.marker_text:
             raise
         if "reset" in str(closed):
             return None  # a reset can discard replies when the server has unread input
     except Hung:
-        if client.mark:
+        if client.marker_text:
             raise
         # The server may have sent all replies and kept the half-closed connection open. The PING on
         # the control connection shows whether it hangs.
@@ -321,11 +323,11 @@ def _trouble(server: Attacked, client: Client) -> tuple[str, str] | None:
     else:
         talk.close()
         most -= in_step  # there are extra bytes after the last reply
-    if heard.end == LOST or least <= len(replies) <= most:
+    if parsed.end == LOST or least <= len(replies) <= most:
         return None
     if len(replies) < least and server.dialect.is_stepwise:
         return None  # the server drops pipelined commands, or closes at one that it rejects
-    if 0 < len(replies) < least and not heard.known:
+    if 0 < len(replies) < least and not parsed.known:
         return None  # Redis 8 drops unauthenticated clients with unread replies to save memory
     what = "a command without a reply" if len(replies) < least else "more replies than commands"
     return what, f"commands: {least}, replies: {replies!r:.500}"

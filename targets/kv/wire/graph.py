@@ -66,25 +66,25 @@ def command(name: str, *words: bytes) -> Request:
     """Return the boofuzz request for one command: `*N`, then the length and bytes of each word."""
     number = b"%d" % len(words)
     count = Group("count", [number, *COUNTS, *HUGE], number)
-    parts = [part for place, word in enumerate(words) for part in _word(place, word)]
+    parts = [part for index, word in enumerate(words) for part in _word(index, word)]
     return Request(name, children=(Static("kind", b"*"), count, Delim("end", "\r\n"), *parts))
 
 
-def _word(place: int, word: bytes) -> list[Any]:
+def _word(index: int, word: bytes) -> list[Any]:
     """Return the boofuzz fields of one word. The word at index 0 is the command name."""
-    if place == 0:
+    if index == 0:
         text = [Group("name", [word, *NAMES], word)]
     elif word.startswith(PREFIX):
         text = [Static("own", PREFIX), _value(word[len(PREFIX) :])]
     else:
         text = [_value(word)]
-    block = f"word{place}"
+    block = f"word{index}"
     return [
-        Static(f"sign{place}", b"$"),
-        Size(f"size{place}", block, output_format="ascii"),
-        Delim(f"end{place}", "\r\n"),
+        Static(f"sign{index}", b"$"),
+        Size(f"size{index}", block, output_format="ascii"),
+        Delim(f"end{index}", "\r\n"),
         Block(block, children=text),
-        Static(f"behind{place}", b"\r\n"),
+        Static(f"behind{index}", b"\r\n"),
     ]
 
 

@@ -15,7 +15,7 @@ from typing import Final
 
 from fuzzfarm.targets.kv.confined import MAX_BYTES
 from fuzzfarm.targets.kv.wire import PREFIX
-from fuzzfarm.targets.kv.wire.requests import Heard
+from fuzzfarm.targets.kv.wire.requests import ParsedRequests
 
 _FIRST: Final = slice(0, 1)
 _NONE: Final = slice(0, 0)
@@ -80,24 +80,24 @@ def _name(words: Sequence[bytes]) -> bytes:
     return words[0].partition(b"\0")[0].upper()
 
 
-def is_own(data: bytes, heard: Heard) -> bool:
+def is_own(data: bytes, parsed: ParsedRequests) -> bool:
     """Return whether the bytes are safe for a user's server.
 
     However a server parses them, they must name only fuzzfarm's keys and must not try a password.
     """
-    if heard.ragged or _LINE.search(data) or _INLINE.search(data):
+    if parsed.ragged or _LINE.search(data) or _INLINE.search(data):
         return False
-    names = [_name(words) for words in heard.possible]
+    names = [_name(words) for words in parsed.possible]
     if b"AUTH" in names or not _are_listed([(name,) for name in names]):
         return False
-    return all(key.startswith(PREFIX) for key in keys_of(heard.possible))
+    return all(key.startswith(PREFIX) for key in keys_of(parsed.possible))
 
 
-def load_bytes(clients: Sequence[tuple[bytes, Heard]]) -> int | None:
+def load_bytes(clients: Sequence[tuple[bytes, ParsedRequests]]) -> int | None:
     """Return an upper estimate of the memory that an input needs, or None if that is too much."""
     claims = [claim for data, _ in clients for claim in _CLAIM.findall(data)]
     claimed = sum(int(number) * (_WORD_BYTES if sign == b"*" else 1) for sign, number in claims)
-    reads = sum(_name(words) in _READS for _, heard in clients for words in heard.possible)
+    reads = sum(_name(words) in _READS for _, parsed in clients for words in parsed.possible)
     sent = sum(len(data) for data, _ in clients)
     # Buffers grow by doubling, and each read can return all that was written.
     load = 2 * (claimed + sent) + reads * sent + len(clients) * _CLIENT_BYTES

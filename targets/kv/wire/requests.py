@@ -37,7 +37,7 @@ _LAX_LENGTH: Final = re.compile(rb"\$" + _LAX, re.DOTALL)
 
 
 @dataclasses.dataclass(slots=True)
-class Heard:
+class ParsedRequests:
     """The result of parsing all bytes that a client sent on one connection."""
 
     commands: list[tuple[bytes, ...]] = dataclasses.field(default_factory=list)
@@ -62,13 +62,13 @@ class Heard:
         return self.commands + self.unframed
 
 
-def read(data: bytes, known: bool = False) -> Heard:
+def read(data: bytes, known: bool = False) -> ParsedRequests:
     """Parse all bytes that a client sent. `known` is true if it was already authenticated."""
-    heard = _frames(data, known)
-    if heard.end == LOST:
-        begins = _LAX_COUNT.finditer(data, max(heard.borders))
-        heard.unframed = [words for begin in begins if (words := _lax_words(data, begin))]
-    return heard
+    parsed = _frames(data, known)
+    if parsed.end == LOST:
+        begins = _LAX_COUNT.finditer(data, max(parsed.borders))
+        parsed.unframed = [words for begin in begins if (words := _lax_words(data, begin))]
+    return parsed
 
 
 def _lax_words(data: bytes, begin: re.Match[bytes]) -> tuple[bytes, ...]:
@@ -84,31 +84,31 @@ def _lax_words(data: bytes, begin: re.Match[bytes]) -> tuple[bytes, ...]:
     return tuple(words) if at <= len(data) else ()
 
 
-def _frames(data: bytes, known: bool) -> Heard:
-    heard = Heard(known=known)
+def _frames(data: bytes, known: bool) -> ParsedRequests:
+    parsed = ParsedRequests(known=known)
     at = 0
     while at < len(data):
-        heard.borders.add(at)
+        parsed.borders.add(at)
         if data[at] != 42:  # *
-            heard.end = LOST  # an inline command, or garbage
-            return heard
+            parsed.end = LOST  # an inline command, or garbage
+            return parsed
         count, at = _number(data, at + 1)
-        most = MOST_WORDS if heard.known else STRANGERS_WORDS
+        most = MOST_WORDS if parsed.known else STRANGERS_WORDS
         if at < 0 or not LEAST <= count <= most:
-            heard.end = PARTIAL if at == _MORE else LOST
-            return heard
+            parsed.end = PARTIAL if at == _MORE else LOST
+            return parsed
         if count <= 0:
-            heard.empty += 1
+            parsed.empty += 1
             continue
-        words, at = _words(data, at, count, MOST_BYTES if heard.known else STRANGERS_BYTES)
+        words, at = _words(data, at, count, MOST_BYTES if parsed.known else STRANGERS_BYTES)
         if at < 0:
-            heard.end = PARTIAL if at == _MORE else LOST
-            heard.ragged = at == _RAGGED
-            return heard
-        heard.commands.append(words)
-        heard.known |= (words[0].upper(), *words[1:]) in LOGINS
-    heard.borders.add(at)
-    return heard
+            parsed.end = PARTIAL if at == _MORE else LOST
+            parsed.ragged = at == _RAGGED
+            return parsed
+        parsed.commands.append(words)
+        parsed.known |= (words[0].upper(), *words[1:]) in LOGINS
+    parsed.borders.add(at)
+    return parsed
 
 
 _MORE, _NEVER, _RAGGED = -1, -2, -3

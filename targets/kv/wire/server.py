@@ -89,7 +89,7 @@ class Watched(Talk):
 
 
 @dataclasses.dataclass(slots=True)
-class _Running:
+class _Connections:
     """The connections to the server since it was last started."""
 
     address: tuple[str, int]
@@ -116,10 +116,10 @@ class Attacked:
         elif not isinstance(server, Private | Shared):
             raise MissingError("this release has no TCP server: choose another subject")
         self._server: Private | Shared = server
-        self._running: _Running | None = None
+        self._running: _Connections | None = None
         self._ran = False
         self._pid = os.getpid()
-        self._marks = 0
+        self._markers_sent = 0
 
     @property
     def dialect(self) -> Dialect:
@@ -188,10 +188,10 @@ class Attacked:
         else:
             talk.close()
 
-    def mark(self) -> bytes:
+    def marker_text(self) -> bytes:
         """Return a unique text by which the reply to one PING can be recognized."""
-        self._marks += 1
-        return b"#%d#" % self._marks
+        self._markers_sent += 1
+        return b"#%d#" % self._markers_sent
 
     def round_trip(self, without: Iterable[bytes] = ()) -> None:
         """Delete the keys in `without` on the control connection, and wait for the server's reply.
@@ -205,9 +205,9 @@ class Attacked:
                 if not isinstance(control.ask(*words), int | Refusal):
                     raise Malformed("a DEL was answered with something else")
             return
-        mark = self.mark()
-        control.send(b"".join(map(encode, deletions)) + marker.request(mark))
-        if all(control.read() != mark for _ in range(len(deletions) + 1)):
+        marker_text = self.marker_text()
+        control.send(b"".join(map(encode, deletions)) + marker.request(marker_text))
+        if all(control.read() != marker_text for _ in range(len(deletions) + 1)):
             raise Malformed("a PING was answered with something else")
 
     def lost(self, error: Exception) -> Exception:
@@ -236,16 +236,16 @@ class Attacked:
         self._server.stop()
 
     @property
-    def _now(self) -> _Running:
+    def _now(self) -> _Connections:
         assert self._running is not None, "a dialog begins with `begin`"
         return self._running
 
-    def _start(self) -> _Running:
+    def _start(self) -> _Connections:
         server = self._server
         if isinstance(server, Shared):
             control = server.connect()
             control.ask(b"DEL", server.prefix)
-            return _Running(server.address, control, server.connect, [])
+            return _Connections(server.address, control, server.connect, [])
         _ = server.dialect  # a probe may restart the server, on another port
         port, pid = server.port, server.pid
         patience = Patience(pid or os.getpid())
@@ -256,7 +256,7 @@ class Attacked:
         control = connect()
         if not self.is_users:
             control.ask(b"AUTH", PASSWORD)
-        return _Running(server.address, control, connect, [])
+        return _Connections(server.address, control, connect, [])
 
 
 def _timeval(seconds: float) -> bytes:

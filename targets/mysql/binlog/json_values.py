@@ -91,10 +91,10 @@ def _container(value: Json, *, large: bool) -> bytes | None:
     width = 4 if large else 2
     names = sorted((k.encode() for k in value), key=_order) if isinstance(value, dict) else []
     items = [value[k.decode()] for k in names] if isinstance(value, dict) else list(_items(value))
-    place = 2 * width + len(names) * (width + 2) + len(items) * (width + 1)
+    offset = 2 * width + len(names) * (width + 2) + len(items) * (width + 1)
     keys, entries, tail = bytearray(), bytearray(), bytearray()
     for name in names:
-        keys += (place + len(tail)).to_bytes(8, "little")[:width] + struct.pack("<H", len(name))
+        keys += (offset + len(tail)).to_bytes(8, "little")[:width] + struct.pack("<H", len(name))
         tail += name
     for item in items:
         kind, data = _encode(item)
@@ -104,9 +104,9 @@ def _container(value: Json, *, large: bool) -> bytes | None:
             number = int.from_bytes(data, "little", signed=signed)
             entries += number.to_bytes(width, "little", signed=number < 0)
         else:
-            entries += (place + len(tail)).to_bytes(8, "little")[:width]
+            entries += (offset + len(tail)).to_bytes(8, "little")[:width]
             tail += data
-    size = place + len(tail)
+    size = offset + len(tail)
     if not large and size > MOST_SMALL:
         return None
     head = len(items).to_bytes(width, "little") + size.to_bytes(width, "little")

@@ -46,11 +46,11 @@ Micros = int
 
 
 class Wrong(Exception):
-    """The SQL text does not represent a value. `place` names the value, and `what` the problem."""
+    """The SQL does not represent a value. `location` names the value, and `what` the problem."""
 
-    def __init__(self, place: str, what: str, detail: str = "", **values: Any) -> None:
-        super().__init__(f"{place} {what}")
-        self.place = place
+    def __init__(self, location: str, what: str, detail: str = "", **values: Any) -> None:
+        super().__init__(f"{location} {what}")
+        self.location = location
         self.what = what
         self.detail = detail
         self.values = values
@@ -60,8 +60,8 @@ class Wrong(Exception):
 
     @property
     def summary(self) -> str:
-        """The wording for a report. `place` and `what` themselves are part of the crash key."""
-        text = f"{self.place} {self.what}"
+        """The wording for a report. `location` and `what` themselves are part of the crash key."""
+        text = f"{self.location} {self.what}"
         for key, wording in _WORDING.items():
             text = text.replace(key, wording)
         return text
@@ -114,39 +114,39 @@ def read_value(value: object, lexer: Lexer, data: bytes, at: int, inside: str = 
 
     Raise Wrong if it does not match.
     """
-    place = f"{kind_of(value)}{inside}"
+    location = f"{kind_of(value)}{inside}"
     at = skip_blanks(data, at)
     if isinstance(value, (set, frozenset)):
-        return _read_set(value, lexer, data, at, place)
+        return _read_set(value, lexer, data, at, location)
     if isinstance(value, (list, tuple)) and not isinstance(value, time.struct_time):
-        return _read_list(value, lexer, data, at, place)
-    literal = _literal(lexer, data, at, place)
+        return _read_list(value, lexer, data, at, location)
+    literal = _literal(lexer, data, at, location)
     if not _is(value, literal, lexer):
-        raise Wrong(place, "has another value", expected=value, actual=data[at : literal.end])
+        raise Wrong(location, "has another value", expected=value, actual=data[at : literal.end])
     return literal.end
 
 
-def _literal(lexer: Lexer, data: bytes, at: int, place: str) -> Literal:
+def _literal(lexer: Lexer, data: bytes, at: int, location: str) -> Literal:
     try:
         return lexer.literal(data, at)
     except NotALiteral as error:
-        raise Wrong(place, "is not one literal", f"{error}: {data[at : at + 200]!r}") from None
+        raise Wrong(location, "is not one literal", f"{error}: {data[at : at + 200]!r}") from None
 
 
 def _read_list(
-    value: list[object] | tuple[object, ...], lexer: Lexer, data: bytes, at: int, place: str
+    value: list[object] | tuple[object, ...], lexer: Lexer, data: bytes, at: int, location: str
 ) -> int:
     """Match `(a, b)`, the documented form of a list for IN, and return its end."""
-    at = _expect(b"(", data, at, place)
+    at = _expect(b"(", data, at, location)
     for number, item in enumerate(value):
         if number:
-            at = _expect(b",", data, at, place)
+            at = _expect(b",", data, at, location)
         at = read_value(item, lexer, data, at, " in a list")
-        place = f"{kind_of(item)} in a list"
-    return _expect(b")", data, at, place)
+        location = f"{kind_of(item)} in a list"
+    return _expect(b")", data, at, location)
 
 
-def _read_set(value: Iterable[object], lexer: Lexer, data: bytes, at: int, place: str) -> int:
+def _read_set(value: Iterable[object], lexer: Lexer, data: bytes, at: int, location: str) -> int:
     """Match a set in any order, as `a,b` or `(a,b)` depending on the release, and return its
     end."""
     left = list(value)
@@ -155,11 +155,11 @@ def _read_set(value: Iterable[object], lexer: Lexer, data: bytes, at: int, place
     first = True
     while left:
         if not first:
-            at = _expect(b",", data, at, place)
+            at = _expect(b",", data, at, location)
         first = False
         at, left = _read_one_of(left, lexer, data, at)
-        place = "value in a set"
-    return _expect(b")", data, at, place) if closing else at
+        location = "value in a set"
+    return _expect(b")", data, at, location) if closing else at
 
 
 def _read_one_of(
@@ -177,10 +177,10 @@ def _read_one_of(
     raise wrong
 
 
-def _expect(sign: bytes, data: bytes, at: int, place: str) -> int:
+def _expect(sign: bytes, data: bytes, at: int, location: str) -> int:
     at = skip_blanks(data, at)
     if data[at : at + 1] != sign:
-        raise Wrong(place, "is not one literal", repr(data[at : at + 200]))
+        raise Wrong(location, "is not one literal", repr(data[at : at + 200]))
     return at + 1
 
 

@@ -141,11 +141,11 @@ def _change_body(pieces: list[bytes], at: int, draw: Draw) -> None:
         pieces[at] = value(draw, 2)
         return
     body = piece[2:]
-    place = draw.integer(0, len(body))
+    offset = draw.integer(0, len(body))
     if draw.chance(0.6):
-        body = body[:place] + _text(draw) + body[place:]
+        body = body[:offset] + _text(draw) + body[offset:]
     else:
-        body = body[:place] + body[place + draw.integer(1, 4) :]
+        body = body[:offset] + body[offset + draw.integer(1, 4) :]
     letter = draw.choice(b"sSyYBO") if draw.chance(0.15) else piece[0]
     pieces[at] = _sized(letter, body[:255])
 

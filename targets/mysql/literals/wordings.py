@@ -28,8 +28,8 @@ class Wording:
 
     def query(self, width: int, *, named: bool) -> str:
         """Return the query as an application writes it, with `width` placeholders."""
-        marks = [f"%({name_of(number)})s" if named else "%s" for number in range(width)]
-        row = self.separator.join(marks)
+        placeholders = [f"%({name_of(number)})s" if named else "%s" for number in range(width)]
+        row = self.separator.join(placeholders)
         return f"{self.prefix}{self.before}{row}{self.after}{self.suffix}"
 
     def sent(self, percent: str) -> Wording:

@@ -148,13 +148,13 @@ def _get(choices: Choices, model: _Model, names: Sequence[str] = ()) -> list[Que
     names = names or [name for name in model.variables if choices.chance(0.5)]
     if not names:
         return []
-    asked = ", ".join(
+    selected = ", ".join(
         choice + _cased(choices, name)
         for name in names
         for choice in (choices.choice(("@@", "@@session.", "@@SESSION.")),)
     )
     row = tuple(_shown(model.variables[name]) for name in names)
-    return [Question("SELECT of a variable", f"SELECT {asked}", (row,))]
+    return [Question("SELECT of a variable", f"SELECT {selected}", (row,))]
 
 
 def _show_variables(choices: Choices, model: _Model) -> list[Question]:
@@ -226,8 +226,8 @@ def _transaction(choices: Choices, model: _Model) -> list[Question]:
 def _use(choices: Choices, model: _Model) -> list[Question]:
     """Draw a command that selects a database, followed by a query for the current database."""
     model.database = choices.choice(tuple(SCHEMA))
-    asked = choices.choice(("DATABASE()", "SCHEMA()", "database()"))
-    question = Question(f"SELECT {asked.upper()}", f"SELECT {asked}", ((model.database,),))
+    selected = choices.choice(("DATABASE()", "SCHEMA()", "database()"))
+    question = Question(f"SELECT {selected.upper()}", f"SELECT {selected}", ((model.database,),))
     if choices.chance(0.4):
         return [Question("the command to use a database", "", database=model.database), question]
     quoted = choices.choice((model.database, f"`{model.database}`"))
@@ -239,31 +239,33 @@ def _functions(choices: Choices, model: _Model) -> list[Question]:
     same = ("VERSION(), @@version", "USER(), SESSION_USER()")
     match choices.integer(0, 3):
         case 0:
-            asked = choices.choice(same)
+            selected = choices.choice(same)
             return [
                 Question(
-                    *(f"SELECT {asked}", f"SELECT {asked}", ()),
+                    *(f"SELECT {selected}", f"SELECT {selected}", ()),
                     test=lambda rows: len(rows) == 1 and rows[0][0] == rows[0][1] is not None,
                 )
             ]
         case 1:
-            asked = choices.choice(("CURRENT_USER", "CURRENT_USER()", "current_user()", "USER()"))
+            selected = choices.choice(
+                ("CURRENT_USER", "CURRENT_USER()", "current_user()", "USER()")
+            )
             user = model.user
             return [
                 Question(
-                    *(f"SELECT {asked.upper()}", f"SELECT {asked}", ()),
+                    *(f"SELECT {selected.upper()}", f"SELECT {selected}", ()),
                     test=lambda rows: str(rows[0][0] or "").partition("@")[0] == user,
                 )
             ]
         case 2:
-            asked = choices.choice(("NOW()", "CURRENT_TIMESTAMP", "LOCALTIME()", "now()"))
+            selected = choices.choice(("NOW()", "CURRENT_TIMESTAMP", "LOCALTIME()", "now()"))
             pattern = re.compile(r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d(\.\d+)?")
         case _:
-            asked = choices.choice(("CURDATE()", "CURRENT_DATE", "CURRENT_DATE()"))
+            selected = choices.choice(("CURDATE()", "CURRENT_DATE", "CURRENT_DATE()"))
             pattern = re.compile(r"\d{4}-\d\d-\d\d")
     return [
         Question(
-            *(f"SELECT {asked.upper()}", f"SELECT {asked}", ()),
+            *(f"SELECT {selected.upper()}", f"SELECT {selected}", ()),
             test=lambda rows: pattern.fullmatch(str(rows[0][0])) is not None,
         )
     ]
@@ -274,10 +276,10 @@ def _constants(choices: Choices, _model: _Model) -> list[Question]:
     pool = (("1", "1"), ("'a'", "a"), ("NULL", None), ("1.5", "1.5"), ("'It''s'", "It's"))
     cells = [choices.choice((*pool, ("1 + 1", "2"))) for _ in range(choices.choice((1, 1, 2, 3)))]
     # A server may require unique column names.
-    asked = ", ".join(f"{written} AS k{at}" for at, (written, _) in enumerate(cells))
+    selected = ", ".join(f"{written} AS k{at}" for at, (written, _) in enumerate(cells))
     limit = choices.choice(("", "", " LIMIT 1"))
     row = tuple(cell for _, cell in cells)
-    return [Question("SELECT of constants", f"SELECT {asked}{limit}", (row,))]
+    return [Question("SELECT of constants", f"SELECT {selected}{limit}", (row,))]
 
 
 def _statement(choices: Choices, _model: _Model) -> list[Question]:
@@ -311,8 +313,8 @@ def _hint(choices: Choices, model: _Model) -> list[Question]:
         )
     )
     name_of = f"{'two hints' if len(within) > 1 else 'a hint'} SET_VAR{where}"
-    asked = [Question(name_of, form, (("1",),), reaches=True, within=within)]
-    return asked + (_get(choices, model, [name]) if name in model.variables else [])
+    queries = [Question(name_of, form, (("1",),), reaches=True, within=within)]
+    return queries + (_get(choices, model, [name]) if name in model.variables else [])
 
 
 def _show(choices: Choices, model: _Model) -> list[Question]:

@@ -18,7 +18,7 @@ Rows = Sequence[Sequence[object]]
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Heard:
+class ScriptedOutcome:
     """The outcome of one connection whose query results are predefined."""
 
     sent: bytes
@@ -41,7 +41,7 @@ class Reached:
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Asked:
+class SessionOutcome:
     """The outcome of one connection that uses the library's own session logic."""
 
     sent: bytes
@@ -57,8 +57,8 @@ class Server:
     """
 
     name: str
-    serve: Callable[[Sequence[bytes], Sequence[Rows | None]], Heard]
-    ask: Callable[[Sequence[bytes]], Asked]
+    serve: Callable[[Sequence[bytes], Sequence[Rows | None]], ScriptedOutcome]
+    ask: Callable[[Sequence[bytes]], SessionOutcome]
     """A function that runs one connection in which the library answers what it can by itself."""
 
 
@@ -88,7 +88,7 @@ def mysql_mimic() -> Server:
             return True
         return False
 
-    def serve(chunks: Sequence[bytes], answers: Sequence[Rows | None]) -> Heard:
+    def serve(chunks: Sequence[bytes], answers: Sequence[Rows | None]) -> ScriptedOutcome:
         left = list(answers)
         queries: list[str] = []
 
@@ -107,14 +107,14 @@ def mysql_mimic() -> Server:
 
         client = Script()
         failed = loop.run_until_complete(talk(chunks, Planned(), Writer(client)))
-        return Heard(bytes(client.heard), tuple(queries), failed)
+        return ScriptedOutcome(bytes(client.heard), tuple(queries), failed)
 
-    def ask(chunks: Sequence[bytes]) -> Asked:
+    def ask(chunks: Sequence[bytes]) -> SessionOutcome:
         reached: list[Reached] = []
 
         client = Script()
         loop.run_until_complete(talk(chunks, _asking(Session, reached), Writer(client)))
-        return Asked(bytes(client.heard), tuple(reached))
+        return SessionOutcome(bytes(client.heard), tuple(reached))
 
     return Server("mysql-mimic", serve, ask)
 

@@ -125,7 +125,7 @@ def _prepared(choices: Choices, flags: int, number: int) -> list[Turn]:
     count = choices.choice((1, 0, 2, 3, 8, 9))
     statement = "SELECT " + ", ".join("?" * count) if count else "SELECT 1"
     turns = [Turn("prepare", b"\x16" + statement.encode(), "prepared", parameters=(None,) * count)]
-    mark = number.to_bytes(4, "little")
+    statement_id = number.to_bytes(4, "little")
     for _ in range(choices.choice((1, 1, 2))):
         values = tuple(draw_value(choices, binary=False) for _ in range(count))
         long = choices.chance(0.2) and count > 0 and isinstance(values[0], str)
@@ -133,30 +133,30 @@ def _prepared(choices: Choices, flags: int, number: int) -> list[Turn]:
             data = str(values[0]).encode()
             half = len(data) // 2
             turns += [
-                Turn("long data", b"\x18" + mark + b"\0\0" + part, "none")
+                Turn("long data", b"\x18" + statement_id + b"\0\0" + part, "none")
                 for part in (data[:half], data[half:])
             ]
         rows = _rows(choices)
         cursor = rows is not None and choices.chance(0.15)
-        payload = _execute(mark, values, flags, long=long, cursor=cursor)
+        payload = _execute(statement_id, values, flags, long=long, cursor=cursor)
         kind = ("open" if cursor else "rows") if rows else "ok"
         turns.append(Turn("execute", payload, kind, statement, values, rows, binary=True))
         if cursor and rows is not None:
-            turns += _fetches(choices, mark, rows)
+            turns += _fetches(choices, statement_id, rows)
         if choices.chance(0.15):
-            turns.append(Turn("reset of a statement", b"\x1a" + mark, "ok"))
-    turns.append(Turn("close", b"\x19" + mark, "none"))
+            turns.append(Turn("reset of a statement", b"\x1a" + statement_id, "ok"))
+    turns.append(Turn("close", b"\x19" + statement_id, "none"))
     return turns
 
 
-def _fetches(choices: Choices, mark: bytes, rows: Rows) -> list[Turn]:
+def _fetches(choices: Choices, statement_id: bytes, rows: Rows) -> list[Turn]:
     """Draw commands that fetch some or all rows of a cursor, a few at a time."""
     turns: list[Turn] = []
     left = rows
     for _ in range(choices.choice((1, 2, 3))):
         count = choices.choice((1, 2, 10))
         some, left = left[:count], left[count:]
-        payload = b"\x1c" + mark + count.to_bytes(4, "little")
+        payload = b"\x1c" + statement_id + count.to_bytes(4, "little")
         turns.append(
             Turn("fetch", payload, "fetched", rows=some, binary=True, last=len(some) < count)
         )
@@ -175,9 +175,9 @@ def _change_user(choices: Choices, flags: int) -> Turn:
 
 
 def _execute(
-    mark: bytes, values: Sequence[object], flags: int, *, long: bool, cursor: bool
+    statement_id: bytes, values: Sequence[object], flags: int, *, long: bool, cursor: bool
 ) -> bytes:
-    data = b"\x17" + mark + (b"\1" if cursor else b"\0") + b"\1\0\0\0"
+    data = b"\x17" + statement_id + (b"\1" if cursor else b"\0") + b"\1\0\0\0"
     if not values:
         return data
     attributes = flags & QUERY_ATTRIBUTES

@@ -230,8 +230,8 @@ class Tupled(Careless):
         assert isinstance(parameters, tuple)
         if any(isinstance(value, (list, set)) for value in parameters):
             raise TypeError("tuples only")
-        marks = query.replace("%%", "%%%%")
-        text = marks % tuple(map(self._literal, parameters))
+        template = query.replace("%%", "%%%%")
+        text = template % tuple(map(self._literal, parameters))
         if isinstance(self._peer, Polite):
             self._peer.statements.append(text.encode())
         return []
@@ -261,4 +261,4 @@ def test_a_wrong_value_is_isolated_from_other_bugs(wording: int) -> None:
     assert alone is not None
     assert alone[0].rows == ((("'",),),)
     where = escape._where(subject, *alone)
-    assert f"{alone[1].place}{where}" == "str in a list with NO_BACKSLASH_ESCAPES"
+    assert f"{alone[1].location}{where}" == "str in a list with NO_BACKSLASH_ESCAPES"

@@ -19,7 +19,7 @@ from fuzzfarm.targets.mysql.binlog.columns import _time_bytes, decimal_bytes
 from fuzzfarm.targets.mysql.binlog.events import draw_event, packed
 from fuzzfarm.targets.mysql.binlog.replication import Reader, Setting
 from fuzzfarm.targets.mysql.binlog.tables import bits, draw_table, length
-from fuzzfarm.targets.mysql.mimic.server import Asked, Heard, Server
+from fuzzfarm.targets.mysql.mimic.server import ScriptedOutcome, Server, SessionOutcome
 from fuzzfarm.targets.mysql.mimic.talks import draw_talk
 from fuzzfarm.targets.mysql.mimic.values import binary_cell, binary_means, draw_value, parameter
 from fuzzfarm.targets.toolkit.oracles import Violation
@@ -140,8 +140,10 @@ def test_parameters_round_trip_as_binary_cells(data: bytes) -> None:
 
 
 def test_a_server_that_does_not_answer_a_login_is_detected() -> None:
-    nothing = Heard(b"", (), True)
-    silent = Server("silent", lambda _chunks, _answers: nothing, lambda _chunks: Asked(b"", ()))
+    nothing = ScriptedOutcome(b"", (), True)
+    silent = Server(
+        "silent", lambda _chunks, _answers: nothing, lambda _chunks: SessionOutcome(b"", ())
+    )
     with pytest.raises(Violation, match="a valid login is rejected"):
         commands.check(b"", silent)
     with pytest.raises(Violation, match="a valid login is rejected"):

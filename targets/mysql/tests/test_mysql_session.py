@@ -13,7 +13,7 @@ from fuzzfarm.targets.mysql.binlog.choices import Choices
 from fuzzfarm.targets.mysql.clients import pymysql, reference
 from fuzzfarm.targets.mysql.dialog import Dialog
 from fuzzfarm.targets.mysql.mimic.questions import draw_questions
-from fuzzfarm.targets.mysql.mimic.server import Asked, Heard, Server, mysql_mimic
+from fuzzfarm.targets.mysql.mimic.server import ScriptedOutcome, Server, SessionOutcome, mysql_mimic
 from fuzzfarm.targets.mysql.tests.dialogs import MORE, ROWS, dialog, prepared, table
 from fuzzfarm.targets.toolkit.oracles import Violation
 
@@ -51,10 +51,12 @@ def test_session_that_forgets_a_variable_is_detected() -> None:
     pytest.importorskip("mysql_mimic")
     honest = mysql_mimic()
 
-    def forgetful(chunks: Any) -> Asked:
+    def forgetful(chunks: Any) -> SessionOutcome:
         return honest.ask([re.sub(rb"(?i)(SET [^@]*?= )(\d)", rb"\g<1>7", chunks[0])])
 
-    subject = Server("forgetful", lambda _chunks, _answers: Heard(b"", (), False), forgetful)
+    subject = Server(
+        "forgetful", lambda _chunks, _answers: ScriptedOutcome(b"", (), False), forgetful
+    )
     seen = set()
     for data in _inputs()[::3]:
         try:

@@ -67,7 +67,7 @@ def main(descriptor: int, owner: int) -> None:
             _leave()
 
     guardian.tag(0, None)  # this process outlives a run, to remove the servers' files
-    keeper, listener = ServerManager(), socket.socket(fileno=descriptor)
+    manager, listener = ServerManager(), socket.socket(fileno=descriptor)
     signal.signal(signal.SIGTERM, _leave)
     # A timer also detects the owner's exit during server start-up, which takes seconds.
     connects.defer_signals()
@@ -77,9 +77,9 @@ def main(descriptor: int, owner: int) -> None:
         while True:
             with contextlib.suppress(OSError), listener.accept()[0] as asker:
                 if is_ours(asker):
-                    asker.sendall(json.dumps(keeper.answer()).encode())
+                    asker.sendall(json.dumps(manager.answer()).encode())
     finally:
-        keeper.stop()
+        manager.stop()
 
 
 def _leave(*_: object) -> None:

@@ -50,11 +50,11 @@ def backends() -> Backends:
     name = f"\0fuzzfarm-mariadb-{os.getuid()}-{owner}"
     for _ in range(TRIES):
         try:
-            with socket.socket(socket.AF_UNIX) as keeper:
-                keeper.connect(name)
-                keeper.settimeout(ANSWER_S)
-                with keeper.makefile("rb") as reply:
-                    answer = json.loads(reply.read() if is_ours(keeper) else b"")
+            with socket.socket(socket.AF_UNIX) as manager:
+                manager.connect(name)
+                manager.settimeout(ANSWER_S)
+                with manager.makefile("rb") as reply:
+                    answer = json.loads(reply.read() if is_ours(manager) else b"")
         except (ConnectionError, ValueError):
             _start(name, owner)
             continue

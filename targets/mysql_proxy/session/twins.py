@@ -55,7 +55,7 @@ class Twins:
         self._is_uncommitted = False
         self._committed_s = self._acted_s = -math.inf
         """The times of the last committed write and of the last command that was not a read."""
-        schema, number = rig.stand.place.login.database, next(_connections)
+        schema, number = rig.stand.endpoints.login.database, next(_connections)
         is_mariadb = b"MariaDB" in sides[1].line.greeting.version
         self._names = [
             {
@@ -89,7 +89,7 @@ class Twins:
         if collation is None:
             await self.command("COM_RESET_CONNECTION", wire.RESET)
         else:
-            login = dataclasses.replace(self._rig.stand.place.login, collation=collation)
+            login = dataclasses.replace(self._rig.stand.endpoints.login, collation=collation)
             require_same("COM_CHANGE_USER", *[await it.change_user(login) for it in self.sides])
         self.prepared, self._may_be_bound, self._is_uncommitted = [], False, False
 

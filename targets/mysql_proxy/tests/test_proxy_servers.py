@@ -123,8 +123,8 @@ def test_correct_proxies_pass_generated_sessions(rig):
 @BOTH
 @pytest.mark.parametrize("name", integration.SCENARIOS)
 def test_correct_proxies_pass_the_suite(rig, name):
-    told = integration.check(f"{name} 0.2".encode(), rig)
-    assert told.startswith("left out") == (name == "split" and not rig.stand.sticky_s)
+    summary = integration.check(f"{name} 0.2".encode(), rig)
+    assert summary.startswith("left out") == (name == "split" and not rig.stand.sticky_s)
 
 
 @pytest.mark.parametrize(

@@ -79,9 +79,9 @@ class _Configured:
         if self._own_root is not None and not canaries.are_planted(self._own_root):
             self._vitals.canaries = f"no canary file lies next to the root: {PLANT}"
         elif not found:
-            place = (self._mount or b"").decode()
+            prefix = (self._mount or b"").decode()
             fix = "check `mount`, and that the server may read its root"
-            self._vitals.canaries = f"the server does not serve {place}/{site.CONTROL}: {fix}" + (
+            self._vitals.canaries = f"the server does not serve {prefix}/{site.CONTROL}: {fix}" + (
                 f", and {PLANT}" if self._own_root else ""
             )
         else:

@@ -31,9 +31,9 @@ PROBE: Final = Request(b"GET", b"/fuzzfarm-probe")
 class Client:
     """Sends each request on a connection of its own, and notices when the server is gone."""
 
-    def __init__(self, place: tuple[str, int], name: str) -> None:
+    def __init__(self, address: tuple[str, int], name: str) -> None:
         """Raise FarmError if nothing listens, and ServerGoneError if the server never responds."""
-        self._place = place
+        self._address = address
         self._name = f"the server at {name}"
         self._last: bytes | None = None
         """The last request of a check that the server accepted, in the format of an input."""
@@ -75,10 +75,10 @@ class Client:
 
     def guess_mounts(self) -> tuple[bytes, ...]:
         """Return the usual prefixes at which the server seems to have a folder."""
-        return _guess_mounts(self._place) if self._answers_probe else ()
+        return _guess_mounts(self._address) if self._answers_probe else ()
 
     def _connect(self) -> socket.socket:
-        return socket.create_connection(self._place, timeout=TIMEOUT_S)
+        return socket.create_connection(self._address, timeout=TIMEOUT_S)
 
     def _probe(self) -> None:
         """Raise OSError unless the server treats `PROBE` as well as it did at the start.
@@ -129,14 +129,14 @@ class LaunchedClient:
         return _guess_mounts(self._server.address)
 
 
-def _guess_mounts(place: tuple[str, int]) -> tuple[bytes, ...]:
+def _guess_mounts(address: tuple[str, int]) -> tuple[bytes, ...]:
     """Return the usual prefixes whose status differs from that of a missing folder.
 
     Each is listed twice, so that the grammar prefers it to the empty prefix.
     """
 
     def status(prefix: bytes) -> int:
-        return _send(place, Request(b"GET", prefix + b"/"), GUESS_S).status
+        return _send(address, Request(b"GET", prefix + b"/"), GUESS_S).status
 
     if not (missing := status(PROBE.target)):
         return ()
@@ -144,9 +144,9 @@ def _guess_mounts(place: tuple[str, int]) -> tuple[bytes, ...]:
     return (*found, *found, b"") if found else ()
 
 
-def _send(place: tuple[str, int], request: Request, timeout_s: float) -> Answer:
+def _send(address: tuple[str, int], request: Request, timeout_s: float) -> Answer:
     try:
-        connection = socket.create_connection(place, timeout=timeout_s)
+        connection = socket.create_connection(address, timeout=timeout_s)
     except OSError:
         return CLOSED
     return _exchange(connection, request, timeout_s)

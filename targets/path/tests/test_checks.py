@@ -157,10 +157,10 @@ def test_a_range_applies_to_the_compressed_variant_that_is_sent() -> None:
         twin = (b"content-encoding", b"gzip")
         return page(b"", *([twin] if request.header(b"accept-encoding") else []))
 
-    asked = b"/static/hello.txt\nRange: bytes=20-25"
-    serve.check(asked + b"\nAccept-Encoding: gzip", answering(reply))
+    data = b"/static/hello.txt\nRange: bytes=20-25"
+    serve.check(data + b"\nAccept-Encoding: gzip", answering(reply))
     with pytest.raises(Violation, match="a range inside the file has status 416"):
-        serve.check(asked, answering(reply))
+        serve.check(data, answering(reply))
 
 
 def test_conditions_apply_to_the_compressed_variant_that_is_sent() -> None:
@@ -173,10 +173,10 @@ def test_conditions_apply_to_the_compressed_variant_that_is_sent() -> None:
             return page(HELLO, (b"etag", b'"plain"'))
         return page(b"", (b"etag", b'"twin"'), (b"content-encoding", b"gzip"))
 
-    asked = b"/static/hello.txt\nIf-Match: {etag}"
-    serve.check(asked + b"\nAccept-Encoding: gzip", answering(reply))
+    data = b"/static/hello.txt\nIf-Match: {etag}"
+    serve.check(data + b"\nAccept-Encoding: gzip", answering(reply))
     with pytest.raises(Violation, match="412 where If-Match holds"):
-        serve.check(asked, answering(reply))
+        serve.check(data, answering(reply))
 
 
 ONLY_TEXT = {b"/match": Mount(only=re.compile(rb"\.txt$"))}

@@ -15,7 +15,7 @@ PLAIN = Answer(200, ((b"etag", b'"a"'), (b"last-modified", STAMP)), b"x")
 
 
 @pytest.mark.parametrize(
-    ("asked", "found"),
+    ("requested", "found"),
     [
         (b"bytes=0-4", ((0, 4),)),
         (b"BYTES=5-", ((5, 99),)),
@@ -28,38 +28,38 @@ PLAIN = Answer(200, ((b"etag", b'"a"'), (b"last-modified", STAMP)), b"x")
         (b"bytes=-0", ()),
     ],
 )
-def test_valid_ranges_are_parsed(asked: bytes, found: tuple[tuple[int, int], ...]) -> None:
+def test_valid_ranges_are_parsed(requested: bytes, found: tuple[tuple[int, int], ...]) -> None:
     """A range is clipped to the end of the file, and dropped if it starts after the end."""
-    parsed = ranges.parse(asked, len(CONTENT))
+    parsed = ranges.parse(requested, len(CONTENT))
     assert parsed is not None
     assert parsed.found == found
 
 
 @pytest.mark.parametrize(
-    "asked", [b"bytes=5-4", b"bytes=-", b"bytes=a-", b"bytes= 0-1", b"items=0-1", b"0-1"]
+    "requested", [b"bytes=5-4", b"bytes=-", b"bytes=a-", b"bytes= 0-1", b"items=0-1", b"0-1"]
 )
-def test_malformed_ranges_and_other_units_are_not_parsed(asked: bytes) -> None:
-    assert ranges.parse(asked, len(CONTENT)) is None
+def test_malformed_ranges_and_other_units_are_not_parsed(requested: bytes) -> None:
+    assert ranges.parse(requested, len(CONTENT)) is None
 
 
 def part(first: int, last: int, size: object = 100) -> Answer:
     """Return a 206 response with one range of the file."""
-    told = b"bytes %d-%d/%s" % (first, last, str(size).encode())
-    return Answer(206, ((b"content-range", told),), CONTENT[first : last + 1])
+    content_range = b"bytes %d-%d/%s" % (first, last, str(size).encode())
+    return Answer(206, ((b"content-range", content_range),), CONTENT[first : last + 1])
 
 
-def parts(*places: tuple[int, int], separator: bytes = b"\r\n") -> Answer:
+def parts(*spans: tuple[int, int], separator: bytes = b"\r\n") -> Answer:
     """Return a 206 response with several ranges in a multipart body."""
     body = b"".join(
-        b"--x\r\nContent-Range: bytes %d-%d/100\r\n\r\n%b\r\n" % (*place, part(*place).body)
-        for place in places
+        b"--x\r\nContent-Range: bytes %d-%d/100\r\n\r\n%b\r\n" % (*span, part(*span).body)
+        for span in spans
     )
     body = body.replace(b"\r\n", separator) + b"--x--" + separator
     return Answer(206, ((b"content-type", b"multipart/byteranges; boundary=x"),), body)
 
 
 @pytest.mark.parametrize(
-    ("asked", "answer", "problem"),
+    ("requested", "answer", "problem"),
     [
         (b"bytes=0-4", part(0, 4), ""),
         (b"bytes=-5", part(95, 99), ""),
@@ -83,13 +83,13 @@ def parts(*places: tuple[int, int], separator: bytes = b"\r\n") -> Answer:
     ],
 )
 def test_only_a_wrong_partial_response_is_reported(
-    asked: bytes, answer: Answer, problem: str
+    requested: bytes, answer: Answer, problem: str
 ) -> None:
-    assert ranges.part_problem(answer, CONTENT, asked, bodiless=False) == problem
+    assert ranges.part_problem(answer, CONTENT, requested, bodiless=False) == problem
 
 
 @pytest.mark.parametrize(
-    ("asked", "told", "problem"),
+    ("requested", "content_range", "problem"),
     [
         (b"bytes=100-", b"bytes */100", ""),
         (b"bytes=5-4", b"bytes */100", ""),
@@ -103,9 +103,11 @@ def test_only_a_wrong_partial_response_is_reported(
         (b"bytes=100-", b"bytes */99", "416 with the size of another file"),
     ],
 )
-def test_only_a_wrong_416_response_is_reported(asked: bytes, told: bytes, problem: str) -> None:
-    answer = Answer(416, ((b"content-range", told),))
-    assert ranges.refusal_problem(answer, CONTENT, asked) == problem
+def test_only_a_wrong_416_response_is_reported(
+    requested: bytes, content_range: bytes, problem: str
+) -> None:
+    answer = Answer(416, ((b"content-range", content_range),))
+    assert ranges.refusal_problem(answer, CONTENT, requested) == problem
 
 
 @pytest.mark.parametrize(

@@ -51,7 +51,7 @@ except Exception as failure:  # whatever a release raises is told in the last li
 """
 
 
-def _said(folder: pathlib.Path, package: str, version: str, check: str, data: str) -> str:
+def _check_output(folder: pathlib.Path, package: str, version: str, check: str, data: str) -> str:
     """Install a release, run the check on it, and return the output."""
     uv = (sys.executable, "-m", "uv")
     python = folder / version / "bin" / "python"
@@ -74,5 +74,5 @@ def _said(folder: pathlib.Path, package: str, version: str, check: str, data: st
 def test_a_historic_bug_is_found_before_its_fix_and_not_after(
     package: str, bad: str, good: str, check: str, data: str, tmp_path: pathlib.Path
 ) -> None:
-    assert "seen:" in _said(tmp_path, package, bad, check, data)
-    assert _said(tmp_path, package, good, check, data) == ""
+    assert "seen:" in _check_output(tmp_path, package, bad, check, data)
+    assert _check_output(tmp_path, package, good, check, data) == ""

@@ -146,10 +146,10 @@ class Browser:
                 raise LostError(before, f"the page leads out of the application, to {address}")
             data = None if fields is None else urlencode(fields).encode()
             before = self._once(urllib.request.Request(own, data, _HEADERS))
-            place = before.headers.get("Location")
-            if not way.follow or before.status not in _REDIRECTS or not place:
+            location = before.headers.get("Location")
+            if not way.follow or before.status not in _REDIRECTS or not location:
                 return before
-            address = urljoin(own, _quoted(place, "latin-1"))
+            address = urljoin(own, _quoted(location, "latin-1"))
             fields = fields if before.status in (307, 308) else None
         raise LostError(before, f"more than {HOPS} redirects, the last to {address}")
 

@@ -15,7 +15,7 @@ from typing import Final
 from fuzzfarm.targets.release.apps.browser import Answer, Browser, LostError, NoAnswerError
 from fuzzfarm.targets.release.apps.complaints import complaints, shown
 from fuzzfarm.targets.release.apps.html import Document
-from fuzzfarm.targets.release.apps.running import Running
+from fuzzfarm.targets.release.apps.running import RunningApp
 from fuzzfarm.targets.release.apps.settings import EXAMPLE, App, Page, apps, pages
 from fuzzfarm.targets.release.project import FILES, Project
 from fuzzfarm.targets.support.errors import FarmError
@@ -49,7 +49,7 @@ def check(data: bytes, project: Project) -> str:
     shutil.rmtree(kept, ignore_errors=True)
     kept.mkdir()
     began_s = time.monotonic()
-    with Running(chosen, project, kept) as running:
+    with RunningApp(chosen, project, kept) as running:
         up_s = time.monotonic() - began_s
         times_s, found = _tour(running, chosen, kept)
         if found:
@@ -62,7 +62,7 @@ def check(data: bytes, project: Project) -> str:
     return f"{count}, started in {up_s:.1f} s, slowest page {slowest_s:.2f} s"
 
 
-def _tour(running: Running, of: App, kept: pathlib.Path) -> tuple[list[float], list[Defect]]:
+def _tour(running: RunningApp, of: App, kept: pathlib.Path) -> tuple[list[float], list[Defect]]:
     """Visit the pages in order, and return the seconds that each took and all defects."""
     browser = Browser(running.port, of.page_s)
     found = [
@@ -95,7 +95,7 @@ def _tour(running: Running, of: App, kept: pathlib.Path) -> tuple[list[float], l
     return times_s, found
 
 
-def _complaints(running: Running, of: App) -> list[str]:
+def _complaints(running: RunningApp, of: App) -> list[str]:
     """Return the errors and warnings logged since the previous call, once the application is
     idle."""
     running.settle()

@@ -32,7 +32,7 @@ TERM_S: Final = 3.0
 _UNLIMITED_MIB: Final = 1 << 40
 
 
-class Running:
+class RunningApp:
     """A context manager that runs an application."""
 
     def __init__(self, app: App, project: Project, kept: pathlib.Path) -> None:
@@ -59,7 +59,7 @@ class Running:
             keeps_earlier=True,  # a command in `prepare` may start a daemon
         )
 
-    def __enter__(self) -> Running:
+    def __enter__(self) -> RunningApp:
         """Prepare and start the application, and wait until it listens.
 
         Raise a violation on failure.

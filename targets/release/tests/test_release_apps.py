@@ -131,7 +131,7 @@ def test_a_correct_application_passes_and_is_cleaned_up(here: pathlib.Path) -> N
 
 
 @pytest.mark.parametrize(
-    ("fault", "told"),
+    ("fault", "message"),
     [
         ("title", "page /: title: expected 'Shop', got 'Shpo'; see "),
         ("status", "page /: status: expected 200, got 500; see "),
@@ -166,13 +166,13 @@ def test_a_correct_application_passes_and_is_cleaned_up(here: pathlib.Path) -> N
     ],
 )
 def test_an_injected_bug_is_reported_in_a_line(
-    here: pathlib.Path, monkeypatch: pytest.MonkeyPatch, fault: str, told: str
+    here: pathlib.Path, monkeypatch: pytest.MonkeyPatch, fault: str, message: str
 ) -> None:
     monkeypatch.setattr(
         machine_load, "probe", lambda _: machine_load.Load()
     )  # machine load must not excuse a page that times out
     write(here, fault, page_s=0.5 if fault == "silent" else 30.0)
-    with pytest.raises(Violation, match=f"^release: shop: {told}") as caught:
+    with pytest.raises(Violation, match=f"^release: shop: {message}") as caught:
         check(b"shop 1", project())
     assert "\n" not in str(caught.value)
     kept = {path.name for path in (here.parent / "files" / "apps" / "shop").iterdir()}
@@ -251,7 +251,7 @@ def test_a_run_that_is_killed_leaves_nothing(here: pathlib.Path) -> None:
 
 
 @pytest.mark.parametrize(
-    ("text", "told"),
+    ("text", "message"),
     [
         (
             "[tool.fuzzfarm]\napps = 1",
@@ -275,17 +275,17 @@ def test_a_run_that_is_killed_leaves_nothing(here: pathlib.Path) -> None:
         ),
     ],
 )
-def test_an_invalid_configuration_is_rejected(here: pathlib.Path, text: str, told: str) -> None:
+def test_an_invalid_configuration_is_rejected(here: pathlib.Path, text: str, message: str) -> None:
     (here / "pyproject.toml").write_text(f"[project]\nname = 'shop'\n{text}\n", encoding="utf-8")
-    with pytest.raises(FarmError, match=told):
+    with pytest.raises(FarmError, match=message):
         names(project())
 
 
 def test_a_project_without_applications_has_nothing_to_check(here: pathlib.Path) -> None:
     (here / "pyproject.toml").write_text("[project]\nname = 'shop'\n", encoding="utf-8")
     (name,) = names(project())
-    told = "skipped: no application is configured; add one, such as [tool.fuzzfarm.apps.shop] "
-    assert check(f"{name} 1".encode(), project()).startswith(told)
+    message = "skipped: no application is configured; add one, such as [tool.fuzzfarm.apps.shop] "
+    assert check(f"{name} 1".encode(), project()).startswith(message)
 
 
 def test_a_program_that_is_missing_is_reported(here: pathlib.Path) -> None:
@@ -337,8 +337,8 @@ def test_a_php_warning_in_a_page_is_detected() -> None:
     page = """A page<br />
         <b>Warning</b>:  Undefined variable $price in <b>/srv/index.php</b> on line <b>3</b><br />
         Notice: we are closed in May on Mondays"""
-    told = "Warning: Undefined variable $price in /srv/index.php on line 3"
-    assert shown(Document(page).text) == [told]
+    message = "Warning: Undefined variable $price in /srv/index.php on line 3"
+    assert shown(Document(page).text) == [message]
     assert shown(Document(page).text, ["Undefined variable"]) == []
 
 

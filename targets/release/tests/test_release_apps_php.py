@@ -65,7 +65,7 @@ def test_laravel_migrates_and_answers(here: pathlib.Path) -> None:
 
 
 @pytest.mark.parametrize(
-    ("fault", "told"),
+    ("fault", "message"),
     [
         ("logger()->warning('few are left');", r"page /api/items: log: .*\.WARNING: few are left"),
         ("$few = $none;", r"page /api/items: status: expected 200, got 500; .*Undefined variable"),
@@ -73,7 +73,7 @@ def test_laravel_migrates_and_answers(here: pathlib.Path) -> None:
     ],
 )
 def test_a_bug_in_a_laravel_application_is_reported(
-    here: pathlib.Path, fault: str, told: str
+    here: pathlib.Path, fault: str, message: str
 ) -> None:
     bring("laravel", here, "php", LARAVEL)
     routes = here / "routes" / "web.php"
@@ -82,7 +82,7 @@ def test_a_bug_in_a_laravel_application_is_reported(
     assert old in text
     new = f"function () {{ {fault} return app('db')->table('items')->pluck('name'); }}"
     routes.write_text(text.replace(old, new), encoding="utf-8")
-    with pytest.raises(Violation, match=told):
+    with pytest.raises(Violation, match=message):
         check(b"items 1", project())
 
 

@@ -88,8 +88,8 @@ def test_advisories_come_in_files_folders_and_archives(tmp_path: pathlib.Path) -
     (tmp_path / "one.json").write_text(text, encoding="utf-8")
     with zipfile.ZipFile(tmp_path / "all.zip", "w") as archive:
         archive.writestr("X-1.json", text)
-    for place in (tmp_path, tmp_path / "one.json", tmp_path / "all.zip"):
-        assert affecting(read(place), "some.thing", "3.0") == ["X-1"]
+    for source in (tmp_path, tmp_path / "one.json", tmp_path / "all.zip"):
+        assert affecting(read(source), "some.thing", "3.0") == ["X-1"]
     with pytest.raises(FarmError, match="cannot be read"):
         read(tmp_path / "none.json")
 
@@ -113,8 +113,8 @@ def test_each_part_names_what_is_wrong(tmp_path: pathlib.Path, monkeypatch) -> N
         "sources": (project(tmp_path, banned=["some_thing"]), "Some-Thing 3.0 is banned; other"),
         "vulnerabilities": (project(tmp_path, advisories="known.json"), "Some-Thing 3.0: X-1"),
     }
-    for name, (mine, said) in wrong.items():
-        with pytest.raises(Violation, match=said):
+    for name, (mine, message) in wrong.items():
+        with pytest.raises(Violation, match=message):
             audit.check(name.encode(), mine)
     fine = project(tmp_path, allowed=["MIT"], looked_at=["Other"])
     assert audit.check(b"licences 1", fine) == "2 distributions: GPL-3.0-only, MIT"
@@ -123,8 +123,8 @@ def test_each_part_names_what_is_wrong(tmp_path: pathlib.Path, monkeypatch) -> N
 def test_missing_vulnerability_data_does_not_pass(tmp_path: pathlib.Path, monkeypatch) -> None:
     monkeypatch.setattr(audit, "_distributions", lambda _project: OURS)
     clean = {"some-thing==3.0": [], "other==1.0": []}
-    for told in ({}, {"some-thing==3.0": []}, clean):
-        monkeypatch.setattr(audit, "_audited", lambda _pins, told=told: told)
+    for reported in ({}, {"some-thing==3.0": []}, clean):
+        monkeypatch.setattr(audit, "_audited", lambda _pins, reported=reported: reported)
         with pytest.raises(MissingError, match="the package index has no vulnerability data"):
             audit.check(b"vulnerabilities", project(tmp_path))
     monkeypatch.setattr(audit, "_audited", lambda _pins: {**clean, audit.FAMOUS: ["CVE-1"]})

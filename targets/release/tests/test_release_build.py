@@ -103,15 +103,15 @@ def test_launchers_are_valid_windows_executables(here: pathlib.Path) -> None:
     made = (here.parent / "files" / "windows" / "prices-3.12.exe").read_bytes()
     assert b"#!py.exe -3.12\r\n" in made
     (start,) = struct.unpack_from("<I", made, 0x3C)
-    for place, byte, said in [
+    for offset, byte, message in [
         (0, 0, "does not begin with MZ"),
         (start, 0, "no PE header"),
         (start + 4, 0x4C, "machine 0x864c"),
         (start + 92, 2, "not a console program"),
     ]:
         broken = bytearray(made)
-        broken[place] = byte
-        assert said in windows.defect(bytes(broken))
+        broken[offset] = byte
+        assert message in windows.defect(bytes(broken))
     assert windows.defect(made[:-30]) == "the appended zip archive is missing"
 
 

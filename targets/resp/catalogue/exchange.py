@@ -183,13 +183,13 @@ def spelled(value: float) -> bytes:
     if abs(value) <= 1 << 62 and value.is_integer():
         return b"%d" % int(value)
     sign, parts, power = decimal.Decimal(repr(value)).normalize().as_tuple()
-    digits, places = "".join(map(str, parts)), int(power)
-    exponent = places + len(digits) - 1
-    if places >= 0 and exponent < len(digits) + 7:
-        text = digits + "0" * places
-    elif places < 0 and (places > -7 or abs(exponent) < 4):
-        padded = digits.rjust(1 - places, "0")
-        text = f"{padded[:places]}.{padded[places:]}"
+    digits, shift = "".join(map(str, parts)), int(power)
+    exponent = shift + len(digits) - 1
+    if shift >= 0 and exponent < len(digits) + 7:
+        text = digits + "0" * shift
+    elif shift < 0 and (shift > -7 or abs(exponent) < 4):
+        padded = digits.rjust(1 - shift, "0")
+        text = f"{padded[:shift]}.{padded[shift:]}"
     else:
         text = f"{digits[0]}{'.' * (len(digits) > 1)}{digits[1:]}e{exponent:+d}"
     return f"{'-' * sign}{text}".encode()

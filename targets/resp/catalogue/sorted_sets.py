@@ -160,7 +160,7 @@ def _search(method: str, *arguments: object, **fixed: object) -> Command:
         options.update(dict.fromkeys(wanted, True))
         kept: list[object] = []
 
-        def place(member: bytes) -> Frame:
+        def geo_entry(member: bytes) -> Frame:
             kept.append(member)
             parts: list[Frame] = [Bulk(member)]
             for word in wanted:
@@ -178,7 +178,7 @@ def _search(method: str, *arguments: object, **fixed: object) -> Command:
                     kept.extend(part.value for part in (one, two) if isinstance(part, Double))
             return Array(tuple(parts)) if wanted else Bulk(member)
 
-        reply = Array(tuple(map(place, names(draw))))
+        reply = Array(tuple(map(geo_entry, names(draw))))
         return Exchange(method, reply, arguments, options, kept=tuple(kept), kinds=(list,))
 
     return build

@@ -179,8 +179,8 @@ def _head(draw: Draw) -> list[tuple[bytes, Frame]]:
 def _stream(draw: Draw) -> Exchange:
     content = [*_head(draw), (b"groups", Integer(count(draw)))]
     empty = draw.chance(0.3)
-    for place in (b"first-entry", b"last-entry"):
-        content.append((place, NULL if empty else _entry(draw)))
+    for field_name in (b"first-entry", b"last-entry"):
+        content.append((field_name, NULL if empty else _entry(draw)))
     return Exchange("xinfo_stream", table(content), ("s",), kinds=(dict,))
 
 

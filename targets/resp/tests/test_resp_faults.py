@@ -66,7 +66,7 @@ def test_an_error_does_not_close_the_connection() -> None:
 
 
 @pytest.mark.parametrize(
-    ("replies", "said"),
+    ("replies", "message"),
     [
         (lambda out: out[:-1], "cut short"),
         (lambda out: out.replace(b"+PONG\r\n", b""), "fewer replies to proper commands"),
@@ -78,7 +78,7 @@ def test_an_error_does_not_close_the_connection() -> None:
     ],
 )
 def test_a_server_with_wrong_replies_is_detected(
-    replies: Callable[[bytes], bytes], said: str
+    replies: Callable[[bytes], bytes], message: str
 ) -> None:
     """The replies are truncated, missing, surplus, malformed or have the wrong value."""
     good = subjects.reference()
@@ -87,7 +87,7 @@ def test_a_server_with_wrong_replies_is_detected(
     bad = Implementation("bad", good.decoder, serve=lambda data: replies(honest(data)))
     with pytest.raises(Violation) as caught:
         serve.check(AFTER_ERROR, bad)
-    assert re.search(said, caught.value.oracle)
+    assert re.search(message, caught.value.oracle)
 
 
 def test_an_error_that_echoes_a_line_ending_is_detected() -> None:

@@ -111,9 +111,9 @@ def test_a_client_returns_the_queued_reply(
     way = Way(3, asynchronous=asynchronous, pipelined=pipelined, hiredis=hiredis)
     if not clients.can(way):
         pytest.skip("this release has no such way")
-    said = [b"+OK\r\n", b"+QUEUED\r\n", b"*1\r\n" + HASH] if pipelined else [HASH]
+    queued = [b"+OK\r\n", b"+QUEUED\r\n", b"*1\r\n" + HASH] if pipelined else [HASH]
     for _ in range(2):
-        assert clients.ask(way, lambda client: client.hgetall("k"), list(said)) == {b"a": b"b"}
+        assert clients.ask(way, lambda client: client.hgetall("k"), list(queued)) == {b"a": b"b"}
         with pytest.raises(clients.errors.RedisError):
             clients.ask(way, lambda client: client.hgetall("k"), [b"-ERR no\r\n"] * 3)
 

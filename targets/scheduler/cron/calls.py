@@ -17,7 +17,7 @@ from hypothesis import strategies as st
 from hypothesis.strategies import SearchStrategy
 
 from fuzzfarm.targets.scheduler.cron import questions
-from fuzzfarm.targets.scheduler.implementation import Cron, Question, Refused, asked
+from fuzzfarm.targets.scheduler.implementation import Cron, Question, Refused, supported_query
 from fuzzfarm.targets.scheduler.subjects.croniter import Adapter
 from fuzzfarm.targets.scheduler.subjects.releases import known_to, parameters_of
 from fuzzfarm.targets.toolkit.notes import note
@@ -57,7 +57,7 @@ def strategy() -> SearchStrategy[tuple[Question, list[Call]]]:
 
 def check(case: tuple[Question, list[Call]], subject: Cron) -> None:
     """Raise Violation if an answer depends on earlier calls other than through the current time."""
-    question, calls = asked(case[0], subject, ("from_start",)), case[1]
+    question, calls = supported_query(case[0], subject, ("from_start",)), case[1]
     if not 100 < question.start.year < 9900:
         return
     adapter = _adapter(subject.package)

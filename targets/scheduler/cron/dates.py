@@ -65,13 +65,13 @@ def check(case: Case, subject: Cron) -> None:
     if not zones.has(library) or not key:
         return
     zone, wall = case.moment.tzinfo, case.moment.replace(tzinfo=None, fold=0)
-    place = zones.zone_in(library, key)
+    tzinfo = zones.zone_in(library, key)
     given, meant = _given(case, wall)
     # There is no verdict where the data of the two time zone libraries differ.
-    expected = [at for at in meant if instants.wall_of(at, place) == instants.wall_of(at, zone)]
+    expected = [at for at in meant if instants.wall_of(at, tzinfo) == instants.wall_of(at, zone)]
     junk = case.form == "text" and case.behind
     try:
-        trigger = DateTrigger(given, timezone=place)
+        trigger = DateTrigger(given, timezone=tzinfo)
     except ValueError as error:
         if junk:
             return

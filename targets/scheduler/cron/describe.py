@@ -65,7 +65,7 @@ def check(case: Case, subject: Cron) -> None:
     except Refused as refused:
         if proper and wording.part == "FULL":
             raise violation(
-                f"describe: refuses {naming.kinds(_placed(text))}",
+                f"describe: refuses {naming.kinds(_field_texts(text))}",
                 f"{text!r}, {wording}: {refused}",
             ) from refused
         return
@@ -76,7 +76,7 @@ def check(case: Case, subject: Cron) -> None:
     if proper or set(reading.reasons) == {"extra in a list"}:
         _is_sound(words, text, wording)
     if proper and wording.locale_code == "en_US" and wording.part == "FULL":
-        _says_all(words.lower(), text, wording)
+        _require_all_values(words.lower(), text, wording)
         _same_as_spelled(words, text, wording, subject)
 
 
@@ -99,7 +99,7 @@ def _has_zero(text: str) -> bool:
 
     Such a field has no defined meaning when weekdays are numbered from 1 to 7.
     """
-    week = _placed(text).get(Field.WEEKDAY, "*")
+    week = _field_texts(text).get(Field.WEEKDAY, "*")
     return re.search(r"[08-9/]", week) is not None
 
 
@@ -116,7 +116,7 @@ def _is_sound(words: str, text: str, wording: Wording) -> None:
             raise violation(f"describe: {flaw}", f"{text!r}, {wording}", actual=words)
 
 
-def _placed(text: str) -> dict[Field, str]:
+def _field_texts(text: str) -> dict[Field, str]:
     fields = text.split()
     order: tuple[Field, ...] = FIVE if len(fields) == 5 else (Field.SECOND, *FIVE, Field.YEAR)
     if len(fields) == 6 and (re.search(r"\d{4}$", fields[5]) or "?" in (fields[2], fields[4])):
@@ -124,11 +124,11 @@ def _placed(text: str) -> dict[Field, str]:
     return dict(zip(order, fields, strict=False))
 
 
-def _says_all(words: str, text: str, wording: Wording) -> None:
+def _require_all_values(words: str, text: str, wording: Wording) -> None:
     """Check that an English description mentions the values of the expression and no others."""
-    asked = _placed(text)
-    placed = {field: "*" if _is_whole(field, part) else part for field, part in asked.items()}
-    if any(placed[field] == "*" and asked[field] not in _OPEN for field in DAYS):
+    field_texts = _field_texts(text)
+    placed = {field: "*" if _is_whole(field, part) else part for field, part in field_texts.items()}
+    if any(placed[field] == "*" and field_texts[field] not in _OPEN for field in DAYS):
         # A day is due if either restricted day field matches, and this field matches every day.
         placed |= dict.fromkeys(DAYS, "*")
     wanted = [
@@ -269,7 +269,7 @@ def _strange(placed: dict[Field, str], wording: Wording) -> Iterator[tuple[str, 
 def _same_as_spelled(words: str, text: str, wording: Wording, subject: Cron) -> None:
     """Check that the description stays the same when month names are replaced by numbers."""
     assert subject.describe is not None
-    placed = _placed(text)
+    placed = _field_texts(text)
     month = placed[Field.MONTH].lower()
     for number, name in enumerate(MONTHS, 1):
         month = month.replace(name, str(number))

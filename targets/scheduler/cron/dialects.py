@@ -39,7 +39,7 @@ class Dialect:
     """The kinds and spellings of terms that must be accepted in the fields where they apply."""
     unsure: frozenset[str] = frozenset()
     """The kinds, spellings and rejection reasons that are undocumented and so get no verdict."""
-    says_all: bool = False
+    is_fully_specified: bool = False
     """Whether the dialect defines lists of any terms, and lets a step from a weekday run up to
     7."""
     names: bool = True
@@ -101,7 +101,7 @@ REFERENCE: Final = Dialect(
         {"star", "value", "range", "question", "last", "nth", "nl", "n#l", "nw"}
         | {"question elsewhere", "question with a step"}
     ),
-    says_all=True,
+    is_fully_specified=True,
     rules_join=True,
     refuses_never=True,
     last_year=4999,

@@ -28,7 +28,7 @@ Case = tuple[str, str]
 _HASH: Final = re.compile(r"[hr](?:\((\d{1,4})-(\d{1,4})\))?(?:/(\d{1,3}))?", re.IGNORECASE)
 _PLAIN: Final = re.compile(r"[0-9*]+")
 _NAMES: Final = ("hello", "a", "job-2", "x", "b", "c", "some longer name")
-_PLACES: Final = (*FIVE, Field.SECOND, Field.YEAR)
+_FIELD_ORDER: Final = (*FIVE, Field.SECOND, Field.YEAR)
 _DAY: Final = datetime.timedelta(days=1)
 _PERIODS: Final[Mapping[str, tuple[datetime.timedelta, datetime.timedelta]]] = MappingProxyType(
     {
@@ -80,7 +80,7 @@ def check(case: Case, subject: Cron) -> None:
             repr(case),
             key="hashes: not the same for the same name",
         )
-    for field, part, found in zip(_PLACES, text.split(), expanded, strict=False):
+    for field, part, found in zip(_FIELD_ORDER, text.split(), expanded, strict=False):
         hashed = _HASH.fullmatch(part)
         if hashed is not None:
             _is_of_range(field, hashed, found, case)

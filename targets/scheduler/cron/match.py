@@ -14,7 +14,13 @@ from fuzzfarm.targets.scheduler.cron.dialects import CRONITER
 from fuzzfarm.targets.scheduler.cron.parse import refusal
 from fuzzfarm.targets.scheduler.cron.reading import ACCEPT, REFUSE, read
 from fuzzfarm.targets.scheduler.cron.schedule import Schedule
-from fuzzfarm.targets.scheduler.implementation import Cron, Options, Question, Refused, asked
+from fuzzfarm.targets.scheduler.implementation import (
+    Cron,
+    Options,
+    Question,
+    Refused,
+    supported_query,
+)
 from fuzzfarm.targets.scheduler.messages import violation
 
 _YEAR: Final = datetime.timedelta(days=366)
@@ -48,7 +54,7 @@ def check(question: Question, subject: Cron) -> None:
     """Check that the subject returns True exactly within a minute, or second, that is due."""
     if subject.matches is None:
         return
-    question = asked(question, subject, _OTHERS)
+    question = supported_query(question, subject, _OTHERS)
     reading = read(question.text, subject.dialect, question.options, question.start)
     near_end = not 60 < question.start.year < 9939
     try:

@@ -82,7 +82,9 @@ _ANY_TIME: Final = st.integers(0, 86_399).map(
 )
 _TIME: Final = st.sampled_from([datetime.time(*time) for time in _TIMES]) | _ANY_TIME
 _MICROSECOND: Final = st.sampled_from(_MICROSECONDS)
-_PLACE: Final = st.sampled_from(_HOT) | st.tuples(st.sampled_from(ZONES), st.sampled_from(_YEARS))
+_ZONE_AND_YEAR: Final = st.sampled_from(_HOT) | st.tuples(
+    st.sampled_from(ZONES), st.sampled_from(_YEARS)
+)
 _WHICH: Final = st.integers(0, 7)
 _STEPS: Final = st.integers(-30, 30) | st.sampled_from((0, -1, 1, 0, -2, 0, -12, 12))
 _UNITS: Final = st.sampled_from((3600, 1800, 900, 86_400, 60, 1, 600))
@@ -101,7 +103,7 @@ NAIVE: Final = _naive()
 @st.composite
 def _aware(draw: DrawFn) -> datetime.datetime:
     """Draw an aware time, mostly within about a day of a clock change in its zone."""
-    name, year = draw(_PLACE)
+    name, year = draw(_ZONE_AND_YEAR)
     which = draw(_WHICH)
     zone = _zone(name)
     found = zone_changes(name, year)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping
 
 from fuzzfarm.targets.scheduler.cron.dialects import Dialect
-from fuzzfarm.targets.scheduler.cron.reading import ACCEPT, place, read
+from fuzzfarm.targets.scheduler.cron.reading import ACCEPT, assign_fields, read
 from fuzzfarm.targets.scheduler.cron.terms import Field, cut
 from fuzzfarm.targets.scheduler.implementation import Options
 
@@ -18,7 +18,7 @@ def refused(text: str, dialect: Dialect, options: Options, accepts: Callable[[st
     """
     if text.startswith("@"):
         return "a word"
-    placed = place(text.split(), dialect, options)
+    placed = assign_fields(text.split(), dialect, options)
     for field, part in placed.items():
         alone = " ".join(part if other is field else _plain(other) for other in placed)
         proper = part != _plain(field) and read(alone, dialect, options).verdict == ACCEPT

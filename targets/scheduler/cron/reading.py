@@ -73,7 +73,7 @@ def read(
     fields = _BLANKS.split(text.strip(" \t"))
     if len(fields) not in dialect.counts or not text.strip():
         return Reading(REFUSE, tuple(spaces) or ("number of fields",))
-    placed = place(fields, dialect, options)
+    placed = assign_fields(fields, dialect, options)
     meanings = {
         field: _meaning(part, field, dialect, _phase(field, options, start))
         for field, part in placed.items()
@@ -92,7 +92,7 @@ def _worded(text: str, dialect: Dialect) -> Reading:
     return Reading(REFUSE, ("a word that is none",))
 
 
-def place(fields: list[str], dialect: Dialect, options: Options) -> dict[Field, str]:
+def assign_fields(fields: list[str], dialect: Dialect, options: Options) -> dict[Field, str]:
     """Map each field to its text. The number of fields must be valid for the dialect."""
     first = dialect.seconds == "first" or options.seconds_first
     if len(fields) > 5 and first:

@@ -147,7 +147,7 @@ _HASH_STEPS: Final = st.sampled_from(
 )
 HASHES: Final = {field: _hashes(field) for field in Field}
 _HASHED: Final = {field: st.one_of(st.just("*"), HASHES[field], FIELDS[field]) for field in Field}
-_PLACES: Final = (*FIVE, Field.SECOND, Field.YEAR)
+_FIELD_ORDER: Final = (*FIVE, Field.SECOND, Field.YEAR)
 _COUNTS: Final = st.sampled_from((5, 5, 5, 6, 7))
 _SECOND_AT: Final = st.sampled_from((5, 0))
 
@@ -275,7 +275,7 @@ DAILY: Final = _daily()
 def _hashed(draw: DrawFn) -> str:
     """Draw an expression with `H` or `R` in some fields."""
     count = draw(_COUNTS)
-    return " ".join([draw(_HASHED[field]) for field in _PLACES[:count]])
+    return " ".join([draw(_HASHED[field]) for field in _FIELD_ORDER[:count]])
 
 
 @st.composite

@@ -55,8 +55,10 @@ def parts(draw: DrawFn, name: str) -> str:
             return draw(st.sampled_from(("*", "1", "53", "*/2", "13", "44", "52-53")))
         case "day":
             position = draw(st.sampled_from(_POSITIONS))
-            place = f"{position} {draw(st.sampled_from(_MONDAY_FIRST))}"
-            return draw(st.sampled_from(("*", "1", "last", place, place, "31", "*/5", "28-31")))
+            occurrence = f"{position} {draw(st.sampled_from(_MONDAY_FIRST))}"
+            return draw(
+                st.sampled_from(("*", "1", "last", occurrence, occurrence, "31", "*/5", "28-31"))
+            )
         case "day_of_week":
             return draw(st.sampled_from(("*", "mon", "mon-fri", "6", "0-4/2", "sat,sun", "fri")))
         case "month":

@@ -84,10 +84,10 @@ class _Reader:
         for term in terms:
             if not alone and term.kind in ("star", "question") and term.step is None:
                 self.doubt("star in a list")
-                self.into.unknown |= self.field in DAYS and not self.dialect.says_all
+                self.into.unknown |= self.field in DAYS and not self.dialect.is_fully_specified
             if not alone and term.kind in WORDED and term.kind not in ("nth", "last-weekday"):
                 self.doubt("extra in a list")
-                self.into.unknown |= term.kind != "last" and not self.dialect.says_all
+                self.into.unknown |= term.kind != "last" and not self.dialect.is_fully_specified
             self.term(term)
         self.into.open = alone and terms[0].kind in ("star", "question") and terms[0].step is None
         return self.into
@@ -103,7 +103,7 @@ class _Reader:
         if term.step is not None and len(term.step) > MAX_DIGITS:
             if not self.dialect.long_steps:
                 return self.refuse("a step beyond its range")
-            if not self.dialect.says_all:
+            if not self.dialect.is_fully_specified:
                 self.into.doubts.append("big step")
                 self.into.unknown = True
                 return None
@@ -182,7 +182,7 @@ class _Reader:
             self.doubt("step of a name")
         if self.field is Field.WEEKDAY:
             self.doubt("weekday start and step")
-            if self.dialect.says_all:
+            if self.dialect.is_fully_specified:
                 high = 7
             elif first == 7 or (7 - first) % step == 0:
                 self.into.unknown = True
@@ -194,7 +194,7 @@ class _Reader:
         It has one if 7 ends a range that does not begin on Sunday. If steps count from the start
         time, it is undefined whether such a range wraps around.
         """
-        return self.dialect.says_all or (
+        return self.dialect.is_fully_specified or (
             0 < first < 7 and (self.phase is None or term.step is None)
         )
 

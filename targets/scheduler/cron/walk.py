@@ -23,7 +23,13 @@ from fuzzfarm.targets.scheduler.cron.instants import UTC, Moment
 from fuzzfarm.targets.scheduler.cron.parse import refusal
 from fuzzfarm.targets.scheduler.cron.reading import ACCEPT, REFUSE, Reading, read
 from fuzzfarm.targets.scheduler.cron.schedule import Schedule
-from fuzzfarm.targets.scheduler.implementation import LIBRARIES, Cron, Question, Refused, asked
+from fuzzfarm.targets.scheduler.implementation import (
+    LIBRARIES,
+    Cron,
+    Question,
+    Refused,
+    supported_query,
+)
 from fuzzfarm.targets.scheduler.messages import violation
 from fuzzfarm.targets.toolkit.oracles import Violation
 
@@ -85,7 +91,7 @@ def check_prev(question: Question, subject: Cron) -> None:
 
 def _check(question: Question, subject: Cron, upwards: bool) -> None:
     """Check the subject's answer, and report a violation for the simplest query that shows it."""
-    question = asked(question, subject)
+    question = supported_query(question, subject)
     try:
         _is_answered(question, subject, upwards)
     except Violation as broken:

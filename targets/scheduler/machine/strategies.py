@@ -113,8 +113,8 @@ def timetables_or_none(*, zones: bool) -> st.SearchStrategy[Timetable | None]:
 def elsewhere(timetable: Timetable, *, zones: bool) -> st.SearchStrategy[Timetable]:
     """Return a strategy for the same expression, possibly in another zone if it is due often."""
     often = timetable.days.whole and timetable.months.whole
-    places = (*(timetable.zone,) * len(ZONES), *(ZONES if zones and often else ()))
-    return st.sampled_from(places).map(lambda zone: dataclasses.replace(timetable, zone=zone))
+    zone_names = (*(timetable.zone,) * len(ZONES), *(ZONES if zones and often else ()))
+    return st.sampled_from(zone_names).map(lambda zone: dataclasses.replace(timetable, zone=zone))
 
 
 @st.composite
@@ -262,8 +262,8 @@ def damages(*, gone: bool = True) -> st.SearchStrategy[Damage]:
 def damaged(data: bytes, damage: Damage) -> bytes | None:
     """Return the corrupted content, which always differs from `data`, or None for a deleted
     file."""
-    way, place = damage
-    at = len(data) * place // 256
+    way, position = damage
+    at = len(data) * position // 256
     match way:
         case "gone":
             return None

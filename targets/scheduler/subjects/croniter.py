@@ -158,8 +158,10 @@ class Adapter:
             is_valid = self.croniter.is_valid
             random.seed(text)
             answer = is_valid(text, **known_to(is_valid, wanted))
-            asked = Options(hash_id=options.hash_id, seconds_first=options.seconds_first)
-            if answer != (accepted if asked == options else self.accepts(text, asked)):
+            hash_options = Options(hash_id=options.hash_id, seconds_first=options.seconds_first)
+            if answer != (
+                accepted if hash_options == options else self.accepts(text, hash_options)
+            ):
                 raise Violation("parse: is_valid and the constructor disagree", repr(text))
         if not accepted:
             raise Refused(text)

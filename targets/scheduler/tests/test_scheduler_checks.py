@@ -70,7 +70,7 @@ def lying(**changes: Any) -> Cron:
     return dataclasses.replace(reference.subject(), **changes)
 
 
-def asked(text: str, start: datetime.datetime = NOON, count: int = 1) -> Question:
+def make_query(text: str, start: datetime.datetime = NOON, count: int = 1) -> Question:
     return Question(text, start, count)
 
 
@@ -82,9 +82,9 @@ def test_the_calendar_is_searched_to_its_ends() -> None:
     """A search that stops a year too early is detected in both directions."""
     silent = lying(following=answers(), preceding=answers())
     with pytest.raises(Violation, match="next: the search ends although there is a match"):
-        walk.check_next(asked("0 0 1 12 *", datetime.datetime(4998, 12, 31)), silent)
+        walk.check_next(make_query("0 0 1 12 *", datetime.datetime(4998, 12, 31)), silent)
     with pytest.raises(Violation, match="prev: the search ends although there is a match"):
-        walk.check_prev(asked("0 0 1 2 *", datetime.datetime(1, 12, 31)), silent)
+        walk.check_prev(make_query("0 0 1 2 *", datetime.datetime(1, 12, 31)), silent)
 
 
 @pytest.mark.parametrize(
@@ -104,7 +104,7 @@ def test_the_calendar_is_searched_to_its_ends() -> None:
 )
 def test_a_wrong_answer_is_named(moments: tuple[datetime.datetime, ...], broken: str) -> None:
     with pytest.raises(Violation) as caught:
-        walk.check_next(asked("0 0 * * *"), lying(following=answers(*moments)))
+        walk.check_next(make_query("0 0 * * *"), lying(following=answers(*moments)))
     assert caught.value.oracle == broken
 
 
@@ -122,7 +122,7 @@ def test_a_finding_shows_both_times_and_the_option_that_it_needs() -> None:
 
 def test_a_correct_answer_passes() -> None:
     subject = lying(following=answers(NOON.replace(day=2, hour=0), NOON.replace(day=3, hour=0)))
-    walk.check_next(asked("0 0 * * *", count=2), subject)
+    walk.check_next(make_query("0 0 * * *", count=2), subject)
 
 
 def test_an_undocumented_error_propagates() -> None:
@@ -149,32 +149,32 @@ def test_wrongly_rejected_and_wrongly_accepted_expressions_are_detected() -> Non
 def test_strict_validation_is_checked_against_the_calendar(text: str, there: bool) -> None:
     """Accepting an impossible date and rejecting a possible one are both detected."""
 
-    def says(possible: bool) -> Cron:
+    def returning(possible: bool) -> Cron:
         reads = {"dialect": CRONITER, "parse": lambda *_: None}
         return lying(**reads, possible=lambda *_: possible)
 
-    parse.check((text, Options()), says(there))
+    parse.check((text, Options()), returning(there))
     with pytest.raises(Violation, match="parse: strict validation"):
-        parse.check((text, Options()), says(not there))
+        parse.check((text, Options()), returning(not there))
 
 
 def test_a_wrong_match_is_detected() -> None:
     with pytest.raises(Violation, match="match: returns True although"):
-        match.check(asked("0 0 * * *"), lying(matches=lambda _question: True))
+        match.check(make_query("0 0 * * *"), lying(matches=lambda _question: True))
 
 
 def test_an_incomplete_description_is_detected() -> None:
-    def says(words: str) -> Cron:
+    def returning(words: str) -> Cron:
         return lying(
             describe=lambda _text, _wording: words,
             offers=frozenset({"wording"}),
             name="cron-descriptor",
         )
 
-    describe.check(("0 12 * * 1", Wording()), says("At 12:00, only on Monday"))
+    describe.check(("0 12 * * 1", Wording()), returning("At 12:00, only on Monday"))
     # `*/1` means every day, so the 6 adds nothing.
-    describe.check(("0 12 * * 6,*/1", Wording()), says("At 12:00"))
-    describe.check(("0 12 24,*/1 * 0-5", Wording()), says("At 12:00"))
+    describe.check(("0 12 * * 6,*/1", Wording()), returning("At 12:00"))
+    describe.check(("0 12 24,*/1 * 0-5", Wording()), returning("At 12:00"))
     for words, broken in (
         ("At 12:00", "a weekday in a term of kind value is missing"),
         ("At 12:00, only on Monday and Friday", "a weekday is mentioned that"),
@@ -183,7 +183,7 @@ def test_an_incomplete_description_is_detected() -> None:
         ("At 12:00 on the -1th day, only on Monday", "a negative number"),
     ):
         with pytest.raises(Violation, match=broken):
-            describe.check(("0 12 * * 1", Wording()), says(words))
+            describe.check(("0 12 * * 1", Wording()), returning(words))
     for text, words, broken in (
         ("0 12 13 * 1", "At 12:00, on day 13, only on Monday", "'and' instead of 'or'"),
         ("0 12 */2 * 1", "At 12:00, every 2 days, or on Monday", "'or' instead of 'and'"),
@@ -191,7 +191,7 @@ def test_an_incomplete_description_is_detected() -> None:
         ("*/4,0-9/3 * * * *", "At every 4 minutes and every 3 minutes", "'at' with 'every'"),
     ):
         with pytest.raises(Violation, match=broken):
-            describe.check((text, Wording()), says(words))
+            describe.check((text, Wording()), returning(words))
 
 
 def test_a_misparsed_date_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -221,17 +221,17 @@ def test_a_misparsed_date_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 PLANTED = {
-    "days-both": ("next", asked("0 0 13 * 5")),
-    "step-from-lowest": ("next", asked("5/15 * * * *")),
-    "step-leaves-range": ("next", asked("0 1-9/4 * * *", count=4)),
-    "start-counts": ("next", asked("0 12 * * *")),
-    "keeps-seconds": ("next", asked("0 0 * * *", NOON.replace(second=5))),
-    "leap-by-four": ("next", asked("0 0 29 2 *", datetime.datetime(2096, 3, 1))),
-    "last-of-february": ("next", asked("0 0 L 2 *")),
-    "nearest-leaves-month": ("next", asked("0 0 1W 6 *")),
-    "fifth-is-last": ("next", asked("0 0 * * 1#5", count=3)),
-    "skips-january": ("next", asked("0 0 15 * *", datetime.datetime(2023, 12, 20))),
-    "prev-skips-february": ("prev", asked("0 0 15 * *", datetime.datetime(2024, 3, 1))),
+    "days-both": ("next", make_query("0 0 13 * 5")),
+    "step-from-lowest": ("next", make_query("5/15 * * * *")),
+    "step-leaves-range": ("next", make_query("0 1-9/4 * * *", count=4)),
+    "start-counts": ("next", make_query("0 12 * * *")),
+    "keeps-seconds": ("next", make_query("0 0 * * *", NOON.replace(second=5))),
+    "leap-by-four": ("next", make_query("0 0 29 2 *", datetime.datetime(2096, 3, 1))),
+    "last-of-february": ("next", make_query("0 0 L 2 *")),
+    "nearest-leaves-month": ("next", make_query("0 0 1W 6 *")),
+    "fifth-is-last": ("next", make_query("0 0 * * 1#5", count=3)),
+    "skips-january": ("next", make_query("0 0 15 * *", datetime.datetime(2023, 12, 20))),
+    "prev-skips-february": ("prev", make_query("0 0 15 * *", datetime.datetime(2024, 3, 1))),
 }
 
 
@@ -255,9 +255,9 @@ def test_a_current_package_passes_on_simple_expressions(package: str) -> None:
     )()
     for text in ("0 6 30 3 *", "*/15 * * * *", "0 0 13 * 5", "0 * * * */6"):
         parse.check((text, Options()), subject)
-        walk.check_next(asked(text, count=3), subject)
-        walk.check_prev(asked(text, count=3), subject)
-        match.check(asked(text), subject)
+        walk.check_next(make_query(text, count=3), subject)
+        walk.check_prev(make_query(text, count=3), subject)
+        match.check(make_query(text), subject)
         describe.check((text, Wording()), subject)
 
 

@@ -73,12 +73,12 @@ def test_acknowledged_jobs_survive_a_kill(tmp_path: pathlib.Path, lines: int) ->
     """The child process is killed at an arbitrary point while it saves jobs."""
     with child(ADDS, tmp_path, "job") as running:
         assert running.stdout is not None
-        said = [running.stdout.readline().strip() for _ in range(lines)]
+        acknowledged = [running.stdout.readline().strip() for _ in range(lines)]
         running.kill()
-        said += running.stdout.read().split()
+        acknowledged += running.stdout.read().split()
         assert running.wait(timeout=10) == -signal.SIGKILL
     found = list(scheduler(tmp_path).jobs())
-    assert found in (said, [*said, f"job{len(said)}"])
+    assert found in (acknowledged, [*acknowledged, f"job{len(acknowledged)}"])
     scheduler(tmp_path).add("next", "* * * * *")
     assert list(scheduler(tmp_path).jobs()) == [*found, "next"]
 

@@ -115,7 +115,7 @@ def test_the_reference_is_linear_where_lists_and_quotes_repeat(data: bytes) -> N
 
 def test_the_input_selects_the_part_that_grows() -> None:
     """Character offsets select a part to repeat, and a later part to repeat equally often."""
-    grown = linear._marked("a(1)b", implementation.Choices(bytes([1, 0, 1, 1])))
+    grown = linear._explicit_range("a(1)b", implementation.Choices(bytes([1, 0, 1, 1])))
     assert grown is not None
     assert grown.at(9) == b"a(((1)))b"
     grown = linear._between("(1)", implementation.Choices(bytes([0, 0, 1, 0])))

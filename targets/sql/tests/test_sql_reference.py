@@ -71,5 +71,5 @@ def test_labels_are_truncated_between_characters(text: str) -> None:
 def test_a_slow_proxy_digest_is_named_by_its_original_module() -> None:
     """The name is part of the crash ID, so it must not follow the module's location."""
     text = "SELECT " + "name, " * 100_000
-    place = hottest(lambda _data: digests.digest(text), b"")
-    assert place == ", in fuzzfarm.targets.mysql_proxy.reference.digests.digest"
+    location = hottest(lambda _data: digests.digest(text), b"")
+    assert location == ", in fuzzfarm.targets.mysql_proxy.reference.digests.digest"

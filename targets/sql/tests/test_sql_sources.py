@@ -20,16 +20,16 @@ def test_each_call_option_and_encoding_passes(number):
 
 
 @pytest.mark.parametrize(
-    ("main", "told"),
+    ("main", "message"),
     [
         (lambda words: MAIN(words[:1]), "another text"),
         (lambda words: MAIN(words) or pathlib.Path("b").write_bytes(b""), "destroys a file"),
         (lambda words: MAIN(words) + 1, "a wrong code"),
     ],
 )
-def test_a_faulty_command_is_detected(monkeypatch, main, told):
+def test_a_faulty_command_is_detected(monkeypatch, main, message):
     monkeypatch.setattr(cli, "main", main)
-    with pytest.raises(Violation, match=told):
+    with pytest.raises(Violation, match=message):
         sources.check(b"select 1", adapter())
 
 

@@ -49,7 +49,7 @@ def refusal(nodes, node, statement: str, *values: str) -> tuple[int, str]:
     return refused.value.args
 
 
-def place(nodes, node) -> tuple[str, int]:
+def address_of(nodes, node) -> tuple[str, int]:
     return node.address, locations.parse(nodes.cluster.settings).port
 
 
@@ -72,14 +72,14 @@ def test_only_the_primary_reports_that_it_is_not_read_only(nodes) -> None:
 
 
 def test_a_replica_rejects_writes_and_names_the_primary(nodes) -> None:
-    host, port = place(nodes, nodes.running[0])
+    host, port = address_of(nodes, nodes.running[0])
     for node in nodes.running[1:]:
         code, text = refusal(nodes, node, INSERT, "k", "v")
         assert (code, text.endswith(f"write to the primary, n1 at {host}:{port}")) == (1290, True)
 
 
 def test_of_two_clients_that_insert_a_key_at_once_one_is_rejected(nodes) -> None:
-    node, told = nodes.running[0], []
+    node, result = nodes.running[0], []
     with nodes.connect(node) as one, nodes.connect(node) as other:
         nodes.cluster.pause(node)  # both statements are waiting when it resumes
         for client in (one, other):
@@ -87,10 +87,10 @@ def test_of_two_clients_that_insert_a_key_at_once_one_is_rejected(nodes) -> None
         nodes.cluster.resume(node)
         for client in (one, other):
             try:
-                told.append(client._read_query_result())
+                result.append(client._read_query_result())
             except pymysql.IntegrityError as refused:
-                told.append(refused.args[0])
-    assert sorted(told) == [1, 1062]
+                result.append(refused.args[0])
+    assert sorted(result) == [1, 1062]
 
 
 def test_an_uncommitted_row_reserves_its_key_and_is_invisible(nodes) -> None:
@@ -109,7 +109,7 @@ def test_an_uncommitted_row_reserves_its_key_and_is_invisible(nodes) -> None:
 
 
 @pytest.mark.parametrize(
-    ("statement", "code", "said"),
+    ("statement", "code", "message"),
     [
         ("SELEC", 1064, 'near "SELEC": syntax error; possible are SELECT'),
         ("SELECT 1; SELECT 2", 1064, "one statement at a time; possible are SELECT"),
@@ -125,11 +125,11 @@ def test_an_uncommitted_row_reserves_its_key_and_is_invisible(nodes) -> None:
     ],
 )
 def test_an_error_lists_the_supported_statements(
-    nodes, statement: str, code: int, said: str
+    nodes, statement: str, code: int, message: str
 ) -> None:
     nodes.write(101 - len(nodes.acknowledged))
-    told = refusal(nodes, nodes.running[0], statement)
-    assert (told[0], said in told[1]) == (code, True), told
+    result = refusal(nodes, nodes.running[0], statement)
+    assert (result[0], message in result[1]) == (code, True), result
 
 
 @pytest.mark.parametrize(
@@ -141,15 +141,15 @@ def test_a_protocol_violation_gets_an_error_and_other_clients_are_served(
 ) -> None:
     node = nodes.running[0]
     with (
-        socket.create_connection(place(nodes, node), 20) as client,
+        socket.create_connection(address_of(nodes, node), 20) as client,
         client.makefile("rb") as packets,
     ):
         greeting = packets.read(int.from_bytes(packets.read(4)[:3], "little"))
         assert greeting[0] == 10
         client.sendall(sent)
-        told = packets.read()[4:]
+        result = packets.read()[4:]
     with pytest.raises(ServerError) as refused:
-        check_error(told)
+        check_error(result)
     assert refused.value.code == code
     assert nodes.ask(node, "SELECT 1, 1.5, NULL, x'ff', 'ü'") == ((1, 1.5, None, b"\xff", "ü"),)
 
@@ -174,14 +174,14 @@ def test_a_node_that_does_not_start_is_not_a_finding() -> None:
 
 
 def test_a_node_that_exits_keeps_its_crash_key() -> None:
-    ends_when_asked = """
+    exits_on_connect = """
 import socket, sys
 address = dict(word.split("=") for word in sys.argv[2:5])[sys.argv[1]]
 socket.create_server((address, int(sys.argv[sys.argv.index("--port") + 1]))).accept()
 sys.exit(3)
 """
     with pytest.raises(Violation, match=r"exits unexpectedly: .* exit code 3") as found:
-        check(b"election 1", program(ends_when_asked))
+        check(b"election 1", program(exits_on_connect))
     assert found.value.oracle == "failover: a node dies"
 
 
@@ -197,7 +197,7 @@ RIGHT = (
 
 
 @pytest.mark.parametrize(
-    ("logs", "said"),
+    ("logs", "message"),
     [
         ([RIGHT + "stop primary\n", RIGHT.replace("1", "2")], ""),
         ([RIGHT + "start replica in epoch 2\n"], "not logged as one stop and one start"),
@@ -211,10 +211,10 @@ RIGHT = (
         ([RIGHT, RIGHT], "an epoch has two primaries: a and b in epoch 1"),
     ],
 )
-def test_changes_of_roles_are_read_from_logs(logs: list[str], said: str) -> None:
+def test_changes_of_roles_are_read_from_logs(logs: list[str], message: str) -> None:
     nodes = {name: [log] for name, log in zip("ab", logs, strict=False)}
-    if said:
-        with pytest.raises(Violation, match=said):
+    if message:
+        with pytest.raises(Violation, match=message):
             count_changes(nodes)
     else:
         assert count_changes(nodes) == 2
@@ -222,7 +222,7 @@ def test_changes_of_roles_are_read_from_logs(logs: list[str], said: str) -> None
 
 
 @pytest.mark.parametrize(
-    ("words", "said"),
+    ("words", "message"),
     [
         (["a", "a=10.0.0.1"], "'a=10.0.0.1' is not a valid node: write NAME=ADDRESS"),
         (["a", "a=198.51.101.1"], "with an address in 127.0.0.0/8 or 198.51.100.0/24"),
@@ -232,11 +232,11 @@ def test_changes_of_roles_are_read_from_logs(logs: list[str], said: str) -> None
     ],
 )
 def test_a_node_reports_invalid_arguments_in_one_line(
-    words: list[str], said: str, capsys: pytest.CaptureFixture[str], tmp_path
+    words: list[str], message: str, capsys: pytest.CaptureFixture[str], tmp_path
 ) -> None:
     assert server.main([*words, "--folder", str(tmp_path)]) == 2
     (line,) = capsys.readouterr().err.splitlines()
-    assert said in line
+    assert message in line
 
 
 def test_a_node_may_have_an_address_of_the_namespaces() -> None:

@@ -108,9 +108,9 @@ SHOWN: Mapping[str, list[tuple[Any, ...]]] = {
 """The code that passes the result of `i32.ctz` to a memory, a global or a host function."""
 
 
-@pytest.mark.parametrize("place", SHOWN)
+@pytest.mark.parametrize("destination", SHOWN)
 def test_a_wrong_instruction_is_named_wherever_its_result_appears(
-    place: str, monkeypatch: pytest.MonkeyPatch
+    destination: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """One bug then has one crash ID."""
     data = encode(
@@ -120,7 +120,7 @@ def test_a_wrong_instruction_is_named_wherever_its_result_appears(
             functions=[0],
             memories=[Limits(1, 1)],
             globals=[Global(GlobalType("i", mutable=True), (0x41, 0))],
-            bodies=[Body((), (*SHOWN[place], (0x0B,)))],
+            bodies=[Body((), (*SHOWN[destination], (0x0B,)))],
             exports=[
                 Export("f0", FUNCTION, 1),
                 Export("memory", MEMORY, 0),
