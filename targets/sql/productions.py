@@ -283,17 +283,15 @@ class _Reader:
         if kind == "rule":
             return after(self._grammar.rules[node.text], at)
         if kind == "sequence":
-            positions: tuple[int, ...] = (at,)
+            offsets: tuple[int, ...] = (at,)
             for item in node.items:
-                if len(positions) == 1:
-                    positions = after(item, positions[0])
+                if len(offsets) == 1:
+                    offsets = after(item, offsets[0])
                 else:
-                    positions = _distinct(
-                        [end for position in positions for end in after(item, position)]
-                    )
-                if not positions:
+                    offsets = _distinct([end for offset in offsets for end in after(item, offset)])
+                if not offsets:
                     break
-            return positions
+            return offsets
         if kind == "choice":
             return _distinct([end for item in node.items for end in after(item, at)])
         if kind == "optional":
@@ -306,10 +304,10 @@ class _Reader:
         first = True
         while front:
             following: list[int] = []
-            for position in front:
-                start = position
+            for offset in front:
+                start = offset
                 if not first and node.separator:
-                    start = self._skip(position)
+                    start = self._skip(offset)
                     if not self._text.startswith(node.separator, start):
                         continue
                     start += len(node.separator)
@@ -344,9 +342,7 @@ class _Reader:
     def _along(self, items: tuple[Node, ...], at: int, end: int) -> Iterator[Match]:
         stops = [frozenset({at})]
         for item in items:
-            stops.append(
-                frozenset(e for position in stops[-1] for e in self._after(item, position))
-            )
+            stops.append(frozenset(e for offset in stops[-1] for e in self._after(item, offset)))
         way = [end]
         for index in range(len(items) - 1, -1, -1):
             way.append(
@@ -362,31 +358,31 @@ class _Reader:
         first = True
         while front and end not in came:
             following = []
-            for position in front:
-                start = position
+            for offset in front:
+                start = offset
                 if not first and node.separator:
-                    start = self._skip(position)
+                    start = self._skip(offset)
                     if not self._text.startswith(node.separator, start):
                         continue
                     start += len(node.separator)
                 for stop in self._after(node.items[0], start):
-                    if stop not in came and stop > position:
-                        came[stop] = (position, start)
+                    if stop not in came and stop > offset:
+                        came[stop] = (offset, start)
                         following.append(stop)
             front = following
             first = False
         way = []
-        position = end
-        while position != at and position in came:
-            before, start = came[position]
-            way.append((start, position))
-            position = before
+        offset = end
+        while offset != at and offset in came:
+            before, start = came[offset]
+            way.append((start, offset))
+            offset = before
         for start, stop in reversed(way):
             yield from self._within(node.items[0], start, stop)
 
 
-def _distinct(positions: list[int]) -> tuple[int, ...]:
-    return tuple(dict.fromkeys(positions) if len(positions) > 1 else positions)
+def _distinct(offsets: list[int]) -> tuple[int, ...]:
+    return tuple(dict.fromkeys(offsets) if len(offsets) > 1 else offsets)
 
 
 def _require_known(

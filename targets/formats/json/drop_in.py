@@ -13,10 +13,10 @@ from fuzzfarm.targets.formats.implementation import Implementation
 from fuzzfarm.targets.formats.json.entry_points import entry_points
 from fuzzfarm.targets.formats.json.grammar import GRAMMAR
 from fuzzfarm.targets.formats.json.subjects import (
+    BYTE_ORDER_MARK,
     CONSTANTS,
     DEPTH,
     LONG_INTEGERS,
-    BYTE_ORDER_MARK,
     OVERFLOW,
     SURROGATE,
     Errors,
