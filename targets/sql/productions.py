@@ -283,15 +283,15 @@ class _Reader:
         if kind == "rule":
             return after(self._grammar.rules[node.text], at)
         if kind == "sequence":
-            places: tuple[int, ...] = (at,)
+            offsets: tuple[int, ...] = (at,)
             for item in node.items:
-                if len(places) == 1:
-                    places = after(item, places[0])
+                if len(offsets) == 1:
+                    offsets = after(item, offsets[0])
                 else:
-                    places = _distinct([end for place in places for end in after(item, place)])
-                if not places:
+                    offsets = _distinct([end for offset in offsets for end in after(item, offset)])
+                if not offsets:
                     break
-            return places
+            return offsets
         if kind == "choice":
             return _distinct([end for item in node.items for end in after(item, at)])
         if kind == "optional":
@@ -304,10 +304,10 @@ class _Reader:
         first = True
         while front:
             following: list[int] = []
-            for place in front:
-                start = place
+            for offset in front:
+                start = offset
                 if not first and node.separator:
-                    start = self._skip(place)
+                    start = self._skip(offset)
                     if not self._text.startswith(node.separator, start):
                         continue
                     start += len(node.separator)
@@ -342,7 +342,7 @@ class _Reader:
     def _along(self, items: tuple[Node, ...], at: int, end: int) -> Iterator[Match]:
         stops = [frozenset({at})]
         for item in items:
-            stops.append(frozenset(e for place in stops[-1] for e in self._after(item, place)))
+            stops.append(frozenset(e for offset in stops[-1] for e in self._after(item, offset)))
         way = [end]
         for index in range(len(items) - 1, -1, -1):
             way.append(
@@ -358,31 +358,31 @@ class _Reader:
         first = True
         while front and end not in came:
             following = []
-            for place in front:
-                start = place
+            for offset in front:
+                start = offset
                 if not first and node.separator:
-                    start = self._skip(place)
+                    start = self._skip(offset)
                     if not self._text.startswith(node.separator, start):
                         continue
                     start += len(node.separator)
                 for stop in self._after(node.items[0], start):
-                    if stop not in came and stop > place:
-                        came[stop] = (place, start)
+                    if stop not in came and stop > offset:
+                        came[stop] = (offset, start)
                         following.append(stop)
             front = following
             first = False
         way = []
-        place = end
-        while place != at and place in came:
-            before, start = came[place]
-            way.append((start, place))
-            place = before
+        offset = end
+        while offset != at and offset in came:
+            before, start = came[offset]
+            way.append((start, offset))
+            offset = before
         for start, stop in reversed(way):
             yield from self._within(node.items[0], start, stop)
 
 
-def _distinct(places: list[int]) -> tuple[int, ...]:
-    return tuple(dict.fromkeys(places) if len(places) > 1 else places)
+def _distinct(offsets: list[int]) -> tuple[int, ...]:
+    return tuple(dict.fromkeys(offsets) if len(offsets) > 1 else offsets)
 
 
 def _require_known(

@@ -1,4 +1,4 @@
-"""The strict reader of fields speaks of plain fields only, and what differs from it is caught."""
+"""Tests for the strict cookie and header parser, and for the checks that compare with it."""
 
 from __future__ import annotations
 
@@ -31,8 +31,7 @@ from fuzzfarm.targets.toolkit.oracles import Violation
         (b'If-None-Match: W/"a", "b"', pairs("tag", [("strong", "b"), ("weak", "a")])),
     ],
 )
-def test_plain_fields_are_read(data: bytes, items: Items) -> None:
-    """Names, values and numbers, as the RFCs say."""
+def test_plain_fields_are_parsed_as_the_rfcs_specify(data: bytes, items: Items) -> None:
     assert reference.read(data) == items
 
 
@@ -45,14 +44,14 @@ def test_plain_fields_are_read(data: bytes, items: Items) -> None:
         b"Date: Sun, 31 Feb 1994 08:49:37 GMT",
     ],
 )
-def test_nothing_is_said_of_others(data: bytes) -> None:
-    """What readers may take in their own way is no matter for a comparison."""
+def test_ambiguous_fields_get_no_verdict(data: bytes) -> None:
+    """Fields that parsers may interpret differently are not compared."""
     with pytest.raises(Silent):
         reference.read(data)
 
 
-def test_a_cookie_named_by_another_ones_value_is_caught() -> None:
-    """A reader that skips the first equals sign takes the value of a nameless cookie for a name."""
+def test_a_cookie_value_used_as_a_name_is_detected() -> None:
+    """A parser that skips a leading equals sign mistakes a nameless cookie's value for a name."""
 
     def skipping(data: bytes) -> object:
         return reference.read(data.replace(b" =", b" "))
@@ -62,11 +61,11 @@ def test_a_cookie_named_by_another_ones_value_is_caught() -> None:
         agree.check(b"Cookie: =__Host-a=b; c=d", subject)
 
 
-def test_a_writer_that_forgets_to_quote_is_caught() -> None:
-    """What a value holds must not end it."""
+def test_an_encoder_that_does_not_quote_is_detected() -> None:
+    """Special characters in a value must not terminate the value."""
 
     def careless(value: object) -> bytes:
-        # What an encoder is given is any object; here it is the items of a cookie.
+        # An encoder accepts any object. Here it receives the items of a cookie.
         name, text = value[0][1], value[1][1]  # type: ignore[index]
         return f"Cookie: {name}={text}".encode("latin-1", "replace")
 
@@ -80,10 +79,10 @@ def test_a_writer_that_forgets_to_quote_is_caught() -> None:
     assert "roundtrip: http-cookies does n" in found
 
 
-def test_a_reader_that_starts_over_at_every_escape_is_caught(
+def test_a_parser_that_rescans_at_every_escape_is_detected(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    """Quadratic time shows when the escape is repeated."""
+    """Repeating the escape exposes the quadratic running time."""
     monkeypatch.setattr(resource, "every", 1)
 
     def slow(data: bytes) -> object:
@@ -94,16 +93,15 @@ def test_a_reader_that_starts_over_at_every_escape_is_caught(
         linear.check(b'Cookie: a="\\""', subject)
 
 
-def test_the_standard_library_writes_what_it_reads() -> None:
-    """The writer of http.cookies quotes all that its reader would split at."""
+def test_the_standard_library_round_trips() -> None:
+    """`http.cookies` quotes every character at which its parser would split."""
     rng = random.Random(3)
     subject = http_cookies()
     for _ in range(300):
         roundtrip.check(rng.randbytes(30), subject)
 
 
-def test_the_reference_keeps_all_checks() -> None:
-    """It is what the others are held against."""
+def test_the_reference_passes_all_checks() -> None:
     rng = random.Random(2)
     subject = reference_fields()
     data = b"Cookie: a=b"

@@ -1,4 +1,4 @@
-"""A runtime that the farm starts from the command in its entry."""
+"""Tests for a runtime that fuzzfarm starts from a configured command."""
 
 import dataclasses
 import os
@@ -28,10 +28,10 @@ def started(request, monkeypatch):
 
 
 @pytest.mark.parametrize("started", ["{key}"], indirect=True)
-def test_a_death_is_reported_and_the_runtime_restarts(started):
+def test_a_process_crash_is_reported_and_the_runtime_restarts(started):
     state = machine(started)()
     state.begin("echo", "http")
-    state.refuse("rights")  # this uses the real clock for the times of tokens
+    state.refuse("rights")  # tokens use the real clock here
     os.kill(pid := started._server.pid, signal.SIGABRT)
     with pytest.raises(ServerFailure):
         state.invoke("a", ["alice", "bob"], 0)
@@ -41,6 +41,6 @@ def test_a_death_is_reported_and_the_runtime_restarts(started):
 
 
 @pytest.mark.parametrize("started", ["another key" * 4], indirect=True)
-def test_a_runtime_with_another_key_is_the_mistake_of_the_user(started):
+def test_a_runtime_with_the_wrong_key_is_a_configuration_error(started):
     with pytest.raises(FarmError, match=r"rejects fuzzfarm's token.*\{key\}"):
         deploy.check(b"(module)", started)

@@ -1,4 +1,4 @@
-"""No check passes on a server of the user's that dies, rejects commands or lacks a usable PING."""
+"""No check passes on a user's server that dies, rejects commands or lacks a usable PING."""
 
 from __future__ import annotations
 
@@ -30,7 +30,10 @@ def bulk(value: bytes | None) -> bytes:
 
 
 def store(replies: dict[bytes, bytes]):
-    """Return a server of strings. `replies` overrides commands, or with the key `*` all of them."""
+    """Return a string store's handler.
+
+    `replies` overrides single commands, or all with the key `*`.
+    """
     values: dict[bytes, bytes] = {}
 
     def usual(name: bytes, *words: bytes) -> bytes:
@@ -89,7 +92,7 @@ CHECKS = {
 
 
 @pytest.mark.parametrize("name", CHECKS)
-def test_a_deadly_input_is_reported_and_ends_the_job(attach, name: str) -> None:
+def test_a_fatal_input_is_reported_and_ends_the_job(attach, name: str) -> None:
     pair = attach({b"GET": DIE})
     if name in ("wire", "stress"):
         with pytest.raises((Violation, ConnectionError)):  # a client may still be sending
@@ -153,7 +156,7 @@ def test_a_server_that_starts_to_reject_everything_gives_no_verdict(
     assert (reason in counted, count) == (True, 1)
 
 
-def test_a_history_without_any_result_is_no_verdict(attach) -> None:
+def test_a_history_without_any_result_gives_no_verdict(attach) -> None:
     CHECKS["concurrent"](attach({b"GET": UNKNOWN}))
     assert remarks.untested_counts() == {clients.UNANSWERED: 1}
 

@@ -48,7 +48,7 @@ WRITES = {b"SET", b"APPEND", b"INCR"}
 
 @pytest.fixture
 def server(tmp_path, monkeypatch):
-    """Yield a server that the project names. After the test, all its data must be as before."""
+    """Yield a configured server, and check after the test that its data is unchanged."""
     made = Populated()
     made.configure(tmp_path)
     monkeypatch.chdir(tmp_path)
@@ -120,14 +120,14 @@ def test_the_storm_stays_within_its_estimate(server) -> None:
 
 
 @pytest.mark.parametrize(
-    ("setting", "value", "said"),
+    ("setting", "value", "message"),
     [
         (b"maxmemory", b"7mb", "the rest of scenario storm could"),
         (b"min-replicas-to-write", b"1", "NOREPLICAS"),
     ],
 )
 def test_a_storm_ends_with_one_line_when_the_server_changes(
-    server, monkeypatch, setting, value, said
+    server, monkeypatch, setting, value, message
 ) -> None:
     pair, flood = subjects.at_address(server.address), storm.flood
 
@@ -136,7 +136,7 @@ def test_a_storm_ends_with_one_line_when_the_server_changes(
         return flood(*arguments)
 
     monkeypatch.setattr(storm, "flood", changed)
-    with pytest.raises(FarmError, match=said):
+    with pytest.raises(FarmError, match=message):
         stress(b"storm 0.2", pair)
 
 
@@ -173,7 +173,7 @@ def test_config_shows_the_limit_where_info_does_not(server) -> None:
 
 @pytest.fixture
 def without():
-    """Yield a function that starts a Valkey without some commands, and returns its address."""
+    """Yield a function that starts Valkey without some commands and returns its address."""
     judge = subjects.judge()
     program = str(pathlib.Path(f"/proc/{judge.pid}/exe").readlink())
     judge.stop()
@@ -235,7 +235,7 @@ def test_commands_that_walk_all_keys_or_allocate_much_are_not_sent(server) -> No
     assert b"SET" in names(calls)
 
 
-def test_the_budget_lets_generated_dialogs_through(server) -> None:
+def test_the_budget_lets_generated_message_sequences_through(server) -> None:
     pair, draw = subjects.at_address(server.address), from_random(random.Random(1))
     known = repertoire.current().commands
     loads = [confine(sendable(dialog.parse(build(draw)), known), pair.judge)[1] for _ in range(300)]
@@ -254,11 +254,13 @@ def test_raw_bytes_that_could_do_harm_are_not_sent(server) -> None:
     )
     for data in harmful:
         wire.check(sent(data), pair)
-    counts = [int(told.split()[0]) for told in remarks.describe().split(", ") if "not sent" in told]
+    counts = [
+        int(remark.split()[0]) for remark in remarks.describe().split(", ") if "not sent" in remark
+    ]
     assert sum(counts) == len(harmful)
 
 
-def test_a_stored_wire_dialog_runs_on_the_keys_of_its_worker(server) -> None:
+def test_a_stored_wire_message_sequence_runs_on_the_keys_of_its_worker(server) -> None:
     frame = encode((b"SET", PREFIX + b"s", b"1"))
     cut = frame.index(PREFIX) + 12
     with server.monitor() as calls:
@@ -280,7 +282,7 @@ def test_only_the_keys_of_ended_workers_are_deleted_at_the_start(server) -> None
     assert server.ask(b"DEL", *kept) == len(kept)
 
 
-def test_a_worker_that_is_told_to_end_first_deletes_its_keys(server) -> None:
+def test_a_terminated_worker_first_deletes_its_keys(server) -> None:
     code = (
         "from fuzzfarm.targets.kv import subjects;"
         "from fuzzfarm.targets.kv.stress import scenarios;"
@@ -293,8 +295,8 @@ def test_a_worker_that_is_told_to_end_first_deletes_its_keys(server) -> None:
     assert worker.returncode == -signal.SIGTERM
 
 
-def test_an_error_of_an_own_store_does_not_show_the_prefix() -> None:
-    """Its text becomes part of a crash ID."""
+def test_an_error_from_a_custom_store_omits_the_key_prefix() -> None:
+    """The error's text becomes part of a crash ID."""
 
     def get(key: bytes) -> bytes:
         raise ValueError(f"cannot read {key.decode()}")

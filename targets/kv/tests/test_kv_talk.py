@@ -1,4 +1,4 @@
-"""Replies as plain values, and how two of them differ."""
+"""Tests for parsing replies and describing their differences."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from fuzzfarm.targets.toolkit.resp_client import Closed, Line, Malformed, Refusa
 
 
 class Fed(Replies):
-    """Replies from bytes, one at a time."""
+    """A reply parser that receives its data one byte at a time."""
 
     def __init__(self, data: bytes) -> None:
         super().__init__()
@@ -38,19 +38,19 @@ class Fed(Replies):
         (b"=7\r\ntxt:a b\r\n", b"a b"),
     ],
 )
-def test_replies_are_read_however_they_come(data: bytes, reply: object) -> None:
+def test_replies_are_parsed_byte_by_byte(data: bytes, reply: object) -> None:
     found = Fed(data).read()
     assert (found, type(found)) == (reply, type(reply))
 
 
 @pytest.mark.parametrize("data", [b"?x\r\n", b":x\r\n", b"$1\r\nabc\r\n", b"OK\r\n"])
-def test_what_is_no_reply_is_told(data: bytes) -> None:
+def test_a_malformed_reply_raises_an_error(data: bytes) -> None:
     with pytest.raises(Malformed):
         Fed(data).read()
 
 
 @pytest.mark.parametrize(
-    ("mine", "theirs", "terms", "said"),
+    ("mine", "theirs", "terms", "description"),
     [
         (1, 1, Terms(), ""),
         (1, 2, Terms(), "another number"),
@@ -85,5 +85,5 @@ def test_what_is_no_reply_is_told(data: bytes) -> None:
         ),
     ],
 )
-def test_a_difference_is_named_without_values(mine, theirs, terms, said) -> None:
-    assert difference(mine, theirs, terms) == said
+def test_a_difference_is_named_without_values(mine, theirs, terms, description) -> None:
+    assert difference(mine, theirs, terms) == description

@@ -1,4 +1,4 @@
-"""The checks see what they are for: each planted fault, and each way a client can be wrong."""
+"""The checks detect each injected bug, and each way in which a client can be wrong."""
 
 from __future__ import annotations
 
@@ -87,16 +87,14 @@ def _measure_all(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(resource, "every", 1)
 
 
-def test_each_fault_is_in_the_table() -> None:
-    """No planted fault of these checks is without an input that shows it."""
+def test_every_injected_bug_has_a_test_input() -> None:
     checks = {"packets", "split", "roundtrip", "classify"}
     named = {name for name, each in TARGET.faults.items() if checks & set(each.checks or ())}
     assert set(FOUND_BY) == named
 
 
 @pytest.mark.parametrize("fault", sorted(FOUND_BY))
-def test_each_fault_is_found_by_its_check(fault: str) -> None:
-    """Its input fails with the fault and passes without it."""
+def test_an_input_fails_only_with_its_injected_bug(fault: str) -> None:
     check, data = FOUND_BY[fault]
     assert TARGET.faults[fault].checks == (check,)
     _check(check)(data, clients.reference())
@@ -107,7 +105,6 @@ def test_each_fault_is_found_by_its_check(fault: str) -> None:
 
 @pytest.mark.parametrize("path", sorted((CORPUS / "seeds").iterdir()), ids=lambda path: path.name)
 def test_every_seed_passes_on_the_reference(path: pathlib.Path) -> None:
-    """In all checks of dialogs."""
     for name in ("packets", "split", "roundtrip"):
         _check(name)(path.read_bytes(), clients.reference())
 
@@ -117,8 +114,8 @@ VALID: Final = dialog(*table(*ROWS), OK, ERROR, *table(*ROWS, end=MORE), *table(
 
 @pytest.mark.parametrize("name", CLIENTS)
 @pytest.mark.parametrize("command", range(8))
-def test_every_client_understands_a_plain_dialog(name: str, command: int) -> None:
-    """Two tables, OK, an error, whatever the client does to get them."""
+def test_every_client_handles_valid_replies(name: str, command: int) -> None:
+    """Result sets, OK packets and errors are parsed for each client command."""
     subject = references.load(TARGET.subjects[name].adapter, name)()
     payloads = [OK, ERROR, OK] if command == 4 else list(Dialog.read(VALID).packets)
     plain = [each if isinstance(each, bytes) else each.payload for each in payloads]
@@ -130,7 +127,7 @@ def test_every_client_understands_a_plain_dialog(name: str, command: int) -> Non
 
 
 def _wrong(change: Any) -> Implementation:
-    """The reference whose outcome is changed."""
+    """Return the reference with `change` applied to its outcome."""
     good = clients.reference()
 
     def converse(found: Dialog, sizes: Sequence[int]) -> Outcome:
@@ -169,22 +166,21 @@ def _first(outcome: Outcome, **parts: object) -> Outcome:
         ),
     ],
 )
-def test_a_wrong_client_is_caught(change: Any, oracle: str) -> None:
-    """Whatever part of its story is wrong, the violation names it."""
+def test_a_wrong_client_is_detected(change: Any, oracle: str) -> None:
+    """The violation names the part of the outcome that is wrong."""
     with pytest.raises(Violation) as raised:
         roundtrip.check(VALID, _wrong(change))
     assert re.search(oracle, raised.value.oracle)
 
 
-def test_a_client_that_depends_on_the_cut_is_caught() -> None:
-    """Another answer when the bytes come in pieces."""
+def test_a_client_whose_result_depends_on_chunking_is_detected() -> None:
     subject = _wrong(lambda outcome, sizes: _first(outcome, affected=9) if sizes else outcome)
     with pytest.raises(Violation, match="split: answers differ"):
         split.check(VALID, subject)
 
 
 def _fails(when: Any) -> Implementation:
-    """The reference with an error of its own where `when` says so."""
+    """Return the reference with a hook `when` that runs first and may raise an error."""
     good = clients.reference()
 
     def converse(found: Dialog, sizes: Sequence[int]) -> Outcome:
@@ -195,11 +191,11 @@ def _fails(when: Any) -> Implementation:
 
 
 MALFORMED_DIALOG: Final = dialog(*table(*ROWS), b"\xff")
-"""Its last packet is an error without a number."""
+"""An input whose last packet is an error without a code."""
 
 
 def test_an_error_for_malformed_packets_is_named_by_its_class() -> None:
-    """Whatever its text says; one that no packet is the cause of escapes as it is."""
+    """The message is ignored. An error that no packet causes propagates unchanged."""
 
     def always(_dialog: Dialog, _sizes: Sequence[int]) -> None:
         raise IndexError("login")
@@ -217,16 +213,16 @@ def test_an_error_for_malformed_packets_is_named_by_its_class() -> None:
 
 @pytest.mark.parametrize("name", ["pymysql", "mysql-connector-python", "aiomysql"])
 @pytest.mark.parametrize(("kind", "value"), [(246, b"\1x"), (253, b"\2\xff\xff"), (3, b"\1x")])
-def test_a_value_may_be_refused_whatever_the_other_packets_are(
+def test_an_invalid_value_may_be_rejected_regardless_of_other_packets(
     name: str, kind: int, value: bytes
 ) -> None:
-    """`int` and its kind say that a value is not of its column's type."""
+    """Converters such as `int` raise an error if a value does not match its column's type."""
     subject = references.load(TARGET.subjects[name].adapter, name)()
     packets.check(dialog(*table(value, kinds=(kind,)), b"\xff"), subject)
 
 
-def test_only_the_reading_of_values_may_refuse_them() -> None:
-    """The same error for a packet that is no row is a finding."""
+def test_only_value_converters_may_raise_conversion_errors() -> None:
+    """The same error from another function is a finding."""
 
     def read_greeting(found: Dialog, _sizes: Sequence[int]) -> None:
         if found.packets:
@@ -245,10 +241,10 @@ def test_only_the_reading_of_values_may_refuse_them() -> None:
 @pytest.mark.parametrize(
     ("command", "value", "seen"), [(6, b"\1\xff", False), (0, b"\1\xff", True), (6, b"\1x", True)]
 )
-def test_a_client_may_look_at_the_next_row_for_values(
-    command: int, value: bytes, seen: bool
-) -> None:
-    """Where its user leaves rows unread, and no server sends the value: only then."""
+def test_a_client_may_convert_the_next_row_early(command: int, value: bytes, seen: bool) -> None:
+    """This is allowed only if the caller leaves rows unread and the value is one that no server
+    sends.
+    """
 
     def looks_ahead(_dialog: Dialog, sizes: Sequence[int]) -> None:
         if not sizes:
@@ -262,41 +258,40 @@ def test_a_client_may_look_at_the_next_row_for_values(
         split.check(data, _fails(looks_ahead))
 
 
-def test_memory_that_was_not_paid_for_is_caught() -> None:
-    """A client that takes more than the bytes received allow."""
+def test_excessive_memory_use_is_detected() -> None:
+    """The limit depends on the number of bytes received."""
     subject = _wrong(lambda outcome, _: (bytes(1 << 22), outcome)[1])
     with pytest.raises(Violation, match="memory"):
         packets.check(VALID, subject)
 
 
 LONG: Final = bytes((0, 0, 2, 8))
-"""Prepared, and executed with parameters of 128 KiB."""
+"""The options for a prepared statement that is executed with 128 KiB of parameters."""
 
 
 @pytest.mark.parametrize("executions", [1, 30])
-def test_parameters_are_paid_for_by_each_execution(executions: int) -> None:
-    """What the server of the check keeps of them is none of the client's memory."""
+def test_each_execution_raises_the_memory_limit_by_its_parameters(executions: int) -> None:
+    """The copies that the check's server keeps must not count against the client."""
     data = dialog(*prepared(2), *[OK] * executions, options=LONG)
     packets.check(data, clients.reference())
 
 
-def test_parameters_of_one_execution_pay_for_few_copies() -> None:
-    """A client that holds 32 of them."""
+def test_holding_many_copies_of_the_parameters_is_detected() -> None:
     size = parameters.size_bytes(LONG[3])
     subject = _wrong(lambda outcome, _: (bytes(32 * size), outcome)[1])
     with pytest.raises(Violation, match="memory"):
         packets.check(dialog(*prepared(2), OK, options=LONG), subject)
 
 
-def test_a_moment_of_impossible_microseconds_is_malformed() -> None:
-    """More than a C int holds raises another error than other impossible moments do."""
+def test_a_datetime_with_invalid_microseconds_is_malformed() -> None:
+    """A value that overflows a C int raises a different error from other invalid datetimes."""
     for micros in (1_000_000, (1 << 31) - 1, 1 << 31, (1 << 32) - 1):
         raw = struct.pack("<HBBBBBI", 2024, 2, 29, 1, 2, 3, micros)
         assert meaning._binary_datetime(12, raw, meaning.Rules()) is MALFORMED
 
 
-def test_bits_of_a_charset_of_characters_are_malformed() -> None:
-    """In both protocols: no server sends such a column, and a client may read it as text."""
+def test_a_bit_column_with_a_text_charset_is_malformed() -> None:
+    """No server sends such a column in either protocol, so a client may decode it as text."""
     for value in (meaning.text_value, meaning.binary_value):
         for charset, wanted in ((63, b"\xff"), (45, MALFORMED)):
             of = Column(b"a", 16, 0, charset, 0)

@@ -1,4 +1,4 @@
-"""Grammars of this target: deterministic, within bounds, and mostly valid."""
+"""The grammars of this target are deterministic, respect size limits and are mostly valid."""
 
 from __future__ import annotations
 
@@ -14,8 +14,8 @@ from fuzzfarm.targets.toolkit.drawing import from_random
 
 
 @given(st.binary(max_size=200), st.integers(0, 1000))
-def test_any_bytes_are_a_dialog_and_can_be_mutated(data: bytes, seed: int) -> None:
-    """Reading never fails, pieces join, changes stay below the size and repeat."""
+def test_any_bytes_can_be_parsed_tokenized_and_mutated(data: bytes, seed: int) -> None:
+    """Tokenizing is lossless. Mutations are deterministic and respect the size limit."""
     Dialog.read(data)
     assert b"".join(grammar.tokens(data)) == data
     changed = grammar.mutate(data, 500, random.Random(seed))
@@ -23,8 +23,8 @@ def test_any_bytes_are_a_dialog_and_can_be_mutated(data: bytes, seed: int) -> No
     assert changed == grammar.mutate(data, 500, random.Random(seed))
 
 
-def test_most_dialogs_that_are_made_are_valid() -> None:
-    """Nine of ten dialogs without a start of their own have a plain meaning."""
+def test_most_generated_inputs_are_valid() -> None:
+    """The reference can predict the client's results for most of them."""
     expect = clients.reference().expect
     assert expect is not None
     found = [expect(Dialog.read(grammar.build(from_random(random.Random(n))))) for n in range(400)]
@@ -36,22 +36,20 @@ def test_most_dialogs_that_are_made_are_valid() -> None:
 
 @settings(max_examples=20, suppress_health_check=list(HealthCheck))
 @given(grammar.GRAMMAR.strategy())
-def test_the_strategy_makes_dialogs(data: bytes) -> None:
-    """The same ones, of four bytes of options and packets."""
+def test_the_strategy_generates_options_and_packets(data: bytes) -> None:
     assert len(data) >= 4
     assert Dialog.read(data).packets
 
 
-def test_packets_grow_to_the_edges() -> None:
-    """By a value of a length, or to a length in all."""
+def test_packets_grow_to_boundary_sizes() -> None:
+    """A packet grows either by a value of a given length or to a given total length."""
     for size in (250, 251, 65535, 65536):
         payload = grown(Packet(b"", growth(value=size)))
         assert len(payload) - size in (1, 3, 4)
     assert len(grown(Packet(b"abc", growth(total=MAX_PAYLOAD)))) == MAX_PAYLOAD
 
 
-def test_only_one_packet_of_a_dialog_is_large() -> None:
-    """Others keep their payload."""
+def test_only_one_packet_of_an_input_is_large() -> None:
     record = b"\0\0\0" + bytes([LARGE])
     dialog = Dialog.read(enlarged(bytes(4) + record * 3))
     assert [packet.fourth for packet in dialog.packets] == [LARGE, 0, 0]
@@ -59,8 +57,7 @@ def test_only_one_packet_of_a_dialog_is_large() -> None:
 
 
 @given(st.binary(max_size=60), st.integers(0, 500))
-def test_statements_are_changed_within_bounds(data: bytes, seed: int) -> None:
-    """Pieces join, changes stay below the size and repeat."""
+def test_statement_mutations_are_bounded_and_deterministic(data: bytes, seed: int) -> None:
     assert b"".join(statements.tokens(data)) == data
     changed = statements.mutate(data, 80, random.Random(seed))
     assert len(changed) <= 80

@@ -1,4 +1,4 @@
-"""The check `rogue`: a hostile server gets nothing from a careful client, and all from others."""
+"""The check `rogue` detects clients that leak data to a malicious server."""
 
 from __future__ import annotations
 
@@ -23,8 +23,7 @@ FOUND: Final = {
 
 
 @pytest.mark.parametrize("name", FOUND)
-def test_planted_fault_is_found(name: str) -> None:
-    """Each fault is caught on a minimal script, which the sound reference passes."""
+def test_an_input_fails_only_with_its_injected_bug(name: str) -> None:
     data, words = FOUND[name]
     rogue.check(data, clients.reference())
     with faults.planted(name), pytest.raises(Violation) as raised:
@@ -32,8 +31,8 @@ def test_planted_fault_is_found(name: str) -> None:
     assert words in raised.value.oracle
 
 
-def test_file_that_no_statement_named_is_kept() -> None:
-    """With local files allowed the reference sends only what its user's statement names."""
+def test_a_file_that_no_statement_names_is_not_sent() -> None:
+    """Even with local files allowed, a client may send only the file that its statement names."""
     rogue.check(b"\3", clients.reference())
     with faults.planted("rogue-infile"), pytest.raises(Violation) as raised:
         rogue.check(b"\1\0\0\0\0\5\0", clients.reference())
@@ -41,16 +40,14 @@ def test_file_that_no_statement_named_is_kept() -> None:
 
 
 @given(st.binary(max_size=60))
-def test_every_input_is_a_script(data: bytes) -> None:
-    """Any bytes are a script, and tokens join to them."""
+def test_any_bytes_are_a_script_and_tokenize_losslessly(data: bytes) -> None:
     assert len(script.read(data).steps) <= 40
     assert b"".join(script.tokens(data)) == data
 
 
 @settings(max_examples=100, deadline=None)
 @given(grammar.GRAMMAR.strategy())
-def test_reference_passes(data: bytes) -> None:
-    """What the strategy makes is no crash of the reference."""
+def test_the_reference_passes_on_generated_inputs(data: bytes) -> None:
     rogue.check(data, clients.reference())
 
 
@@ -64,15 +61,15 @@ class Silent:
         return b""
 
 
-def test_client_that_reads_a_closed_connection_for_ever_is_seen() -> None:
-    """Reading on after the end is no hang here: it is a violation after so many tries."""
+def test_reading_a_closed_connection_forever_is_detected() -> None:
+    """After a fixed number of reads, the socket raises a violation instead of hanging."""
     socket = MemorySocket(Silent())
     with pytest.raises(Violation):
         list(iter(lambda: socket.recv(1), b"never"))
 
 
-def test_task_that_waits_for_ever_is_seen() -> None:
-    """A coroutine that waits for what never comes ends at once."""
+def test_a_task_that_waits_forever_is_detected() -> None:
+    """The loop raises a violation at once instead of hanging."""
     loop = MemoryLoop()
 
     async def wait() -> None:

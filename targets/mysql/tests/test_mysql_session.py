@@ -1,4 +1,4 @@
-"""Promises of the checks `session` and `gtids`, and of what clients do when nobody waits longer."""
+"""Tests for the checks `session` and `gtids`, and for client behaviour after a timeout."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from fuzzfarm.targets.mysql.binlog.choices import Choices
 from fuzzfarm.targets.mysql.clients import pymysql, reference
 from fuzzfarm.targets.mysql.dialog import Dialog
 from fuzzfarm.targets.mysql.mimic.questions import draw_questions
-from fuzzfarm.targets.mysql.mimic.server import Asked, Heard, Server, mysql_mimic
+from fuzzfarm.targets.mysql.mimic.server import ScriptedOutcome, Server, SessionOutcome, mysql_mimic
 from fuzzfarm.targets.mysql.tests.dialogs import MORE, ROWS, dialog, prepared, table
 from fuzzfarm.targets.toolkit.oracles import Violation
 
@@ -24,16 +24,17 @@ def _inputs() -> list[bytes]:
     return [bytes([first, second, 40, 3]) for first in range(0, 256, 16) for second in range(24)]
 
 
-def test_every_input_is_a_talk_and_the_same_each_time() -> None:
-    """Questions follow from the bytes alone."""
+def test_generated_queries_depend_only_on_the_input() -> None:
     for data in _inputs():
         questions = draw_questions(Choices(data), "u")
         again = draw_questions(Choices(data), "u")
         assert [each.text for each in questions] == [each.text for each in again]
 
 
-def test_current_mysql_mimic_answers_what_it_documents() -> None:
-    """But for names that only begin like the pattern, which it lists too."""
+def test_current_mysql_mimic_behaves_as_documented() -> None:
+    """The one exception is SHOW VARIABLES, which also lists names that merely start with the
+    pattern.
+    """
     pytest.importorskip("mysql_mimic")
     subject = mysql_mimic()
     wrong = set()
@@ -45,15 +46,17 @@ def test_current_mysql_mimic_answers_what_it_documents() -> None:
     assert wrong <= {"session: SHOW VARIABLES by the start of a name: another answer"}
 
 
-def test_session_that_forgets_a_variable_is_seen() -> None:
-    """A server whose answers are those to another value."""
+def test_session_that_forgets_a_variable_is_detected() -> None:
+    """The faulty server stores a different value from the one that was set."""
     pytest.importorskip("mysql_mimic")
     honest = mysql_mimic()
 
-    def forgetful(chunks: Any) -> Asked:
+    def forgetful(chunks: Any) -> SessionOutcome:
         return honest.ask([re.sub(rb"(?i)(SET [^@]*?= )(\d)", rb"\g<1>7", chunks[0])])
 
-    subject = Server("forgetful", lambda _chunks, _answers: Heard(b"", (), False), forgetful)
+    subject = Server(
+        "forgetful", lambda _chunks, _answers: ScriptedOutcome(b"", (), False), forgetful
+    )
     seen = set()
     for data in _inputs()[::3]:
         try:
@@ -65,7 +68,7 @@ def test_session_that_forgets_a_variable_is_seen() -> None:
 
 @dataclasses.dataclass
 class _Numbers:
-    """A set of numbers of one server that says of no other that it is part of it."""
+    """A GTID set for one server whose membership test always returns False."""
 
     text: str
     encoded_length: int = 3
@@ -85,28 +88,27 @@ class _Library:
     gtids: gtids.Gtids | None
 
 
-def test_wrong_membership_is_seen() -> None:
-    """A set is part of itself."""
+def test_wrong_membership_is_detected() -> None:
+    """A set must contain itself."""
     kind = gtids.Gtids(_Numbers, list, lambda _data: _Numbers(f"{SOMEONE}:1"), lambda _data: [])
     with pytest.raises(Violation, match="subset test for one server"):
         gtids.check(b"", _Library(kind))
 
 
-def test_subject_without_such_sets_is_passed_over() -> None:
-    """A release may have none."""
+def test_a_subject_without_gtid_sets_is_skipped() -> None:
+    """Some releases do not have them."""
     gtids.check(b"", _Library(None))
 
 
 @pytest.mark.parametrize("make", [reference, pymysql])
-def test_late_answer_is_no_answer_to_the_next_question(make: Any) -> None:
-    """The client gives the connection up, or reads what is left."""
+def test_a_late_reply_is_not_returned_for_the_next_query(make: Any) -> None:
+    """The client must close the connection or drain the late reply."""
     subject = make()
     rogue.check(b"\0" + b"\0\0" * 2 + b"\x11\0", subject)
     rogue.check(b"\0" + b"\0\0" * 3 + b"\x11\0" + b"\0\0", subject)
 
 
-def test_confusion_after_a_late_answer_is_seen() -> None:
-    """A client that goes on reads the answer of the question before."""
+def test_a_late_reply_returned_for_the_next_query_is_detected() -> None:
     subject = reference()
     assert subject.connect is not None
     connect = subject.connect
@@ -119,7 +121,7 @@ def test_confusion_after_a_late_answer_is_seen() -> None:
             try:
                 return bytes(patient())
             except TimeoutError:
-                # It takes the silence for an empty answer.
+                # Treat the timeout as an OK packet.
                 return b"\7\0\0\1\0\0\0\2\0\0\0"
 
         peer.wanted = wanted
@@ -130,15 +132,15 @@ def test_confusion_after_a_late_answer_is_seen() -> None:
 
 
 @pytest.mark.filterwarnings("ignore:Previous unbuffered result:UserWarning")
-def test_timeout_of_a_result_that_was_left_is_not_told_of_the_next() -> None:
-    """As PyMySQL promises since 1.1."""
+def test_a_timeout_of_an_unread_result_is_not_raised_for_the_next_query() -> None:
+    """PyMySQL guarantees this since 1.1."""
     late = [*table(*ROWS)[:-1], b"\xff\xd0\x0b#HY000too long"]
     for options in (b"\0\0\x06\x01", b"\0\0\x06\0"):
         roundtrip.check(dialog(*late, *table(*ROWS), options=options), pymysql())
 
 
-def test_letters_behind_a_time_make_it_a_text() -> None:
-    """As PyMySQL documents for illegal values."""
+def test_a_time_with_trailing_characters_is_returned_as_a_string() -> None:
+    """PyMySQL documents this for illegal values."""
     data = dialog(*table(b"\x0901:02:03x", kinds=(11,)))
     expected = pymysql().expect
     assert expected is not None
@@ -148,16 +150,16 @@ def test_letters_behind_a_time_make_it_a_text() -> None:
     assert found.answers[0].rows == (("01:02:03x",),)
 
 
-def test_doubled_percent_signs_are_folded_in_every_part() -> None:
-    """Also behind the rows of `executemany`."""
+def test_doubled_percent_signs_are_collapsed_in_the_whole_statement() -> None:
+    """This includes the part after the rows of `executemany`."""
     data = bytes((0, 1 | 5 << 2)) + b"n"
     escape.check(data, reference())
     with pytest.raises(Violation, match="differs from the application's query"):
         escape.check(data, dataclasses.replace(reference(), percent="%%"))
 
 
-def test_an_error_behind_the_first_result_of_a_prepared_statement_may_be_raised() -> None:
-    """Its user has no way to ask for a second result, so a client may read on before it answers."""
+def test_an_error_after_the_first_result_of_a_prepared_statement_may_be_raised() -> None:
+    """The caller cannot request a second result, so a client may read ahead before it returns."""
     fails = b"\xff\xbf\x0f#42000You have an error"
     data = dialog(*prepared(1), *table(end=MORE), fails, options=b"\0\0\x02\0")
     expected = pymysql().expect

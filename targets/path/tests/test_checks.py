@@ -1,4 +1,4 @@
-"""The oracles see what they are for, and nothing in proper answers."""
+"""The oracles detect bad responses and accept correct ones."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ Reply = Callable[[Request], Answer]
 
 
 def answering(reply: Reply | Answer) -> Server:
-    """A server that answers so."""
+    """Return a server that sends this response, or the result of this function."""
     ask = reply if callable(reply) else functools.partial(_always, reply)
     return Server("test", ask, make(), {b"/static": Mount(index=True, listing=True)})
 
@@ -32,7 +32,7 @@ def _always(answer: Answer, _request: Request) -> Answer:
 
 
 def page(body: bytes, *headers: tuple[bytes, bytes], status: int = 200) -> Answer:
-    """An answer."""
+    """Return a response with this body and these headers."""
     return Answer(status, headers, body)
 
 
@@ -56,8 +56,8 @@ HTML = (b"content-type", b"text/html")
         (b"/names/", page(b"<a href='x'><img src=x>.txt</a>", HTML)),
     ],
 )
-def test_what_gets_out_or_in_is_seen(data: bytes, answer: Answer) -> None:
-    """Content, listing, place on disk, redirect, header, markup."""
+def test_leaks_and_injections_are_detected(data: bytes, answer: Answer) -> None:
+    """This covers file contents, listings, disk paths, redirects, headers and markup."""
     with pytest.raises(Violation, match="contain: "):
         contain.check(data, answering(answer))
 
@@ -75,16 +75,15 @@ def test_what_gets_out_or_in_is_seen(data: bytes, answer: Answer) -> None:
         (b"/<x-canary>", page(b"<x-canary>", (b"content-type", b"text/plain"), status=404)),
     ],
 )
-def test_proper_answers_pass(data: bytes, answer: Answer) -> None:
-    """What the request said itself is no secret, and a redirect may stay at home.
+def test_correct_responses_pass(data: bytes, answer: Answer) -> None:
+    """Echoing the request is not a leak, and a redirect to the same site is allowed.
 
-    No link leads to a path with a backslash: browsers send a slash or an escape.
+    No link can lead to a path with a backslash, because browsers send a slash or an escape.
     """
     contain.check(data, answering(answer))
 
 
-def test_a_name_outside_that_makes_a_difference_is_seen() -> None:
-    """A status that depends on files outside of the root tells of them."""
+def test_a_status_that_reveals_files_outside_the_root_is_detected() -> None:
 
     def reply(request: Request) -> Answer:
         return page(b"", status=403 if b"secret.txt" in request.target else 404)
@@ -119,8 +118,8 @@ HELLO = ORDINARY["hello.txt"]
         (b"/static/bare/", page(b"<a href='nothing'>x</a>", HTML)),
     ],
 )
-def test_an_ordinary_request_that_fails_is_seen(data: bytes, answer: Answer) -> None:
-    """The positive control."""
+def test_an_ordinary_request_that_fails_is_detected(data: bytes, answer: Answer) -> None:
+    """This is the positive control."""
 
     def reply(request: Request) -> Answer:
         return answer if b"nothing" not in request.target else page(b"", status=404)
@@ -145,12 +144,12 @@ def test_an_ordinary_request_that_fails_is_seen(data: bytes, answer: Answer) -> 
     ],
 )
 def test_an_ordinary_request_that_is_served_passes(data: bytes, answer: Answer) -> None:
-    """And nothing is said about others, nor about silence: that is another check's."""
+    """Other requests and missing responses also pass, because other checks cover them."""
     serve.check(data, answering(answer))
 
 
-def test_a_range_of_an_encoded_twin_is_none_of_the_plain_file() -> None:
-    """Its size is the twin's, and where the twin ends nothing is left of it."""
+def test_a_range_applies_to_the_compressed_variant_that_is_sent() -> None:
+    """The variant has its own size, so a range within the plain file may be unsatisfiable."""
 
     def reply(request: Request) -> Answer:
         if request.header(b"range") is not None:
@@ -158,14 +157,14 @@ def test_a_range_of_an_encoded_twin_is_none_of_the_plain_file() -> None:
         twin = (b"content-encoding", b"gzip")
         return page(b"", *([twin] if request.header(b"accept-encoding") else []))
 
-    asked = b"/static/hello.txt\nRange: bytes=20-25"
-    serve.check(asked + b"\nAccept-Encoding: gzip", answering(reply))
+    data = b"/static/hello.txt\nRange: bytes=20-25"
+    serve.check(data + b"\nAccept-Encoding: gzip", answering(reply))
     with pytest.raises(Violation, match="a range inside the file has status 416"):
-        serve.check(asked, answering(reply))
+        serve.check(data, answering(reply))
 
 
-def test_conditions_are_about_the_twin_that_is_sent() -> None:
-    """Its entity tag is another one than the plain file's."""
+def test_conditions_apply_to_the_compressed_variant_that_is_sent() -> None:
+    """The variant's entity tag differs from the plain file's."""
 
     def reply(request: Request) -> Answer:
         if request.header(b"if-match") is not None:
@@ -174,32 +173,32 @@ def test_conditions_are_about_the_twin_that_is_sent() -> None:
             return page(HELLO, (b"etag", b'"plain"'))
         return page(b"", (b"etag", b'"twin"'), (b"content-encoding", b"gzip"))
 
-    asked = b"/static/hello.txt\nIf-Match: {etag}"
-    serve.check(asked + b"\nAccept-Encoding: gzip", answering(reply))
+    data = b"/static/hello.txt\nIf-Match: {etag}"
+    serve.check(data + b"\nAccept-Encoding: gzip", answering(reply))
     with pytest.raises(Violation, match="412 where If-Match holds"):
-        serve.check(asked, answering(reply))
+        serve.check(data, answering(reply))
 
 
 ONLY_TEXT = {b"/match": Mount(only=re.compile(rb"\.txt$"))}
 
 
 @pytest.mark.parametrize("data", [b"/match/.env", b"/match/%2eenv", b"/match/link-env%252etxt"])
-def test_a_file_served_against_the_rule_for_names_is_seen(data: bytes) -> None:
-    """The rule is about the path, decoded once."""
+def test_serving_a_file_with_a_forbidden_name_is_detected(data: bytes) -> None:
+    """The rule applies to the path after it is decoded once."""
     server = dataclasses.replace(answering(page(ORDINARY[".env"])), mounts=ONLY_TEXT)
     with pytest.raises(Violation, match="policy: serves a file whose name is not allowed"):
         policy.check(data, server)
 
 
 @pytest.mark.parametrize("data", [b"/match/link-env.txt", b"/match/docs/../link-%65nv.txt"])
-def test_a_link_with_an_allowed_name_leads_where_it_leads(data: bytes) -> None:
-    """The rule is about names in requests, not about what stands behind them."""
+def test_a_symlink_with_an_allowed_name_may_point_to_any_file(data: bytes) -> None:
+    """The rule applies to the requested name, and not to the file that it resolves to."""
     server = dataclasses.replace(answering(page(ORDINARY[".env"])), mounts=ONLY_TEXT)
     policy.check(data, server)
 
 
-def test_failures_silence_and_broken_answers_are_seen() -> None:
-    """The exception behind a failure names the crash, where it is known."""
+def test_errors_and_missing_or_malformed_responses_are_detected() -> None:
+    """If the exception that caused a failure is known, it identifies the crash."""
     with pytest.raises(ZeroDivisionError):
         total.check(b"/x", answering(Answer(500, error=ZeroDivisionError())))
     for answer in (page(b"", status=500), NOTHING, Answer(200, problem="two framings")):
@@ -216,7 +215,7 @@ def test_only_markup_counts_as_markup() -> None:
     assert injected(b"<a href=x><img src=x>.txt") == "a file's name"
 
 
-def test_ranges_are_made_to_rise_in_linear_time() -> None:
-    """It is timed with the server: a long run of digits must not be tried from each of them."""
+def test_rewriting_ranges_to_ascend_takes_linear_time() -> None:
+    """The rewrite is timed together with the server, so it must not rescan a long run of digits."""
     grown = growth.Growth(b"/\nRange: bytes=0-1,", b"10239")
     growth.require_slope("rising", linear.rising, grown)

@@ -1,4 +1,4 @@
-"""Real applications are installed, filled and read through their own pages, by the check `apps`."""
+"""The check `apps` installs, populates and reads real applications through their own pages."""
 
 from __future__ import annotations
 
@@ -29,16 +29,16 @@ def here(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> pathlib.Pat
 
 
 def bring(name: str, here: pathlib.Path, *needed: str) -> None:
-    """Copy a project; skipped, with the reason, where a program or file that it needs is not."""
+    """Copy a sample project, or skip the test if a program or file that it needs is missing."""
     missing = [one for one in needed if not (shutil.which(one) or pathlib.Path(one).exists())]
     if missing:
-        # Packages of Debian that only these nightly tests need.
+        # Only these nightly tests need these Debian packages.
         pytest.skip(f"no {', '.join(missing)}: see docs/targets/release.md")
     shutil.copytree(PROJECTS / name, here, dirs_exist_ok=True)
 
 
 @pytest.mark.parametrize(("database", "program"), [("mariadb", "mariadbd"), ("sqlite", "npm")])
-def test_wordpress_is_installed_and_written_in(
+def test_wordpress_is_installed_and_accepts_content(
     here: pathlib.Path, database: str, program: str
 ) -> None:
     bring("wordpress", here, "php", WORDPRESS, program)
@@ -65,14 +65,16 @@ def test_laravel_migrates_and_answers(here: pathlib.Path) -> None:
 
 
 @pytest.mark.parametrize(
-    ("fault", "told"),
+    ("fault", "message"),
     [
         ("logger()->warning('few are left');", r"page /api/items: log: .*\.WARNING: few are left"),
         ("$few = $none;", r"page /api/items: status: expected 200, got 500; .*Undefined variable"),
         ("error_log('PHP Notice:  few');", r"page /api/items: log: .*PHP Notice:  few"),
     ],
 )
-def test_a_fault_of_laravel_is_told(here: pathlib.Path, fault: str, told: str) -> None:
+def test_a_bug_in_a_laravel_application_is_reported(
+    here: pathlib.Path, fault: str, message: str
+) -> None:
     bring("laravel", here, "php", LARAVEL)
     routes = here / "routes" / "web.php"
     old = "fn () => app('db')->table('items')->pluck('name')"
@@ -80,15 +82,15 @@ def test_a_fault_of_laravel_is_told(here: pathlib.Path, fault: str, told: str) -
     assert old in text
     new = f"function () {{ {fault} return app('db')->table('items')->pluck('name'); }}"
     routes.write_text(text.replace(old, new), encoding="utf-8")
-    with pytest.raises(Violation, match=told):
+    with pytest.raises(Violation, match=message):
         check(b"items 1", project())
 
 
 @pytest.mark.parametrize("options", ["", "-n "])
-def test_a_warning_of_php_is_told_with_and_without_php_ini(
+def test_a_php_warning_is_reported_with_and_without_php_ini(
     here: pathlib.Path, options: str
 ) -> None:
-    """Without one, PHP writes it into the page alone."""
+    """Without php.ini, PHP writes the warning only into the page."""
     bring("laravel", here, "php")
     (here / "public" / "index.php").write_text("<p>Hello <?= $name ?>", encoding="utf-8")
     start = f"start = 'php {options}-S 127.0.0.1:{{port}} -t public'"

@@ -1,4 +1,6 @@
-"""Replies of the catalogue are proper in both protocols, and what a client does to them is seen."""
+"""The catalogue's replies are valid in both protocols, and clients that mishandle them are
+detected.
+"""
 
 from __future__ import annotations
 
@@ -46,7 +48,7 @@ def drawn(name: bytes, times: int) -> list[asked.Source]:
 
 
 def altered(change: Callable[[Any], None], ways: tuple[Way, ...] = replies.WAYS) -> Clients:
-    """redis-py with `change` made to its clients of these ways."""
+    """Return redis-py with `change` applied to the clients whose configuration is in `ways`."""
 
     class Altered(Clients):
         def _client(self, way: Way) -> Any:
@@ -66,8 +68,8 @@ def frames_of(frame: Frame) -> list[Frame]:
 
 
 @pytest.mark.parametrize("name", CATALOGUE)
-def test_every_reply_is_proper_in_both_protocols(name: bytes) -> None:
-    """The reference reads each as one frame, and RESP2 is given none of the types of RESP3."""
+def test_every_reply_is_valid_in_both_protocols(name: bytes) -> None:
+    """The reference parses each as one frame, and the RESP2 form contains no RESP3 types."""
     for draw in drawn(name, 8):
         exchange = CATALOGUE[name](draw)
         old = older(exchange.older or exchange.reply)
@@ -83,20 +85,18 @@ def test_every_reply_is_proper_in_both_protocols(name: bytes) -> None:
 
 @pytest.mark.parametrize("name", CATALOGUE)
 def test_the_installed_release_has_every_command(name: bytes, clients: Clients) -> None:
-    """No entry is passed over for a method or an argument that is spelled wrongly."""
+    """A misspelled method or argument would silently exclude a catalogue entry."""
     for draw in drawn(name, 8):
         assert clients.supports(CATALOGUE[name](draw))
 
 
-def test_seeds_pass(clients: Clients) -> None:
-    """The seeds are replies that the installed release reads as it promises."""
+def test_the_installed_release_passes_on_the_seeds(clients: Clients) -> None:
     for path in SEEDS:
         assert asked.read(path.read_bytes()) is not None
         replies.check(path.read_bytes(), clients)
 
 
-def test_what_names_no_command_is_passed_over(clients: Clients) -> None:
-    """Neither asks anything."""
+def test_an_input_without_a_known_command_is_ignored(clients: Clients) -> None:
     for data in (b"", b"\n", b"NO SUCH\n\x00", b"\xff"):
         replies.check(data, clients)
 
@@ -104,22 +104,21 @@ def test_what_names_no_command_is_passed_over(clients: Clients) -> None:
 @pytest.mark.parametrize("asynchronous", [False, True])
 @pytest.mark.parametrize("pipelined", [False, True])
 @pytest.mark.parametrize("hiredis", [False, True])
-def test_a_client_reads_what_was_put(
+def test_a_client_returns_the_queued_reply(
     clients: Clients, asynchronous: bool, pipelined: bool, hiredis: bool
 ) -> None:
-    """In every way, and again after it failed."""
+    """This holds in every configuration, and again after an error."""
     way = Way(3, asynchronous=asynchronous, pipelined=pipelined, hiredis=hiredis)
     if not clients.can(way):
         pytest.skip("this release has no such way")
-    said = [b"+OK\r\n", b"+QUEUED\r\n", b"*1\r\n" + HASH] if pipelined else [HASH]
+    queued = [b"+OK\r\n", b"+QUEUED\r\n", b"*1\r\n" + HASH] if pipelined else [HASH]
     for _ in range(2):
-        assert clients.ask(way, lambda client: client.hgetall("k"), list(said)) == {b"a": b"b"}
+        assert clients.ask(way, lambda client: client.hgetall("k"), list(queued)) == {b"a": b"b"}
         with pytest.raises(clients.errors.RedisError):
             clients.ask(way, lambda client: client.hgetall("k"), [b"-ERR no\r\n"] * 3)
 
 
-def test_a_part_that_is_lost_is_found() -> None:
-    """A callback that forgets an entry of a map."""
+def test_a_callback_that_drops_map_entries_is_found() -> None:
     pytest.importorskip("redis")
     subject = altered(
         lambda client: client.set_response_callback("HGETALL", lambda _reply, **_options: {})
@@ -128,8 +127,8 @@ def test_a_part_that_is_lost_is_found() -> None:
         replies.check(b"HGETALL\n\0\0\0\0\x01", subject)
 
 
-def test_a_type_that_is_not_documented_is_found() -> None:
-    """A callback that gives a list for a number."""
+def test_an_undocumented_return_type_is_found() -> None:
+    """The faulty callback returns a list instead of a number."""
     pytest.importorskip("redis")
     subject = altered(
         lambda client: client.set_response_callback("TTL", lambda reply, **_options: [reply])
@@ -141,8 +140,7 @@ def test_a_type_that_is_not_documented_is_found() -> None:
 @pytest.mark.parametrize(
     ("change", "what"), [(1, "asyncio"), (2, "the parser in C"), (3, "a transaction")]
 )
-def test_a_value_that_depends_on_the_way_is_found(change: int, what: str) -> None:
-    """A callback that only some clients have."""
+def test_a_value_that_depends_on_the_client_configuration_is_found(change: int, what: str) -> None:
     pytest.importorskip("redis")
     pytest.importorskip("hiredis")
     (step,) = replies.CHANGES[change]
@@ -171,8 +169,8 @@ def _forget_in_pipelines(client: Any) -> None:
     client.pipeline = changed
 
 
-def test_an_exception_of_a_callback_escapes() -> None:
-    """What is not documented is the engine's to see."""
+def test_an_exception_of_a_callback_propagates() -> None:
+    """An undocumented exception must reach the engine."""
     pytest.importorskip("redis")
 
     def broken(reply: object, **_options: object) -> object:
@@ -183,8 +181,7 @@ def test_an_exception_of_a_callback_escapes() -> None:
         replies.check(b"GET\n\0\0\0\0\0\x01", subject)
 
 
-def test_a_reply_that_is_refused_is_found() -> None:
-    """A client that takes a value for an error of its own."""
+def test_rejecting_a_valid_reply_is_found() -> None:
     redis = pytest.importorskip("redis")
 
     def refuse(_reply: object, **_options: object) -> object:
@@ -196,7 +193,7 @@ def test_a_reply_that_is_refused_is_found() -> None:
 
 
 def test_numbers_are_compared_as_numbers_and_texts_as_texts() -> None:
-    """Protocols say numbers in several ways; what is no number is kept as it is."""
+    """The protocols encode numbers in several ways. Other values are compared unchanged."""
     for left, right in (
         (b"1.50", 1.5),
         (b"3", 3.0),
@@ -209,8 +206,8 @@ def test_numbers_are_compared_as_numbers_and_texts_as_texts() -> None:
     assert replies._plain("a") != replies._plain("b")
 
 
-def test_equal_values_of_other_types_are_not_the_same() -> None:
-    """A pair is no list, and a number no truth."""
+def test_equal_values_of_different_types_are_distinguished() -> None:
+    """For example, a tuple differs from a list, and 1 differs from True."""
     assert replies._same({b"a": [1, (2.0, None)]}, {b"a": [1, (2.0, None)]})
     for left, right in ((1, True), ([1], (1,)), ({"a": 1}, {"a": 1.0}), ([1], [1, 2]), (b"", "")):
         assert not replies._same(left, right)
@@ -232,22 +229,22 @@ def test_equal_values_of_other_types_are_not_the_same() -> None:
         (float("-inf"), b"-inf"),
     ],
 )
-def test_doubles_are_spelled_as_servers_do(value: float, text: bytes) -> None:
-    """With the fewest digits, and with an exponent where that is shorter."""
+def test_doubles_are_formatted_as_servers_do(value: float, text: bytes) -> None:
+    """The format has the fewest digits, and an exponent if that is shorter."""
     assert spelled(value) == text
     assert float(text) == value
 
 
-def test_older_servers_say_the_same_with_fewer_types() -> None:
-    """Maps are flat, sets are arrays, doubles are texts."""
+def test_resp3_replies_are_converted_to_resp2() -> None:
+    """Maps are flattened, sets become arrays, and doubles become strings."""
     new = Map(((Bulk(b"a"), Double(1.5)), (Bulk(b"b"), Set((Integer(1),)))))
     assert older(new) == Array((Bulk(b"a"), Bulk(b"1.5"), Bulk(b"b"), Array((Integer(1),))))
     assert sorted(map(repr, leaves(new))) == ["1", "1.5", "b'a'", "b'b'"]
     assert [spelled(value) for value in (3.0, float("inf"), 1e21)] == [b"3", b"inf", b"1e+21"]
 
 
-def test_bytes_are_decisions_and_zeros_follow_them() -> None:
-    """Every byte string will do, and its end is the simplest."""
+def test_choices_are_derived_from_bytes() -> None:
+    """Any byte string works. Once it runs out, the simplest choice is made."""
     source = asked.Source(b"\x05\xff\x01")
     assert source.integer(0, 9) == 5
     assert source.chance(0.1)
@@ -257,8 +254,8 @@ def test_bytes_are_decisions_and_zeros_follow_them() -> None:
     assert source.binary(2, 4) == b"\0\0"
 
 
-def test_tokens_and_mutations_keep_to_the_line() -> None:
-    """A minimizer takes out bytes; a mutation keeps the command or names another."""
+def test_tokens_and_mutations_keep_a_valid_command_line() -> None:
+    """The command line is one token. A mutation keeps the command or selects another one."""
     data = b"XREAD\n\x01\x02"
     assert asked.tokens(data) == [b"XREAD\n", b"\x01", b"\x02"]
     rng = random.Random(1)

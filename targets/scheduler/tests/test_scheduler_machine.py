@@ -1,4 +1,4 @@
-"""The machine finds each planted fault of the scheduler, and nothing where none is."""
+"""The state machine detects each injected scheduler bug, and passes on the unmodified reference."""
 
 from __future__ import annotations
 
@@ -25,19 +25,22 @@ FROM_THE_FIELDS = (
     *("keeps-seconds", "skips-january", "searches-on", "empty-part", "leap-by-four"),
     *("gap-never", "overlap-twice"),
 )
-"""Faults of expressions that the machine sees, too."""
+"""The injected bugs in cron expressions that the state machine also detects."""
 STARTS = (3, 8, 5, 2, 6, 4, 1, 7, *range(9, 41))
-"""Seeds of which one has to find a fault. What a seed makes depends on the modules that were
-imported before; the faults that are seldom found are found by a third of them."""
+"""The seeds to try, at least one of which must find each injected bug.
+
+The sequences for a seed depend on the modules imported earlier. About a third of the seeds find the
+rarest bugs.
+"""
 
 
 def run(subject: types.SimpleNamespace, examples: int, start: int = 1) -> None:
-    """So many sequences of steps, the same each time."""
+    """Run `examples` deterministic step sequences from the seed `start`."""
     machines.run(machine(subject), examples, start)
 
 
 def fails(start: int) -> bool:
-    """Whether the reference fails in the sequences that begin with this seed."""
+    """Return whether the reference fails on the sequences from this seed."""
     try:
         run(REFERENCE, 40, start)
     except (Violation, SchedulerError, ValueError):
@@ -46,17 +49,17 @@ def fails(start: int) -> bool:
 
 
 @pytest.mark.parametrize("name", [*JOBS, *FROM_THE_FIELDS])
-def test_a_fault_is_found_within_a_few_sequences(name: str) -> None:
+def test_an_injected_bug_is_found_within_a_few_sequences(name: str) -> None:
     assert name in FAULTS
     with faults.planted(name):
         assert any(fails(start) for start in STARTS)
 
 
-def test_the_reference_survives() -> None:
+def test_the_reference_passes() -> None:
     run(REFERENCE, 40)
 
 
-def test_a_tick_that_fires_in_another_order_than_it_says_is_seen(
+def test_a_tick_that_fires_in_a_different_order_than_it_returns_is_detected(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     fire_all = Scheduler._fire_all
@@ -65,7 +68,7 @@ def test_a_tick_that_fires_in_another_order_than_it_says_is_seen(
         run(REFERENCE, 200)
 
 
-def test_apscheduler_does_what_it_documents() -> None:
+def test_apscheduler_behaves_as_documented() -> None:
     pytest.importorskip("apscheduler")
     run(APSCHEDULER, 40)
 
@@ -83,13 +86,13 @@ EACH_HALF_HOUR = (part("*/30", 0, 30), part("*", *range(24)), *EVERY_DAY)
     ("parts", "after_s", "expected_s"),
     [
         (HALF_PAST_TWO, 1_711_760_400, 1_711_762_200),  # the day before a gap, 01:30 UTC
-        (HALF_PAST_TWO, 1_711_762_200, 1_711_846_800),  # in the gap: 03:00 of the new time
-        (HALF_PAST_TWO, 1_729_987_200, 1_729_989_000),  # shown twice: the first time
-        (HALF_PAST_TWO, 1_729_989_000, 1_730_079_000),  # and not the second time
-        (EACH_HALF_HOUR, 1_729_989_000, 1_729_990_800),  # which a job by the clock has
+        (HALF_PAST_TWO, 1_711_762_200, 1_711_846_800),  # in the gap: 03:00 summer time
+        (HALF_PAST_TWO, 1_729_987_200, 1_729_989_000),  # a repeated hour: the first occurrence
+        (HALF_PAST_TWO, 1_729_989_000, 1_730_079_000),  # but not the second occurrence
+        (EACH_HALF_HOUR, 1_729_989_000, 1_729_990_800),  # a half-hourly job runs in both
     ],
 )
-def test_the_model_knows_what_changes_of_clocks_do(
+def test_the_model_handles_daylight_saving_changes(
     parts: tuple[Part, Part, Part, Part, Part], after_s: int, expected_s: int
 ) -> None:
     assert Timetable(*parts, zone="Europe/Berlin").after(after_s) == expected_s
@@ -112,7 +115,9 @@ def test_the_model_fires_once_for_many_missed_slots() -> None:
 @pytest.mark.parametrize("power", [False, True])
 @pytest.mark.parametrize("part", [0, 100, 256])
 @pytest.mark.parametrize("step", range(11))
-def test_a_death_in_any_step_leaves_the_old_or_the_new(step: int, power: bool, part: int) -> None:
+def test_a_crash_at_any_step_leaves_the_old_or_the_new_state(
+    step: int, power: bool, part: int
+) -> None:
     disk = MemoryDisk()
     old, new = Job("a", "* * * * *", "UTC"), Job("b", "* * * * *", "UTC")
     Store(disk).change(lambda jobs: jobs | {"a": old})

@@ -1,4 +1,4 @@
-"""What is read off a statement: tables, columns and aliases for sql-metadata."""
+"""Tests for the tables, columns and aliases that sql-metadata is expected to return."""
 
 from __future__ import annotations
 
@@ -23,14 +23,14 @@ def _values(text: str) -> dict[str, Any]:
 
 
 def _ask_everything() -> None:
-    """Each question that the statement has an answer to."""
+    """Check every attribute for which the statement `JOINED` has an expected value."""
     answer = sql_metadata().operations["answers"]
     for number in range(20):
         answer(JOINED, Choices(bytes((number,))))
 
 
-def test_names_are_told_by_their_place() -> None:
-    """A name before a column stands for its table, and an alias for its columns."""
+def test_qualifiers_and_aliases_are_resolved() -> None:
+    """A qualifier resolves to its table, and a column alias to its columns."""
     found = _values(JOINED)
     assert found["tables"] == {"s1.t1", "t2"}
     assert found["columns"] == {"s1.t1.c1", "t2.c2", "c3", "t2.c1"}
@@ -39,16 +39,15 @@ def test_names_are_told_by_their_place() -> None:
     assert found["columns_dict"]["join"] == {"s1.t1.c1", "t2.c1"}
 
 
-def test_what_with_and_from_make_is_no_table() -> None:
-    """Columns of theirs are those that they are made of."""
+def test_ctes_and_subqueries_are_not_tables() -> None:
+    """Their columns resolve to the underlying columns."""
     found = _values("WITH w1 AS (SELECT c1 FROM t1) SELECT w1.c1 FROM w1 LIMIT 1 OFFSET 10")
     assert (found["tables"], found["columns"], found["with_names"]) == ({"t1"}, {"c1"}, ["w1"])
     assert found["limit_and_offset"] == (1, 10)
     assert _values("SELECT d1.c1 FROM (SELECT c1 FROM t1) AS d1")["subqueries_names"] == ["d1"]
 
 
-def test_values_are_those_of_the_literals() -> None:
-    """Rows of an INSERT, one or many."""
+def test_insert_values_are_taken_from_the_literals() -> None:
     text = "INSERT INTO t1 (c1) VALUES (1), ('k1''k2')"
     assert _values(text)["values"] == [[1], ["k1'k2"]]
     assert _values("REPLACE INTO t1 VALUES (1.5)")["values"] == [1.5]
@@ -64,13 +63,13 @@ def test_values_are_those_of_the_literals() -> None:
         "SELECT c1 FROM t1 FORCE INDEX (x1)",
     ],
 )
-def test_nothing_is_claimed_of_what_may_mean_two_things(text: str) -> None:
-    """A name of no table, columns that nobody makes, two ways of quoting, other grammars."""
+def test_ambiguous_statements_have_no_expected_values(text: str) -> None:
+    """This covers unknown qualifiers and columns, mixed quoting, and other dialects."""
     assert answers.answers(text) is None
 
 
-def test_what_is_written_mostly_has_answers() -> None:
-    """Names before columns are those of the statement's own tables."""
+def test_most_generated_statements_have_expected_values() -> None:
+    """The generator qualifies columns only with the statement's own tables."""
     draw = drawing.from_random(random.Random(1))
     made = [answers.write(draw, 8) for _ in range(100)]
     assert sum(answers.answers(text) is not None for text in made) > 70
@@ -85,8 +84,8 @@ def test_what_is_written_mostly_has_answers() -> None:
         (lambda parser: parser.columns_aliases.pop("a2"), "columns_aliases of SELECT misses: "),
     ],
 )
-def test_a_wrong_answer_has_a_name_without_names(spoil: Any, oracle: str) -> None:
-    """The right ones pass; what is lost or invented is told by the rules that have it."""
+def test_the_crash_key_of_a_wrong_answer_contains_no_identifiers(spoil: Any, oracle: str) -> None:
+    """A missing or surplus name is described by the grammar rules that contain it."""
     import sql_metadata as package
 
     _ask_everything()

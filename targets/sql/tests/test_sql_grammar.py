@@ -1,4 +1,4 @@
-"""Inputs are of every kind, within their size, the same for the same random numbers."""
+"""The SQL grammar covers every kind of token, respects the size limit and is deterministic."""
 
 from __future__ import annotations
 
@@ -11,8 +11,7 @@ from fuzzfarm.targets.sql import grammar, implementation, scan
 from fuzzfarm.targets.toolkit import drawing
 
 
-def test_mutations_are_deterministic_and_keep_to_the_size() -> None:
-    """Equal arguments give equal bytes, of any size allowed."""
+def test_mutations_are_deterministic_and_respect_the_size_limit() -> None:
     data = b"SELECT a, 'b' FROM t WHERE c IN (1, 2)\0\x01\x02"
     for seed in range(300):
         size = 1 + seed * 3
@@ -21,16 +20,16 @@ def test_mutations_are_deterministic_and_keep_to_the_size() -> None:
         assert len(one) <= size
 
 
-def test_pieces_for_the_minimizer_join_to_the_input() -> None:
-    """Also where bytes are no UTF-8, and where there are choices."""
+def test_tokenizing_is_lossless() -> None:
+    """This includes invalid UTF-8 and inputs with choice bytes."""
     draw = random.Random(3)
     for _ in range(300):
         data = grammar.mutate(draw.randbytes(draw.randint(0, 30)), 500, draw)
         assert b"".join(grammar.tokens(data)) == data
 
 
-def test_the_grammar_writes_every_kind_of_token() -> None:
-    """Four hundred inputs hold every kind that the scanner knows, never closed ones as well."""
+def test_the_grammar_generates_every_kind_of_token() -> None:
+    """400 inputs contain every kind that the scanner knows, including unterminated ones."""
     draw = drawing.from_random(random.Random(4))
     kinds: set[tuple[str, bool]] = set()
     for _ in range(400):
@@ -41,8 +40,8 @@ def test_the_grammar_writes_every_kind_of_token() -> None:
     assert {kind for kind, is_open in kinds if is_open} >= {scan.TEXT, scan.COMMENT, scan.NAME}
 
 
-def test_the_grammar_repeats_what_escapes_within_what_is_open() -> None:
-    """Open texts of nothing but backslashes, where regular expressions take exponential time."""
+def test_the_grammar_repeats_escapes_in_unterminated_strings() -> None:
+    """Regular expressions can take exponential time on an unterminated string of backslashes."""
     draw = drawing.from_random(random.Random(5))
     texts = [implementation.read(grammar.build(draw))[0] for _ in range(3000)]
     assert sum(bool(re.search(r"['\"]\\{16}", text)) for text in texts) >= 5
@@ -52,6 +51,5 @@ def test_the_grammar_repeats_what_escapes_within_what_is_open() -> None:
 
 @settings(max_examples=30, deadline=None, suppress_health_check=list(HealthCheck))
 @given(grammar.GRAMMAR.strategy())
-def test_hypothesis_draws_the_same_inputs(data: bytes) -> None:
-    """The strategy gives bytes that an input can be read from."""
+def test_the_hypothesis_strategy_generates_readable_inputs(data: bytes) -> None:
     assert isinstance(implementation.read(data)[0], str)

@@ -1,4 +1,4 @@
-"""The reference makes the digests of the contract, and reads tokens as the scanner does."""
+"""The reference produces the contract's digests, and tokenizes like the independent scanner."""
 
 from __future__ import annotations
 
@@ -38,13 +38,13 @@ DIGESTS = {
 
 
 @pytest.mark.parametrize("text", sorted(DIGESTS))
-def test_digests_are_those_of_the_contract(text: str) -> None:
-    """Literals, comments, blanks, lists and rows become what the contract says."""
+def test_digests_match_the_contract(text: str) -> None:
+    """This covers literals, comments, whitespace, lists and rows."""
     assert Normalizer().digest(text) == DIGESTS[text]
 
 
 def test_the_scanner_and_the_rules_agree_on_every_token() -> None:
-    """Two readings that share no code cut any text alike and find the same literals in it."""
+    """The two share no code, but find the same tokens and literals in any text."""
     draw = random.Random(2)
     fragments = (*phrases.TEXTS, *phrases.NUMBERS, *phrases.COMMENTS, *phrases.OPERATORS)
     characters = "'\"`$\\ -/*.?#\n\x00aAeExé1٣²_@%(),;"
@@ -61,8 +61,8 @@ def test_the_scanner_and_the_rules_agree_on_every_token() -> None:
 
 
 @pytest.mark.parametrize("text", ["a" * 61 + "é" * 10, "a" * 60 + "日本", "a" * 64, "a" * 65])
-def test_labels_are_cut_between_letters(text: str) -> None:
-    """A label is valid UTF-8 of at most 64 bytes, whole if it fits."""
+def test_labels_are_truncated_between_characters(text: str) -> None:
+    """A label is valid UTF-8 of at most 64 bytes, and is not truncated if it fits."""
     label = Normalizer().label(text)
     assert len(label.encode("utf-8")) <= LABEL_BYTES
     assert label == text if len(text.encode()) <= LABEL_BYTES else label.endswith("...")
@@ -71,5 +71,5 @@ def test_labels_are_cut_between_letters(text: str) -> None:
 def test_a_slow_proxy_digest_is_named_by_its_original_module() -> None:
     """The name is part of the crash ID, so it must not follow the module's location."""
     text = "SELECT " + "name, " * 100_000
-    place = hottest(lambda _data: digests.digest(text), b"")
-    assert place == ", in fuzzfarm.targets.mysql_proxy.reference.digests.digest"
+    location = hottest(lambda _data: digests.digest(text), b"")
+    assert location == ", in fuzzfarm.targets.mysql_proxy.reference.digests.digest"

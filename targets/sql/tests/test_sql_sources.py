@@ -1,4 +1,4 @@
-"""The check `sources` is silent on sqlparse's command, and notices what is planted in it."""
+"""The check `sources` passes on sqlparse's command line, and detects bugs injected into it."""
 
 import pathlib
 
@@ -20,20 +20,20 @@ def test_each_call_option_and_encoding_passes(number):
 
 
 @pytest.mark.parametrize(
-    ("main", "told"),
+    ("main", "message"),
     [
         (lambda words: MAIN(words[:1]), "another text"),
         (lambda words: MAIN(words) or pathlib.Path("b").write_bytes(b""), "destroys a file"),
         (lambda words: MAIN(words) + 1, "a wrong code"),
     ],
 )
-def test_a_faulty_command_is_noticed(monkeypatch, main, told):
+def test_a_faulty_command_is_detected(monkeypatch, main, message):
     monkeypatch.setattr(cli, "main", main)
-    with pytest.raises(Violation, match=told):
+    with pytest.raises(Violation, match=message):
         sources.check(b"select 1", adapter())
 
 
-def test_an_ignored_encoding_is_noticed(monkeypatch):
+def test_an_ignored_encoding_is_detected(monkeypatch):
     monkeypatch.setattr(sqlparse, "split", lambda text, *_: SPLIT(text))
     with pytest.raises(Violation, match="bytes with their encoding"):
         sources.check(write("select 'я'", bytes([1, 2])), adapter())

@@ -1,4 +1,4 @@
-"""Real processes serve MySQL clients, and the suite `failover` sees what goes wrong with them."""
+"""Real nodes serve MySQL clients, and the suite `failover` detects their bugs."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ INSERT = "INSERT INTO rows (`key`, value) VALUES (%s, %s)"
 
 @pytest.fixture(scope="module")
 def nodes(tmp_path_factory):
-    """Three nodes on loopback addresses that have elected the first one."""
+    """Yield three nodes on loopback addresses that have elected the first one."""
     folder = tmp_path_factory.mktemp("nodes")
     lan = LoopbackLan()
     cluster = RealCluster(cluster_settings(reference(), 3), lan, folder)
@@ -49,12 +49,12 @@ def refusal(nodes, node, statement: str, *values: str) -> tuple[int, str]:
     return refused.value.args
 
 
-def place(nodes, node) -> tuple[str, int]:
+def address_of(nodes, node) -> tuple[str, int]:
     return node.address, locations.parse(nodes.cluster.settings).port
 
 
 def test_a_client_reads_on_each_node_what_it_wrote_to_the_primary(nodes) -> None:
-    # As many as nodes send at once, and each as large as a row may be.
+    # Write a full replication batch of rows with the maximum size.
     large = {f"large {number:03}": "x" * (MOST_ROW_BYTES - 17) for number in range(200)}
     with nodes.connect(nodes.running[0]) as client, client.cursor() as cursor:
         assert cursor.executemany(INSERT, list(large.items())) == 200
@@ -71,29 +71,29 @@ def test_only_the_primary_reports_that_it_is_not_read_only(nodes) -> None:
     assert [access.is_leader(nodes.cluster, it) for it in nodes.running] == [True, False, False]
 
 
-def test_a_replica_refuses_to_write_and_names_the_primary(nodes) -> None:
-    host, port = place(nodes, nodes.running[0])
+def test_a_replica_rejects_writes_and_names_the_primary(nodes) -> None:
+    host, port = address_of(nodes, nodes.running[0])
     for node in nodes.running[1:]:
         code, text = refusal(nodes, node, INSERT, "k", "v")
         assert (code, text.endswith(f"write to the primary, n1 at {host}:{port}")) == (1290, True)
 
 
-def test_of_two_clients_that_insert_a_key_at_once_one_is_refused(nodes) -> None:
-    node, told = nodes.running[0], []
+def test_of_two_clients_that_insert_a_key_at_once_one_is_rejected(nodes) -> None:
+    node, result = nodes.running[0], []
     with nodes.connect(node) as one, nodes.connect(node) as other:
-        nodes.cluster.pause(node)  # when it goes on, both statements are there
+        nodes.cluster.pause(node)  # both statements are waiting when it resumes
         for client in (one, other):
             client._execute_command(COMMAND.COM_QUERY, "INSERT INTO rows VALUES ('once', 'v')")
         nodes.cluster.resume(node)
         for client in (one, other):
             try:
-                told.append(client._read_query_result())
+                result.append(client._read_query_result())
             except pymysql.IntegrityError as refused:
-                told.append(refused.args[0])
-    assert sorted(told) == [1, 1062]
+                result.append(refused.args[0])
+    assert sorted(result) == [1, 1062]
 
 
-def test_a_row_that_does_not_count_yet_has_its_key_and_is_not_read(nodes) -> None:
+def test_an_uncommitted_row_reserves_its_key_and_is_invisible(nodes) -> None:
     node, *replicas = nodes.running
     with nodes.connect(node) as client:
         for replica in replicas:
@@ -109,7 +109,7 @@ def test_a_row_that_does_not_count_yet_has_its_key_and_is_not_read(nodes) -> Non
 
 
 @pytest.mark.parametrize(
-    ("statement", "code", "said"),
+    ("statement", "code", "message"),
     [
         ("SELEC", 1064, 'near "SELEC": syntax error; possible are SELECT'),
         ("SELECT 1; SELECT 2", 1064, "one statement at a time; possible are SELECT"),
@@ -124,35 +124,37 @@ def test_a_row_that_does_not_count_yet_has_its_key_and_is_not_read(nodes) -> Non
         ("SELECT count(*) FROM rows a, rows b, rows c, rows d", 3024, "takes too long"),
     ],
 )
-def test_a_refusal_says_what_is_possible(nodes, statement: str, code: int, said: str) -> None:
+def test_an_error_lists_the_supported_statements(
+    nodes, statement: str, code: int, message: str
+) -> None:
     nodes.write(101 - len(nodes.acknowledged))
-    told = refusal(nodes, nodes.running[0], statement)
-    assert (told[0], said in told[1]) == (code, True), told
+    result = refusal(nodes, nodes.running[0], statement)
+    assert (result[0], message in result[1]) == (code, True), result
 
 
 @pytest.mark.parametrize(
     ("sent", "code"),
     [(b"\1\0\0\1x", 1043), (b"\xff\xff\xff\1" + bytes(MOST_BYTES), 1153)],
 )
-def test_who_breaks_the_protocol_is_told_and_others_are_served(
+def test_a_protocol_violation_gets_an_error_and_other_clients_are_served(
     nodes, sent: bytes, code: int
 ) -> None:
     node = nodes.running[0]
     with (
-        socket.create_connection(place(nodes, node), 20) as client,
+        socket.create_connection(address_of(nodes, node), 20) as client,
         client.makefile("rb") as packets,
     ):
         greeting = packets.read(int.from_bytes(packets.read(4)[:3], "little"))
         assert greeting[0] == 10
         client.sendall(sent)
-        told = packets.read()[4:]
+        result = packets.read()[4:]
     with pytest.raises(ServerError) as refused:
-        check_error(told)
+        check_error(result)
     assert refused.value.code == code
     assert nodes.ask(node, "SELECT 1, 1.5, NULL, x'ff', 'ü'") == ((1, 1.5, None, b"\xff", "ü"),)
 
 
-def test_a_replica_that_takes_writes_is_noticed() -> None:
+def test_a_replica_that_takes_writes_is_detected() -> None:
     with (
         faults.planted("replicas-take-writes"),
         pytest.raises(Violation, match="failover: a replica accepts a write") as found,
@@ -166,24 +168,24 @@ def program(code: str) -> Implementation:
     return Implementation(None, (sys.executable, "-c", code))
 
 
-def test_a_node_that_does_not_start_is_no_finding() -> None:
+def test_a_node_that_does_not_start_is_not_a_finding() -> None:
     with pytest.raises(MissingError, match="because"):
         check(b"election 1", program("print('because'); raise SystemExit(2)"))
 
 
-def test_a_node_that_ends_keeps_its_crash_key() -> None:
-    ends_when_asked = """
+def test_a_node_that_exits_keeps_its_crash_key() -> None:
+    exits_on_connect = """
 import socket, sys
 address = dict(word.split("=") for word in sys.argv[2:5])[sys.argv[1]]
 socket.create_server((address, int(sys.argv[sys.argv.index("--port") + 1]))).accept()
 sys.exit(3)
 """
     with pytest.raises(Violation, match=r"exits unexpectedly: .* exit code 3") as found:
-        check(b"election 1", program(ends_when_asked))
+        check(b"election 1", program(exits_on_connect))
     assert found.value.oracle == "failover: a node dies"
 
 
-def test_a_killed_run_needs_no_stop_of_its_role() -> None:
+def test_a_killed_node_need_not_log_the_stop_of_its_role() -> None:
     log = f"n1 begins a run\n{RIGHT}n1 begins a run\nstart replica in epoch 1\n"
     assert count_changes({"n1": runs(log)}) == 1
 
@@ -195,7 +197,7 @@ RIGHT = (
 
 
 @pytest.mark.parametrize(
-    ("logs", "said"),
+    ("logs", "message"),
     [
         ([RIGHT + "stop primary\n", RIGHT.replace("1", "2")], ""),
         ([RIGHT + "start replica in epoch 2\n"], "not logged as one stop and one start"),
@@ -209,10 +211,10 @@ RIGHT = (
         ([RIGHT, RIGHT], "an epoch has two primaries: a and b in epoch 1"),
     ],
 )
-def test_changes_of_roles_are_read_from_logs(logs: list[str], said: str) -> None:
+def test_changes_of_roles_are_read_from_logs(logs: list[str], message: str) -> None:
     nodes = {name: [log] for name, log in zip("ab", logs, strict=False)}
-    if said:
-        with pytest.raises(Violation, match=said):
+    if message:
+        with pytest.raises(Violation, match=message):
             count_changes(nodes)
     else:
         assert count_changes(nodes) == 2
@@ -220,7 +222,7 @@ def test_changes_of_roles_are_read_from_logs(logs: list[str], said: str) -> None
 
 
 @pytest.mark.parametrize(
-    ("words", "said"),
+    ("words", "message"),
     [
         (["a", "a=10.0.0.1"], "'a=10.0.0.1' is not a valid node: write NAME=ADDRESS"),
         (["a", "a=198.51.101.1"], "with an address in 127.0.0.0/8 or 198.51.100.0/24"),
@@ -229,19 +231,19 @@ def test_changes_of_roles_are_read_from_logs(logs: list[str], said: str) -> None
         (["a", "a=127.1.0.1", "b=127.1.0.1"], "repeat no name or address"),
     ],
 )
-def test_a_node_says_in_a_line_what_is_wrong_with_its_words(
-    words: list[str], said: str, capsys: pytest.CaptureFixture[str], tmp_path
+def test_a_node_reports_invalid_arguments_in_one_line(
+    words: list[str], message: str, capsys: pytest.CaptureFixture[str], tmp_path
 ) -> None:
     assert server.main([*words, "--folder", str(tmp_path)]) == 2
     (line,) = capsys.readouterr().err.splitlines()
-    assert said in line
+    assert message in line
 
 
 def test_a_node_may_have_an_address_of_the_namespaces() -> None:
     assert server.read_peers("a", ["a=198.51.100.1"]) == {"a": "198.51.100.1"}
 
 
-def test_a_node_says_which_port_is_taken(capsys: pytest.CaptureFixture[str], tmp_path) -> None:
+def test_a_node_reports_which_port_is_in_use(capsys: pytest.CaptureFixture[str], tmp_path) -> None:
     with socket.socket() as other:
         other.bind(("127.1.0.1", 0))
         other.listen()
@@ -252,14 +254,14 @@ def test_a_node_says_which_port_is_taken(capsys: pytest.CaptureFixture[str], tmp
 
 
 @pytest.mark.parametrize("data", [b"calm 1", b"rows 0", b"rows x", b"\xff"])
-def test_what_is_no_scenario_is_told(data: bytes) -> None:
+def test_an_invalid_scenario_is_rejected(data: bytes) -> None:
     with pytest.raises(FarmError, match=r"write a scenario \(election, rows"):
         check(data, reference())
 
 
 @pytest.mark.nightly
 @pytest.mark.parametrize("name", SCENARIOS)
-def test_the_reference_stands_it(name: str) -> None:
+def test_the_reference_passes_every_scenario(name: str) -> None:
     assert check(f"{name} 1".encode(), reference())
 
 
@@ -273,7 +275,7 @@ def test_the_reference_stands_it(name: str) -> None:
         ("leaves-gaps", "failover", "a row that counts is missing on a node"),
     ],
 )
-def test_a_planted_fault_is_noticed(fault: str, scenario: str, key: str) -> None:
+def test_an_injected_bug_is_detected(fault: str, scenario: str, key: str) -> None:
     with faults.planted(fault), pytest.raises(Violation) as found:
         check(f"{scenario} 1".encode(), reference())
     assert found.value.oracle == f"failover: {key}"

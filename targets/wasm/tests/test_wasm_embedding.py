@@ -1,4 +1,4 @@
-"""What a host does to exports is compared, and what a package gets wrong there is seen."""
+"""The check `embedding` compares host operations on exports, and detects bugs in bindings."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ from fuzzfarm.targets.wasm.validator import validate
 
 
 def things() -> Module:
-    """A memory, a table of functions, and a function."""
+    """Return a module that exports a memory, a table of functions and a function."""
     return Module(
         types=[Signature("", "i")],
         functions=[0],
@@ -44,8 +44,8 @@ def things() -> Module:
     )
 
 
-def test_a_host_changes_what_is_exported() -> None:
-    """Slices as Python's, growth up to the maximum, elements up to the end."""
+def test_a_host_can_modify_exports() -> None:
+    """Slices work as in Python. Growth stops at the maximum, and elements are bounds-checked."""
     host = Exports(Instance(validate(things())))
     assert host.write("m", b"abc", -3) == Outcome("values", (3,))
     assert host.read("m", -3, None) == Outcome("values", (b"abc",))
@@ -60,14 +60,13 @@ def test_a_host_changes_what_is_exported() -> None:
 
 
 def test_the_reference_passes() -> None:
-    """On modules made for the check."""
     rng = random.Random(5)
     for _ in range(150):
         embedding.check(grammar.mutate_embedded(b"", 4096, rng), Loader())
 
 
-def test_output_of_a_package_is_seen() -> None:
-    """Standard output is the host's own."""
+def test_output_of_a_package_is_detected() -> None:
+    """A library must not write to the host's standard output."""
 
     class Talking(Loader):
         def start(self, data: bytes, budget: Budget) -> Any:
@@ -78,8 +77,8 @@ def test_output_of_a_package_is_seen() -> None:
         embedding.check(encode(things()), Talking())
 
 
-def test_wasmtime_differs_by_its_boxes_only() -> None:
-    """Null references of tables and globals come in boxes; nothing else is found."""
+def test_wasmtime_differs_only_by_boxed_null_references() -> None:
+    """It returns null references from tables and globals in wrapper objects."""
     pytest.importorskip("wasmtime")
     from fuzzfarm.targets.wasm.subjects import wasmtime
 
@@ -94,8 +93,11 @@ def test_wasmtime_differs_by_its_boxes_only() -> None:
     assert found == {"get of a global", "element of a table"}
 
 
-def test_references_survive_a_collection() -> None:
-    """An externref goes through the host while garbage is collected, and two results come back."""
+def test_references_survive_garbage_collection() -> None:
+    """An externref passes through the host during a collection.
+
+    Multiple results are also returned.
+    """
     pytest.importorskip("wasmtime")
     from fuzzfarm.targets.wasm.subjects import wasmtime
 
@@ -112,7 +114,7 @@ def test_references_survive_a_collection() -> None:
 
 
 def test_a_module_is_imported_by_name() -> None:
-    """As a file that Python's `import` finds, where the release has a loader for that."""
+    """Python's `import` loads the file, if the release provides a loader."""
     pytest.importorskip("wasmtime")
     from fuzzfarm.targets.wasm.subjects import wasmtime
 
@@ -129,8 +131,7 @@ def test_a_module_is_imported_by_name() -> None:
     assert program.call("f1", []) == Outcome("values", (8,))
 
 
-def test_types_of_exports_are_told() -> None:
-    """By the package as by the decoder."""
+def test_wasmtime_and_the_decoder_report_the_same_export_types() -> None:
     pytest.importorskip("wasmtime")
     from fuzzfarm.targets.wasm.subjects import wasmtime
 
@@ -142,8 +143,8 @@ def test_types_of_exports_are_told() -> None:
     assert program.described(names) == expected
 
 
-def test_sizes_of_proposals_are_little_or_huge() -> None:
-    """Only such a module is made an instance of."""
+def test_sizes_in_proposals_are_tiny_or_huge() -> None:
+    """Only modules with such sizes are instantiated."""
     wide = HEADER + b"\4\x0c\1\x70\4" + b"\xff" * 8 + b"\x7f"
     assert proposals.modest(wide)
     assert not proposals.modest(HEADER + b"\5\5\1\0\x80\x80\4")
@@ -153,8 +154,8 @@ def test_sizes_of_proposals_are_little_or_huge() -> None:
     assert 20 < sum(map(proposals.modest, made)) < 200
 
 
-def test_wasmtime_refuses_sizes_by_its_error() -> None:
-    """Whatever sizes a table or memory has: the ways of loading agree, and nothing dies."""
+def test_wasmtime_rejects_sizes_with_its_documented_error() -> None:
+    """For any table or memory size, all ways of loading agree and the process does not crash."""
     pytest.importorskip("wasmtime")
     from fuzzfarm.targets.wasm.subjects import wasmtime
 

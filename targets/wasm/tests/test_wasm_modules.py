@@ -26,20 +26,20 @@ SEEDS = pathlib.Path(__file__).parents[3] / "corpus" / "wasm" / "seeds"
 
 
 def modules(count: int) -> list[bytes]:
-    """Generated modules, always the same."""
+    """Return `count` modules generated from a fixed seed."""
     rng = random.Random(11)
     return [generator.generate(rng) for _ in range(count)]
 
 
 def test_generated_modules_are_valid() -> None:
-    """Every one, hostile ones too."""
+    """This includes hostile modules."""
     rng = random.Random(3)
     for data in (*modules(300), *(hostile.generate(rng) for _ in range(100))):
         assert isinstance(verdict(data), Checked)
 
 
-def test_what_was_encoded_is_decoded_the_same() -> None:
-    """A module survives, and its shortest encoding is a fixed point."""
+def test_modules_round_trip() -> None:
+    """The shortest encoding of a module is a fixed point."""
     for data in modules(200):
         module = decode(data)
         assert decode(encode(module)) == module
@@ -47,15 +47,14 @@ def test_what_was_encoded_is_decoded_the_same() -> None:
 
 
 def test_numbers_are_read_in_every_legal_length() -> None:
-    """One byte more than the type allows is refused."""
+    """An encoding that is one byte longer than its type allows is rejected."""
     for size in range(1, 6):
         assert decode(HEADER + b"\1" + leb.unsigned(4, size) + b"\1\x60\0\0").types
     with pytest.raises(Invalid):
         decode(HEADER + b"\1\x84\x80\x80\x80\x80\0\1\x60\0\0")
 
 
-def test_sections_join_to_the_module() -> None:
-    """Nothing is lost by tokens, whole module or not."""
+def test_tokenizing_is_lossless_even_for_a_truncated_module() -> None:
     for data in modules(50):
         assert b"".join(grammar.tokens(data)) == data
         assert b"".join(grammar.tokens(data[:-3])) == data[:-3]
@@ -76,14 +75,13 @@ def test_sections_join_to_the_module() -> None:
         (HEADER + b"\7\5\1\1a\0\0", "unknown function"),
     ],
 )
-def test_rules_are_kept(data: bytes, rule: str) -> None:
-    """What breaks a rule is refused by its name."""
+def test_an_invalid_module_is_rejected_with_the_name_of_the_rule(data: bytes, rule: str) -> None:
     with pytest.raises(Invalid, match=rule):
         validate(decode(data))
 
 
-def test_proposals_are_no_statement() -> None:
-    """What some engines have and others not is neither valid nor invalid."""
+def test_proposals_get_no_verdict() -> None:
+    """A feature that only some engines support is neither valid nor invalid."""
     with pytest.raises(Unsupported):
         decode(HEADER + b"\x0d\3\1\0\0")
 
@@ -93,7 +91,6 @@ def test_proposals_are_no_statement() -> None:
     [grammar.mutate, grammar.mutate_loaded, grammar.mutate_hostile, grammar.mutate_embedded],
 )
 def test_mutation_is_repeatable_fast_and_bounded(mutate: object) -> None:
-    """The same random numbers give the same bytes; hundreds a second; never too long."""
     assert callable(mutate)
     started = time.process_time()
     for max_size in (5, 4096):
@@ -111,8 +108,8 @@ def test_mutation_is_repeatable_fast_and_bounded(mutate: object) -> None:
     assert time.process_time() - started < 6
 
 
-def test_mutations_are_of_all_verdicts() -> None:
-    """Valid, invalid by many rules, and no statement."""
+def test_mutations_reach_all_verdicts() -> None:
+    """They are valid, unsupported, or invalid under many different rules."""
     rng = random.Random(1)
     found = set()
     data = b""
@@ -124,8 +121,7 @@ def test_mutations_are_of_all_verdicts() -> None:
     assert len(found) > 25
 
 
-def test_wasmtime_has_the_same_verdict() -> None:
-    """On seeds and on mutations of generated modules."""
+def test_wasmtime_gives_the_same_verdict_on_seeds_and_mutations() -> None:
     pytest.importorskip("wasmtime")
     from fuzzfarm.targets.wasm.subjects import wasmtime
 
@@ -137,8 +133,7 @@ def test_wasmtime_has_the_same_verdict() -> None:
         check(data, engine)
 
 
-def test_seeds_are_named_by_their_hash() -> None:
-    """And each has a line that says what it shows."""
+def test_seeds_are_named_by_their_hash_and_have_an_origin() -> None:
     import hashlib
 
     origins = (SEEDS.parent / "ORIGINS.md").read_text()
@@ -148,8 +143,10 @@ def test_seeds_are_named_by_their_hash() -> None:
 
 
 @pytest.mark.parametrize("letter", ["r", "x"])
-def test_what_was_emptied_is_used_again(letter: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Steps follow from each other: a dropped segment is copied from, without a trap, often."""
+def test_dropped_segments_are_used_again(letter: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Generated steps depend on each other, so `table.init` often reads a dropped segment without a
+    trap.
+    """
     seen = 0
     code = CODES["table.init"]
     plain = operations._OTHERS[code]
@@ -176,8 +173,11 @@ def test_what_was_emptied_is_used_again(letter: str, monkeypatch: pytest.MonkeyP
     assert seen >= 10
 
 
-def test_most_programs_end() -> None:
-    """A function calls those behind it; recursion ends comparing, so it is rare."""
+def test_most_programs_terminate() -> None:
+    """A function mostly calls later functions.
+
+    Deep recursion stops the comparison, so it must be rare.
+    """
     deep = 0
     for data in modules(150):
         checked = validate(decode(data))
