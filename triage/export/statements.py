@@ -8,6 +8,7 @@ import dataclasses
 import sys
 from collections.abc import Iterator, Sequence
 
+from fuzzfarm.targets.support.source.imports import origin_of
 from fuzzfarm.triage.export import scopes
 from fuzzfarm.triage.export.scopes import Read
 
@@ -138,10 +139,7 @@ def _imports(node: ast.Import | ast.ImportFrom, parent_package: str) -> Iterator
         if isinstance(node, ast.Import):
             yield Import(item.name, None, scopes.bound_by(item), renamed)
             continue
-        module = node.module or ""
-        if node.level:
-            above = parent_package.split(".")[: len(parent_package.split(".")) - node.level + 1]
-            module = ".".join([*above, *([module] if module else [])])
+        module = origin_of(node, parent_package, is_package=True)
         yield Import(module, item.name, item.asname or item.name, renamed)
 
 
