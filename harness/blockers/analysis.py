@@ -8,7 +8,7 @@ from fuzzfarm.harness.blockers import conditions, public_functions
 from fuzzfarm.harness.blockers.calls import Calls
 from fuzzfarm.harness.blockers.results import Blocker, Uncalled
 from fuzzfarm.harness.blockers.source import FileCoverage, parsed
-from fuzzfarm.harness.blockers.symbols import Symbols
+from fuzzfarm.harness.blockers.symbols import Program
 
 
 def analyze(
@@ -18,7 +18,7 @@ def analyze(
 
     `packages` are the subject's prefixes, and `harnesses` are the paths of files that only call it.
     """
-    symbols = Symbols(filter(None, (parsed(file, packages) for file in files)))
+    symbols = Program(filter(None, (parsed(file, packages) for file in files)))
     calls = Calls(symbols)
     return (
         conditions.blockers(symbols, calls),

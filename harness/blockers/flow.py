@@ -12,7 +12,9 @@ import re
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
-from fuzzfarm.harness.blockers.source import Definition, Source, last_line
+from fuzzfarm.harness.blockers.source import Source, last_line
+from fuzzfarm.targets.support.source.graphs import reachable
+from fuzzfarm.targets.support.source.scopes import Function
 
 _JUMPS: Final = (ast.Return, ast.Raise, ast.Break, ast.Continue)
 _ENVIRONMENT: Final = re.compile(
@@ -56,7 +58,7 @@ class _Loop:
     end: Step | None = None
 
 
-def steps_of(function: Definition, source: Source) -> list[Step]:
+def steps_of(function: Function, source: Source) -> list[Step]:
     """Return the steps of a function, without those of the functions and classes in it."""
     builder = _Builder(source, is_called=source.was_called(function), header=function.lineno)
     builder.block(function.body, None, _Loop())
@@ -65,13 +67,8 @@ def steps_of(function: Definition, source: Source) -> list[Step]:
 
 def behind(starts: Iterable[Step]) -> Iterator[Step]:
     """Yield the steps that never ran and that `starts` reach without passing one that ran."""
-    waiting, seen = list(starts), set()
-    while waiting:
-        step = waiting.pop()
-        if not step.ran and step not in seen:
-            seen.add(step)
-            yield step
-            waiting += [target for _, target in step.edges]
+    found = reachable(starts, lambda step: () if step.ran else [it for _, it in step.edges])
+    return (step for step in found if not step.ran)
 
 
 class _Builder:

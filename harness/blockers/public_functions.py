@@ -8,10 +8,11 @@ from typing import Final
 
 from fuzzfarm.harness.blockers.calls import Calls
 from fuzzfarm.harness.blockers.results import Uncalled
-from fuzzfarm.harness.blockers.source import Definition, package_of, short_path
-from fuzzfarm.harness.blockers.symbols import Scope, Symbols
+from fuzzfarm.harness.blockers.source import package_of, short_path
+from fuzzfarm.harness.blockers.symbols import Measured, Program
 from fuzzfarm.harness.failures.ownership import TEST_FILE
 from fuzzfarm.targets.support.source.imports import Imported
+from fuzzfarm.targets.support.source.scopes import Function
 
 _DECLARATIONS: Final = frozenset(("overload", "abstractmethod", "abstractproperty"))
 """The decorators of definitions that are not meant to run."""
@@ -19,13 +20,13 @@ _TEST_PACKAGES: Final = frozenset(("test", "tests"))
 
 
 def uncalled(
-    symbols: Symbols, calls: Calls, packages: Sequence[str], harnesses: Collection[str]
+    symbols: Program, calls: Calls, packages: Sequence[str], harnesses: Collection[str]
 ) -> list[Uncalled]:
     """Return the public functions that never ran, those that reach the most code first.
 
     `packages` are the subject's prefixes, and `harnesses` are the paths of files that only call it.
     """
-    names: dict[Scope, tuple[bool, int, bool, str]] = {}
+    names: dict[Measured, tuple[bool, int, bool, str]] = {}
     for module in symbols.modules:
         if module.source.coverage.path in harnesses or not _is_public(module, packages):
             continue
@@ -40,7 +41,7 @@ def uncalled(
     return sorted(listed, key=lambda it: (-it.reachable, -it.statements, it.name, it.path, it.line))
 
 
-def _is_public(module: Scope, packages: Sequence[str]) -> bool:
+def _is_public(module: Measured, packages: Sequence[str]) -> bool:
     """Return whether a module is public. One that the subject names is, whatever its name."""
     name = module.source.module
     parts = name.removeprefix(package_of(name, packages)).split(".")
@@ -48,7 +49,7 @@ def _is_public(module: Scope, packages: Sequence[str]) -> bool:
     return not is_test and not any(part.startswith("_") for part in parts)
 
 
-def _exports(module: Scope, symbols: Symbols) -> list[str]:
+def _exports(module: Measured, symbols: Program) -> list[str]:
     """Return the public names of a module. Only a package re-exports its plain imports."""
     prefix = module.source.module
     if module.exported is not None:
@@ -59,47 +60,43 @@ def _exports(module: Scope, symbols: Symbols) -> list[str]:
     names = [
         name
         for name, bound in module.names.items()
-        if module.source.is_package
-        or any(not isinstance(it, Imported) or it.is_exported for it in bound)
+        if module.is_package or any(not isinstance(it, Imported) or it.is_exported for it in bound)
     ]
-    for other in symbols.starred(module):
-        names += other.names if other.exported is None else other.exported
+    names += symbols.starred_names(module)
     return [name for name in names if not name.startswith("_")]
 
 
-def _included(module: Scope, symbols: Symbols) -> Iterator[str]:
+def _included(module: Measured, symbols: Program) -> Iterator[str]:
     """Yield the names that `__all__` takes from other modules, as in `__all__ += core.__all__`."""
     values = (it for it in module.names["__all__"] if isinstance(it, ast.expr))
     for node in (part for value in values for part in ast.walk(value)):
         if isinstance(node, ast.Attribute) and node.attr == "__all__":
-            for other in symbols.resolve(node.value, module):
+            for other in symbols.definitions(node.value, module):
                 yield from other.exported or ()
 
 
-def _definitions(symbols: Symbols, scope: Scope, name: str) -> list[Scope]:
+def _definitions(symbols: Program, scope: Measured, name: str) -> list[Measured]:
     """Return the definitions of a name, but not the entries of a table with that name."""
-    bound = [it for owner in symbols.lineage(scope) for it in owner.names.get(name, ())]
-    is_table = any(isinstance(it, ast.Dict | ast.List | ast.Tuple) for it in bound)
-    return [] if is_table else symbols.member(scope, name)
+    return [it for it in symbols.member(scope, name) if isinstance(it, Measured)]
 
 
 def _functions(
-    symbols: Symbols, scope: Scope, name: str, outer: tuple[Scope, ...]
-) -> Iterator[tuple[str, Scope, bool]]:
+    symbols: Program, scope: Measured, name: str, outer: tuple[Measured, ...]
+) -> Iterator[tuple[str, Measured, bool]]:
     """Yield a function, or a class's public methods, with their names and whether inherited."""
     if scope.is_function:
         yield name, scope, bool(outer) and scope.parent is not outer[-1]
     elif scope.is_class and scope not in outer:
-        for member in {it for owner in symbols.lineage(scope) for it in owner.names}:
+        for member in symbols.member_names(scope):
             if member == "__call__" or not member.startswith("_"):
                 for found in _definitions(symbols, scope, member):
                     yield from _functions(symbols, found, f"{name}.{member}", (*outer, scope))
 
 
-def _is_missed(function: Scope) -> bool:
+def _is_missed(function: Measured) -> bool:
     """Return whether a function exists at run time, has code of its own, and never ran."""
     node, coverage = function.node, function.source.coverage
-    if not isinstance(node, Definition) or function.was_called or not function.size:
+    if not isinstance(node, Function) or function.was_called or not function.size:
         return False
     if function.decorators & _DECLARATIONS or node.lineno in coverage.excluded:
         return False
@@ -119,7 +116,7 @@ def _is_placeholder(statement: ast.stmt) -> bool:
     return False
 
 
-def _described(function: Scope, name: str, calls: Calls) -> Uncalled:
+def _described(function: Measured, name: str, calls: Calls) -> Uncalled:
     path = function.source.coverage.path
     line = getattr(function.node, "lineno", 1)
     reachable = sum(it.size for it in calls.reachable([function]))

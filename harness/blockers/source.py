@@ -9,7 +9,7 @@ import tokenize
 import warnings
 from collections.abc import Sequence
 
-Definition = ast.FunctionDef | ast.AsyncFunctionDef
+from fuzzfarm.targets.support.source.scopes import Function
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -36,12 +36,7 @@ class Source:
     lines: Sequence[str]
     coverage: FileCoverage
 
-    @property
-    def is_package(self) -> bool:
-        """Whether the file is the `__init__.py` of a package."""
-        return self.coverage.path.endswith("/__init__.py")
-
-    def was_called(self, function: Definition) -> bool:
+    def was_called(self, function: Function) -> bool:
         """Return whether a function has started at least once."""
         first = function.body[0].lineno
         # The body of a function of one line shares that line with `def`, which runs on import.

@@ -7,13 +7,14 @@ from __future__ import annotations
 
 import ast
 import dataclasses
+import functools
 import re
 from collections.abc import Iterator, Sequence
 from typing import Final
 
 from fuzzfarm.targets.frontends.pyfunction import locating
 from fuzzfarm.targets.frontends.pyfunction.locating import Module
-from fuzzfarm.targets.support.source.imports import origin_of
+from fuzzfarm.targets.support.source.scopes import Function, Scope, statements
 
 MAX_STEPS: Final = 8
 """The number of imports and aliases that are followed for one name."""
@@ -33,7 +34,6 @@ _PROTOCOLS: Final = frozenset(
     )
 )
 """The special methods that a sequence of calls includes."""
-_Function = ast.FunctionDef | ast.AsyncFunctionDef
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -52,42 +52,41 @@ class Sources:
 
     def lookup(self, module: Module, name: str, steps: int = MAX_STEPS) -> Definition | None:
         """Return the definition of a module's attribute, following imports and aliases."""
-        tree = locating.syntax_of(module)
-        for node in reversed(list(_statements(tree.body))) if tree and steps else ():
-            if isinstance(node, _Function | ast.ClassDef) and node.name == name:
-                return Definition(module, node)
-            if (value := _assigned(node, name)) is not None:
-                if isinstance(value, ast.Name):
-                    return self.lookup(module, value.id, steps - 1) or Definition(module, value)
-                return Definition(module, value)
-            if isinstance(node, ast.ImportFrom):
-                for alias in node.names:
-                    if (alias.asname or alias.name) in (name, "*"):
-                        origin = self._origin(module, node)
-                        wanted = name if alias.name == "*" else alias.name
-                        found = self.lookup(origin, wanted, steps - 1) if origin else None
-                        if found or alias.name != "*":
-                            return found
+        scope = _scope_of(module)
+        for bound_name, bound in reversed(scope.bindings) if scope and steps else ():
+            if bound_name not in (name, "*"):
+                continue
+            if isinstance(bound, Scope):
+                return Definition(module, bound.node)
+            if isinstance(bound, ast.Name):
+                return self.lookup(module, bound.id, steps - 1) or Definition(module, bound)
+            if isinstance(bound, ast.expr):
+                return Definition(module, bound)
+            if bound.name:
+                origin, wanted = self._find(bound.module), name if bound_name == "*" else bound.name
+                found = self.lookup(origin, wanted, steps - 1) if origin else None
+                if found or bound_name != "*":
+                    return found
         return None
 
     def names(self, module: Module, steps: int = MAX_STEPS) -> set[str] | None:
         """Return the names that a module may define, or None if its source does not show all."""
-        tree = locating.syntax_of(module)
-        if tree is None or not steps:
+        scope = _scope_of(module)
+        if scope is None or not steps:
             return None
-        names: set[str] = set()
-        for node in ast.walk(tree):
+        names = set(scope.names)
+        for node in ast.walk(scope.node):
             if getattr(node, "id", getattr(node, "attr", "")) in _DYNAMIC:
                 return None
             if isinstance(node, ast.Global):
                 names.update(node.names)
-        for node in _statements(tree.body):
-            if isinstance(node, ast.ImportFrom) and node.names[0].name == "*":
-                origin = self._origin(module, node)
-                if origin is None or (more := self.names(origin, steps - 1)) is None:
-                    return None
-                names |= more
-            names.update(_bound(node))
+        for origin in map(self._find, scope.stars):
+            if origin is None or (more := self.names(origin, steps - 1)) is None:
+                return None
+            names |= more
+        others = (it for it in statements(scope.node.body) if it not in scope.children)
+        variables = (it for node in others for it in ast.walk(node) if isinstance(it, ast.Name))
+        names.update(it.id for it in variables if isinstance(it.ctx, ast.Store))
         return None if "__getattr__" in names else names
 
     def takes_values(self, module: Module, qualname: str) -> bool:
@@ -105,7 +104,7 @@ class Sources:
     def has_methods(self, module: Module, qualname: str) -> bool:
         """Return whether a name is a class that defines or inherits a public instance method."""
         return any(
-            isinstance(it, _Function)
+            isinstance(it, Function)
             and is_step(it.name)
             and it.name not in ("__repr__", "__str__")
             and not {"staticmethod", "classmethod", "property"}
@@ -155,8 +154,7 @@ class Sources:
             return CONTENT
         return SCALAR if any(base.endswith("Enum") for base in bases) else STRUCTURE
 
-    def _origin(self, module: Module, node: ast.ImportFrom) -> Module | None:
-        name = origin_of(node, module.name, is_package=bool(module.locations))
+    def _find(self, name: str) -> Module | None:
         return locating.find(name, self._folders) if name else None
 
 
@@ -165,41 +163,20 @@ def is_step(name: str) -> bool:
     return not name.startswith("_") or name in _PROTOCOLS
 
 
-def _statements(body: Sequence[ast.AST]) -> Iterator[ast.AST]:
-    """Yield the statements of a block, including those inside `if`, `try` and the like."""
-    for node in body:
-        yield node
-        if not isinstance(node, _Function | ast.ClassDef):
-            blocks = (ast.stmt, ast.ExceptHandler, ast.match_case)
-            yield from _statements(
-                [it for it in ast.iter_child_nodes(node) if isinstance(it, blocks)]
-            )
+@functools.cache
+def _scope_of(module: Module) -> Scope | None:
+    tree = locating.syntax_of(module)
+    return Scope(module.name, module.file, tree, None) if tree and module.file else None
 
 
-def _assigned(node: ast.AST, name: str) -> ast.expr | None:
-    """Return the value that an assignment or a `type` statement gives to the name."""
-    targets = [*getattr(node, "targets", ()), getattr(node, "target", getattr(node, "name", None))]
-    is_named = any(isinstance(target, ast.Name) and target.id == name for target in targets)
-    return getattr(node, "value", None) if is_named else None
-
-
-def _bound(node: ast.AST) -> list[str]:
-    if isinstance(node, _Function | ast.ClassDef):
-        return [node.name]
-    if isinstance(node, ast.Import | ast.ImportFrom):
-        return [(alias.asname or alias.name).partition(".")[0] for alias in node.names]
-    names = (it for it in ast.walk(node) if isinstance(it, ast.Name))
-    return [name.id for name in names if isinstance(name.ctx, ast.Store)]
-
-
-def _method(owner: ast.ClassDef, name: str) -> _Function | None:
-    methods = (it for it in reversed(owner.body) if isinstance(it, _Function) and it.name == name)
+def _method(owner: ast.ClassDef, name: str) -> Function | None:
+    methods = (it for it in reversed(owner.body) if isinstance(it, Function) and it.name == name)
     return next(methods, None)
 
 
 def _hints(node: ast.AST, method_name: str) -> list[ast.expr | None]:
     """Return the annotations of the parameters that need a value. The list is empty if unknown."""
-    if isinstance(node, _Function):
+    if isinstance(node, Function):
         return _required(node, skip=0)
     if not isinstance(node, ast.ClassDef):
         return []
@@ -215,7 +192,7 @@ def _hints(node: ast.AST, method_name: str) -> list[ast.expr | None]:
     return [it.annotation for it in node.body if isinstance(it, ast.AnnAssign) and not it.value]
 
 
-def _required(function: _Function, skip: int) -> list[ast.expr | None]:
+def _required(function: Function, skip: int) -> list[ast.expr | None]:
     """Return the annotations of the required parameters, or else that of the first parameter."""
     given = function.args
     positional = [*given.posonlyargs, *given.args]

@@ -4,20 +4,16 @@ from __future__ import annotations
 
 import ast
 import dataclasses
+import itertools
 import re
-from collections.abc import Iterable
+from collections.abc import Iterator
 from typing import Final
 
 from fuzzfarm.targets.frontends.pyfunction.seeds.literals import last_name
 from fuzzfarm.targets.frontends.pyfunction.suggesting.candidates import parameters
-from fuzzfarm.targets.frontends.pyfunction.suggesting.symbols import (
-    Definition,
-    Function,
-    Module,
-    Package,
-    Symbol,
-    imported,
-)
+from fuzzfarm.targets.frontends.pyfunction.suggesting.symbols import Definition, Package, Symbol
+from fuzzfarm.targets.support.source.graphs import reachable
+from fuzzfarm.targets.support.source.scopes import Function, Scope
 
 DEPTH: Final = 4
 """The number of nested calls that are searched for side effects."""
@@ -86,21 +82,18 @@ class CallGraph:
 
     def reach(self, start: Definition) -> int:
         """Return the number of statements that a function may execute in its package."""
-        pending = [start, *([start.owner] if start.owner and start.is_instance else [])]
-        found = {it.node: it for it in pending}
-        statements = 0
-        for current in pending:
-            used: Iterable[Definition]
-            if isinstance(current.node, ast.ClassDef):
-                used = self._package.members(current).values()
-            else:
-                body = self._of(current)
-                used, statements = body.used, statements + body.statements
-            for other in used:
-                if other.node not in found and len(found) < MOST_FUNCTIONS:
-                    found[other.node] = other
-                    pending.append(other)
-        return statements
+        found = {start.scope: start}
+        if start.owner and start.is_instance:
+            found[start.owner] = Definition(start.owner)
+
+        def used(scope: Scope) -> list[Scope]:
+            methods = self._package.methods(scope).values()
+            others = methods if scope.is_class else self._of(found[scope]).used
+            # A method that several classes inherit counts once, for the first of them.
+            return [found.setdefault(it.scope, it).scope for it in others]
+
+        reached = itertools.islice(reachable(found, used), MOST_FUNCTIONS)
+        return sum(self._of(found[it]).statements for it in reached if it.is_function)
 
     def hazard(self, start: Definition) -> Hazard | None:
         """Return the nearest side effect of calling a function, if one is evident."""
@@ -116,8 +109,8 @@ class CallGraph:
                 callee = self._package.body_of(symbol)
                 if callee is not None and depth < DEPTH:
                     passed = _passed(call, callee, inputs)
-                    if (callee.node, passed) not in seen:
-                        seen.add((callee.node, passed))
+                    if (callee.scope, passed) not in seen:
+                        seen.add((callee.scope, passed))
                         pending.append((callee, passed, depth + 1))
         return None
 
@@ -127,44 +120,39 @@ class CallGraph:
         return body
 
     def _read(self, function: Definition) -> _Body:
-        package, module = self._package, function.module
-        nodes = [node for statement in function.node.body for node in ast.walk(statement)]
-        positional = parameters(function)[0]
-        local: dict[str, Symbol] = dict.fromkeys(it.arg for it in positional)
-        local |= dict.fromkeys(("self", "cls"), function.owner)
-        local |= {name: package.named(it) for node in nodes for name, it in imported(module, node)}
-
-        def meaning(node: ast.AST) -> Symbol:
-            if isinstance(node, ast.Attribute):
-                return package.attribute(meaning(node.value), node.attr)
-            if isinstance(node, ast.Call) and last_name(node.func) == "super" and function.owner:
-                return next(iter(package.bases(function.owner)), None)
-            if isinstance(node, ast.Call):
-                return package.result(meaning(node.func))
-            if not isinstance(node, ast.Name):
-                return None
-            if node.id in local:
-                return local[node.id]
-            is_builtin = node.id in ("open", "input", "raw_input")
-            return package.lookup(module, node.id) or (node.id if is_builtin else None)
-
-        assignments = [it for it in nodes if isinstance(it, ast.Assign)]
-        for it in assignments:
-            if isinstance(it.targets[0], ast.Name) and not local.get(it.targets[0].id):
-                local[it.targets[0].id] = meaning(it.value)
-        defaults = function.node.args.defaults if isinstance(function.node, Function) else []
-        names = (it for it in (*nodes, *defaults) if isinstance(it, ast.Name | ast.Attribute))
-        mentioned = (meaning(it) for it in names if last_name(it) not in ("self", "cls"))
+        scope, owner, infer = function.scope, function.owner, self._package.infer
+        nodes = [pair for statement in scope.node.body for pair in _walk(statement, scope)]
+        defaults = scope.node.args.defaults if isinstance(scope.node, Function) else []
+        mentioned = (
+            infer(node, inner, owner)
+            for node, inner in (*nodes, *((it, scope.module) for it in defaults))
+            if isinstance(node, ast.Name | ast.Attribute) and last_name(node) not in ("self", "cls")
+        )
         return _Body(
-            [(it, meaning(it.func)) for it in nodes if isinstance(it, ast.Call)],
-            assignments,
-            [it for it in mentioned if isinstance(it, Definition)],
-            sum(isinstance(it, ast.stmt) for it in nodes),
+            [(it, infer(it.func, inner, owner)) for it, inner in nodes if isinstance(it, ast.Call)],
+            [it for it, _ in nodes if isinstance(it, ast.Assign)],
+            [it for it in mentioned if isinstance(it, Definition) and _is_separate(it.scope)],
+            sum(isinstance(it, ast.stmt) for it, _ in nodes),
         )
 
 
+def _walk(root: ast.AST, scope: Scope) -> Iterator[tuple[ast.AST, Scope]]:
+    """Yield the nodes of a tree, each with the scope in which its names are looked up."""
+    waiting = [(root, scope)]
+    for node, outer in waiting:
+        yield node, outer
+        if not isinstance(node, ast.Name):
+            inner = outer.children.get(node, outer)
+            waiting += [(it, inner) for it in ast.iter_child_nodes(node)]
+
+
+def _is_separate(scope: Scope) -> bool:
+    """Return whether a scope is a class or a function whose code is no part of another function."""
+    return scope.parent is not None and (scope.parent.parent is None or scope.parent.is_class)
+
+
 def _effect(call: ast.Call, symbol: Symbol, inputs: frozenset[str]) -> Hazard | None:
-    if isinstance(symbol, Module | Definition):
+    if isinstance(symbol, Definition):
         return None
     for effect, pattern in _EFFECTS.items():
         if symbol and re.fullmatch(pattern, symbol):

@@ -9,13 +9,8 @@ from collections.abc import Iterator
 from typing import Final
 
 from fuzzfarm.targets.frontends.pyfunction.seeds.files import text_in
-from fuzzfarm.targets.frontends.pyfunction.seeds.literals import last_name
-from fuzzfarm.targets.frontends.pyfunction.suggesting.symbols import (
-    Definition,
-    Function,
-    Module,
-    Package,
-)
+from fuzzfarm.targets.frontends.pyfunction.suggesting.symbols import Definition, Package
+from fuzzfarm.targets.support.source.scopes import Function, Scope
 
 MOST_BYTES: Final = 3_000_000
 """The amount of source code that is searched. Modules near the top come first."""
@@ -27,7 +22,7 @@ _NO_PARSER: Final = re.compile(r"(?:Error|Exception|Warning|Enum|Flag|Protocol|T
 class Candidate:
     """A callable under one of its public names."""
 
-    module: Module
+    module: Scope
     qualname: str
     body: Definition | None
     """The function that runs, or None if it is compiled and has no stub."""
@@ -38,7 +33,7 @@ class Candidate:
     @property
     def name(self) -> str:
         """The name for `fuzz run`."""
-        return f"{self.module.name}:{self.qualname}"
+        return f"{self.module.module_name}:{self.qualname}"
 
     @property
     def last(self) -> str:
@@ -53,23 +48,17 @@ class Candidate:
     @property
     def docstring(self) -> str:
         """The docstring of the function or class, or ""."""
-        body = self.body and (self.body.owner if self.is_class else self.body)
+        body = self.body and (self.body.owner if self.is_class else self.body.scope)
         return (body and ast.get_docstring(body.node)) or ""
-
-
-def decorators(found: Definition) -> set[str]:
-    """Return the last names of a definition's decorators."""
-    nodes = found.node.decorator_list
-    return {last_name(it.func if isinstance(it, ast.Call) else it) for it in nodes}
 
 
 def parameters(found: Definition) -> tuple[list[ast.arg], list[ast.arg]]:
     """Return the positional parameters and the required ones, both without `self` and `cls`."""
-    if not isinstance(found.node, Function):
+    if not isinstance(found.scope.node, Function):
         return [], []
-    given = found.node.args
+    given = found.scope.node.args
     positional = [*given.posonlyargs, *given.args]
-    skipped = 1 if found.owner is not None and "staticmethod" not in decorators(found) else 0
+    skipped = 1 if found.owner is not None and "staticmethod" not in found.scope.decorators else 0
     required = positional[skipped : len(positional) - len(given.defaults)]
     named = zip(given.kwonlyargs, given.kw_defaults, strict=True)
     return positional[skipped:], [*required, *(it for it, default in named if default is None)]
@@ -85,34 +74,38 @@ def of_package(package: Package, prefixes: tuple[str, ...]) -> Iterator[Candidat
         file = package.files[name]
         has_code = file.stem == "__init__" or re.search(r"def |__all__|\._", text_in(file))
         if has_code and (module := package.module(name)):
-            left -= module.file.stat().st_size if module.bindings else 0
-            for public in package.names(module):
+            left -= module.file.stat().st_size if module.names else 0
+            names = (*(module.exported or ()), *module.names, *package.starred_names(module))
+            for public in dict.fromkeys(it for it in names if not it.startswith("_")):
                 yield from _named(package, module, public)
 
 
-def _named(package: Package, module: Module, name: str) -> Iterator[Candidate]:
+def _named(package: Package, module: Scope, name: str) -> Iterator[Candidate]:
     found = package.lookup(module, name)
-    is_reexported = module.file.stem == "__init__" or name in module.exported
+    is_listed = name in (module.exported or ())
     if isinstance(found, str):
-        if is_reexported and _is_compiled(package, found):
+        if (module.is_package or is_listed) and _is_compiled(package, found):
             yield Candidate(module, name, None, is_imported=True)
         return
-    if not isinstance(found, Definition):
+    if found is None or found.scope.parent is None:
         return
-    is_imported = found.module is not module
-    is_below = found.module.name.startswith(f"{module.name}.") or "._" in found.module.name
-    if is_imported and not is_below and name not in module.exported and "." in module.name:
+    is_imported = found.scope.module is not module
+    is_below = (
+        found.scope.module_name.startswith(f"{module.module_name}.")
+        or "._" in found.scope.module_name
+    )
+    if is_imported and not is_below and not is_listed and "." in module.module_name:
         return  # the module imports it for its own use
-    is_class = isinstance(found.node, ast.ClassDef) and not found.is_instance
-    bases = [it if isinstance(it, str) else "" for it in package.bases(found)]
+    is_class = found.scope.is_class and not found.is_instance
+    bases = [it if isinstance(it, str) else "" for it in package.bases(found.scope)]
     if is_class and any(map(_NO_PARSER.search, (name, *bases))):
         return
     body = package.body_of(found)
     if body is not None:
         yield Candidate(module, name, body, is_class, is_imported)
     can_create = body is None or not parameters(body)[1]
-    for member, method in package.members(found).items() if is_class else ():
-        is_hidden = member[0] == "_" or decorators(method) & {
+    for member, method in package.methods(found.scope).items() if is_class else ():
+        is_hidden = member[0] == "_" or method.scope.decorators & {
             "property",
             "setter",
             "abstractmethod",
@@ -122,7 +115,7 @@ def _named(package: Package, module: Module, name: str) -> Iterator[Candidate]:
 
 
 def _is_static(method: Definition) -> bool:
-    return bool(decorators(method) & {"staticmethod", "classmethod"})
+    return bool(method.scope.decorators & {"staticmethod", "classmethod"})
 
 
 def _is_compiled(package: Package, dotted: str) -> bool:

@@ -9,7 +9,6 @@ from typing import Final
 
 from fuzzfarm.targets.frontends.pyfunction.suggesting.candidates import (
     Candidate,
-    decorators,
     parameters,
 )
 from fuzzfarm.targets.frontends.pyfunction.suggesting.scores import (
@@ -67,7 +66,7 @@ def inverse_of(candidate: Candidate, package: Package) -> str | None:
                 return qualname
             continue
         positional, required = parameters(body)
-        is_method = "." in qualname and not decorators(body) & {"staticmethod", "classmethod"}
+        is_method = "." in qualname and not body.scope.decorators & {"staticmethod", "classmethod"}
         fits = not required if is_method else bool(positional) and len(required) <= 1
         other = Candidate(candidate.module, qualname, body)
         reformats = "parse" in candidate.last and hint_of(main_parameter(other)) == "str"
@@ -79,13 +78,15 @@ def inverse_of(candidate: Candidate, package: Package) -> str | None:
 def _namesakes(candidate: Candidate, package: Package) -> Iterator[tuple[str, Symbol]]:
     """Yield the names and meanings of the callables that are named like the inverse."""
     module, body = candidate.module, candidate.body
-    is_lazy = body and any(isinstance(it, ast.Yield | ast.YieldFrom) for it in ast.walk(body.node))
+    is_lazy = body and any(
+        isinstance(it, ast.Yield | ast.YieldFrom) for it in ast.walk(body.scope.node)
+    )
     if candidate.needs_instance or candidate.is_class or is_lazy:
         return
     owner = candidate.qualname.rpartition(".")[0]
     result = package.result(body)
-    if not owner and isinstance(result, Definition) and package.lookup(module, result.node.name):
-        classes = ["", result.node.name]
+    if not owner and isinstance(result, Definition) and package.lookup(module, result.scope.name):
+        classes = ["", result.scope.name]
     else:
         classes = [owner]
     for verb, opposites in _OPPOSITES.items():
@@ -94,7 +95,7 @@ def _namesakes(candidate: Candidate, package: Package) -> Iterator[tuple[str, Sy
             if verb == "parse" and "dump" in name and package.lookup(module, "loads"):
                 continue  # it belongs to `loads`, and `parse` may return something else
             for around in classes:
-                scope = package.lookup(module, around) if around else module
+                scope = package.lookup(module, around) if around else Definition(module)
                 if found := package.attribute(scope, name):
                     yield f"{around}.{name}".lstrip("."), found
 
@@ -119,12 +120,12 @@ def reference_of(candidate: Candidate, format_name: str | None) -> str | None:
     if format_name not in _REFERENCES or candidate.qualname != "loads":
         return None
     reference, pattern = _REFERENCES[format_name]
-    is_same = any(re.fullmatch(pattern, word) for word in words_of(candidate.module.name))
+    is_same = any(re.fullmatch(pattern, word) for word in words_of(candidate.module.module_name))
     return reference if is_same and candidate.name != reference else None
 
 
 def _path(candidate: Candidate) -> str:
-    return f"{candidate.module.name}.{candidate.qualname}"
+    return f"{candidate.module.module_name}.{candidate.qualname}"
 
 
 def _tail(candidate: Candidate) -> str:

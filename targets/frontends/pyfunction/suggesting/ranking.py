@@ -57,7 +57,7 @@ def rank(sources: Sequence[Source]) -> list[Suggestion]:
     signatures: dict[object, list[Clue] | None] = {}
     for candidate in candidates.of_package(package, tuple(it.module for it in sources)):
         # A function that has several names, or that several classes inherit, is listed once.
-        key = candidate.body.node if candidate.body else candidate.name
+        key = candidate.body.scope if candidate.body else candidate.name
         if candidate.is_class:  # its own docstring may deprecate an inherited constructor
             signature = scores.of_signature(candidate)
         elif key in signatures:
@@ -72,7 +72,7 @@ def rank(sources: Sequence[Source]) -> list[Suggestion]:
     likely = sorted(best.values(), key=lambda it: -_total(it[1]))[:FOLLOWED]
     graph = CallGraph(package)
     # Naming a top-level module loads all targets, so each module is named only once.
-    names = {it: name_for_run(it.name, it.file) for it in {it.module for it, _ in likely}}
+    names = {it: name_for_run(it.module_name, it.file) for it in {it.module for it, _ in likely}}
     ranked = [_suggestion(it, clues, package, graph, names[it.module]) for it, clues in likely]
     ranked.sort(key=lambda it: (-it.score, it.entry.name))
     top = max((it.score for it in ranked if it.unsafe is None), default=0.0)
@@ -91,7 +91,7 @@ def _suggestion(
 ) -> Suggestion:
     body = candidate.body
     hazard = graph.hazard(body) if body else None
-    is_compiled = body is None or body.module.file.suffix == ".pyi"
+    is_compiled = body is None or body.scope.file.suffix == ".pyi"
     clues = [*clues, Clue(2.0) if is_compiled or not body else scores.of_reach(graph.reach(body))]
     caution = None
     if scores.takes_file_name(candidate):

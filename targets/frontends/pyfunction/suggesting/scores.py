@@ -11,11 +11,7 @@ import re
 from collections.abc import Iterable
 from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.suggesting.candidates import (
-    Candidate,
-    decorators,
-    parameters,
-)
+from fuzzfarm.targets.frontends.pyfunction.suggesting.candidates import Candidate, parameters
 
 _VERBS: Final = (
     (4.0, r"(?!un)\w*parse|loads|load|\w*decode|unpackb?|deseriali[sz]e|unmarshal|fromstring"),
@@ -64,7 +60,7 @@ class Mentions:
     def of(self, candidate: Candidate) -> int:
         """Return the number of calls that are evidently meant for a candidate."""
         owner = candidate.qualname.rpartition(".")[0]
-        prefixes = [owner] if owner else ["", candidate.module.name.rpartition(".")[2]]
+        prefixes = [owner] if owner else ["", candidate.module.module_name.rpartition(".")[2]]
         return sum(self._calls[prefix, candidate.last] for prefix in prefixes)
 
 
@@ -109,7 +105,7 @@ def _verb(name: str) -> float:
 def of_name(candidate: Candidate) -> list[Clue]:
     """Return the clues in the name of a callable and in the way that it is exported."""
     words, module = words_of(candidate.last), candidate.module
-    parts = module.name.split(".")
+    parts = module.module_name.split(".")
     plain = "".join(words)
     verb = _verb(candidate.last)
     clues = []
@@ -127,7 +123,7 @@ def of_name(candidate: Candidate) -> list[Clue]:
         clues.append(Clue(1.0, "of the package's main class"))
     if len(parts) == 1:
         clues.append(Clue(2.0, "exported at the top level"))
-    elif module.file.stem == "__init__":
+    elif module.is_package:
         clues.append(Clue(0.5))
     if module.exported:
         clues.append(Clue(0.5 if candidate.qualname.partition(".")[0] in module.exported else -1.5))
@@ -158,7 +154,7 @@ def of_signature(candidate: Candidate) -> list[Clue] | None:
     clues += (Clue(-1.5 if it.annotation else -2.5) for it in required if it is not main)
     if not required:
         clues.append(Clue(-1.0))
-    is_marked = any("deprecat" in it.lower() for it in decorators(body))
+    is_marked = any("deprecat" in it.lower() for it in body.scope.decorators)
     if is_marked or re.search(r"(?im)^\s*(?:\.\. )?deprecated\b", candidate.docstring):
         clues.append(Clue(-5.0, "deprecated"))
     return clues
