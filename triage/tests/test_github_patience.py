@@ -34,7 +34,7 @@ def patience(clock: Clock, seconds: float = 300.0, seed: int = 1) -> Patience:
         deadline=clock.now_s + seconds,
         repo="octo/hello",
         hide=lambda text: text.replace(TOKEN, "(token)"),
-        send=lambda _: None,
+        warn=lambda _: None,
         sleep=clock.sleep,
         monotonic=lambda: clock.now_s,
         now=lambda: clock.now_s,

@@ -58,14 +58,14 @@ def test_comparisons_are_reported_intermittently(tmp_path: pathlib.Path) -> None
 
 
 @pytest.mark.parametrize(
-    ("when_told", "in_pauses", "least", "most"),
+    ("when_reporting", "in_pauses", "least", "most"),
     [(0, 0, 0.02, 0.025), (1, 0, 0.45, 0.5), (1, 1, 0.05, 0.07), (0, 1, 0.05, 0.07)],
 )
-def test_the_share_of_comparisons_follows_their_finds(when_told, in_pauses, least, most):
-    pace, told = Pace(), [True]
+def test_the_share_of_comparisons_follows_their_finds(when_reporting, in_pauses, least, most):
+    pace, reporting = Pace(), [True]
     for _ in range(2000):
-        told.append(pace.tells(when_told if told[-1] else in_pauses))
-    assert least <= sum(told) / len(told) <= most
+        reporting.append(pace.reports(when_reporting if reporting[-1] else in_pauses))
+    assert least <= sum(reporting) / len(reporting) <= most
 
 
 LONG = """
