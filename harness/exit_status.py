@@ -14,8 +14,9 @@ from collections.abc import Sequence
 
 import click
 
-from fuzzfarm.targets.support import descriptors, masking, output_streams
+from fuzzfarm.targets.support import descriptors, output_streams
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.secrets import masking
 
 SHRUNK = 4
 """Exit code for a corpus that could not be restored completely."""

@@ -22,12 +22,14 @@ from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import single_task
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.workers import arc_log, failing_inputs, line_tracer
+from fuzzfarm.harness.workers import failing_inputs
+from fuzzfarm.harness.workers.analysis import arc_log, line_tracer
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 
 if TYPE_CHECKING:
     from coverage import Coverage, CoverageData
 
+_TRACER = "fuzzfarm.harness.workers.analysis.line_tracer"
 LIMIT_S = 1800.0
 """The time limit for one batch of inputs, in wall-clock seconds."""
 BATCH = 500
@@ -189,7 +191,7 @@ def _run_batch(
     with tempfile.TemporaryDirectory(prefix="trace-", dir=folder) as name:
         scratch = pathlib.Path(name).absolute()
         data_file, log = scratch.with_name(f"coverage.{scratch.name}"), scratch / "arcs"
-        task = ["line_tracer", str(data_file), str(limit_s), *([str(log)] if is_fatal else [])]
+        task = [_TRACER, str(data_file), str(limit_s), *([str(log)] if is_fatal else [])]
         position_file = scratch / line_tracer.POSITION
         try:
             ran = single_task.run(job, task, batch, scratch, LIMIT_S)

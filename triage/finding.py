@@ -8,8 +8,8 @@ from collections.abc import Iterator, Sequence
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.failures import unnamed
 from fuzzfarm.harness.failures.failure import Failure
-from fuzzfarm.targets.support.masking import mask
 from fuzzfarm.targets.support.moved import current_name
+from fuzzfarm.targets.support.secrets.masking import mask
 from fuzzfarm.targets.toolkit import injection, notes
 from fuzzfarm.triage.crash_entry import Entry, path_of
 from fuzzfarm.triage.text import literal, safe

@@ -11,7 +11,7 @@ from collections.abc import Iterator
 
 from fuzzfarm.harness.events.events import CrashesGrouped
 from fuzzfarm.targets.support.escaping import without_commands
-from fuzzfarm.targets.support.masking import mask
+from fuzzfarm.targets.support.secrets.masking import mask
 from fuzzfarm.triage.text import safe
 
 JOINER = "\N{WORD JOINER}"

@@ -25,8 +25,8 @@ from fuzzfarm.harness.corpora.corpus_claims import OLD_COUNT, Claims
 from fuzzfarm.harness.corpora.seeds import too_big
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.protocol.corpus_index import CLAIMED, IDLE, CorpusIndex
-from fuzzfarm.harness.workers.corpus_backlog import read_plain
-from fuzzfarm.targets.support import masking
+from fuzzfarm.harness.workers.corpus.corpus_backlog import read_plain
+from fuzzfarm.targets.support.secrets import masking
 
 _SHA256 = re.compile(r"[0-9a-f]{64}")
 

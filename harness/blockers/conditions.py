@@ -12,7 +12,7 @@ from fuzzfarm.harness.blockers.flow import Step, behind
 from fuzzfarm.harness.blockers.results import Blocker
 from fuzzfarm.harness.blockers.source import short_path
 from fuzzfarm.harness.blockers.symbols import Measured, Program
-from fuzzfarm.targets.support.masking import mask
+from fuzzfarm.targets.support.secrets.masking import mask
 
 MAX_CODE: Final = 400
 """The number of characters of a condition that are kept."""

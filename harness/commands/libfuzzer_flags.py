@@ -159,7 +159,7 @@ def _after_dashes(
 
 def _is_of_libfuzzer(name: str) -> bool:
     """Return whether a name is that of a libFuzzer flag, or a likely misspelling of one."""
-    from fuzzfarm.targets.toolkit.companions import FLAGS, NEEDLESS_FLAGS
+    from fuzzfarm.targets.toolkit.binaries.companions import FLAGS, NEEDLESS_FLAGS
 
     names = (*FLAGS, *_SAME, *_RUNS, *NEEDLESS_FLAGS, *_IGNORED, *_COMMANDS, *_UNSUPPORTED)
     is_near = bool(difflib.get_close_matches(name, names, n=1, cutoff=0.85))
@@ -167,7 +167,7 @@ def _is_of_libfuzzer(name: str) -> bool:
 
 
 def _options_for(name: str, value: str, warn: Callable[[str], None]) -> list[str]:
-    from fuzzfarm.targets.toolkit.companions import FLAGS, NEEDLESS_FLAGS
+    from fuzzfarm.targets.toolkit.binaries.companions import FLAGS, NEEDLESS_FLAGS
 
     if name in FLAGS:
         return [f"--libfuzzer={name}={value}"]

@@ -1,7 +1,7 @@
 """The corpus of one check: a folder of content-addressed files that all its subjects share.
 
 This module only lists the files and never reads the whole corpus. Each file is read by the worker
-that measures its coverage (`harness/workers/corpus_backlog.py`).
+that measures its coverage (`harness/workers/corpus/corpus_backlog.py`).
 """
 
 from __future__ import annotations

@@ -12,8 +12,8 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from fuzzfarm.harness.corpora.corpus import Adopted, Corpus
-from fuzzfarm.targets.support import masking
-from fuzzfarm.targets.support.credentials import TABLE
+from fuzzfarm.targets.support.secrets import masking
+from fuzzfarm.targets.support.secrets.credentials import TABLE
 
 if TYPE_CHECKING:  # the first workers start before the crash store is imported
     from fuzzfarm.harness.crashes.crash import Crash

@@ -11,7 +11,7 @@ from typing import Any, Final
 
 from fuzzfarm.harness.corpora.history import Discovery, History
 from fuzzfarm.harness.home import write_atomic
-from fuzzfarm.harness.workers.corpus_backlog import read_plain
+from fuzzfarm.harness.workers.corpus.corpus_backlog import read_plain
 
 SUFFIX: Final = ".history"
 MAX_BYTES: Final = 1 << 20

@@ -21,7 +21,7 @@ from fuzzfarm.harness.failures import fingerprint
 from fuzzfarm.harness.failures.failure import Failure, plain, to_record
 from fuzzfarm.harness.failures.masked import Scope, exact_line, ids_of, line_of, masked, with_part
 from fuzzfarm.harness.failures.unnamed import is_unnamed
-from fuzzfarm.targets.support.masking import mask
+from fuzzfarm.targets.support.secrets.masking import mask
 
 __all__ = ["FORMAT", "STATES", "Bisection", "Example", "Issue", "Seen", "Trial"]
 

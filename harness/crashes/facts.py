@@ -6,7 +6,7 @@ import dataclasses
 import hashlib
 
 from fuzzfarm.harness.failures.failure import Failure
-from fuzzfarm.targets.support.masking import blanked
+from fuzzfarm.targets.support.secrets.masking import blanked
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -10,7 +10,7 @@ from collections.abc import Iterable
 from typing import Any, Final
 
 from fuzzfarm.harness.failures import unnamed
-from fuzzfarm.targets.support import masking
+from fuzzfarm.targets.support.secrets import masking
 
 MOST: Final = 8
 """The number of samples that one crash keeps."""

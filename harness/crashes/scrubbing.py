@@ -8,7 +8,7 @@ import pathlib
 import stat
 
 from fuzzfarm.harness.home import write_atomic
-from fuzzfarm.targets.support import masking
+from fuzzfarm.targets.support.secrets import masking
 
 
 def scrub(path: pathlib.Path) -> None:

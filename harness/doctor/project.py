@@ -29,6 +29,7 @@ from fuzzfarm.targets.support.user_code import project_root
 from fuzzfarm.targets.toolkit import front_ends
 from fuzzfarm.targets.toolkit.references import load
 
+_LOAD_CHECK = "fuzzfarm.harness.workers.load_check"
 LOAD_LIMIT_S: Final = 60.0
 LISTED_CHARACTERS: Final = 36
 """The room for names in a line that sums up several targets."""
@@ -149,7 +150,7 @@ def _obstacle(job: Job) -> FarmError | None:
         return None
     try:
         with temporary_folder("fuzzfarm-doctor-") as scratch:
-            answer = single_task.run(job, ["load_check"], [], scratch, LOAD_LIMIT_S)
+            answer = single_task.run(job, [_LOAD_CHECK], [], scratch, LOAD_LIMIT_S)
     except FarmError as error:
         arguments = item.subject_name.partition("://")[2]
         is_long = len(arguments.split()) > SEPARATE_TESTS

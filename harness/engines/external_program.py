@@ -15,7 +15,7 @@ from fuzzfarm.harness.early_start import CODE, variables
 from fuzzfarm.harness.engines.interface import Command, Setting
 from fuzzfarm.harness.protocol.messages import Message
 from fuzzfarm.harness.protocol.spec import Spec
-from fuzzfarm.targets.support import masking
+from fuzzfarm.targets.support.secrets import masking
 
 KEPT_LINES: Final = 2000
 """The number of last lines that are kept for the report of a crash."""

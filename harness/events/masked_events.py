@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 
-from fuzzfarm.targets.support import masking
+from fuzzfarm.targets.support.secrets import masking
 
 
 def without_secrets(line: str) -> str:

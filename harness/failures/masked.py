@@ -18,8 +18,8 @@ from fuzzfarm.harness.failures.failure import MAX_MESSAGE, MAX_TEXT, Failure, Fr
 from fuzzfarm.harness.failures.fingerprint import crash_id, fingerprint, former
 from fuzzfarm.harness.failures.masking_note import Masking
 from fuzzfarm.harness.failures.origin import links
-from fuzzfarm.targets.support import masking
-from fuzzfarm.targets.support.masking import Masker
+from fuzzfarm.targets.support.secrets import masking
+from fuzzfarm.targets.support.secrets.masking import Masker
 
 _BLOB: Final = r"(@reproduce_failure\('[^']*', b')[^'\n]*"
 _CHECK: Final = bytes(8)

@@ -16,12 +16,12 @@ from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.worker import Worker
 from fuzzfarm.harness.protocol import spectra
-from fuzzfarm.harness.workers.spectra import CORPUS_PORTION, CORPUS_PORTIONS, LARGEST_BYTES
+from fuzzfarm.harness.workers.analysis.spectra import CORPUS_PORTION, CORPUS_PORTIONS, LARGEST_BYTES
 from fuzzfarm.targets.toolkit import input_sequences
 
 ANSWER_S: Final = 0.5
 """The wall-clock seconds before its deadline at which the child stops and writes its answer."""
-_PROGRAM: Final = python_program("fuzzfarm.harness.workers.spectra")
+_PROGRAM: Final = python_program("fuzzfarm.harness.workers.analysis.spectra")
 
 
 class Case(NamedTuple):

@@ -28,7 +28,7 @@ from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.protocol.spectra import Spectrum
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.support.masking import mask
+from fuzzfarm.targets.support.secrets.masking import mask
 
 __all__ = ["SEVERITIES", "Group", "SuspiciousLine", "groups_of"]
 

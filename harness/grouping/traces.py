@@ -13,7 +13,7 @@ from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.lifecycle import is_local
 from fuzzfarm.harness.home import Home, write_atomic
 from fuzzfarm.harness.protocol.spectra import Spectrum, spectrum_of
-from fuzzfarm.targets.support.masking import mask
+from fuzzfarm.targets.support.secrets.masking import mask
 
 FILE: Final = "spectrum.json"
 FORMAT: Final = 1

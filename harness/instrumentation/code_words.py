@@ -19,7 +19,7 @@ import types
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
-from fuzzfarm.targets.support import subject_environment
+from fuzzfarm.targets.support.secrets import subject_environment
 
 _parser: Any = importlib.import_module("re._parser")
 """The private parser of `re`. Python has no public way to parse a pattern."""
@@ -106,7 +106,7 @@ def without_secrets(words: tuple[bytes, ...], variables: tuple[str, ...]) -> tup
     watch = subject_environment.current
     if not variables and not (watch and (watch.variables or watch.folders)):
         return words
-    from fuzzfarm.targets.support import credentials, masking
+    from fuzzfarm.targets.support.secrets import credentials, masking
 
     values = {name: os.environ.get(name, "") for name in variables}
     secrets = credentials.find(values, credentials.Settings(mask=variables))

@@ -12,7 +12,7 @@ from fuzzfarm.harness.instrumentation import elf
 from fuzzfarm.harness.jobs import extensions, indexes, sanitizer_runtime
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.uv_program import VARIABLES, find_uv
-from fuzzfarm.targets.toolkit import builds
+from fuzzfarm.targets.toolkit.binaries import builds
 
 FLAGS: Final = (
     "-gdwarf-4",  # with version 5, llvm-addr2line repeats a relative folder in a file's path

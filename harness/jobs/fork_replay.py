@@ -30,12 +30,12 @@ from fuzzfarm.harness.protocol.messages import (
 )
 from fuzzfarm.harness.workers import doubts
 from fuzzfarm.harness.workers.fork_watchdog import BEYOND_S
-from fuzzfarm.harness.workers.import_time import SILENCE_S
 from fuzzfarm.harness.workers.limits import SANITIZER_MIB
 from fuzzfarm.harness.workers.replay import NOTES, PROBE_LIMIT_S, PROGRAM, SMALLER
-from fuzzfarm.harness.workers.watchdog import SWALLOWED
-from fuzzfarm.targets.support.masking import mask
+from fuzzfarm.harness.workers.timing.import_time import SILENCE_S
+from fuzzfarm.harness.workers.timing.watchdog import SWALLOWED
 from fuzzfarm.targets.support.processes import procfs
+from fuzzfarm.targets.support.secrets.masking import mask
 from fuzzfarm.targets.toolkit import input_sequences, large_growth, notes
 
 _NUDGES = (signal.SIGUSR1, signal.SIGABRT, signal.SIGKILL)

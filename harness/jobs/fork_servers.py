@@ -21,7 +21,8 @@ from typing import TYPE_CHECKING, Any
 from fuzzfarm.harness import early_start
 from fuzzfarm.harness.jobs import confinement, strays
 from fuzzfarm.harness.protocol.messages import Apart, Begun, Ended, Message
-from fuzzfarm.targets.support import descriptors, masking
+from fuzzfarm.targets.support import descriptors
+from fuzzfarm.targets.support.secrets import masking
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.jobs.plan import Job

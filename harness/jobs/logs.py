@@ -10,7 +10,7 @@ import tempfile
 import time
 from typing import IO, Final
 
-from fuzzfarm.targets.support import masking
+from fuzzfarm.targets.support.secrets import masking
 
 NAME: Final = "log.txt"
 COPY_EVERY_S: Final = 1.0

@@ -25,14 +25,13 @@ def run(
 ) -> dict[str, Any] | None:
     """Return the child's answer, or None if the code under test ended it or exceeded `limit_s`.
 
-    `task` is a module's full name or its name in `workers`, followed by its further arguments.
+    `task` is a module's full name, followed by its further arguments.
     Raise FarmError if the job cannot run.
     """
     paths = tuple(str(path.absolute()) for path in inputs)
     spec = dataclasses.replace(job.spec(scratch.absolute()), inputs=paths)
     spec.write(scratch / "spec.json")
-    module = task[0] if "." in task[0] else f"{_PACKAGE}.{task[0]}"
-    command = [str(job.environment.python), "-P", "-m", _PACKAGE, module]
+    command = [str(job.environment.python), "-P", "-m", _PACKAGE, task[0]]
     # A sandboxed child creates its own scratch folder, and test paths are relative to the working
     # directory. Both kinds of child therefore stay in the working directory.
     stays = spec.sandbox or spec.tests_project

@@ -22,8 +22,8 @@ from fuzzfarm.harness.jobs.pipe import Pipe
 from fuzzfarm.harness.protocol.messages import Begun, Environment, Limits, Message, from_line
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.workers.limits import SANITIZER_MIB
-from fuzzfarm.targets.support import masking
 from fuzzfarm.targets.support.processes import procfs
+from fuzzfarm.targets.support.secrets import masking
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.engines.interface import Command, Program

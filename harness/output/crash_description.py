@@ -14,8 +14,8 @@ from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.fingerprint import blamed, title
 from fuzzfarm.harness.failures.origin import causes, with_group_calls
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.targets.support.masking import hidden
 from fuzzfarm.targets.support.moved import current_name
+from fuzzfarm.targets.support.secrets.masking import hidden
 from fuzzfarm.targets.toolkit import front_ends, injection, input_sequences, notes
 
 MOST_LETTERS: Final = 70

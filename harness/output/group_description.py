@@ -13,7 +13,7 @@ from fuzzfarm.harness.grouping.groups import Group, SuspiciousLine, groups_of
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.output.crash_description import short_path
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.support.masking import mask
+from fuzzfarm.targets.support.secrets.masking import mask
 
 MAX_EVIDENCE: Final = 6
 MAX_SUSPICIOUS: Final = 5

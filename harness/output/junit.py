@@ -17,7 +17,7 @@ from fuzzfarm.harness.events.events import (
     SuiteTestFinished,
 )
 from fuzzfarm.targets.support.escaping import for_markup
-from fuzzfarm.targets.support.masking import mask
+from fuzzfarm.targets.support.secrets.masking import mask
 
 _FORBIDDEN: Final = re.compile(r"[^\t\n\r\x20-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
 """Characters that are not allowed in an XML document."""

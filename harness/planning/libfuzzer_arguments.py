@@ -99,7 +99,7 @@ def options_of(flags: Sequence[str]) -> dict[str, list[str]]:
     """Return the values of `--libfuzzer` by flag. Raise FarmError if one is invalid."""
     if not (flags := _of_harnesses(flags)):
         return {}
-    from fuzzfarm.targets.toolkit import companions
+    from fuzzfarm.targets.toolkit.binaries import companions
 
     options = {}
     for text in flags:

@@ -20,7 +20,7 @@ from fuzzfarm.targets.discovery.registry import Found, Registry
 from fuzzfarm.targets.discovery.selection import Selected
 from fuzzfarm.targets.support.project import find_project
 from fuzzfarm.targets.support.user_code import project_root
-from fuzzfarm.targets.toolkit.companions import SEED_PARENTS
+from fuzzfarm.targets.toolkit.binaries.companions import SEED_PARENTS
 from fuzzfarm.targets.toolkit.front_ends import CommonSettings
 
 REGRESSIONS: Final = "regression input"

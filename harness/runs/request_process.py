@@ -59,7 +59,8 @@ def _serve(control: int, output: Output, execute: Callable[[RunRequest, Output],
         from fuzzfarm.harness.workers import startup
 
         startup.begin()
-        from fuzzfarm.targets.support import masking, output_streams
+        from fuzzfarm.targets.support import output_streams
+        from fuzzfarm.targets.support.secrets import masking
 
         with output_streams.guarded():
             masking.begin()
@@ -131,8 +132,8 @@ def _report(error: Exception, output: Output) -> int:
     import traceback
 
     from fuzzfarm.harness.exit_status import BROKEN, mishap
-    from fuzzfarm.targets.support import masking
     from fuzzfarm.targets.support.errors import FarmError
+    from fuzzfarm.targets.support.secrets import masking
 
     signals.hold()
     if isinstance(error, FarmError):

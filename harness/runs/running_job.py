@@ -39,8 +39,8 @@ from fuzzfarm.harness.protocol.messages import (
     Test,
 )
 from fuzzfarm.harness.runs.totals import Gain, Totals
-from fuzzfarm.harness.workers.import_time import SILENCE_S
 from fuzzfarm.harness.workers.limits import SANITIZER_MIB
+from fuzzfarm.harness.workers.timing.import_time import SILENCE_S
 from fuzzfarm.targets.support.processes import procfs
 
 if TYPE_CHECKING:

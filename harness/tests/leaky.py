@@ -13,7 +13,7 @@ from collections.abc import Iterator
 import pytest
 
 from fuzzfarm.harness.tests.farm import COMMAND, LIMIT_S
-from fuzzfarm.targets.support import masking
+from fuzzfarm.targets.support.secrets import masking
 
 TOKEN = "dUmmyQx7Lr2Vn8Zk4Wj9Hs3Tb6"
 

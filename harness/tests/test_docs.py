@@ -23,8 +23,9 @@ from fuzzfarm.harness.tests.cli_page import GROUPS, group
 from fuzzfarm.reports.nightly import jobs as nightly
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.frontends.cluster.settings import ClusterSettings
-from fuzzfarm.targets.support import credentials, project
+from fuzzfarm.targets.support import project
 from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.support.secrets import credentials
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]

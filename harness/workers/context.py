@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.workers.failure_recorder import FailureRecorder
-from fuzzfarm.harness.workers.leaks import LeakWatch
+from fuzzfarm.harness.workers.leak_detection.leaks import LeakWatch
 from fuzzfarm.harness.workers.loading import Loaded
 from fuzzfarm.harness.workers.server_guidance import Guide
 

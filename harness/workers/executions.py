@@ -15,7 +15,7 @@ from fuzzfarm.harness.workers.failure_recorder import (
     MAX_RECENT_BYTES,
     recent_inputs,
 )
-from fuzzfarm.harness.workers.watchdog import Watch
+from fuzzfarm.harness.workers.timing.watchdog import Watch
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import remarks
 

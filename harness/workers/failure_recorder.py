@@ -15,9 +15,10 @@ from fuzzfarm.harness.failures.fingerprint import fingerprint
 from fuzzfarm.harness.failures.unnamed import Variety
 from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.messages import Blocked, Occurrence
-from fuzzfarm.harness.workers import confinement, leaks, servers
+from fuzzfarm.harness.workers import confinement, servers
 from fuzzfarm.harness.workers.failing_inputs import FailingInputs
 from fuzzfarm.harness.workers.failure_paths import MAX_PATHS, path_of
+from fuzzfarm.harness.workers.leak_detection import leaks
 from fuzzfarm.targets.toolkit import input_sequences
 
 if TYPE_CHECKING:

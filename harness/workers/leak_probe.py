@@ -16,11 +16,12 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Final, NamedTuple
 
 from fuzzfarm.harness.failures.failure import Failure
-from fuzzfarm.harness.workers import leak_site, limits, resource_usage, uncaught_errors
-from fuzzfarm.harness.workers.leaks import FULL
+from fuzzfarm.harness.workers import limits, uncaught_errors
+from fuzzfarm.harness.workers.leak_detection import leak_site, resource_usage
+from fuzzfarm.harness.workers.leak_detection.leaks import FULL
+from fuzzfarm.harness.workers.leak_detection.resource_usage import Usage
 from fuzzfarm.harness.workers.loading import Loaded
-from fuzzfarm.harness.workers.resource_usage import Usage
-from fuzzfarm.harness.workers.watchdog import Watch
+from fuzzfarm.harness.workers.timing.watchdog import Watch
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import input_sequences, resource
 

@@ -30,17 +30,11 @@ from fuzzfarm.harness.instrumentation.variants import sources
 from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.messages import Begun, InternalError, Refused, Suspicious
 from fuzzfarm.harness.protocol.spec import Spec, read
-from fuzzfarm.harness.workers import (
-    confinement,
-    import_time,
-    leaks,
-    limits,
-    sanitizer,
-    server_guidance,
-    startup,
-)
+from fuzzfarm.harness.workers import confinement, limits, sanitizer, server_guidance, startup
 from fuzzfarm.harness.workers.context import WorkerContext
+from fuzzfarm.harness.workers.leak_detection import leaks
 from fuzzfarm.harness.workers.loading import Loaded, load_job, send_limits
+from fuzzfarm.harness.workers.timing import import_time
 from fuzzfarm.targets.discovery.registry import BUILT_IN
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.toolkit import cpu_time, remarks, vocabulary

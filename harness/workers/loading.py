@@ -18,8 +18,9 @@ from fuzzfarm.harness.protocol.messages import Limits
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.protocol.subjects import check_and_subject
 from fuzzfarm.harness.workers import detectors, forks, limits, uncaught_errors
-from fuzzfarm.targets.support import old_names, subject_environment
+from fuzzfarm.targets.support import old_names
 from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.support.secrets import subject_environment
 from fuzzfarm.targets.toolkit import awaiting, faults, resource
 from fuzzfarm.targets.toolkit.callbacks import Callback
 from fuzzfarm.targets.toolkit.kinds import (
@@ -156,7 +157,7 @@ def send_limits(loaded: Loaded, channel: Channel) -> None:
 def _with_flags(check: Check, harness: Callback) -> Check:
     """Return the check with the limits that a harness has computed, and report unused flags."""
     from fuzzfarm.harness.instrumentation import omissions
-    from fuzzfarm.targets.toolkit import companions
+    from fuzzfarm.targets.toolkit.binaries import companions
 
     reason = "fuzzfarm cannot take this from atheris.Setup; give it to `fuzz run` instead"
     omissions.report("argument", harness.unused, reason)

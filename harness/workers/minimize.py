@@ -42,7 +42,7 @@ from fuzzfarm.harness.workers.failure_paths import MAX_PATHS, path_of
 from fuzzfarm.harness.workers.failure_recorder import let_go
 from fuzzfarm.harness.workers.fork_watchdog import ASLEEP, BUSY, LOOK_S, WAITS, Vigil
 from fuzzfarm.harness.workers.loading import Loaded, load_job
-from fuzzfarm.harness.workers.watchdog import Watch
+from fuzzfarm.harness.workers.timing.watchdog import Watch
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.processes import waits
 from fuzzfarm.targets.toolkit import input_sequences, resource

@@ -32,7 +32,6 @@ from fuzzfarm.harness.protocol.spec import Spec, read
 from fuzzfarm.harness.sandbox.attempts import UNFINISHED
 from fuzzfarm.harness.workers import (
     confinement,
-    import_time,
     limits,
     sanitizer,
     servers,
@@ -42,7 +41,8 @@ from fuzzfarm.harness.workers import (
 from fuzzfarm.harness.workers.doubts import Doubts
 from fuzzfarm.harness.workers.failure_recorder import let_go
 from fuzzfarm.harness.workers.loading import Describer, Loaded, load_job, send_limits
-from fuzzfarm.harness.workers.watchdog import Watch
+from fuzzfarm.harness.workers.timing import import_time
+from fuzzfarm.harness.workers.timing.watchdog import Watch
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.toolkit import input_sequences, notes, remarks, resource
 

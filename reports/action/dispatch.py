@@ -23,8 +23,8 @@ from fuzzfarm.reports.action.action_inputs import ActionInputs, read, within_job
 from fuzzfarm.reports.action.merge import merge
 from fuzzfarm.reports.action.project import environment
 from fuzzfarm.reports.action.publish import publish, publish_own
-from fuzzfarm.targets.support import masking
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.secrets import masking
 
 SWITCHED: Final = "--in-project"
 """The argument that marks a step which has been restarted in the project's interpreter."""

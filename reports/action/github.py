@@ -16,8 +16,8 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from fuzzfarm.targets.support.escaping import for_terminal
-from fuzzfarm.targets.support.masking import mask
 from fuzzfarm.targets.support.output_streams import unguarded
+from fuzzfarm.targets.support.secrets.masking import mask
 
 TIMEOUT_S: Final = 20.0
 """Timeout of one API request, in seconds."""

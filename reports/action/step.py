@@ -35,8 +35,8 @@ from fuzzfarm.reports.action.saved_corpus import SavedCorpus
 from fuzzfarm.reports.command import follow
 from fuzzfarm.reports.journals import journals
 from fuzzfarm.targets.release.project import FILES
-from fuzzfarm.targets.support import masking
-from fuzzfarm.targets.toolkit import builds
+from fuzzfarm.targets.support.secrets import masking
+from fuzzfarm.targets.toolkit.binaries import builds
 from fuzzfarm.triage.minimize.stored import ORIGINAL, UNFINISHED
 
 EARLIER: Final = "FUZZFARM_EARLIER"

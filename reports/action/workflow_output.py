@@ -12,8 +12,8 @@ from fuzzfarm.harness.output.summary import counted
 from fuzzfarm.reports.action.action_inputs import ActionInputs
 from fuzzfarm.reports.action.step import Outcome
 from fuzzfarm.targets.support.escaping import for_terminal
-from fuzzfarm.targets.support.masking import mask
 from fuzzfarm.targets.support.output_streams import unguarded
+from fuzzfarm.targets.support.secrets.masking import mask
 from fuzzfarm.triage.markup import fence
 
 MAX_BYTES: Final = 900_000

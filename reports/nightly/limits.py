@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from typing import Final
 
 from fuzzfarm.targets.toolkit import front_ends
-from fuzzfarm.targets.toolkit.builds import TIMEOUT_S
+from fuzzfarm.targets.toolkit.binaries.builds import TIMEOUT_S
 
 HOSTED_MINUTES: Final = 360
 """The time after which GitHub kills a job on its own runners, which then saves nothing."""

@@ -33,7 +33,7 @@ from fuzzfarm.targets.discovery.own_code import short_form
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.escaping import without_commands
-from fuzzfarm.targets.support.masking import mask
+from fuzzfarm.targets.support.secrets.masking import mask
 from fuzzfarm.triage.decisions import accepted_of
 from fuzzfarm.triage.github import sensitive
 from fuzzfarm.triage.text import moment, safe

@@ -109,7 +109,7 @@ def short_form(selection: str) -> str:
     found = _OWN.fullmatch(selection) or _IN_FOLDER.fullmatch(selection)
     if found is None:
         return selection.replace("@server://", "@")
-    from fuzzfarm.targets.toolkit.companions import FLAGS
+    from fuzzfarm.targets.toolkit.binaries.companions import FLAGS
 
     name, options = split_options(found[1])
     if front_ends.is_one_binary(selection) and "/" not in name:

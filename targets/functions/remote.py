@@ -16,8 +16,9 @@ from fuzzfarm.targets.functions import tokens
 from fuzzfarm.targets.functions.runtime import Runtime
 from fuzzfarm.targets.support.errors import FarmError, ServerGoneError
 from fuzzfarm.targets.support.processes import procfs
-from fuzzfarm.targets.toolkit import faults, liveness
+from fuzzfarm.targets.toolkit import faults
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.servers import liveness
 from fuzzfarm.targets.toolkit.servers.launcher import Launched
 from fuzzfarm.targets.toolkit.servers.settings import TABLE, ServerSettings
 from fuzzfarm.targets.toolkit.world.process import python_variables

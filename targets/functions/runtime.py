@@ -17,8 +17,8 @@ from typing import Any, Final
 from fuzzfarm.targets.functions.guests import guest
 from fuzzfarm.targets.functions.tokens import SERVICE, token
 from fuzzfarm.targets.toolkit.kinds import Running
-from fuzzfarm.targets.toolkit.leftovers import worker_tag
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.servers.leftovers import worker_tag
 
 ROOT: Final = "/functions/v1/"
 NAMES: Final = ("a", "b", "c", "sql", "extra")

@@ -86,9 +86,9 @@ TARGET = Target(
     },
     checks={
         "agree": Fuzz(
-            check=f"{ME}.agree:check",
+            check=f"{ME}.agreement.agree:check",
             summary="replies and stored data match those of the newest Valkey",
-            grammar=f"{ME}.author:GRAMMAR",
+            grammar=f"{ME}.agreement.author:GRAMMAR",
             dictionary=None,
             rarely_blurred=True,
             max_size_bytes=12_288,  # enough for a list that spans more than one node

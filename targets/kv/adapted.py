@@ -8,7 +8,7 @@ from collections.abc import Callable
 from typing import Final
 
 from fuzzfarm.targets.kv.dialect import Dialect
-from fuzzfarm.targets.toolkit.resp_client import (
+from fuzzfarm.targets.toolkit.wire.resp_client import (
     UNKNOWN,
     Closed,
     Refusal,

@@ -9,7 +9,7 @@ import dataclasses
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, Final
 
-from fuzzfarm.targets.toolkit.resp_client import Refusal, Reply
+from fuzzfarm.targets.toolkit.wire.resp_client import Refusal, Reply
 
 GROUPS: Final = frozenset(
     {

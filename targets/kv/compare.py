@@ -7,7 +7,7 @@ import math
 import re
 from typing import Final
 
-from fuzzfarm.targets.toolkit.resp_client import Line, Refusal, Reply
+from fuzzfarm.targets.toolkit.wire.resp_client import Line, Refusal, Reply
 
 DIGITS: Final = 1e-13
 """The relative tolerance within which two floats count as equal."""

@@ -16,7 +16,7 @@ from typing import Final
 from fuzzfarm.targets.kv import markers
 from fuzzfarm.targets.kv.headroom import optional
 from fuzzfarm.targets.toolkit.remarks import leave_out
-from fuzzfarm.targets.toolkit.resp_client import (
+from fuzzfarm.targets.toolkit.wire.resp_client import (
     UNKNOWN,
     Closed,
     Hung,

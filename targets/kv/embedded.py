@@ -8,7 +8,7 @@ from typing import Final
 from fuzzfarm.targets.kv.reference.session import Session, Tenants
 from fuzzfarm.targets.kv.reference.settings import Settings
 from fuzzfarm.targets.kv.reference.store import Clock
-from fuzzfarm.targets.toolkit.resp_client import Closed, Replies, Reply, encode
+from fuzzfarm.targets.toolkit.wire.resp_client import Closed, Replies, Reply, encode
 
 SMALL: Final = Settings(compression="gzip", compress_from_bytes=32)
 """Settings that compress values from 32 bytes on, so that short inputs exercise compression."""

@@ -19,10 +19,10 @@ from typing import Any, Final
 from fuzzfarm.targets.kv.play import Connection, Server
 from fuzzfarm.targets.kv.servers import HOST, Private
 from fuzzfarm.targets.toolkit.oracles import Violation
-from fuzzfarm.targets.toolkit.resp_client import KINDS, Closed, Line, Refusal, Reply, encode
 from fuzzfarm.targets.toolkit.servers import launcher
 from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
+from fuzzfarm.targets.toolkit.wire.resp_client import KINDS, Closed, Line, Refusal, Reply, encode
 
 WISHES: Final = {"server_type": "redis", "server_version": (7, 2), "version": (7,)}
 """The server type and version that fakeredis should emulate, if its release has these options."""

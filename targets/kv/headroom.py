@@ -12,8 +12,8 @@ import re
 from typing import Final
 
 from fuzzfarm.targets.kv.commands import Ask
-from fuzzfarm.targets.toolkit.resp_client import Closed, Hung, Malformed, Refusal, Reply
 from fuzzfarm.targets.toolkit.servers.settings import TABLE
+from fuzzfarm.targets.toolkit.wire.resp_client import Closed, Hung, Malformed, Refusal, Reply
 
 MIB: Final = 1 << 20
 SMALL_BYTES: Final = 2 * MIB

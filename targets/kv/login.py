@@ -5,8 +5,8 @@ from __future__ import annotations
 import re
 
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.toolkit.resp_client import Malformed, Refusal, Reply, Talk
 from fuzzfarm.targets.toolkit.servers.settings import TABLE, ServerSettings
+from fuzzfarm.targets.toolkit.wire.resp_client import Malformed, Refusal, Reply, Talk
 
 
 def logged_in(talk: Talk, entry: ServerSettings) -> Talk:

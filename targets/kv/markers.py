@@ -8,7 +8,7 @@ from typing import Final
 from fuzzfarm.targets.kv.commands import Ask
 from fuzzfarm.targets.kv.headroom import optional
 from fuzzfarm.targets.toolkit.remarks import leave_out
-from fuzzfarm.targets.toolkit.resp_client import Line, Refusal, Reply, encode
+from fuzzfarm.targets.toolkit.wire.resp_client import Line, Refusal, Reply, encode
 
 _PONG: Final = b"PONG"
 

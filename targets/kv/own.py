@@ -15,7 +15,7 @@ from typing import Final, TypeVar
 
 from fuzzfarm.targets.kv.prefix import key_prefix
 from fuzzfarm.targets.kv.values import FEW
-from fuzzfarm.targets.toolkit.resp_client import UNKNOWN, Line, Refusal, Reply
+from fuzzfarm.targets.toolkit.wire.resp_client import UNKNOWN, Line, Refusal, Reply
 from fuzzfarm.targets.toolkit.world.hang_detection import Undecided
 
 T = TypeVar("T")

@@ -19,7 +19,7 @@ from fuzzfarm.targets.kv.prefix import key_prefix
 from fuzzfarm.targets.kv.sendable import may_wait
 from fuzzfarm.targets.kv.speakers import dialect_of
 from fuzzfarm.targets.kv.values import NAMES
-from fuzzfarm.targets.toolkit.resp_client import Closed, Hung, Malformed, Reply, encode
+from fuzzfarm.targets.toolkit.wire.resp_client import Closed, Hung, Malformed, Reply, encode
 
 MOST_LOOKED_AT: Final = 3
 """The maximum number of keys that are inspected after one command."""

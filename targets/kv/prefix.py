@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from fuzzfarm.targets.toolkit.leftovers import is_abandoned, worker_tag
+from fuzzfarm.targets.toolkit.servers.leftovers import is_abandoned, worker_tag
 
 OWN: Final = b"fuzzfarm:"
 """The common start of the key prefixes of all workers."""

@@ -23,7 +23,7 @@ from fuzzfarm.targets.kv.reference.session import Session, Tenants, encode
 from fuzzfarm.targets.kv.reference.settings import Settings
 from fuzzfarm.targets.resp.reference import Decoder
 from fuzzfarm.targets.toolkit import faults
-from fuzzfarm.targets.toolkit.resp_client import Reply
+from fuzzfarm.targets.toolkit.wire.resp_client import Reply
 
 HIGH_BYTES: Final = 1 << 20
 """The size of a client's unsent replies above which the server stops reading its commands."""

@@ -18,10 +18,17 @@ from fuzzfarm.targets.kv.speakers import Speakers
 from fuzzfarm.targets.kv.wording import violation
 from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.toolkit.remarks import leave_out
-from fuzzfarm.targets.toolkit.resp_client import PATIENCE_S, Closed, Hung, Malformed, Refusal, Talk
 from fuzzfarm.targets.toolkit.servers import launcher
 from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
+from fuzzfarm.targets.toolkit.wire.resp_client import (
+    PATIENCE_S,
+    Closed,
+    Hung,
+    Malformed,
+    Refusal,
+    Talk,
+)
 from fuzzfarm.targets.toolkit.world.hang_detection import FROZEN, Patience, Undecided, disturbed
 from fuzzfarm.targets.toolkit.world.process import KILLED, listens
 

@@ -19,9 +19,11 @@ from fuzzfarm.targets.kv.prefix import OWN, is_left_over, key_prefix
 from fuzzfarm.targets.kv.speakers import REDIS, Speakers
 from fuzzfarm.targets.kv.values import FEW, NAMES
 from fuzzfarm.targets.support.errors import FarmError, ServerGoneError
-from fuzzfarm.targets.toolkit import liveness
 from fuzzfarm.targets.toolkit.remarks import remark
-from fuzzfarm.targets.toolkit.resp_client import (
+from fuzzfarm.targets.toolkit.servers import liveness
+from fuzzfarm.targets.toolkit.servers.launcher import Attached, Server
+from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
+from fuzzfarm.targets.toolkit.wire.resp_client import (
     PATIENCE_S,
     Closed,
     Hung,
@@ -30,8 +32,6 @@ from fuzzfarm.targets.toolkit.resp_client import (
     Reply,
     Talk,
 )
-from fuzzfarm.targets.toolkit.servers.launcher import Attached, Server
-from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
 from fuzzfarm.targets.toolkit.world.hang_detection import Undecided
 
 T = TypeVar("T")

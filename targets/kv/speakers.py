@@ -10,9 +10,9 @@ from typing import Final
 from fuzzfarm.targets.kv.adapted import Adapted
 from fuzzfarm.targets.kv.dialect import Dialect
 from fuzzfarm.targets.toolkit.oracles import Violation
-from fuzzfarm.targets.toolkit.resp_client import PATIENCE_S, Closed, Hung, Reply, Talk
 from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
 from fuzzfarm.targets.toolkit.servers.launcher import Server
+from fuzzfarm.targets.toolkit.wire.resp_client import PATIENCE_S, Closed, Hung, Reply, Talk
 from fuzzfarm.targets.toolkit.world.hang_detection import Undecided
 
 REDIS: Final = Dialect()

@@ -13,10 +13,10 @@ from fuzzfarm.targets.kv.servers import Private, loaded
 from fuzzfarm.targets.kv.values import FEW, NAMES
 from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.toolkit.remarks import leave_out, remark
-from fuzzfarm.targets.toolkit.resp_client import Closed, Hung, Malformed, Talk
 from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
 from fuzzfarm.targets.toolkit.servers.launcher import Launched, Server
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
+from fuzzfarm.targets.toolkit.wire.resp_client import Closed, Hung, Malformed, Talk
 
 PROBE_FAILED: Final = "failures of the server while its features were probed"
 

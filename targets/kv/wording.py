@@ -10,7 +10,7 @@ import re
 from typing import Final
 
 from fuzzfarm.targets.toolkit.oracles import Violation
-from fuzzfarm.targets.toolkit.resp_client import Line, Refusal
+from fuzzfarm.targets.toolkit.wire.resp_client import Line, Refusal
 
 _TYPES: Final = {
     "nothing": "nil",

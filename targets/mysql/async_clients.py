@@ -19,7 +19,7 @@ from fuzzfarm.targets.mysql.memory import sessions
 from fuzzfarm.targets.mysql.parameters import SETS
 from fuzzfarm.targets.mysql.server import Server
 from fuzzfarm.targets.mysql.user import PASSWORD, user
-from fuzzfarm.targets.toolkit.memory_loop import MemoryLoop
+from fuzzfarm.targets.toolkit.world.memory_loop import MemoryLoop
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -24,7 +24,7 @@ from fuzzfarm.targets.mysql.memory import reference as own_client
 from fuzzfarm.targets.mysql.memory import sessions
 from fuzzfarm.targets.mysql.server import Server
 from fuzzfarm.targets.mysql.user import PASSWORD, user
-from fuzzfarm.targets.toolkit.memory_network import MemorySocket
+from fuzzfarm.targets.toolkit.world.memory_network import MemorySocket
 
 PACKET_BYTES: Final = (1 << 24) + (1 << 20)
 """The memory for one packet of maximum size, which Python's buffered reader allocates in

@@ -19,7 +19,7 @@ from fuzzfarm.targets.mysql_proxy.line import Address, Login
 from fuzzfarm.targets.mysql_proxy.rig import Rig
 from fuzzfarm.targets.mysql_proxy.stands import Endpoints, Haproxy, OnMariaDB, Reference, Stand
 from fuzzfarm.targets.support.errors import FarmError, MissingError
-from fuzzfarm.targets.toolkit import liveness
+from fuzzfarm.targets.toolkit.servers import liveness
 from fuzzfarm.targets.toolkit.servers.launcher import open_server
 from fuzzfarm.targets.toolkit.servers.settings import TABLE, ServerSettings, from_record
 from fuzzfarm.targets.toolkit.servers.usage import mentions, watched

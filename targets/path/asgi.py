@@ -11,7 +11,7 @@ from typing import Any
 from fuzzfarm.targets.path.answer import NOTHING, REFUSED, Answer
 from fuzzfarm.targets.path.log import Log
 from fuzzfarm.targets.path.request import Request
-from fuzzfarm.targets.toolkit.memory_network import Loop
+from fuzzfarm.targets.toolkit.world.memory_network import Loop
 
 App = Callable[[Any, Any, Any], Awaitable[None]]
 

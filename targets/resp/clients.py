@@ -19,7 +19,7 @@ from typing import Any, Final
 from fuzzfarm.targets.resp.catalogue.exchange import Exchange
 from fuzzfarm.targets.resp.frames import Array, Bulk, Integer, Map, encode
 from fuzzfarm.targets.resp.reference import Decoder
-from fuzzfarm.targets.toolkit.memory_network import MemorySocket, Writer
+from fuzzfarm.targets.toolkit.world.memory_network import MemorySocket, Writer
 
 HELLO: Final = Map(
     (

@@ -22,7 +22,7 @@ from fuzzfarm.targets.resp.reference import CONTRACT
 from fuzzfarm.targets.resp.serving import Connection
 from fuzzfarm.targets.resp.tcp import tcp_server
 from fuzzfarm.targets.resp.values import to_frame
-from fuzzfarm.targets.toolkit.memory_network import MemorySocket, Peer, Script
+from fuzzfarm.targets.toolkit.world.memory_network import MemorySocket, Peer, Script
 
 REDIS_MERGES: Final = frozenset({"simple as bulk", "error without text"})
 """The distinctions that redis-py loses.

@@ -12,25 +12,25 @@ DIGESTS: Final = ("reference", "proxy")
 """The subjects that compute digests, which are statements with their literals removed."""
 DIALECTS: Final = Inputs(
     name="dialects",
-    grammar="fuzzfarm.targets.sql.sqlglot_inputs:GRAMMAR",
+    grammar="fuzzfarm.targets.sql.libraries.sqlglot_inputs:GRAMMAR",
     seeds="dialects",
     dictionary=None,
 )
 STATEMENTS: Final = Inputs(
     name="statements",
-    grammar="fuzzfarm.targets.sql.metadata_inputs:GRAMMAR",
+    grammar="fuzzfarm.targets.sql.libraries.metadata_inputs:GRAMMAR",
     seeds="dialects",
     dictionary=None,
 )
 ROWS: Final = Inputs(
     name="rows",
-    grammar="fuzzfarm.targets.sql.rows:GRAMMAR",
+    grammar="fuzzfarm.targets.sql.libraries.rows:GRAMMAR",
     seeds="rows",
     dictionary=None,
 )
 JSONPATHS: Final = Inputs(
     name="jsonpaths",
-    grammar="fuzzfarm.targets.sql.jsonpaths:GRAMMAR",
+    grammar="fuzzfarm.targets.sql.libraries.jsonpaths:GRAMMAR",
     seeds="jsonpaths",
     dictionary=None,
 )
@@ -58,7 +58,7 @@ TARGET = Target(
             requires=("sqlparse>=0.2",),
         ),
         "sqlglot-parse": Subject(
-            adapter="fuzzfarm.targets.sql.sqlglot_parse:sqlglot_parse",
+            adapter="fuzzfarm.targets.sql.libraries.sqlglot_parse:sqlglot_parse",
             summary="sqlglot's round trips in every dialect, and transpilation between dialects",
             package="sqlglot",
             # Nothing is instrumented. The grammars guide generation better than coverage does, and
@@ -68,7 +68,7 @@ TARGET = Target(
             inputs=DIALECTS,
         ),
         "sqlglot-jsonpath": Subject(
-            adapter="fuzzfarm.targets.sql.sqlglot_jsonpath:sqlglot_jsonpath",
+            adapter="fuzzfarm.targets.sql.libraries.sqlglot_jsonpath:sqlglot_jsonpath",
             summary="sqlglot's JSONPath parser and its JSON extraction in every dialect",
             package="sqlglot",
             instrument=("sqlglot.jsonpath",),
@@ -76,7 +76,7 @@ TARGET = Target(
             inputs=JSONPATHS,
         ),
         "sqlglot-optimize": Subject(
-            adapter="fuzzfarm.targets.sql.sqlglot_optimize:sqlglot_optimize",
+            adapter="fuzzfarm.targets.sql.libraries.sqlglot_optimize:sqlglot_optimize",
             summary="sqlglot's optimizer, whole and rule by rule, which must preserve the rows",
             package="sqlglot",
             instrument=("sqlglot.optimizer.simplify", "sqlglot.optimizer.unnest_subqueries"),
@@ -84,7 +84,7 @@ TARGET = Target(
             inputs=ROWS,
         ),
         "sql-metadata": Subject(
-            adapter="fuzzfarm.targets.sql.sql_metadata:sql_metadata",
+            adapter="fuzzfarm.targets.sql.libraries.sql_metadata:sql_metadata",
             summary="every attribute of sql-metadata's parser",
             package="sql-metadata",
             instrument=("sql_metadata",),
@@ -144,7 +144,7 @@ TARGET = Target(
         "agree": Fuzz(
             check="fuzzfarm.targets.sql.agree:check",
             summary="a parser finds the right statement type and tables",
-            grammar="fuzzfarm.targets.sql.sqlglot_inputs:GRAMMAR",
+            grammar="fuzzfarm.targets.sql.libraries.sqlglot_inputs:GRAMMAR",
             subjects=("sql-metadata",),
             seeds="dialects",
             dictionary=None,
@@ -162,7 +162,7 @@ TARGET = Target(
             weight=2.5,
         ),
         "sources": Fuzz(
-            check="fuzzfarm.targets.sql.sqlparse_sources:check",
+            check="fuzzfarm.targets.sql.libraries.sqlparse_sources:check",
             summary="bytes, streams and the command line agree, and no file is destroyed",
             grammar=BRIEF,
             subjects=("sqlparse",),

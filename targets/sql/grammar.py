@@ -18,8 +18,9 @@ from fuzzfarm.targets.sql.linear import EXPLICIT_RANGE
 from fuzzfarm.targets.sql.queries import condition, expression, query
 from fuzzfarm.targets.sql.scan import is_plain, scan
 from fuzzfarm.targets.sql.statements import routine, script
-from fuzzfarm.targets.toolkit import drawing, swarm, vocabulary
+from fuzzfarm.targets.toolkit import drawing, vocabulary
 from fuzzfarm.targets.toolkit.drawing import Draw
+from fuzzfarm.targets.toolkit.generation import swarm
 from fuzzfarm.targets.toolkit.grammar import Grammar
 
 MAX_TOKENS: Final = 400

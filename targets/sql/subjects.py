@@ -45,8 +45,8 @@ def proxy() -> Implementation:
 
 def sqlparse() -> Implementation:
     """Return the adapter for sqlparse's lexer, splitter, parser, token tree and formatter."""
-    from fuzzfarm.targets.sql.sqlparse_format import drawn, drawn_invalid
-    from fuzzfarm.targets.sql.sqlparse_operations import operations
+    from fuzzfarm.targets.sql.libraries.sqlparse_format import drawn, drawn_invalid
+    from fuzzfarm.targets.sql.libraries.sqlparse_operations import operations
 
     return Implementation(
         name="sqlparse",

@@ -59,11 +59,9 @@ MOVED = {
     "spellings": "support.secret_spellings",
     "streams": "support.output_streams",
     "tables": "support.settings_tables",
+    "toolkit.processes": "support.processes",
     "toolkit.processes.activity": "support.processes.procfs",
-    "toolkit.processes.guardian": "support.processes.guardian",
-    "toolkit.processes.log": "support.processes.log",
-    "toolkit.processes.tree": "support.processes.tree",
-    "toolkit.processes.waits": "support.processes.waits",
+    "toolkit.processes.forks": "frontends.cluster.forks",
     "twists": "toolkit.text_mutations",
     "unpatched": "support.unpatched",
     "uv_program": "support.uv_program",
@@ -75,11 +73,41 @@ MOVED = {
     "world.real": "toolkit.world.real_sockets",
     "world.stuck": "toolkit.world.hang_detection",
 }
-"""The current name for each old name, both relative to `fuzzfarm.targets`.
+"""The later name for each old name, both relative to `fuzzfarm.targets`.
 
 The entry of a package also applies to its modules.
 """
+_GROUPS = {
+    "toolkit.generation": (
+        "length_fields records regex_samples size_mutations swarm text_mutations"
+    ),
+    "toolkit.world": ("memory_loop memory_network"),
+    "toolkit.binaries": ("builds companions"),
+    "toolkit.servers": ("leftovers liveness"),
+    "toolkit.wire": ("resp_client"),
+    "sql.libraries": (
+        "answers jsonpaths metadata_inputs rows sql_metadata sqlglot_inputs sqlglot_jsonpath "
+        "sqlglot_layout sqlglot_optimize sqlglot_parse sqlglot_trees sqlparse_format "
+        "sqlparse_groups sqlparse_operations sqlparse_sources sqlparse_split"
+    ),
+    "kv.agreement": ("agree author choices culprits differences findings match repairs"),
+    "wasm.generation": (
+        "bodies constants expressions generator groups hostile plan proposals statements"
+    ),
+    "support.secrets": (
+        "credentials dotenv_files masking secret_detector secret_sources secret_spellings "
+        "subject_environment"
+    ),
+    "frontends.pyfunction.oracles": ("agreement other_release round_trip scaling values"),
+}
+"""For each subpackage, the modules that moved into it from its parent after the moves above."""
+_GROUPED = {
+    f"{package.rpartition('.')[0]}.{module}": f"{package}.{module}"
+    for package, modules in _GROUPS.items()
+    for module in modules.split()
+}
 _ORIGINAL = {current: old for old, current in MOVED.items()}
+_UNGROUPED = {current: old for old, current in _GROUPED.items()}
 
 
 def current_name(module: str) -> str:
@@ -89,12 +117,16 @@ def current_name(module: str) -> str:
     'fuzzfarm.targets.toolkit.world.hosts'
     """
     # For `from OLD_PACKAGE import OLD_MODULE`, Python asks for CURRENT_PACKAGE.OLD_MODULE.
-    return _translated(original_name(module), MOVED)
+    return _translated(_translated(original_name(module), MOVED), _GROUPED)
 
 
 def original_name(module: str) -> str:
-    """Return the name that a module had before it moved. Fingerprints are made of these names."""
-    return _translated(module, _ORIGINAL)
+    """Return the name that a module had before it moved. Fingerprints are made of these names.
+
+    >>> original_name("fuzzfarm.targets.frontends.pyfunction.oracles.round_trip")
+    'fuzzfarm.targets.pyfunction.round_trip'
+    """
+    return _translated(_translated(module, _UNGROUPED), _ORIGINAL)
 
 
 def _translated(module: str, table: dict[str, str]) -> str:

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from typing import Any, Final, TextIO, cast
 
 from fuzzfarm.targets.support import escaping
-from fuzzfarm.targets.support.masking import mask
+from fuzzfarm.targets.support.secrets.masking import mask
 
 _CONTEXT: Final = 80
 """The number of characters of an unfinished line that are remembered, because the next write may

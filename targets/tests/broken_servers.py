@@ -9,8 +9,9 @@ from collections.abc import Callable, Iterator
 
 import pytest
 
-from fuzzfarm.targets.toolkit import liveness, remarks
-from fuzzfarm.targets.toolkit.resp_client import Closed, Hung, Malformed, Replies
+from fuzzfarm.targets.toolkit import remarks
+from fuzzfarm.targets.toolkit.servers import liveness
+from fuzzfarm.targets.toolkit.wire.resp_client import Closed, Hung, Malformed, Replies
 
 
 class Fragile:

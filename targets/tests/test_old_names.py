@@ -115,9 +115,13 @@ def test_every_old_import_works(farm: pathlib.Path, tmp_path: pathlib.Path, pref
     code = f"""{imports}
 import fuzzfarm, importlib, sys
 assert Violation is fuzzfarm.Violation is load("fuzzfarm.targets.oracles:Violation")
-for old, current in {moved.MOVED}.items():
+for old, later in {[*moved.MOVED.items(), *moved._GROUPED.items()]}:
     module = importlib.import_module("fuzzfarm.targets." + old)
-    assert module.__name__ == module.__spec__.name == "fuzzfarm.targets." + current
+    assert module is importlib.import_module("fuzzfarm.targets." + later)
+    assert module.__name__ == module.__spec__.name != "fuzzfarm.targets." + old
+    assert module.__file__.removesuffix("/__init__.py").removesuffix(".py").endswith(
+        module.__name__.removeprefix("fuzzfarm").replace(".", "/")
+    )
 ours = {{module for name, module in sys.modules.items() if "targets" in name.split(".")}}
 print(len(ours) - len({{module.__file__ for module in ours}}))
 """

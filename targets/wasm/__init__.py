@@ -6,7 +6,7 @@ from fuzzfarm.targets.toolkit.kinds import Fault, Fuzz, Subject, Target
 
 GUIDE = (
     "fuzzfarm.targets.wasm.decoder",
-    "fuzzfarm.targets.wasm.bodies",
+    "fuzzfarm.targets.wasm.generation.bodies",
     "fuzzfarm.targets.wasm.validator",
 )
 """The modules that provide coverage. They read the same input, as native engines provide none."""

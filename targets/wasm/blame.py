@@ -8,11 +8,11 @@ from typing import Any, Final
 from fuzzfarm.targets.wasm.decoder import decode
 from fuzzfarm.targets.wasm.encoder import encode
 from fuzzfarm.targets.wasm.engine import Budget, Outcome, Refused, WasmEngine, same
+from fuzzfarm.targets.wasm.generation.plan import CONST
 from fuzzfarm.targets.wasm.interpreter import Instance
 from fuzzfarm.targets.wasm.module import FUNCTION, Body, Export, Module, Signature
 from fuzzfarm.targets.wasm.numeric import Undetermined
 from fuzzfarm.targets.wasm.opcodes import OPERATIONS
-from fuzzfarm.targets.wasm.plan import CONST
 from fuzzfarm.targets.wasm.validator import Checked, validate
 
 History = list[tuple[str, Sequence[Any]]]

@@ -17,7 +17,7 @@ from typing import Any, Final
 from fuzzfarm.targets.toolkit import drawing
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
-from fuzzfarm.targets.wasm import blame, constants
+from fuzzfarm.targets.wasm import blame
 from fuzzfarm.targets.wasm.decoder import decode
 from fuzzfarm.targets.wasm.engine import (
     HOST,
@@ -30,6 +30,7 @@ from fuzzfarm.targets.wasm.engine import (
     WasmEngine,
     same,
 )
+from fuzzfarm.targets.wasm.generation import constants
 from fuzzfarm.targets.wasm.interpreter import Instance
 from fuzzfarm.targets.wasm.module import (
     FUNCTION,

@@ -9,12 +9,13 @@ from typing import Final
 from fuzzfarm.targets.toolkit import drawing
 from fuzzfarm.targets.toolkit.drawing import Draw
 from fuzzfarm.targets.toolkit.grammar import Grammar
-from fuzzfarm.targets.wasm import constants, generator, hostile, leb, proposals
+from fuzzfarm.targets.wasm import leb
 from fuzzfarm.targets.wasm.decoder import decode, sections
 from fuzzfarm.targets.wasm.encoder import encode, section
+from fuzzfarm.targets.wasm.generation import constants, generator, hostile, proposals
+from fuzzfarm.targets.wasm.generation.plan import CONST
 from fuzzfarm.targets.wasm.module import HEADER, Body, Instruction, Invalid, Module, Unsupported
 from fuzzfarm.targets.wasm.opcodes import OPERATIONS, PLAIN
-from fuzzfarm.targets.wasm.plan import CONST
 
 _ALIKE: Final[dict[tuple[str, str, str], tuple[int, ...]]] = {}
 for _operation in OPERATIONS.values():

@@ -10,8 +10,8 @@ from __future__ import annotations
 import dataclasses
 from typing import Final
 
-from fuzzfarm.targets.wasm.bodies import body
 from fuzzfarm.targets.wasm.flat import Context, Flat
+from fuzzfarm.targets.wasm.generation.bodies import body
 from fuzzfarm.targets.wasm.module import (
     FUNCTION,
     GLOBAL,

@@ -13,7 +13,6 @@ import weakref
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Final
 
-from fuzzfarm.targets.wasm import proposals
 from fuzzfarm.targets.wasm.engine import (
     FAILED,
     HOST,
@@ -28,6 +27,7 @@ from fuzzfarm.targets.wasm.engine import (
     Unlinkable,
     host_call,
 )
+from fuzzfarm.targets.wasm.generation import proposals
 from fuzzfarm.targets.wasm.module import HEADER, MAGIC, TYPE_NAMES, Signature
 from fuzzfarm.targets.wasm.wasmtime_exports import (
     HostSide,

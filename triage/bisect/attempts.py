@@ -17,7 +17,7 @@ from fuzzfarm.harness.jobs.replay import Outcome, Replayer
 from fuzzfarm.harness.jobs.replay_cases import replaying
 from fuzzfarm.targets.discovery.selection import Selected
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.support.masking import mask
+from fuzzfarm.targets.support.secrets.masking import mask
 from fuzzfarm.triage.bisect.search import Verdict
 
 CONTROLS = 3

@@ -27,8 +27,8 @@ from fuzzfarm.targets.support.checkouts import DEPENDENCIES, import_path, link_d
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.project import find_project
 from fuzzfarm.targets.support.user_code import ROOT_MARKERS, project_root, split_options
-from fuzzfarm.targets.toolkit import builds, front_ends, input_sequences
-from fuzzfarm.targets.toolkit.binaries import elf
+from fuzzfarm.targets.toolkit import front_ends, input_sequences
+from fuzzfarm.targets.toolkit.binaries import builds, elf
 from fuzzfarm.targets.toolkit.front_ends import CommonSettings
 from fuzzfarm.triage.bisect.attempts import Attempt, attempt
 from fuzzfarm.triage.bisect.search import Verdict

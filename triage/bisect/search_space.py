@@ -24,7 +24,7 @@ from fuzzfarm.targets.discovery.selection import Selected, select
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.project_folders import up_to_root
 from fuzzfarm.targets.support.user_code import project_root
-from fuzzfarm.targets.toolkit.builds import MissingToolError
+from fuzzfarm.targets.toolkit.binaries.builds import MissingToolError
 from fuzzfarm.triage.bisect import project_revisions
 from fuzzfarm.triage.bisect.attempts import Attempt, attempt
 from fuzzfarm.triage.bisect.releases import released

@@ -16,7 +16,7 @@ from fuzzfarm.harness.commands.sandbox_option import no_sandbox
 from fuzzfarm.harness.durations import SECONDS
 from fuzzfarm.targets.discovery.registry import Found, Registry, discover
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.support.masking import hidden
+from fuzzfarm.targets.support.secrets.masking import hidden
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 from fuzzfarm.triage.faults import Hunt, Terms, hunt
 from fuzzfarm.triage.text import safe

@@ -15,7 +15,7 @@ from fuzzfarm.harness.failures.fingerprint import fingerprint
 from fuzzfarm.harness.failures.masked import Scope, masked, shown_line
 from fuzzfarm.harness.failures.tracebacks.text import read
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.support.masking import mask
+from fuzzfarm.targets.support.secrets.masking import mask
 from fuzzfarm.triage.text import safe
 from fuzzfarm.triage.tracebacks.caveats import doubt
 from fuzzfarm.triage.tracebacks.files import end

@@ -17,7 +17,7 @@ from fuzzfarm.harness.exit_status import INTERRUPTED
 from fuzzfarm.harness.home import default_root, open_home
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.support.masking import hidden
+from fuzzfarm.targets.support.secrets.masking import hidden
 from fuzzfarm.triage.minimize.jobs import Options, Progress
 from fuzzfarm.triage.minimize.stored import Minimized, minimize_crash
 from fuzzfarm.triage.text import replay_command, safe

@@ -18,6 +18,7 @@ from fuzzfarm.targets.support.user_code import portable
 from fuzzfarm.targets.toolkit import input_sequences
 from fuzzfarm.targets.toolkit.kinds import Described
 
+_WRITER = "fuzzfarm.harness.workers.analysis.script_writer"
 LIMIT_S: Final = 120.0
 """The time limit for importing the function, in wall-clock seconds."""
 _SEARCH: Final = """\
@@ -57,7 +58,7 @@ def call_of(crash: Crash, registry: Registry, home: Home) -> Call:
     job = replay_cases.job_of(replay_cases.of_crash(crash, registry), registry, home)
     with temporary_folder("fuzzfarm-export-") as scratch:
         (scratch / "call").write_bytes(crash.data)
-        script = single_task.run(job, ["script_writer"], [scratch / "call"], scratch, LIMIT_S)
+        script = single_task.run(job, [_WRITER], [scratch / "call"], scratch, LIMIT_S)
     if script is None:
         raise FarmError(f"{problem}, because loading its function hangs or crashes: fix that first")
     top = (_search(job.selected.subject.described), "\n".join(script["imports"]), script["helpers"])

@@ -9,7 +9,7 @@ from collections.abc import Sequence
 
 from fuzzfarm.targets.discovery.own_code import short_form
 from fuzzfarm.targets.support.escaping import for_markup
-from fuzzfarm.targets.support.masking import mask
+from fuzzfarm.targets.support.secrets.masking import mask
 from fuzzfarm.triage import finding
 from fuzzfarm.triage.crash_entry import Entry
 from fuzzfarm.triage.text import literal, replay_command, safe

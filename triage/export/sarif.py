@@ -17,7 +17,7 @@ from typing import Any, Final
 
 from fuzzfarm.harness.failures.failure import Failure, Frame
 from fuzzfarm.targets.support.escaping import for_json
-from fuzzfarm.targets.support.masking import mask
+from fuzzfarm.targets.support.secrets.masking import mask
 from fuzzfarm.triage import finding
 from fuzzfarm.triage.crash_entry import Entry, path_of
 from fuzzfarm.triage.text import replay_command, safe

@@ -17,7 +17,7 @@ from fuzzfarm.harness.events.event_log import NAME as JOURNAL
 from fuzzfarm.harness.events.masked_events import without_secrets
 from fuzzfarm.harness.grouping import traces
 from fuzzfarm.harness.home import Home, write_atomic
-from fuzzfarm.targets.support import masking
+from fuzzfarm.targets.support.secrets import masking
 from fuzzfarm.triage.importing.entry import Entry, Refused, RefusedError
 from fuzzfarm.triage.importing.names import CRASH_FILES, CRASH_FOLDER
 

@@ -58,7 +58,7 @@ def _jobs(store: Home, selections: tuple[str, ...]) -> dict[Key, list[Job]]:
     from fuzzfarm.harness.corpora.corpora import reader_of
     from fuzzfarm.harness.corpora.corpus_claims import Claims
     from fuzzfarm.harness.jobs.plan import make_jobs
-    from fuzzfarm.harness.workers.corpus_backlog import FEW
+    from fuzzfarm.harness.workers.corpus.corpus_backlog import FEW
     from fuzzfarm.targets.discovery.own_code import selections_of
     from fuzzfarm.targets.discovery.registry import discover
 

@@ -6,7 +6,7 @@ import json
 from fuzzfarm.harness.crashes.old_evidence import with_evidence
 from fuzzfarm.harness.failures.failure import from_exception, from_record, to_record
 from fuzzfarm.harness.failures.masked import Scope, masked
-from fuzzfarm.targets.support import masking
+from fuzzfarm.targets.support.secrets import masking
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.trial_evidence import Evidence, Moment
 

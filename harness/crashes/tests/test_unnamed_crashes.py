@@ -12,7 +12,7 @@ from fuzzfarm.harness.failures.native_reports import failure_from_output
 from fuzzfarm.harness.failures.unnamed import Variety, is_unnamed
 from fuzzfarm.harness.tests.farm import Farm, named
 from fuzzfarm.harness.workers.servers import failure_of
-from fuzzfarm.targets.support import masking
+from fuzzfarm.targets.support.secrets import masking
 from fuzzfarm.targets.toolkit.servers.failures import of_exit
 
 STRIPPED = "==1==ERROR: AddressSanitizer: SEGV on unknown address 0x1\n    #0 0x1  (/srv/x+{:#x})\n"

@@ -7,8 +7,8 @@ import pathlib
 from collections.abc import Collection, Iterable
 from typing import Final
 
-from fuzzfarm.targets.support import masking, secret_detector, secret_spellings
-from fuzzfarm.targets.support.secret_sources import IN_SETTINGS
+from fuzzfarm.targets.support.secrets import masking, secret_detector, secret_spellings
+from fuzzfarm.targets.support.secrets.secret_sources import IN_SETTINGS
 
 _CODE: Final = (".py", ".pyi", ".go", ".rs", ".c", ".h", ".cc", ".cpp", "pyproject.toml", ".lock")
 """The files that a node needs, and in which a URL with a password is usually an example."""

@@ -21,8 +21,9 @@ from fuzzfarm.harness.distributed.project.workspace import open_workspace
 from fuzzfarm.harness.planning.request import RunRequest
 from fuzzfarm.harness.project_python.interpreter import probe
 from fuzzfarm.harness.project_python.switch import variables_for
-from fuzzfarm.targets.support import masking, user_cache
+from fuzzfarm.targets.support import user_cache
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.secrets import masking
 
 HARNESS = """\
 import sys, atheris

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from fuzzfarm.harness.distributed.project.secret_files import Detector
-from fuzzfarm.targets.support import masking, secret_detector
+from fuzzfarm.targets.support.secrets import masking, secret_detector
 
 GITHUB = "ghp" + "_dummy1Aa2Bb3Cc4Dd5Ee6Ff7Gg8Hh9Ii0Jj1"
 

@@ -21,7 +21,7 @@ from fuzzfarm.harness.protocol import later_seeds
 from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.corpus_index import IDLE, NEEDED, SPENT
 from fuzzfarm.harness.protocol.spec import Spec
-from fuzzfarm.harness.workers.corpus_backlog import FIRST_S, Backlog, Item
+from fuzzfarm.harness.workers.corpus.corpus_backlog import FIRST_S, Backlog, Item
 
 TAKEN_S: Final = 10.0
 """The CPU seconds after which libFuzzer has certainly read a file that was added to its folder."""

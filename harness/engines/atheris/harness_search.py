@@ -12,7 +12,7 @@ from fuzzfarm.harness.engines.atheris.mutator import Seeded
 from fuzzfarm.harness.instrumentation import branch_counts, code_words, traced_counts
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.targets.support.errors import FarmError, one_line
-from fuzzfarm.targets.toolkit import companions
+from fuzzfarm.targets.toolkit.binaries import companions
 from fuzzfarm.targets.toolkit.callbacks import REJECTED, Callback
 
 Run = Callable[[bytes, Any], object]

@@ -24,7 +24,7 @@ from fuzzfarm.harness.protocol.corpus_index import REACHED
 from fuzzfarm.harness.protocol.messages import InternalError
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.workers import lifecycle
-from fuzzfarm.harness.workers.corpus_backlog import Backlog, Item
+from fuzzfarm.harness.workers.corpus.corpus_backlog import Backlog, Item
 from fuzzfarm.harness.workers.lifecycle import INTERNAL_ERROR
 from fuzzfarm.targets.toolkit import resource
 

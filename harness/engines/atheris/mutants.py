@@ -23,7 +23,7 @@ from fuzzfarm.harness.protocol.spec import read
 from fuzzfarm.harness.workers import confinement, limits
 from fuzzfarm.harness.workers.loading import load_job
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.toolkit import companions
+from fuzzfarm.targets.toolkit.binaries import companions
 
 PARENT, MUTANTS = "parent", "mutants"
 CHAINS, DEPTH = 200, 3

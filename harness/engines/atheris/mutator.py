@@ -11,7 +11,8 @@ from fuzzfarm.harness.instrumentation import branch_counts, traced_counts
 from fuzzfarm.harness.workers import sanitizer
 from fuzzfarm.harness.workers.loading import Loaded, Mutate
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.toolkit import drawing, text_mutations, vocabulary
+from fuzzfarm.targets.toolkit import drawing, vocabulary
+from fuzzfarm.targets.toolkit.generation import text_mutations
 
 Bytewise = Callable[[bytes, int], bytes]
 """A byte-level mutator, which takes an input and the maximum size."""

@@ -17,7 +17,8 @@ from fuzzfarm.harness.engines.atheris.shares import BYTES_PER_EXECUTION, Effort,
 from fuzzfarm.harness.instrumentation import code_patterns
 from fuzzfarm.harness.instrumentation.import_hook import Finder
 from fuzzfarm.harness.instrumentation.variants import sources
-from fuzzfarm.targets.toolkit import drawing, records, size_mutations, sizes
+from fuzzfarm.targets.toolkit import drawing, sizes
+from fuzzfarm.targets.toolkit.generation import records, size_mutations
 
 RANGES: Final = ((0, 300), (301, 9000), (9001, sizes.LARGEST))
 """Ranges of sizes with an account each, so that the largest do not use up the time of all."""

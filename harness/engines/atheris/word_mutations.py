@@ -17,8 +17,9 @@ from fuzzfarm.harness.instrumentation import code_patterns
 from fuzzfarm.harness.instrumentation.code_patterns import MOST_PATTERNS, Pattern
 from fuzzfarm.harness.instrumentation.import_hook import Finder
 from fuzzfarm.harness.instrumentation.variants import sources
-from fuzzfarm.targets.toolkit import regex_samples, vocabulary
-from fuzzfarm.targets.toolkit.regex_samples import Sampler
+from fuzzfarm.targets.toolkit import vocabulary
+from fuzzfarm.targets.toolkit.generation import regex_samples
+from fuzzfarm.targets.toolkit.generation.regex_samples import Sampler
 
 SHARE: Final = 96
 """The number of mutations in 256 that are made here."""

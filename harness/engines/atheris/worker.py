@@ -43,9 +43,9 @@ from fuzzfarm.harness.workers.failure_recorder import (
 )
 from fuzzfarm.harness.workers.lifecycle import INTERNAL_ERROR
 from fuzzfarm.harness.workers.loading import Mutate
+from fuzzfarm.harness.workers.timing.watchdog import Watch
 from fuzzfarm.harness.workers.uncaught_errors import noted as strays
 from fuzzfarm.harness.workers.uncaught_errors import raise_first
-from fuzzfarm.harness.workers.watchdog import Watch
 from fuzzfarm.targets.frontends.pyharness.settings import HarnessSettings
 from fuzzfarm.targets.toolkit import deviations, dictionaries, remarks
 from fuzzfarm.targets.toolkit.callbacks import Callback

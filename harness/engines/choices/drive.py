@@ -25,7 +25,7 @@ class _Guided:
 
             self._engine = ChoicesWorker(context)
         else:
-            from fuzzfarm.harness.engines.choices.suite_worker import SuiteEngine
+            from fuzzfarm.harness.engines.choices.suites.suite_worker import SuiteEngine
 
             self._engine = SuiteEngine(context)
         guidance.worker_folder = pathlib.Path(spec.folder)

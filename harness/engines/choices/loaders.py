@@ -57,7 +57,7 @@ def load_suite(loaded: Loaded, request: LoadRequest) -> Loaded:
 
         case = unguided_cases.OfSuite(suite, loaded.detectors)
     else:
-        from fuzzfarm.harness.engines.choices import suite_cases
+        from fuzzfarm.harness.engines.choices.suites import suite_cases
 
         case = suite_cases.OfSuite(suite, loaded.detectors)
     return dataclasses.replace(loaded, run=case.run, case=case, suite=suite)

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.corpus_index import IDLE, NEEDED, SPENT
 from fuzzfarm.harness.protocol.spec import Spec
-from fuzzfarm.harness.workers.corpus_backlog import FIRST_S, Backlog, Item
+from fuzzfarm.harness.workers.corpus.corpus_backlog import FIRST_S, Backlog, Item
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.engines.choices.search import Search

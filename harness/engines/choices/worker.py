@@ -24,9 +24,9 @@ from fuzzfarm.harness.protocol import last_input
 from fuzzfarm.harness.protocol.messages import IMPORTED, INITIAL, SEARCH, Coverage, Progress
 from fuzzfarm.harness.workers import limits
 from fuzzfarm.harness.workers.context import WorkerContext
-from fuzzfarm.harness.workers.corpus_backlog import Item
+from fuzzfarm.harness.workers.corpus.corpus_backlog import Item
 from fuzzfarm.harness.workers.failure_recorder import recent_inputs
-from fuzzfarm.harness.workers.watchdog import Watch
+from fuzzfarm.harness.workers.timing.watchdog import Watch
 from fuzzfarm.targets.toolkit import deviations, remarks, vocabulary
 
 REPORT_S: Final = 0.5

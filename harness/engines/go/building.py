@@ -17,7 +17,7 @@ from fuzzfarm.targets.discovery.selection import Selected
 from fuzzfarm.targets.frontends.gofuzz import source
 from fuzzfarm.targets.frontends.gofuzz.settings import GoSettings
 from fuzzfarm.targets.support.user_code import corpus_name, portable
-from fuzzfarm.targets.toolkit import builds
+from fuzzfarm.targets.toolkit.binaries import builds
 
 NO_HOOKS: Final = "FUZZ_GO_NO_HOOKS"
 """The environment variable that selects Go's unchanged fuzzer."""

@@ -29,8 +29,8 @@ from fuzzfarm.harness.protocol.messages import Message, Progress, Refused
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.targets.frontends.gofuzz import edited_files, source
 from fuzzfarm.targets.frontends.gofuzz.settings import GoSettings
-from fuzzfarm.targets.support import masking
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.secrets import masking
 from fuzzfarm.targets.toolkit import dictionaries
 
 DEFER_S: Final = 3.0

@@ -24,7 +24,7 @@ from fuzzfarm.targets.frontends.libfuzzer.build_settings import with_settings
 from fuzzfarm.targets.frontends.libfuzzer.settings import BinarySettings
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.user_code import portable, project_root
-from fuzzfarm.targets.toolkit.builds import BuildError
+from fuzzfarm.targets.toolkit.binaries.builds import BuildError
 
 _FLAGS: Final = f"build with {' '.join(coverage_build.FLAGS)}"
 _DERIVED: Final = "the lines are derived from basic blocks, without code that the compiler removed"

@@ -12,7 +12,7 @@ from typing import Final, NamedTuple
 
 from fuzzfarm.harness.engines.hit_counts import FileHits, from_lcov
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.toolkit.builds import first_error
+from fuzzfarm.targets.toolkit.binaries.builds import first_error
 
 LIMIT_S: Final = 1800.0
 """The time limit of each tool, in wall-clock seconds."""

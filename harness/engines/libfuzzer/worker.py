@@ -28,7 +28,7 @@ from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.messages import Measured, Progress
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.toolkit.companions import SEARCH_FLAGS
+from fuzzfarm.targets.toolkit.binaries.companions import SEARCH_FLAGS
 
 FOLLOW_S: Final = 0.1
 """The interval at which the fuzzing process is examined."""

@@ -18,7 +18,7 @@ from fuzzfarm.harness.engines.wire.search import Search
 from fuzzfarm.harness.instrumentation import code_words
 from fuzzfarm.harness.protocol.messages import IMPORTED, INITIAL, SEARCH, Coverage
 from fuzzfarm.harness.workers.context import WorkerContext
-from fuzzfarm.harness.workers.corpus_backlog import Item
+from fuzzfarm.harness.workers.corpus.corpus_backlog import Item
 from fuzzfarm.harness.workers.executions import Executions
 from fuzzfarm.targets.toolkit import remarks
 from fuzzfarm.targets.toolkit.wire import dialogs, seed_files

@@ -10,7 +10,7 @@ from typing import Final, TypeVar
 
 from fuzzfarm.harness.engines.atheris.byte_mutations import ByteMutator
 from fuzzfarm.harness.engines.wire.words import TOKEN, Words
-from fuzzfarm.targets.toolkit import length_fields
+from fuzzfarm.targets.toolkit.generation import length_fields
 from fuzzfarm.targets.toolkit.wire.dialogs import CLOSE, SEND, Dialog, Message
 
 T = TypeVar("T")

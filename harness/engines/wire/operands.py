@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Final
 
 from fuzzfarm.harness.engines.wire.words import Words
-from fuzzfarm.targets.toolkit import length_fields
+from fuzzfarm.targets.toolkit.generation import length_fields
 from fuzzfarm.targets.toolkit.wire.dialogs import SEND, Dialog, Message
 
 MOST_PER_INPUT: Final = 100

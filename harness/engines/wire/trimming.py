@@ -8,7 +8,7 @@ from collections.abc import Callable, Sequence
 from typing import Final, TypeVar
 
 from fuzzfarm.targets.support.chunk_removal import starts_of, without_chunks
-from fuzzfarm.targets.toolkit import length_fields
+from fuzzfarm.targets.toolkit.generation import length_fields
 from fuzzfarm.targets.toolkit.wire.dialogs import Dialog, Message
 
 T = TypeVar("T")

@@ -46,7 +46,7 @@ def test_a_signal_handler_of_the_farm_leaves_no_coverage(tmp_path: pathlib.Path)
         from fuzzfarm.harness.instrumentation import import_hook as instrument, preloaded
         from fuzzfarm.harness.workers import lifecycle as life
         from fuzzfarm.harness.engines.choices.feedback import Feedback
-        from fuzzfarm.harness.workers.watchdog import Watch
+        from fuzzfarm.harness.workers.timing.watchdog import Watch
         instrument.install(["json"], hooks=life.hooks())
         preloaded.instrument_all()
         feedback, ticks = Feedback(), []

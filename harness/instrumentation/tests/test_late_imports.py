@@ -116,7 +116,7 @@ def test_an_endless_import_is_a_hang_and_leaves_no_half_of_a_package(
     script = """
         import os
         from fuzzfarm.harness.workers import import_time as patience
-        from fuzzfarm.harness.workers.watchdog import Watch
+        from fuzzfarm.harness.workers.timing.watchdog import Watch
         from fuzzfarm.harness.failures.failure import Hang
         patience.LOADING_S = 0.1
 

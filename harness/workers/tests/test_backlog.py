@@ -22,8 +22,8 @@ from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.corpus_index import CLAIMED, IDLE, NEEDED, SPENT, CorpusIndex
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.tests.farm import Example, Farm, finish, pause, shas, write_project
-from fuzzfarm.harness.workers import corpus_backlog as backlog_module
-from fuzzfarm.harness.workers.corpus_backlog import AGAIN, FIRST_S
+from fuzzfarm.harness.workers.corpus import corpus_backlog as backlog_module
+from fuzzfarm.harness.workers.corpus.corpus_backlog import AGAIN, FIRST_S
 
 COST_S = 0.002
 STORED = 320

@@ -139,7 +139,7 @@ def test_an_input_that_takes_all_memory_at_once_is_no_leak(tmp_path):
 )
 def test_measuring_a_peak_keeps_no_memory():
     program = """
-from fuzzfarm.harness.workers.leak_site import malloc_bytes
+from fuzzfarm.harness.workers.leak_detection.leak_site import malloc_bytes
 from fuzzfarm.targets.toolkit import resource
 def work():
     a = [bytes(600)]

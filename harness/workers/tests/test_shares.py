@@ -5,13 +5,13 @@ import subprocess
 import sys
 
 from fuzzfarm.harness.early_start import variables
-from fuzzfarm.harness.workers.corpus_shares import Shares
+from fuzzfarm.harness.workers.corpus.corpus_shares import Shares
 
 NAMES = [f"{number:02x}{letter}" for number in range(256) for letter in "ab"]
 """Two names in each share."""
 HOLDER = """
 import pathlib, sys
-from fuzzfarm.harness.workers.corpus_shares import Shares
+from fuzzfarm.harness.workers.corpus.corpus_shares import Shares
 shares = Shares(pathlib.Path(sys.argv[1]), sys.argv[2:])
 print(*[shares.take() for _ in sys.argv[2:]], flush=True)
 sys.stdin.read()

@@ -14,7 +14,7 @@ from typing import Any
 import pytest
 
 from fuzzfarm.harness.failures.failure import Hang
-from fuzzfarm.harness.workers.watchdog import SUSPECT_S, TICK_S, Watch
+from fuzzfarm.harness.workers.timing.watchdog import SUSPECT_S, TICK_S, Watch
 
 
 class Watched:

@@ -20,7 +20,7 @@ from fuzzfarm.targets.support import temporary_folders
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.removal import remove_tree
 from fuzzfarm.targets.support.user_code import corpus_name, with_options
-from fuzzfarm.targets.toolkit import companions
+from fuzzfarm.targets.toolkit.binaries import companions
 
 REFEREE_S: Final = 300.0
 """The most CPU seconds that the referee may use for the inputs of one tool."""

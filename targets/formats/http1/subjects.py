@@ -11,7 +11,7 @@ from fuzzfarm.targets.formats.http1 import choices, reference
 from fuzzfarm.targets.formats.http1.compare import Parser, implementation
 from fuzzfarm.targets.formats.http1.messages import Message, Reading
 from fuzzfarm.targets.formats.implementation import Implementation, refusal
-from fuzzfarm.targets.toolkit.memory_network import MemorySocket, Script
+from fuzzfarm.targets.toolkit.world.memory_network import MemorySocket, Script
 
 Fields = tuple[tuple[bytes, bytes], ...]
 MAX_BYTES: Final = 1 << 20

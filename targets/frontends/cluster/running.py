@@ -8,12 +8,12 @@ import signal
 from collections.abc import Callable
 from typing import Final, TypeVar
 
+from fuzzfarm.targets.frontends.cluster import forks
 from fuzzfarm.targets.frontends.cluster.interfaces import Cluster
 from fuzzfarm.targets.frontends.cluster.nodes.cluster import RealCluster
 from fuzzfarm.targets.frontends.cluster.settings import ClusterSettings
 from fuzzfarm.targets.support import temporary_folders
 from fuzzfarm.targets.support.errors import MissingError
-from fuzzfarm.targets.toolkit.processes import forks
 from fuzzfarm.targets.toolkit.world import lans
 from fuzzfarm.targets.toolkit.world.hang_detection import Undecided
 

@@ -9,7 +9,7 @@ from typing import Final
 from fuzzfarm.targets.frontends.gofuzz import source
 from fuzzfarm.targets.support import user_code
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.toolkit import companions
+from fuzzfarm.targets.toolkit.binaries import companions
 from fuzzfarm.targets.toolkit.kinds import Described, Inputs, Subject
 
 MEMORY_MIB: Final = 1024
@@ -48,7 +48,7 @@ def _described(argument: str, root: pathlib.Path) -> Subject:
         inputs=Inputs(
             user_code.corpus_name(function, identity),
             dictionary=str(found.dictionary) if found.dictionary else None,
-            collect="fuzzfarm.targets.toolkit.companions:collect",
+            collect="fuzzfarm.targets.toolkit.binaries.companions:collect",
         ),
         described=Described(
             project=path,

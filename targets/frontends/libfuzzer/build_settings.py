@@ -14,7 +14,7 @@ from fuzzfarm.targets.support import settings_tables
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.project import find_project
 from fuzzfarm.targets.support.user_code import MIRROR, portable
-from fuzzfarm.targets.toolkit import builds
+from fuzzfarm.targets.toolkit.binaries import builds
 
 if TYPE_CHECKING:
     from fuzzfarm.targets.discovery.selection import Selected

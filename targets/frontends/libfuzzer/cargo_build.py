@@ -22,7 +22,7 @@ from fuzzfarm.targets.frontends.libfuzzer.cargo_toolchain import (
 )
 from fuzzfarm.targets.frontends.libfuzzer.settings import BinarySettings
 from fuzzfarm.targets.support.user_code import corpus_name, portable
-from fuzzfarm.targets.toolkit import builds
+from fuzzfarm.targets.toolkit.binaries import builds
 
 if TYPE_CHECKING:
     from fuzzfarm.targets.discovery.selection import Selected

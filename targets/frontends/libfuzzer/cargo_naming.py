@@ -13,7 +13,7 @@ from fuzzfarm.targets.frontends.libfuzzer import cargo_folders
 from fuzzfarm.targets.frontends.libfuzzer.cargo_folders import MANIFEST, Binary, Folder
 from fuzzfarm.targets.support import user_code
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.toolkit import companions
+from fuzzfarm.targets.toolkit.binaries import companions
 from fuzzfarm.targets.toolkit.kinds import Described, Inputs, Subject
 
 _NAME: Final = re.compile(r"[\w-]+")
@@ -60,7 +60,7 @@ def describe(argument: str) -> Subject:
         inputs=Inputs(
             user_code.corpus_name(binary.name, f"{name}/{binary.name}"),
             dictionary=str(dictionary) if dictionary else None,
-            collect="fuzzfarm.targets.toolkit.companions:collect",
+            collect="fuzzfarm.targets.toolkit.binaries.companions:collect",
         ),
         described=Described(
             project=re.sub(r"[-_]fuzz$", "", folder.package),

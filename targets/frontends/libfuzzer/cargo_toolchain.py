@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Any, Final
 
 from fuzzfarm.targets.frontends.libfuzzer.cargo_folders import MANIFEST, table_in
-from fuzzfarm.targets.toolkit import builds
+from fuzzfarm.targets.toolkit.binaries import builds
 
 INSTALL: Final = "install Rust, for example with rustup"
 ENCODED: Final = "CARGO_ENCODED_RUSTFLAGS"

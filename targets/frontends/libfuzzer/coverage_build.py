@@ -13,8 +13,7 @@ from fuzzfarm.targets.frontends.libfuzzer import build_settings
 from fuzzfarm.targets.frontends.libfuzzer.settings import BinarySettings
 from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.support.user_code import corpus_name
-from fuzzfarm.targets.toolkit import builds
-from fuzzfarm.targets.toolkit.binaries import elf
+from fuzzfarm.targets.toolkit.binaries import builds, elf
 
 FLAGS: Final = ("-fprofile-instr-generate", "-fcoverage-mapping")
 _OVERRIDE: Final = "CCC_OVERRIDE_OPTIONS"

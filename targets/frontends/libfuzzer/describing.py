@@ -10,7 +10,7 @@ from fuzzfarm.targets.discovery import harness_arguments
 from fuzzfarm.targets.frontends.libfuzzer import build_settings
 from fuzzfarm.targets.support import user_code
 from fuzzfarm.targets.support.text_encoding import text_of
-from fuzzfarm.targets.toolkit import companions
+from fuzzfarm.targets.toolkit.binaries import companions
 from fuzzfarm.targets.toolkit.kinds import Described, Inputs, Subject
 
 PROJECT: Final = "native"
@@ -36,7 +36,7 @@ def describe(argument: str) -> Subject:
         inputs=Inputs(
             user_code.corpus_name(path.name, name),
             dictionary=str(found.dictionary) if found.dictionary else None,
-            collect="fuzzfarm.targets.toolkit.companions:collect",
+            collect="fuzzfarm.targets.toolkit.binaries.companions:collect",
         ),
         described=Described(
             project=PROJECT,

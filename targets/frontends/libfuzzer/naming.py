@@ -17,8 +17,7 @@ from fuzzfarm.targets.frontends.libfuzzer.content import (
 )
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.user_code import portable, with_options
-from fuzzfarm.targets.toolkit import companions
-from fuzzfarm.targets.toolkit.binaries import elf
+from fuzzfarm.targets.toolkit.binaries import companions, elf
 
 
 def recognize(text: str, options: Options) -> list[str]:

@@ -11,7 +11,6 @@ import sys
 from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any, Final
 
-from fuzzfarm.targets.frontends.pyfunction.agreement import Agreement
 from fuzzfarm.targets.frontends.pyfunction.callee import Arguments
 from fuzzfarm.targets.frontends.pyfunction.contents import Content
 from fuzzfarm.targets.frontends.pyfunction.function import Function
@@ -19,8 +18,13 @@ from fuzzfarm.targets.frontends.pyfunction.layout import FIELD
 from fuzzfarm.targets.frontends.pyfunction.mutating import Mutator
 from fuzzfarm.targets.frontends.pyfunction.names import Name, resolve
 from fuzzfarm.targets.frontends.pyfunction.option_errors import blamed, blaming
-from fuzzfarm.targets.frontends.pyfunction.round_trip import RoundTrip
-from fuzzfarm.targets.frontends.pyfunction.scaling import COMPARED_BYTES, LARGE_BYTES, Scaling
+from fuzzfarm.targets.frontends.pyfunction.oracles.agreement import Agreement
+from fuzzfarm.targets.frontends.pyfunction.oracles.round_trip import RoundTrip
+from fuzzfarm.targets.frontends.pyfunction.oracles.scaling import (
+    COMPARED_BYTES,
+    LARGE_BYTES,
+    Scaling,
+)
 from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
 from fuzzfarm.targets.frontends.pyfunction.source_code import Code, Writer
 from fuzzfarm.targets.support.errors import FarmError

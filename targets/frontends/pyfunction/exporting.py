@@ -6,13 +6,13 @@ import dataclasses
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Final
 
-from fuzzfarm.targets.frontends.pyfunction.agreement import Agreement
 from fuzzfarm.targets.frontends.pyfunction.callee import Arguments, Callee
 from fuzzfarm.targets.frontends.pyfunction.calling import Prepared
 from fuzzfarm.targets.frontends.pyfunction.contents import Content
+from fuzzfarm.targets.frontends.pyfunction.oracles.agreement import Agreement
+from fuzzfarm.targets.frontends.pyfunction.oracles.round_trip import RoundTrip
+from fuzzfarm.targets.frontends.pyfunction.oracles.scaling import HARMFUL_S
 from fuzzfarm.targets.frontends.pyfunction.rejections import Rejections
-from fuzzfarm.targets.frontends.pyfunction.round_trip import RoundTrip
-from fuzzfarm.targets.frontends.pyfunction.scaling import HARMFUL_S
 from fuzzfarm.targets.frontends.pyfunction.source_code import Code, Writer
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit.large_growth import STEPS

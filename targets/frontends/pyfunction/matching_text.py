@@ -12,7 +12,7 @@ import sys
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, Final
 
-from fuzzfarm.targets.toolkit import regex_samples
+from fuzzfarm.targets.toolkit.generation import regex_samples
 
 MAX_DEPTH: Final = 3
 """The depth to which classes and containers are searched for patterns."""

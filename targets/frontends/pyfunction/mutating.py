@@ -11,8 +11,9 @@ from fuzzfarm.targets.frontends.pyfunction import any_text
 from fuzzfarm.targets.frontends.pyfunction.formats import FORMATS
 from fuzzfarm.targets.frontends.pyfunction.layout import FIELD
 from fuzzfarm.targets.frontends.pyfunction.matching_text import Patterns
-from fuzzfarm.targets.frontends.pyfunction.scaling import Scaling
-from fuzzfarm.targets.toolkit import drawing, swarm
+from fuzzfarm.targets.frontends.pyfunction.oracles.scaling import Scaling
+from fuzzfarm.targets.toolkit import drawing
+from fuzzfarm.targets.toolkit.generation import swarm
 from fuzzfarm.targets.toolkit.grammar import Grammar
 from fuzzfarm.targets.toolkit.references import load
 

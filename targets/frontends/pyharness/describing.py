@@ -13,7 +13,8 @@ from fuzzfarm.targets.discovery import harness_arguments
 from fuzzfarm.targets.frontends.pyharness import source
 from fuzzfarm.targets.support import user_code
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.toolkit import companions, injection
+from fuzzfarm.targets.toolkit import injection
+from fuzzfarm.targets.toolkit.binaries import companions
 from fuzzfarm.targets.toolkit.kinds import Described, Inputs, Subject
 
 _TOOLS: Final = frozenset(

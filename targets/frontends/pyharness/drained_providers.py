@@ -10,7 +10,7 @@ import sys
 from collections.abc import Callable, Iterator
 from typing import Any, Final
 
-from fuzzfarm.targets.toolkit.companions import USUAL_BYTES
+from fuzzfarm.targets.toolkit.binaries.companions import USUAL_BYTES
 
 ENOUGH: Final = 20
 """The number of observed calls without a byte after which a call is reported."""

@@ -13,7 +13,7 @@ from fuzzfarm.targets.discovery.own_code import Options
 from fuzzfarm.targets.frontends.pyharness.source import is_harness
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.user_code import portable, with_options
-from fuzzfarm.targets.toolkit import companions
+from fuzzfarm.targets.toolkit.binaries import companions
 
 _PINNED: Final = re.compile(r"(.+)@([\w.-]+)==([\w.!+-]+)")
 _OPTIONS: Final = (*companions.FLAGS, "root", "no-detect")

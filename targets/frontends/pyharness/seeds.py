@@ -9,7 +9,7 @@ from typing import Final
 
 from fuzzfarm.targets.frontends.pyfunction import seeds as examples
 from fuzzfarm.targets.frontends.pyharness.settings import HarnessSettings
-from fuzzfarm.targets.toolkit import companions
+from fuzzfarm.targets.toolkit.binaries import companions
 from fuzzfarm.targets.toolkit.kinds import Described, Subject
 
 MOST_EXAMPLES: Final = 100

@@ -7,7 +7,8 @@ from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 from fuzzfarm.targets.frontends.pyharness.settings import HarnessSettings
-from fuzzfarm.targets.toolkit import companions, dictionaries
+from fuzzfarm.targets.toolkit import dictionaries
+from fuzzfarm.targets.toolkit.binaries import companions
 
 
 class SetupFlags(NamedTuple):

@@ -12,7 +12,7 @@ from typing import Final
 
 from fuzzfarm.targets.discovery.harness_arguments import HOW_TO_PASS
 from fuzzfarm.targets.support.errors import FarmError, one_line
-from fuzzfarm.targets.support.masking import mask
+from fuzzfarm.targets.support.secrets.masking import mask
 
 SHOWN: Final = 400
 """The number of characters at the end of a harness's output that an error repeats."""

@@ -14,7 +14,7 @@ from fuzzfarm.targets.frontends.cluster.settings import ClusterSettings
 from fuzzfarm.targets.gossip.members.programs import Operator, Program
 from fuzzfarm.targets.kv.subjects import VALKEY
 from fuzzfarm.targets.support.errors import MissingError
-from fuzzfarm.targets.toolkit.resp_client import Closed, Hung, Refusal, Talk, encode
+from fuzzfarm.targets.toolkit.wire.resp_client import Closed, Hung, Refusal, Talk, encode
 
 PORT: Final = 27379
 """The command port. A system service may be listening on the usual one at all addresses."""

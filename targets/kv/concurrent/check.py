@@ -16,9 +16,9 @@ from fuzzfarm.targets.kv.own import Own
 from fuzzfarm.targets.kv.servers import Pair, Private, watched
 from fuzzfarm.targets.kv.shared import Shared, heed
 from fuzzfarm.targets.toolkit import resource
-from fuzzfarm.targets.toolkit.leftovers import cleaning
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.remarks import remark, untested
+from fuzzfarm.targets.toolkit.servers.leftovers import cleaning
 from fuzzfarm.targets.toolkit.world.hang_detection import Undecided
 
 TRIES: Final = 100

@@ -15,7 +15,7 @@ from fuzzfarm.targets.kv.concurrent.history import plain
 from fuzzfarm.targets.kv.concurrent.plan import Plan
 from fuzzfarm.targets.kv.speakers import Speakers
 from fuzzfarm.targets.toolkit.remarks import leave_out
-from fuzzfarm.targets.toolkit.resp_client import Closed, Replies, Reply, encode
+from fuzzfarm.targets.toolkit.wire.resp_client import Closed, Replies, Reply, encode
 from fuzzfarm.targets.toolkit.world.hang_detection import Undecided
 
 PATIENCE_S: Final = 5.0

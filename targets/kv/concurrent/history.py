@@ -15,7 +15,7 @@ from detangle import lin
 
 from fuzzfarm.targets.kv.machine.keys import Keys
 from fuzzfarm.targets.kv.machine.model import answer
-from fuzzfarm.targets.toolkit.resp_client import Refusal, Reply
+from fuzzfarm.targets.toolkit.wire.resp_client import Refusal, Reply
 
 BUDGET: Final = 200_000
 """The number of search steps after which a history is undecided. They take one to two seconds."""

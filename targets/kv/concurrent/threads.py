@@ -10,7 +10,7 @@ from fuzzfarm.targets.kv.concurrent.history import DONE, plain
 from fuzzfarm.targets.kv.concurrent.plan import Plan
 from fuzzfarm.targets.kv.own import OutcomeUnknown, Own
 from fuzzfarm.targets.toolkit.remarks import remark
-from fuzzfarm.targets.toolkit.resp_client import UNKNOWN, Refusal
+from fuzzfarm.targets.toolkit.wire.resp_client import UNKNOWN, Refusal
 from fuzzfarm.targets.toolkit.world.threads import at_once
 
 

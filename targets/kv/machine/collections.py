@@ -7,7 +7,7 @@ from collections.abc import Callable, Mapping
 from typing import Final
 
 from fuzzfarm.targets.kv.machine.keys import ERROR, OK, Keys
-from fuzzfarm.targets.toolkit.resp_client import Reply
+from fuzzfarm.targets.toolkit.wire.resp_client import Reply
 
 
 def _hset(keys: Keys, key: bytes, *pairs: bytes) -> Reply:

@@ -16,7 +16,7 @@ from fuzzfarm.targets.kv.reference.session import password_of
 from fuzzfarm.targets.kv.reference.settings import Settings
 from fuzzfarm.targets.kv.reference.store import VISITS
 from fuzzfarm.targets.toolkit.oracles import Violation
-from fuzzfarm.targets.toolkit.resp_client import Refusal, Reply
+from fuzzfarm.targets.toolkit.wire.resp_client import Refusal, Reply
 from fuzzfarm.targets.toolkit.world.clock import Clock, VirtualClock
 
 SECRET: Final = "a secret"

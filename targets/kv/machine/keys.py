@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, Final, TypeVar
 
-from fuzzfarm.targets.toolkit.resp_client import Line, Refusal
+from fuzzfarm.targets.toolkit.wire.resp_client import Line, Refusal
 
 T = TypeVar("T")
 OK: Final = Line(b"OK")

@@ -12,7 +12,7 @@ from typing import Final
 from fuzzfarm.targets.kv.machine.collections import COLLECTIONS
 from fuzzfarm.targets.kv.machine.keys import Keys, WrongTypeError
 from fuzzfarm.targets.kv.machine.strings import STRINGS
-from fuzzfarm.targets.toolkit.resp_client import Refusal, Reply
+from fuzzfarm.targets.toolkit.wire.resp_client import Refusal, Reply
 
 COMMANDS: Final = {**STRINGS, **COLLECTIONS}
 

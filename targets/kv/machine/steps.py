@@ -15,7 +15,7 @@ from fuzzfarm.targets.kv.speakers import dialect_of
 from fuzzfarm.targets.kv.values import FEW, LONG
 from fuzzfarm.targets.kv.wording import violation
 from fuzzfarm.targets.toolkit.remarks import leave_out
-from fuzzfarm.targets.toolkit.resp_client import Reply, is_unknown
+from fuzzfarm.targets.toolkit.wire.resp_client import Reply, is_unknown
 from fuzzfarm.targets.toolkit.world.clock import Clock
 
 KEYS: Final = FEW

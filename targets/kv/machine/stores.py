@@ -17,9 +17,9 @@ from fuzzfarm.targets.kv.play import Server
 from fuzzfarm.targets.kv.reference.session import COMMANDS
 from fuzzfarm.targets.kv.servers import Pair, watched
 from fuzzfarm.targets.kv.shared import Shared
-from fuzzfarm.targets.toolkit import liveness
-from fuzzfarm.targets.toolkit.leftovers import cleaning
-from fuzzfarm.targets.toolkit.resp_client import Reply
+from fuzzfarm.targets.toolkit.servers import liveness
+from fuzzfarm.targets.toolkit.servers.leftovers import cleaning
+from fuzzfarm.targets.toolkit.wire.resp_client import Reply
 from fuzzfarm.targets.toolkit.world.clock import Clock, RealClock
 
 LARGE_BYTES: Final = 1 << 16

@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping
 from typing import Final
 
 from fuzzfarm.targets.kv.machine.keys import ERROR, HIGHEST, LOWEST, OK, Keys
-from fuzzfarm.targets.toolkit.resp_client import Line, Reply
+from fuzzfarm.targets.toolkit.wire.resp_client import Line, Reply
 
 
 def _set(keys: Keys, key: bytes, value: bytes, *options: bytes) -> Reply:

@@ -8,7 +8,7 @@ from fuzzfarm.targets.kv.reference import words
 from fuzzfarm.targets.kv.reference.store import FIELD_BYTES, Hash, Store
 from fuzzfarm.targets.kv.reference.words import OK, RefusedError
 from fuzzfarm.targets.toolkit import faults
-from fuzzfarm.targets.toolkit.resp_client import Reply
+from fuzzfarm.targets.toolkit.wire.resp_client import Reply
 
 
 def fields_of(store: Store, key: bytes) -> Hash | None:

@@ -10,7 +10,7 @@ from fuzzfarm.targets.kv.reference.glob import matches
 from fuzzfarm.targets.kv.reference.store import Store
 from fuzzfarm.targets.kv.reference.words import OK, RefusedError
 from fuzzfarm.targets.toolkit import faults
-from fuzzfarm.targets.toolkit.resp_client import Line, Reply
+from fuzzfarm.targets.toolkit.wire.resp_client import Line, Reply
 
 NO_KEY: Final = "ERR no such key"
 

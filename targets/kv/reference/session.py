@@ -14,7 +14,7 @@ from fuzzfarm.targets.kv.reference.words import OK, RefusedError
 from fuzzfarm.targets.resp.frames import Array, Bulk, Frame, ProtocolError
 from fuzzfarm.targets.resp.reference import Decoder, quoted
 from fuzzfarm.targets.toolkit import faults
-from fuzzfarm.targets.toolkit.resp_client import Line, Refusal, Reply
+from fuzzfarm.targets.toolkit.wire.resp_client import Line, Refusal, Reply
 
 Function = Callable[..., Reply]
 ANY: Final = 1 << 30

@@ -10,7 +10,7 @@ from fuzzfarm.targets.kv.reference import words
 from fuzzfarm.targets.kv.reference.store import Store
 from fuzzfarm.targets.kv.reference.words import OK, RefusedError
 from fuzzfarm.targets.toolkit import faults
-from fuzzfarm.targets.toolkit.resp_client import Reply
+from fuzzfarm.targets.toolkit.wire.resp_client import Reply
 
 LONGEST_BYTES: Final = 512 << 20
 _ENDS: Final = {b"EX": (1000, True), b"PX": (1, True), b"EXAT": (1000, False), b"PXAT": (1, False)}

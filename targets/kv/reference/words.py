@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from fuzzfarm.targets.toolkit.resp_client import Line, Refusal
+from fuzzfarm.targets.toolkit.wire.resp_client import Line, Refusal
 
 OK: Final = Line(b"OK")
 NO_INTEGER: Final = "ERR value is not an integer or out of range"

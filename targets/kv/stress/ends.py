@@ -10,9 +10,9 @@ from fuzzfarm.targets.kv.shared import Shared
 from fuzzfarm.targets.kv.speakers import Speakers
 from fuzzfarm.targets.kv.stress.storm import KEY_BYTES, TOGETHER
 from fuzzfarm.targets.toolkit import machine_load
-from fuzzfarm.targets.toolkit.leftovers import cleaning
 from fuzzfarm.targets.toolkit.oracles import Violation
-from fuzzfarm.targets.toolkit.resp_client import Talk, encode
+from fuzzfarm.targets.toolkit.servers.leftovers import cleaning
+from fuzzfarm.targets.toolkit.wire.resp_client import Talk, encode
 
 KEYS: Final = 1000
 SHORTEST_MS: Final = 100

@@ -12,7 +12,7 @@ from fuzzfarm.targets.kv.reference.session import password_of
 from fuzzfarm.targets.kv.servers import Private
 from fuzzfarm.targets.kv.stress.load import Exchange, flood
 from fuzzfarm.targets.toolkit.oracles import Violation
-from fuzzfarm.targets.toolkit.resp_client import Refusal, encode
+from fuzzfarm.targets.toolkit.wire.resp_client import Refusal, encode
 
 Configured = Callable[[Mapping[str, Any]], Private]
 """A function that returns a server with the given configuration, which starts on first use."""

@@ -19,7 +19,7 @@ from fuzzfarm.targets.kv.shared import Shared, heed
 from fuzzfarm.targets.kv.speakers import Speakers
 from fuzzfarm.targets.toolkit import machine_load
 from fuzzfarm.targets.toolkit.oracles import Violation
-from fuzzfarm.targets.toolkit.resp_client import Closed, Hung, Refusal
+from fuzzfarm.targets.toolkit.wire.resp_client import Closed, Hung, Refusal
 
 PATIENCE_S: Final = 30.0
 """The wall-clock seconds without any reply after which the server counts as hung."""

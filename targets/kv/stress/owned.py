@@ -7,8 +7,8 @@ from typing import Final
 
 from fuzzfarm.targets.kv.own import Own
 from fuzzfarm.targets.kv.stress.ends import LATE_MS, expiry_deadline
-from fuzzfarm.targets.toolkit.leftovers import cleaning
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.servers.leftovers import cleaning
 from fuzzfarm.targets.toolkit.world.threads import at_once
 
 CLIENTS: Final = 20

@@ -14,8 +14,8 @@ from fuzzfarm.targets.kv.stress.storm import storm
 from fuzzfarm.targets.support.errors import FarmError, MissingError, one_line
 from fuzzfarm.targets.support.processes import procfs
 from fuzzfarm.targets.toolkit import scenario
-from fuzzfarm.targets.toolkit.resp_client import Closed, Hung, Refusal
 from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
+from fuzzfarm.targets.toolkit.wire.resp_client import Closed, Hung, Refusal
 from fuzzfarm.targets.toolkit.world.hang_detection import Undecided
 
 SCENARIOS: Final = ("storm", "ends", "compression", "tenants", "memory")

@@ -10,8 +10,8 @@ from fuzzfarm.targets.kv.shared import Shared
 from fuzzfarm.targets.kv.speakers import Speakers
 from fuzzfarm.targets.kv.stress.load import Exchange, flood
 from fuzzfarm.targets.support.errors import ServerGoneError
-from fuzzfarm.targets.toolkit.leftovers import cleaning
-from fuzzfarm.targets.toolkit.resp_client import encode
+from fuzzfarm.targets.toolkit.servers.leftovers import cleaning
+from fuzzfarm.targets.toolkit.wire.resp_client import encode
 
 CLIENTS: Final = 100
 KEYS: Final = 10_000

@@ -11,7 +11,7 @@ from collections.abc import Iterator
 
 from fuzzfarm.targets.kv import subjects
 from fuzzfarm.targets.kv.values import NAMES
-from fuzzfarm.targets.toolkit.resp_client import Refusal, Reply, Talk
+from fuzzfarm.targets.toolkit.wire.resp_client import Refusal, Reply, Talk
 
 VARIABLE, PASSWORD = "KV_PASSWORD", "correct-horse-17"
 DATABASE = 3

@@ -15,7 +15,7 @@ from fuzzfarm.targets.kv.machine.stores import machine
 from fuzzfarm.targets.tests import machines
 from fuzzfarm.targets.toolkit import faults
 from fuzzfarm.targets.toolkit.oracles import Violation
-from fuzzfarm.targets.toolkit.resp_client import Line, Refusal, Reply
+from fuzzfarm.targets.toolkit.wire.resp_client import Line, Refusal, Reply
 from fuzzfarm.targets.toolkit.world.clock import VirtualClock
 
 EASY = ("set-keeps-end", "ends-late", "condition-sees-ended", "counter-wraps", "two-types-in-one")

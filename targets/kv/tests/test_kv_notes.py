@@ -6,13 +6,14 @@ from collections.abc import Iterator
 
 import pytest
 
-from fuzzfarm.targets.kv import agree, subjects
+from fuzzfarm.targets.kv import subjects
+from fuzzfarm.targets.kv.agreement import agree
 from fuzzfarm.targets.kv.embedded import Embedded
 from fuzzfarm.targets.kv.servers import Pair
 from fuzzfarm.targets.kv.wording import sentence, violation
 from fuzzfarm.targets.toolkit import faults, notes
 from fuzzfarm.targets.toolkit.oracles import Violation
-from fuzzfarm.targets.toolkit.resp_client import Line, Refusal
+from fuzzfarm.targets.toolkit.wire.resp_client import Line, Refusal
 
 
 @pytest.fixture

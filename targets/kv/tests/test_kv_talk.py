@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from fuzzfarm.targets.kv.compare import Terms, difference
-from fuzzfarm.targets.toolkit.resp_client import Closed, Line, Malformed, Refusal, Replies
+from fuzzfarm.targets.toolkit.wire.resp_client import Closed, Line, Malformed, Refusal, Replies
 
 
 class Fed(Replies):

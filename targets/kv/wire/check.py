@@ -23,10 +23,12 @@ from fuzzfarm.targets.kv.wire.server import Attacked
 from fuzzfarm.targets.kv.wording import violation
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import remarks
-from fuzzfarm.targets.toolkit.leftovers import cleaning
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
-from fuzzfarm.targets.toolkit.resp_client import (
+from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
+from fuzzfarm.targets.toolkit.servers.leftovers import cleaning
+from fuzzfarm.targets.toolkit.wire.dialogs import CLOSE, SEND, Dialog, read
+from fuzzfarm.targets.toolkit.wire.resp_client import (
     Closed,
     Hung,
     Malformed,
@@ -35,8 +37,6 @@ from fuzzfarm.targets.toolkit.resp_client import (
     Talk,
     encode,
 )
-from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
-from fuzzfarm.targets.toolkit.wire.dialogs import CLOSE, SEND, Dialog, read
 from fuzzfarm.targets.toolkit.world.hang_detection import Undecided
 
 PING: Final = encode((b"PING",))

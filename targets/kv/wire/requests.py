@@ -11,7 +11,7 @@ import re
 from typing import Final
 
 from fuzzfarm.targets.kv.wire import PASSWORD
-from fuzzfarm.targets.toolkit.resp_client import encode
+from fuzzfarm.targets.toolkit.wire.resp_client import encode
 
 WHOLE, PARTIAL, LOST = range(3)
 """The ways in which a stream can end: after a frame, within a frame, or after malformed input."""

@@ -22,9 +22,9 @@ from fuzzfarm.targets.kv.started import Started
 from fuzzfarm.targets.kv.wire import PASSWORD
 from fuzzfarm.targets.kv.wire.requests import LOGIN
 from fuzzfarm.targets.support.errors import MissingError
-from fuzzfarm.targets.toolkit import liveness
 from fuzzfarm.targets.toolkit.oracles import Violation
-from fuzzfarm.targets.toolkit.resp_client import Closed, Hung, Malformed, Refusal, Talk, encode
+from fuzzfarm.targets.toolkit.servers import liveness
+from fuzzfarm.targets.toolkit.wire.resp_client import Closed, Hung, Malformed, Refusal, Talk, encode
 from fuzzfarm.targets.toolkit.wire.server import loss, not_started
 from fuzzfarm.targets.toolkit.world.hang_detection import FROZEN, HANGS, LOOK_S, SLEEPS, Patience
 from fuzzfarm.targets.toolkit.world.process import KILLED

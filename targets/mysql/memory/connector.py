@@ -6,7 +6,7 @@ import functools
 import logging
 from typing import Any
 
-from fuzzfarm.targets.toolkit.memory_network import MemorySocket, Peer
+from fuzzfarm.targets.toolkit.world.memory_network import MemorySocket, Peer
 
 
 @functools.cache

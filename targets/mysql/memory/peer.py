@@ -8,7 +8,7 @@ import dataclasses
 from collections.abc import Callable, Sequence
 from typing import Protocol
 
-from fuzzfarm.targets.toolkit.memory_network import Peer
+from fuzzfarm.targets.toolkit.world.memory_network import Peer
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -17,7 +17,7 @@ from fuzzfarm.targets.mysql.literals.reference import Writer
 from fuzzfarm.targets.mysql.memory import polite
 from fuzzfarm.targets.mysql.memory.peer import Refused, Session, Settings
 from fuzzfarm.targets.toolkit import faults
-from fuzzfarm.targets.toolkit.memory_network import Peer
+from fuzzfarm.targets.toolkit.world.memory_network import Peer
 
 _MARK: Final = re.compile(r"%(?:(%)|\(([^)]+)\)s|s)")
 _VALUES: Final = re.compile(

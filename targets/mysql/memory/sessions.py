@@ -10,9 +10,9 @@ from typing import Any, Final
 
 from fuzzfarm.targets.mysql.memory.connector import connection_class
 from fuzzfarm.targets.mysql.memory.peer import Connect, Refused, Session, Settings
-from fuzzfarm.targets.toolkit.memory_loop import MemoryLoop
-from fuzzfarm.targets.toolkit.memory_network import MemorySocket, Peer
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.world.memory_loop import MemoryLoop
+from fuzzfarm.targets.toolkit.world.memory_network import MemorySocket, Peer
 
 
 @contextlib.contextmanager

@@ -11,8 +11,8 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 from fuzzfarm.targets.mysql.mimic.questions import NUMBERS, SCHEMA
-from fuzzfarm.targets.toolkit.memory_loop import MemoryLoop
-from fuzzfarm.targets.toolkit.memory_network import Script, Writer
+from fuzzfarm.targets.toolkit.world.memory_loop import MemoryLoop
+from fuzzfarm.targets.toolkit.world.memory_network import Script, Writer
 
 Rows = Sequence[Sequence[object]]
 

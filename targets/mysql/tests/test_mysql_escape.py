@@ -20,8 +20,8 @@ from fuzzfarm.targets.mysql.literals.lexer import Lexer, NotALiteral
 from fuzzfarm.targets.mysql.literals.reference import Writer
 from fuzzfarm.targets.mysql.memory.polite import Polite
 from fuzzfarm.targets.toolkit import faults
-from fuzzfarm.targets.toolkit.memory_network import Peer
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.world.memory_network import Peer
 
 
 def text(letter: str, value: str | bytes) -> bytes:

@@ -11,9 +11,9 @@ from hypothesis import strategies as st
 from fuzzfarm.targets.mysql import clients, rogue
 from fuzzfarm.targets.mysql.memory import grammar, script
 from fuzzfarm.targets.toolkit import faults
-from fuzzfarm.targets.toolkit.memory_loop import MemoryLoop
-from fuzzfarm.targets.toolkit.memory_network import MemorySocket
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.world.memory_loop import MemoryLoop
+from fuzzfarm.targets.toolkit.world.memory_network import MemorySocket
 
 FOUND: Final = {
     "rogue-infile": (b"\0\0\0\0\0\5\0", "although local files are not allowed"),

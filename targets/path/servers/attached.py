@@ -17,7 +17,7 @@ from fuzzfarm.targets.path.servers import tcp
 from fuzzfarm.targets.path.site import make
 from fuzzfarm.targets.path.vitals import Vitals
 from fuzzfarm.targets.support.errors import FarmError, MissingError, one_line
-from fuzzfarm.targets.toolkit.memory_network import Loop
+from fuzzfarm.targets.toolkit.world.memory_network import Loop
 
 FORM: Final = "write wsgi://package.module:app, asgi://package.module:app or tcp://127.0.0.1:8080"
 

@@ -10,7 +10,7 @@ from fuzzfarm.targets.path.log import capture
 from fuzzfarm.targets.path.server import Mount, Server
 from fuzzfarm.targets.path.servers.starlette import run_in_place
 from fuzzfarm.targets.path.site import Site, make
-from fuzzfarm.targets.toolkit.memory_network import Loop
+from fuzzfarm.targets.toolkit.world.memory_network import Loop
 
 MOUNTS: Final = {b"/static": Mount(), b"/html": Mount(index=True), b"/down": Mount()}
 

@@ -12,7 +12,7 @@ from fuzzfarm.targets.path.log import Log, capture
 from fuzzfarm.targets.path.request import Request
 from fuzzfarm.targets.path.server import Mount, Server
 from fuzzfarm.targets.path.site import make
-from fuzzfarm.targets.toolkit.memory_network import Loop, Pipe, Script
+from fuzzfarm.targets.toolkit.world.memory_network import Loop, Pipe, Script
 
 MOUNTS: Final = {
     b"/static": Mount(),

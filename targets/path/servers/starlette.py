@@ -12,7 +12,7 @@ from fuzzfarm.targets.path import asgi
 from fuzzfarm.targets.path.log import capture
 from fuzzfarm.targets.path.server import Mount, Server
 from fuzzfarm.targets.path.site import make
-from fuzzfarm.targets.toolkit.memory_network import Loop
+from fuzzfarm.targets.toolkit.world.memory_network import Loop
 
 MOUNTS: Final = {
     b"/static": Mount(),

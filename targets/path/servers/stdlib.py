@@ -12,7 +12,7 @@ from fuzzfarm.targets.path.answer import Answer, read
 from fuzzfarm.targets.path.request import Request
 from fuzzfarm.targets.path.server import Mount, Server
 from fuzzfarm.targets.path.site import Site, make
-from fuzzfarm.targets.toolkit.memory_network import MemorySocket, Script
+from fuzzfarm.targets.toolkit.world.memory_network import MemorySocket, Script
 
 MOUNTS: Final = {b"": Mount(index=True, listing=True)}
 

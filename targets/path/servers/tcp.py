@@ -11,7 +11,8 @@ from fuzzfarm.targets.path import mounted, vitals
 from fuzzfarm.targets.path.answer import Answer, read
 from fuzzfarm.targets.path.request import Request
 from fuzzfarm.targets.support.errors import FarmError, ServerGoneError
-from fuzzfarm.targets.toolkit import liveness, remarks
+from fuzzfarm.targets.toolkit import remarks
+from fuzzfarm.targets.toolkit.servers import liveness
 from fuzzfarm.targets.toolkit.servers.launcher import Server
 
 T = TypeVar("T")

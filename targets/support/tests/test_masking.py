@@ -13,10 +13,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from fuzzfarm.targets.support import credentials
-from fuzzfarm.targets.support.credentials import Settings
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.support.masking import Masker
+from fuzzfarm.targets.support.secrets import credentials
+from fuzzfarm.targets.support.secrets.credentials import Settings
+from fuzzfarm.targets.support.secrets.masking import Masker
 
 VALUE = "dummy-Qx7Lr2Vn8Zk4Wj9Hs3Tb6"
 ODD = "Qx7'Lr\"2/Vn\\8 Zü+k&4"

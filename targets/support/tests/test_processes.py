@@ -22,8 +22,8 @@ PROCESS_DATA = re.compile(
 OWN_READERS = {
     "harness/sandbox/seccomp.py": "It needs the reason for which a read fails.",
     "harness/workers/forks.py": "It bypasses `os`, which the code under test may have patched.",
-    "harness/workers/leak_site.py": "It lists threads in the same way as file descriptors.",
-    "harness/workers/resource_usage.py": "It keeps its files open, as a leak may leave none free.",
+    "harness/workers/leak_detection/leak_site.py": "It lists threads like file descriptors.",
+    "harness/workers/leak_detection/resource_usage.py": "A leak may leave it no free descriptor.",
     "reports/bench/size.py": "The code runs in the program that is measured.",
     "targets/toolkit/servers/observation.py": "It keeps a file open to read it in each execution.",
     "targets/toolkit/wire/activity.py": "It keeps files open to read them in each execution.",

@@ -7,7 +7,7 @@ import pathlib
 
 import pytest
 
-from fuzzfarm.targets.support import dotenv_files, masking, subject_environment
+from fuzzfarm.targets.support.secrets import dotenv_files, masking, subject_environment
 
 SECRET = "dummyRk4Vb8Nq2Xs"
 

@@ -1,1 +1,1 @@
-"""Reads native programs without running them."""
+"""Builds native programs, finds their companion files, and reads them without running them."""

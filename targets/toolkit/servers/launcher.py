@@ -19,8 +19,7 @@ from fuzzfarm.targets.support.processes.tree import ProcessTree
 from fuzzfarm.targets.support.processes.waits import polls
 from fuzzfarm.targets.support.removal import remove_tree
 from fuzzfarm.targets.support.user_code import relocated
-from fuzzfarm.targets.toolkit import liveness
-from fuzzfarm.targets.toolkit.servers import failures, reports, starting
+from fuzzfarm.targets.toolkit.servers import failures, liveness, reports, starting
 from fuzzfarm.targets.toolkit.servers.coverage import starts
 from fuzzfarm.targets.toolkit.servers.coverage.interface import Coverage, coverage_for
 from fuzzfarm.targets.toolkit.servers.failures import ServerFailure

@@ -2,8 +2,8 @@
 
 import asyncio
 
-from fuzzfarm.targets.toolkit.memory_loop import MemoryLoop, MemoryTransport
-from fuzzfarm.targets.toolkit.memory_network import Script
+from fuzzfarm.targets.toolkit.world.memory_loop import MemoryLoop, MemoryTransport
+from fuzzfarm.targets.toolkit.world.memory_network import Script
 
 
 def test_a_connection_may_be_closed_after_its_loop() -> None:

@@ -7,7 +7,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from fuzzfarm.targets.toolkit import drawing, text_mutations
+from fuzzfarm.targets.toolkit import drawing
+from fuzzfarm.targets.toolkit.generation import text_mutations
 
 
 @pytest.fixture(scope="module")

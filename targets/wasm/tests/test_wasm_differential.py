@@ -9,9 +9,10 @@ from typing import Any
 import pytest
 
 from fuzzfarm.targets.toolkit.oracles import Violation
-from fuzzfarm.targets.wasm import differential, generator, hostile, limits
+from fuzzfarm.targets.wasm import differential, limits
 from fuzzfarm.targets.wasm.encoder import encode
 from fuzzfarm.targets.wasm.engine import Budget, Outcome
+from fuzzfarm.targets.wasm.generation import generator, hostile
 from fuzzfarm.targets.wasm.interpreter import Instance
 from fuzzfarm.targets.wasm.module import (
     FUNCTION,

@@ -10,10 +10,11 @@ import pytest
 
 from fuzzfarm.targets.toolkit import drawing
 from fuzzfarm.targets.toolkit.oracles import Violation
-from fuzzfarm.targets.wasm import embedding, generator, grammar, load, proposals
+from fuzzfarm.targets.wasm import embedding, grammar, load
 from fuzzfarm.targets.wasm.encoder import encode
 from fuzzfarm.targets.wasm.engine import HOST, Budget, Outcome
 from fuzzfarm.targets.wasm.exports import REFUSED, Exports, Named, described
+from fuzzfarm.targets.wasm.generation import generator, proposals
 from fuzzfarm.targets.wasm.interpreter import Instance
 from fuzzfarm.targets.wasm.module import (
     FUNCTION,

@@ -10,16 +10,17 @@ from typing import Any
 import pytest
 
 from fuzzfarm.targets.toolkit import drawing
-from fuzzfarm.targets.wasm import generator, grammar, hostile, leb, operations
+from fuzzfarm.targets.wasm import grammar, leb, operations
 from fuzzfarm.targets.wasm.decoder import decode, sections
 from fuzzfarm.targets.wasm.encoder import encode
 from fuzzfarm.targets.wasm.engine import HostError
+from fuzzfarm.targets.wasm.generation import generator, hostile
+from fuzzfarm.targets.wasm.generation.plan import Features
 from fuzzfarm.targets.wasm.interpreter import Instance
 from fuzzfarm.targets.wasm.load import check, verdict
 from fuzzfarm.targets.wasm.module import FUNCTION, HEADER, Invalid, Unsupported
 from fuzzfarm.targets.wasm.numeric import Trap, Undetermined
 from fuzzfarm.targets.wasm.opcodes import CODES
-from fuzzfarm.targets.wasm.plan import Features
 from fuzzfarm.targets.wasm.validator import Checked, validate
 
 SEEDS = pathlib.Path(__file__).parents[3] / "corpus" / "wasm" / "seeds"

@@ -10,7 +10,7 @@ import pytest
 from fuzzfarm.harness.engines.atheris import corpus_intake
 from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.spec import Spec
-from fuzzfarm.harness.workers.corpus_backlog import PORTION_S
+from fuzzfarm.harness.workers.corpus.corpus_backlog import PORTION_S
 
 INPUTS = 20
 USUAL_S, DEAR_S = 0.001, 0.4

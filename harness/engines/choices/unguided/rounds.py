@@ -27,10 +27,10 @@ from fuzzfarm.harness.protocol import last_input
 from fuzzfarm.harness.protocol.messages import Progress
 from fuzzfarm.harness.protocol.spec import NO_DATABASE
 from fuzzfarm.harness.workers import lifecycle, limits
-from fuzzfarm.harness.workers.clock import now_s
 from fuzzfarm.harness.workers.context import WorkerContext
 from fuzzfarm.harness.workers.failure_recorder import let_go
-from fuzzfarm.harness.workers.watchdog import Watch
+from fuzzfarm.harness.workers.timing.clock import now_s
+from fuzzfarm.harness.workers.timing.watchdog import Watch
 from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.support.unpatched import Patches, unpatched
 from fuzzfarm.targets.toolkit import deviations, remarks

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from fuzzfarm.harness.engines.choices.suite_replay import Replays
+from fuzzfarm.harness.engines.choices.suites.suite_replay import Replays
 from fuzzfarm.harness.engines.choices.unguided import cases
 from fuzzfarm.harness.engines.choices.unguided.calls import given_call
 from fuzzfarm.targets.frontends.pytest.calls import Call

@@ -11,16 +11,16 @@ from typing import Final
 
 from hypothesis.errors import HypothesisException
 
-from fuzzfarm.harness.engines.choices import suite_order
 from fuzzfarm.harness.engines.choices.stored_cases import Shelf
-from fuzzfarm.harness.engines.choices.suite_replay import run_unwatched
+from fuzzfarm.harness.engines.choices.suites import suite_order
+from fuzzfarm.harness.engines.choices.suites.suite_replay import run_unwatched
 from fuzzfarm.harness.engines.choices.unguided import rounds
 from fuzzfarm.harness.engines.choices.unguided.calls import given_call
 from fuzzfarm.harness.instrumentation import omissions
 from fuzzfarm.harness.protocol.messages import InternalError, Over, Test
 from fuzzfarm.harness.workers import lifecycle
-from fuzzfarm.harness.workers.clock import now_s
 from fuzzfarm.harness.workers.context import WorkerContext
+from fuzzfarm.harness.workers.timing.clock import now_s
 from fuzzfarm.targets.frontends.pytest.calls import Call
 from fuzzfarm.targets.frontends.pytest.stored import label_of, stored, test_of
 from fuzzfarm.targets.frontends.pytest.suite import TestSuite

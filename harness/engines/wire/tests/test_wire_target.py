@@ -17,7 +17,7 @@ from fuzzfarm.harness.engines.wire.throttle import Throttle
 from fuzzfarm.harness.engines.wire.words import Words
 from fuzzfarm.harness.tests.farm import Farm, named
 from fuzzfarm.targets.discovery.registry import discover
-from fuzzfarm.targets.toolkit import length_fields
+from fuzzfarm.targets.toolkit.generation import length_fields
 from fuzzfarm.targets.toolkit.servers.launcher import open_server
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
 from fuzzfarm.targets.toolkit.wire.dialogs import SEND, Message, read

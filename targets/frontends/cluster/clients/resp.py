@@ -8,7 +8,7 @@ from typing import Final
 from fuzzfarm.targets.frontends.cluster.clients.bounded import NotConnected
 from fuzzfarm.targets.frontends.cluster.clients.locations import Location
 from fuzzfarm.targets.frontends.cluster.interfaces import Rejected, Unreachable
-from fuzzfarm.targets.toolkit.resp_client import Closed, Hung, Refusal, Reply, Talk
+from fuzzfarm.targets.toolkit.wire.resp_client import Closed, Hung, Refusal, Reply, Talk
 
 REJECTIONS: Final = frozenset(
     {"READONLY", "CLUSTERDOWN", "LOADING", "MASTERDOWN", "NOREPLICAS", "TRYAGAIN", "OOM"}

@@ -76,7 +76,7 @@ def test_a_replica_that_returns_on_its_own_diverges():
 
 CLIENT = """
 import threading
-from fuzzfarm.targets.toolkit.resp_client import Talk
+from fuzzfarm.targets.toolkit.wire.resp_client import Talk
 
 class Base:
     def __init__(self, address):

@@ -19,7 +19,7 @@ from fuzzfarm.targets.discovery.selection import select
 from fuzzfarm.targets.frontends.libfuzzer import build_settings
 from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import commit, edit, repository, require
 from fuzzfarm.targets.support.errors import FarmError, MissingError
-from fuzzfarm.targets.toolkit import builds
+from fuzzfarm.targets.toolkit.binaries import builds
 
 BUG, FIX = "size == 3", "size == 3 && 0"
 SOURCE = """\

@@ -13,7 +13,8 @@ import sys
 from collections.abc import Iterable
 
 from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
-from fuzzfarm.targets.support import masking, user_cache
+from fuzzfarm.targets.support import user_cache
+from fuzzfarm.targets.support.secrets import masking
 from fuzzfarm.targets.support.user_code import project_root
 from fuzzfarm.targets.toolkit.kinds import Subject
 

@@ -12,7 +12,7 @@ import warnings
 from collections.abc import Iterator
 from typing import Final
 
-from fuzzfarm.targets.support.secret_detector import is_secret_identifier
+from fuzzfarm.targets.support.secrets.secret_detector import is_secret_identifier
 
 MOST_BYTES: Final = 4096
 """The size of the largest seed."""

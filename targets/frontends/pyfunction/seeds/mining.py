@@ -16,7 +16,7 @@ from typing import Final
 from fuzzfarm.targets.frontends.pyfunction.seeds import literals
 from fuzzfarm.targets.frontends.pyfunction.seeds.files import Files, text_in
 from fuzzfarm.targets.frontends.pyfunction.seeds.literals import MOST_BYTES, Found, Rank
-from fuzzfarm.targets.support.secret_detector import is_secret_file, kind_in
+from fuzzfarm.targets.support.secrets.secret_detector import is_secret_file, kind_in
 
 MOST_SEEDS: Final = 400
 QUOTAS: Final = {Rank.ARGUMENT: 250, Rank.NEARBY: 80, Rank.FILE: 80, Rank.OTHER: 120}

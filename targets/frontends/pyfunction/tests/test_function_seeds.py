@@ -8,7 +8,8 @@ import pytest
 
 from fuzzfarm.targets.frontends.pyfunction import seeds
 from fuzzfarm.targets.frontends.pyfunction.seeds import mining
-from fuzzfarm.targets.support import masking, user_cache
+from fuzzfarm.targets.support import user_cache
+from fuzzfarm.targets.support.secrets import masking
 from fuzzfarm.targets.toolkit.kinds import Described, Subject
 
 LIBRARY = '''

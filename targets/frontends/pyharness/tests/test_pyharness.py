@@ -9,7 +9,8 @@ from fuzzfarm.targets.discovery.own_code import selections_of
 from fuzzfarm.targets.frontends.pyharness import seeds
 from fuzzfarm.targets.frontends.pyharness.describing import describe
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.toolkit import companions, regex_samples
+from fuzzfarm.targets.toolkit.binaries import companions
+from fuzzfarm.targets.toolkit.generation import regex_samples
 
 HARNESS = "import sys, atheris\n{}\natheris.Setup(sys.argv, len)\natheris.Fuzz()\n"
 PREFIX = "pyharness:atheris@file://"

@@ -11,7 +11,7 @@ from fuzzfarm.targets.frontends.wire.recording.transcripts import (
     MOST_MESSAGE_BYTES,
     MOST_REPLY_BYTES,
 )
-from fuzzfarm.targets.support import masking
+from fuzzfarm.targets.support.secrets import masking
 from fuzzfarm.targets.toolkit.wire import dialogs
 from fuzzfarm.targets.toolkit.wire.dialogs import PASSWORD, SEND, Dialog, Message
 

@@ -1,0 +1,1 @@
+"""Fuzzes and replays the Hypothesis tests of a pytest suite."""

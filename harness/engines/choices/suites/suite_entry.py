@@ -1,0 +1,109 @@
+"""A worker's record of one test of a suite: its searches, and why it is no longer scheduled."""
+
+from __future__ import annotations
+
+import dataclasses
+from typing import Final
+
+from fuzzfarm.harness.engines.choices.search import Search
+from fuzzfarm.harness.engines.choices.suites.inner_given import InnerCalls
+from fuzzfarm.harness.protocol.messages import Test
+from fuzzfarm.harness.workers.corpus.corpus_backlog import Item
+from fuzzfarm.harness.workers.scheduler import Account
+from fuzzfarm.targets.frontends.pytest.watcher import Ended
+
+SKIPS: Final = 100
+"""The number of test cases after which a test that skips, and has never passed, counts as
+skipped."""
+
+
+@dataclasses.dataclass(slots=True)
+class Tested:
+    """The record of one test in this process. `note` describes a problem outside its test cases."""
+
+    name: str
+    account: Account = dataclasses.field(default_factory=Account)
+    active_s: float = 0.0
+    """The total wall-clock seconds of the test's time slices."""
+    turns: int = 0
+    searches: dict[str, Search] = dataclasses.field(default_factory=dict)
+    """The search for each call of a `@given` function, by the call's label."""
+    inner: InnerCalls | None = None
+    """The state of the inner calls if this is a plain test that calls `@given` functions."""
+    note: str = ""
+    meant: bool = False
+    """Whether the test is left out on purpose, for example by a skip mark."""
+    over: bool = False
+    """Whether the test gets no more time slices."""
+    has_died: bool = False
+    """Whether the test killed an earlier process, which then could not report its test cases."""
+    waiting: dict[str, list[Item]] = dataclasses.field(default_factory=dict)
+    """The stored test cases to run first, by the label of their call."""
+    fingerprints: set[str] = dataclasses.field(default_factory=set)
+    """The fingerprints of the failures that happened outside test cases."""
+
+    @property
+    def features(self) -> int:
+        """The number of features that the test's searches have seen."""
+        return sum(search.explorer.pool.features for search in self.searches.values())
+
+    @property
+    def executions(self) -> int:
+        """The number of test cases run so far."""
+        return sum(search.explorer.executions for search in self.searches.values())
+
+    @property
+    def has_tested(self) -> bool:
+        """Whether any of its test cases ran to the end, or the test failed."""
+        return bool(self.fingerprints) or any(
+            search.explorer.valid for search in self.searches.values()
+        )
+
+    def review(self, ended: Ended, *, explored: bool) -> None:
+        """Decide after a time slice whether the test gets another.
+
+        `explored` is whether the slice ran any test cases.
+        """
+        if self.inner is not None and self.inner.is_all_expected:
+            self._leave_out("expected to fail: the test catches the failure of its @given function")
+        elif explored or (self.inner is not None and self.searches):
+            skipped = next(iter(self.searches.values())).explorer.case.skipped
+            if skipped and self.executions >= SKIPS and not self.has_tested:
+                self._leave_out(f"skipped: {skipped}")
+        elif ended.reason:
+            self.note, self.meant, self.over = ended.reason, ended.meant, True
+        elif ended.error is not None:
+            if self.turns > 1:  # the first time, it may have been an explicit example
+                self.note, self.over = "the test fails before its first test case", True
+        elif ended.calls is not None and ended.calls.in_thread:
+            self._leave_out("not fuzzed, because its @given function runs in another thread")
+        elif self.inner is not None and not self.inner.labels:
+            self._leave_out("not fuzzed, because the test called no @given function")
+        else:
+            self.note, self.over = "Hypothesis ran no test cases for this test", True
+
+    def _leave_out(self, note: str) -> None:
+        self.note, self.meant, self.over = note, True, True
+
+    def message(self) -> Test:
+        """Return the test's state for the supervisor."""
+        failures = self.fingerprints.union(
+            *(search.fingerprints for search in self.searches.values())
+        )
+        notes = [
+            f"{label}: {search.warning}" if label else search.warning
+            for label, search in self.searches.items()
+            if search.warning
+        ]
+        notes += self.inner.notes() if self.inner else ()
+        if self.has_died:
+            notes.append("the test killed its worker process")
+        return Test(
+            name=self.name,
+            executions=self.executions,
+            active_s=round(self.active_s, 3),
+            features=self.features,
+            failures=tuple(sorted(failures)),
+            note=self.note or "; ".join(notes),
+            idle=bool(self.turns and not self.executions and not failures and not self.meant),
+        )

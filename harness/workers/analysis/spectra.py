@@ -1,0 +1,271 @@
+"""Finds the lines and words that distinguish the inputs of crashes from passing inputs.
+
+This is spectrum-based fault localization. The process traces corpus inputs, each crash's input and
+variants of it. A variant that fails in the same way shows what the crash does not need, and one
+that passes shows what is harmless. All inputs share this process, so a result counts only if the
+fingerprint is the stored one.
+"""
+
+from __future__ import annotations
+
+import collections
+import contextlib
+import dataclasses
+import functools
+import heapq
+import linecache
+import os
+import pathlib
+import re
+import signal
+import sys
+import threading
+import time
+from collections.abc import Callable, Iterator
+from types import FrameType
+from typing import Any, Final
+
+from fuzzfarm.harness.failures import ownership
+from fuzzfarm.harness.failures.fingerprint import fingerprint
+from fuzzfarm.harness.protocol import last_input, spectra
+from fuzzfarm.harness.protocol.spec import Spec, read
+from fuzzfarm.harness.protocol.spectra import Failing, Jump, Request, Spectrum
+from fuzzfarm.harness.workers import confinement, limits, servers, startup
+from fuzzfarm.harness.workers.analysis.near_misses import variants_of
+from fuzzfarm.harness.workers.loading import Loaded, load_job
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit import resource
+
+VARIANTS: Final = 40
+"""The most variants that are tried for one crash."""
+PORTION: Final = 10
+"""The number of variants that a crash gets before it is the next one's turn."""
+CORPUS_PORTIONS: Final = 4
+CORPUS_PORTION: Final = 50
+CORPUS_PORTION_S: Final = 1.0
+"""The CPU seconds after which a portion of the corpus ends early."""
+USUAL: Final = 0.5
+"""The share of a check's passing inputs above which a feature distinguishes nothing."""
+KEPT: Final = 120
+"""The most jumps and words in a spectrum."""
+EXECUTION_S: Final = 0.5
+"""The CPU seconds after which a traced execution is abandoned."""
+WAITING_S: Final = 10.0
+"""The wall-clock seconds after which an execution that waits is abandoned."""
+SAVE_S: Final = 1.0
+"""The interval between two answers, in wall-clock seconds."""
+LARGEST_BYTES: Final = 1 << 16
+"""The size limit of the inputs that are traced."""
+_WORD: Final = re.compile(rb"[A-Za-z_]{2,40}")
+
+Step = tuple[str, str, int, int]
+"""A jump as the tracer records it: the module, its file, the previous line and the line."""
+Feature = Step | str
+
+
+class _AbandonedError(BaseException):
+    """The execution took too long. It is no Exception, so that the subject does not catch it."""
+
+
+class _Tracer:
+    """A trace function that records the jumps between the lines of the subject, in all threads."""
+
+    def __init__(self) -> None:
+        self.own: tuple[str, ...] = ()
+        self._is_ours: dict[str, bool] = {}
+        """Whether each file that has run belongs to the subject."""
+        self._steps: dict[Step, None] = {}
+        self._raised: dict[int, tuple[BaseException, int]] = {}
+        """Each exception by its identity, with the number of steps before it was first raised."""
+        threading.settrace(self._called)
+
+    def run(self, function: Callable[[], object]) -> tuple[list[Step], BaseException | None]:
+        """Call a function, and return its steps and its exception.
+
+        The steps end where that exception began, because unrelated errors share their handlers.
+        """
+        self._steps, self._raised, error = {}, {}, None
+        signal.setitimer(signal.ITIMER_VIRTUAL, EXECUTION_S)
+        signal.setitimer(signal.ITIMER_REAL, WAITING_S)
+        sys.settrace(self._called)
+        try:
+            try:
+                function()
+            finally:
+                sys.settrace(None)
+                signal.setitimer(signal.ITIMER_VIRTUAL, 0)
+                signal.setitimer(signal.ITIMER_REAL, 0)
+        except BaseException as raised:  # any exception is an outcome
+            error = raised
+        steps = list(self._steps)
+        end = self._raised[id(error)][1] if id(error) in self._raised else len(steps)
+        return steps[:end], error
+
+    def _called(self, frame: FrameType, _event: str, _argument: object) -> Any:
+        file = frame.f_code.co_filename
+        is_ours = self._is_ours.get(file)
+        if is_ours is False:
+            return None
+        module, before = str(frame.f_globals.get("__name__")), 0
+        if is_ours is None:
+            is_own = f"{module}.".startswith(tuple(f"{name}." for name in self.own))
+            self._is_ours[file] = is_own or ownership.is_project(module, file)
+            if not self._is_ours[file]:
+                return None
+
+        def stepped(frame: FrameType, event: str, argument: Any) -> Any:
+            nonlocal before
+            if event == "line":
+                self._steps[module, file, before, frame.f_lineno] = None
+                before = frame.f_lineno
+            elif event == "exception":
+                self._raised.setdefault(id(argument[1]), (argument[1], len(self._steps)))
+            return stepped
+
+        return stepped
+
+
+class _Study:
+    """The executions for one request, and their results."""
+
+    def __init__(self, spec: Spec, request: Request) -> None:
+        self._spec, self._request = spec, request
+        self._folder = pathlib.Path(spec.folder)
+        self._tracer = _Tracer()
+        self._load = functools.cache(self._loaded)
+        self._load(spec.check)
+        startup.loaded()
+        confinement.begin_executing(spec, self._folder)
+        self._memory = last_input.create(self._folder, LARGEST_BYTES)
+        self._passed: set[tuple[str, bytes]] = set()
+        self._passing = collections.Counter[Feature]()
+        self._of_check: dict[str, collections.Counter[Feature]] = collections.defaultdict(
+            collections.Counter
+        )
+        """The same counts for each check alone. The feature "" counts all its passing inputs."""
+        self._checks = {failing.crash: failing.check for failing in request.failing}
+        self._needed: dict[str, dict[Feature, None]] = {}
+        """For each crash, the features of all its failing inputs, in the order of execution."""
+        self._usable: set[str] = set()
+        """The crashes that have had a portion. Before that, their inputs have unneeded parts."""
+        self._complete: set[str] = set()
+
+    def run(self) -> None:
+        """Give the corpus and each crash a portion of executions in turn, until time is up."""
+        request = self._request
+        limits.limit_memory(self._load(self._spec.check).check.memory_mib)
+        tasks = collections.deque([("", self._corpus())])
+        tasks += [(failing.crash, self._examine(failing)) for failing in request.failing]
+        saved_s = time.monotonic()
+        while tasks and time.monotonic() < request.until_s:
+            crash, task = tasks.popleft()
+            (self._folder / spectra.CURRENT).write_text(crash, encoding="ascii")
+            if next(task, False):
+                tasks.append((crash, task))
+            else:
+                self._complete.add(crash)
+            self._usable.add(crash)
+            if time.monotonic() - saved_s > SAVE_S:
+                self._save()
+                saved_s = time.monotonic()
+        (self._folder / spectra.CURRENT).unlink(missing_ok=True)
+        self._save()
+
+    def _loaded(self, check: str) -> Loaded:
+        spec = dataclasses.replace(self._spec, check=check, loader=self._request.loaders[check])
+        loaded = load_job(spec, instrumented=False)
+        self._tracer.own = loaded.own
+        return loaded
+
+    def _corpus(self) -> Iterator[bool]:
+        """Trace corpus inputs, and yield after each portion. Slow ones make a portion shorter."""
+        waiting = collections.deque(self._request.corpus)
+        for _ in range(CORPUS_PORTIONS):
+            until_s = time.process_time() + CORPUS_PORTION_S
+            for _ in range(min(len(waiting), CORPUS_PORTION)):
+                check, path = waiting.popleft()
+                with contextlib.suppress(OSError):  # a run may have removed it as redundant
+                    if len(data := pathlib.Path(path).read_bytes()) <= LARGEST_BYTES:
+                        self._execute(check, data)
+                if time.process_time() > until_s:
+                    break
+            yield True
+
+    def _examine(self, failing: Failing) -> Iterator[bool]:
+        """Trace a crash's input and its variants, and yield after each portion but the last."""
+        data = pathlib.Path(failing.input).read_bytes()
+        features, fingerprint = self._execute(failing.check, data)
+        self._needed[failing.crash] = features if fingerprint == failing.fingerprint else {}
+        if fingerprint != failing.fingerprint:
+            return
+        variants, is_same = variants_of(self._load(failing.check), data), None
+        with contextlib.suppress(StopIteration):
+            for number in range(VARIANTS):
+                if number and not number % PORTION:
+                    yield True
+                variant = next(variants) if is_same is None else variants.send(is_same)
+                features, fingerprint = self._execute(failing.check, variant)
+                if (is_same := fingerprint == failing.fingerprint) and features:
+                    needed = self._needed[failing.crash] or features
+                    self._needed[failing.crash] = {it: None for it in needed if it in features}
+
+    def _execute(self, check: str, data: bytes) -> tuple[dict[Feature, None], str]:
+        """Run an input, and return its features and its fingerprint, which is "" if it has none."""
+        if (check, data) in self._passed:
+            return {}, ""
+        loaded = self._load(check)
+        last_input.write(self._memory, data)
+        steps, error = self._tracer.run(functools.partial(loaded.run, data, loaded.adapter))
+        text = data.partition(b"\0")[2] if loaded.suite is not None else data
+        words = (word.decode().lower() for word in _WORD.findall(text))
+        # Without steps, the check has rejected the input, or sent it to another process.
+        features: dict[Feature, None] = dict.fromkeys((*steps, *words) if steps else ())
+        if error is None and features:
+            self._passed.add((check, data))
+            self._passing.update(features.keys())
+            self._of_check[check].update(("", *features))
+        if error is None or isinstance(error, _AbandonedError):
+            return {}, ""
+        return features, fingerprint(servers.failure_of(error), loaded.own)
+
+    def _save(self) -> None:
+        usable = self._usable.intersection(self._needed)
+        spectra.write_answer(self._folder, {crash: self._spectrum(crash) for crash in usable})
+
+    def _spectrum(self, crash: str) -> Spectrum:
+        """Return the rarest features of a crash. Of equally rare ones, the latest come first."""
+        passing, own = self._passing, self._of_check[self._checks[crash]]
+        # A line that a check nearly always executes may be rare among the inputs of all checks.
+        telling = [it for it in self._needed[crash] if own[it] <= max(USUAL * own[""], PORTION)]
+        rarest = heapq.nsmallest(KEPT, reversed(telling), key=passing.__getitem__)
+        jumps = [_jump(step, passing[step]) for step in rarest if not isinstance(step, str)]
+        words = [(word, passing[word]) for word in rarest if isinstance(word, str)]
+        return Spectrum(len(self._passed), jumps, words, crash in self._complete)
+
+
+def _jump(step: Step, passing: int) -> Jump:
+    module, file, before, line = step
+    code = linecache.getline(file, line).strip()
+    return Jump(module, before, line, passing, confinement.original(file), code)
+
+
+def _abandon(_number: int, _frame: object) -> None:
+    raise _AbandonedError
+
+
+def main(arguments: list[str]) -> int:
+    """Answer the request in the folder of the job whose specification is the only argument."""
+    limits.die_with_parent()
+    limits.no_core_file()
+    spec = read(pathlib.Path(arguments[0]))
+    request = spectra.read_request(pathlib.Path(spec.folder))
+    resource.every = resource.NEVER  # measurements are slow, and some replace the trace function
+    signal.signal(signal.SIGVTALRM, _abandon)
+    signal.signal(signal.SIGALRM, _abandon)
+    confinement.begin_loading(spec)
+    try:
+        _Study(spec, request).run()
+    except FarmError as error:
+        print(error, file=sys.stderr)
+        os._exit(error.exit_code)
+    os._exit(0)  # the subject's threads must not delay the exit

@@ -1,0 +1,257 @@
+"""Feeds the shared corpus to one worker: some inputs at the start, and the rest while it fuzzes.
+
+The subject's corpus index records which inputs this run or an earlier one has measured. While
+inputs are waiting, the worker spends half of its time on them, in small portions.
+"""
+
+from __future__ import annotations
+
+import collections
+import dataclasses
+import hashlib
+import os
+import pathlib
+import stat
+import time
+from collections.abc import Iterator
+from typing import Final
+
+from fuzzfarm.harness.protocol import later_seeds
+from fuzzfarm.harness.protocol.channel import Channel
+from fuzzfarm.harness.protocol.corpus_index import CLAIMED, IDLE, NEEDED, SHARED, SPENT, CorpusIndex
+from fuzzfarm.harness.protocol.messages import Measured
+from fuzzfarm.harness.protocol.spec import Spec
+from fuzzfarm.harness.workers.corpus.corpus_shares import Shares
+from fuzzfarm.harness.workers.timing.clock import now_s
+from fuzzfarm.harness.workers.timing.watchdog import TICK_S
+
+FIRST: Final = 1000
+"""The maximum number of inputs that a worker starts with."""
+FIRST_S: Final = 0.5
+"""The CPU seconds that a worker spends on its first inputs before it starts fuzzing."""
+PORTION_S: Final = 0.02
+"""The CPU seconds that one portion of waiting inputs takes."""
+LOOK_S: Final = 1.0
+"""The wall-clock seconds between two checks for inputs that other workers have found."""
+AGAIN: Final = 8
+"""The number of inputs, excluded after failing, that a worker retries in case the subject was
+fixed.
+"""
+AGAIN_S: Final = 30.0
+"""The CPU seconds for which a worker fuzzes before those retries, each of which may hang or kill
+the process.
+"""
+FEW: Final = 64
+"""The corpus size up to which all inputs are kept, even those that add no coverage."""
+NAME_LENGTH: Final = 64
+"""The length of an input's file name, which is a SHA-256 in hexadecimal.
+
+Files with other names are ignored until the supervisor imports them.
+"""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Item:
+    """An input from the shared corpus.
+
+    `needed` means that the input was measured and adds coverage for the subject. `is_recent` means
+    that it was found after this worker started, possibly by this worker.
+    """
+
+    name: str
+    data: bytes
+    needed: bool
+    is_recent: bool = False
+    is_seed: bool = False
+    """Whether it is a seed instead, about which the corpus index has no verdict."""
+
+
+class Backlog:
+    """The corpus inputs that this worker has yet to run.
+
+    In each run, only one worker per subject has `measures` set.
+    """
+
+    def __init__(self, spec: Spec, channel: Channel, max_size_bytes: int) -> None:
+        self._channel = channel
+        self._folder = spec.store
+        self._max_size_bytes = max_size_bytes
+        index_path = pathlib.Path(spec.index)
+        self._index = CorpusIndex(index_path)
+        self.measures = spec.measure
+        self._seen = set(spec.deadly)
+        """The names of the inputs that this worker has already loaded or must skip."""
+        self._verdicts: dict[str, str] = {}
+        self._damaged: list[str] = []
+        self._rest_until_s = self._owed_s = 0.0
+        self._looked_s = now_s()
+        verdicts = self._index.news()
+        every = os.listdir(self._folder)  # noqa: PTH208 - three times as fast as pathlib
+        names = [name for name in every if len(name) == NAME_LENGTH]
+        self._are_few = len(names) <= FEW
+        self._shared = index_path.with_name(SHARED)
+        # Each run starts at a different offset, so that no input of a large corpus is always last.
+        start = spec.seed % max(len(names), 1)
+        names = [name for name in names[start:] + names[:start] if name not in self._seen]
+        self.seeds = later_seeds.read(spec)
+        """The paths of the seeds that have not run yet."""
+        self._new_finds: collections.deque[str] = collections.deque()
+        self._needed = collections.deque(name for name in names if verdicts.get(name) == NEEDED)
+        claimed = [name for name in names if verdicts.get(name) == CLAIMED]
+        unknown = [name for name in names if name not in verdicts]
+        spent = [name for name in names if verdicts.get(name) == SPENT]
+        self._again = collections.deque(spent[:AGAIN] if self.measures else ())
+        self._again_s = time.process_time() + AGAIN_S
+        # A small corpus is useful to every run, so concurrent runs do not divide it between them.
+        locks = index_path.with_name(f".{index_path.name}.shares")
+        shared = self.measures and not self._are_few
+        self._unmeasured = Shares(locks if shared else None, claimed + unknown)
+
+    def first(self) -> list[Item]:
+        """Return the inputs to start with, smallest first.
+
+        Needed inputs are chosen first, and unmeasured inputs fill the list up to `FIRST`.
+        """
+        items: list[Item] = []
+        while len(items) < FIRST:
+            needed = bool(self._needed)
+            name = self._needed.popleft() if needed else self._unmeasured.take()
+            if name is None:
+                break
+            item = self._take(name, needed)
+            if item is not None:
+                items.append(item)
+        if not self.measures:
+            self._unmeasured = Shares(None, ())  # another worker measures and reports them
+        return sorted(items, key=lambda item: (len(item.data), item.name))
+
+    def put_back(self, items: list[Item]) -> None:
+        """Put inputs back at the front of their queues, to be run later."""
+        for item in items:
+            self._seen.discard(item.name)
+            if item.needed:
+                self._needed.appendleft(item.name)
+            elif self.measures:
+                self._unmeasured.put_back(item.name)
+
+    def is_due(self) -> bool:
+        """Return whether to run a portion now.
+
+        This is called on timer ticks, so half a tick early counts as due.
+        """
+        if time.process_time() + TICK_S / 2 < self._rest_until_s:
+            return False
+        waits = self._new_finds or self._needed or self._unmeasured or self.seeds
+        return bool(waits or self._tries_again()) or now_s() - self._looked_s >= LOOK_S
+
+    def portion(self) -> Iterator[Item]:
+        """Yield waiting inputs for `PORTION_S` seconds.
+
+        The next portion is due after a pause as long as this one took.
+        """
+        began_s = time.process_time()
+        if now_s() - self._looked_s >= LOOK_S:
+            self._looked_s = now_s()
+            self._look()
+        while time.process_time() - began_s + self._owed_s < PORTION_S:
+            queue = self._new_finds or self._needed
+            needed = bool(queue)
+            name = queue.popleft() if needed else self._unmeasured.take()
+            if name is None and self._tries_again():
+                name = self._again.popleft()
+            if name is None and not self.seeds:
+                break
+            item = self._take(name, needed, queue is self._new_finds) if name else self._seed()
+            if item is not None:
+                yield item
+        end_s = time.process_time()
+        self._rest_until_s = end_s + (end_s - began_s) + 2 * self._owed_s
+        self._owed_s = 0.0
+        self.send()
+
+    def _tries_again(self) -> bool:
+        return bool(self._again) and time.process_time() >= self._again_s
+
+    def owe(self, cost_s: float) -> None:
+        """Charge this portion for CPU seconds that one of its inputs will use after the portion
+        ends.
+        """
+        self._owed_s += cost_s
+
+    def judge(self, item: Item, verdict: str) -> None:
+        """Record the subject's verdict on an input that this backlog has handed out."""
+        if verdict == IDLE and self._are_few:
+            verdict = NEEDED
+        if self.measures and not item.is_seed and not (item.needed and verdict == NEEDED):
+            self._verdicts[item.name] = verdict
+
+    def know(self, name: str) -> None:
+        """Mark an input as found by this worker, so that it is never loaded from the corpus."""
+        self._seen.add(name)
+
+    def send(self) -> None:
+        """Send the supervisor the verdicts and damaged files recorded since the last call."""
+        if self._verdicts or self._damaged:
+            verdicts, self._verdicts = self._verdicts, {}
+            damaged, self._damaged = self._damaged, []
+            self._channel.send(Measured(verdicts, tuple(damaged)))
+
+    def _look(self) -> None:
+        # The inputs of many nodes are not few, and their coordinator needs the real verdicts.
+        self._are_few = self._are_few and not self._shared.exists()
+        for name, verdict in self._index.news().items():
+            if verdict == NEEDED:
+                self._new_finds.append(name)
+            elif verdict == CLAIMED:
+                if self.measures:
+                    self._unmeasured.add(name)
+            else:
+                self._seen.add(name)
+        self._unmeasured.retry()
+
+    def _seed(self) -> Item | None:
+        """Read the next seed. Return None if it is gone, or must be skipped."""
+        try:
+            data = read_plain(self.seeds.popleft(), self._max_size_bytes)
+        except OSError:
+            return None
+        if data is None or (name := hashlib.sha256(data).hexdigest()) in self._seen:
+            return None
+        return Item(name, data, needed=False, is_seed=True)
+
+    def _take(self, name: str, needed: bool, is_recent: bool = False) -> Item | None:
+        """Read an input. Return None if it was already loaded, has been deleted, or does not match
+        its hash.
+        """
+        if name in self._seen:
+            return None
+        self._seen.add(name)
+        path = f"{self._folder}/{name}"
+        try:
+            data = read_plain(path, self._max_size_bytes)
+        except FileNotFoundError:
+            if not pathlib.Path(path).is_symlink():
+                return None  # it was pruned, because no subject needed it
+            data = None
+        except OSError:
+            data = None
+        if data is None or hashlib.sha256(data).hexdigest() != name:
+            self._damaged.append(name)
+            return None
+        return Item(name, data, needed, is_recent)
+
+
+def read_plain(path: str, max_size_bytes: int) -> bytes | None:
+    """Return the content of a regular file, or None if it is too large or not a regular file.
+
+    This never blocks, not even on a named pipe.
+    """
+    fd = os.open(path, os.O_RDONLY | os.O_NONBLOCK | os.O_CLOEXEC)
+    try:
+        status = os.fstat(fd)
+        if not stat.S_ISREG(status.st_mode) or status.st_size > max_size_bytes:
+            return None
+        # Read one byte more, so that a file that is still growing fails the hash check.
+        return os.read(fd, status.st_size + 1)
+    finally:
+        os.close(fd)

@@ -1,0 +1,1 @@
+"""The operations and inputs that are specific to sqlparse, sqlglot and sql-metadata."""

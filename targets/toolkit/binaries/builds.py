@@ -1,0 +1,230 @@
+"""Runs the commands that build native fuzz targets, and explains a failed build in one line.
+
+A build is the user's own command, so it runs outside the sandbox, as it would in a shell.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import contextvars
+import dataclasses
+import fcntl
+import math
+import os
+import pathlib
+import re
+import shlex
+import shutil
+import signal
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Iterator, Mapping, Sequence
+from typing import IO, Final
+
+from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.support.secrets import masking
+from fuzzfarm.targets.support.user_code import corpus_name
+
+FOLDER: Final = "builds"
+"""The folder in the state directory with the logs and locks of builds."""
+TIMEOUT_S: Final = 3600.0
+QUIET_S: Final = 2.0
+"""The time after which a build, or the wait for another command's build, is announced."""
+_POLL_S: Final = 0.05
+_NOT_FOUND: Final = 127
+"""The exit code of a shell that cannot find a program."""
+_ERROR: Final = re.compile(
+    r"(?:^|: )(?:fatal )?error(?:\[\w+\])?: |^\S+\.go:\d+(?::\d+)?: |undefined reference to"
+    r"|: (?:command )?not found$|No such file or directory$|^CMake Error|^make.*: \*\*\* "
+)
+_COLOUR: Final = re.compile(r"\x1b\[[\d;]*[mK]")
+
+
+class BuildError(FarmError):
+    """A build command failed or timed out. The message names its log."""
+
+
+class BuildTimeoutError(BuildError):
+    """A build command did not end in time."""
+
+
+class MissingToolError(MissingError):
+    """A compiler or build tool is not installed."""
+
+
+_deadline_s: contextvars.ContextVar[float] = contextvars.ContextVar("deadline_s", default=math.inf)
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Build:
+    """One command that builds fuzz targets."""
+
+    name: str
+    """The name of the code in messages, such as `fuzz/`."""
+    command: Sequence[str]
+    folder: pathlib.Path
+    """The command's working directory. Builds with the same name and folder share a lock."""
+    variables: Mapping[str, str] = dataclasses.field(default_factory=dict)
+    """Environment variables in addition to those of this process."""
+    install: str = "install it, or add it to PATH"
+    """The advice if the program is missing."""
+    timeout_s: float = TIMEOUT_S
+    has_result: bool = False
+    """Whether stdout is a result for the caller, and not part of the log."""
+
+
+def require_program(name: str, purpose: str, install: str) -> str:
+    """Return the path of a program. Raise MissingError if it is not on PATH."""
+    path = shutil.which(name)
+    if path is None:
+        raise MissingToolError(f"{purpose} needs {name}, which is not on PATH: {install}")
+    return path
+
+
+@contextlib.contextmanager
+def until(deadline_s: float) -> Iterator[None]:
+    """End each build in this block at a monotonic time, unless its own timeout comes first."""
+    token = _deadline_s.set(deadline_s)
+    try:
+        yield
+    finally:
+        _deadline_s.reset(token)
+
+
+def log_of(build: Build, home: pathlib.Path) -> pathlib.Path:
+    """Return the file with the output of a build's latest run."""
+    return home / FOLDER / f"{corpus_name(build.name, f'{build.folder}/{build.name}')}.log"
+
+
+def run(build: Build, home: pathlib.Path) -> str:
+    """Run a build, and return its stdout if `has_result` is set, or else "".
+
+    Raise MissingError if a program is missing, and BuildError if the build fails or times out.
+    """
+    if "/" not in build.command[0]:
+        require_program(build.command[0], f"building {build.name}", build.install)
+    left_s = max(_deadline_s.get() - time.monotonic(), 0)
+    build = dataclasses.replace(build, timeout_s=min(build.timeout_s, left_s))
+    log = log_of(build, home)
+    try:
+        log.parent.mkdir(parents=True, exist_ok=True)
+        file = log.open("a+b", buffering=0)
+    except OSError as error:
+        raise FarmError(
+            f"the build log {log} cannot be written: {error.strerror}: choose another state "
+            "directory with --home DIR"
+        ) from error
+    with file, _locked(file, build), tempfile.TemporaryFile(dir=log.parent) as result:
+        file.truncate(0)
+        file.write(os.fsencode(f"$ {shlex.join(build.command)}\n"))
+        try:
+            code = _execute(build, result if build.has_result else file, file)
+        finally:
+            output = _masked(file)
+        if code != 0:
+            raise _failure(build, code, output.partition("\n")[2], log)
+        result.seek(0)
+        return result.read().decode(errors="replace")
+
+
+def first_error(output: str) -> str:
+    r"""Return the first error of a build's output, or else its last line.
+
+    >>> first_error("warning: unused\nerror[E0425]: no `x`\n --> src/a.rs:2:5\nerror: failed")
+    'error[E0425]: no `x` (src/a.rs:2:5)'
+    >>> first_error("# rows\n./rows.go:7:2: undefined: x\nFAIL")
+    './rows.go:7:2: undefined: x'
+    """
+    lines = [line for line in map(str.strip, _COLOUR.sub("", output).splitlines()) if line]
+    for line, following in zip(lines, [*lines[1:], ""], strict=False):
+        if _ERROR.search(line):
+            location = f" ({following[4:]})" if following.startswith("--> ") else ""
+            return line[:300] + location
+    return lines[-1][:300] if lines else "it printed nothing"
+
+
+def _failure(build: Build, code: int | None, output: str, log: pathlib.Path) -> FarmError:
+    if code is None:
+        return BuildTimeoutError(
+            f"the build of {build.name} did not end within {build.timeout_s:g} s: see its log {log}"
+        )
+    kind = MissingError if code == _NOT_FOUND else BuildError
+    return kind(f"the build of {build.name} failed: {first_error(output)}: see its log {log}")
+
+
+def _execute(build: Build, stdout: IO[bytes], stderr: IO[bytes]) -> int | None:
+    """Return the exit code of the command, or None if it timed out."""
+    try:
+        process = subprocess.Popen(
+            build.command,
+            cwd=build.folder,
+            env={**os.environ, **build.variables},
+            stdin=subprocess.DEVNULL,
+            stdout=stdout,
+            stderr=stderr,
+            start_new_session=True,
+        )
+    except OSError as error:
+        raise MissingError(
+            f"the build of {build.name} cannot start: {error.filename}: {error.strerror}"
+        ) from error
+    try:
+        with contextlib.suppress(subprocess.TimeoutExpired):
+            return process.wait(min(QUIET_S, build.timeout_s))
+        _announce(f"building {build.name} (log: {stderr.name})")
+        with contextlib.suppress(subprocess.TimeoutExpired):
+            return process.wait(max(build.timeout_s - QUIET_S, 0))
+        return None
+    finally:
+        if process.poll() is None:
+            with contextlib.suppress(ProcessLookupError):
+                os.killpg(process.pid, signal.SIGKILL)
+            process.wait()
+
+
+@contextlib.contextmanager
+def _locked(file: IO[bytes], build: Build) -> Iterator[None]:
+    began_s, is_announced = time.monotonic(), False
+    while not _try_lock(file):
+        waited_s = time.monotonic() - began_s
+        if waited_s > build.timeout_s:
+            raise FarmError(
+                f"another command has been building {build.name} for {waited_s:.0f} s: end it, "
+                "and try again"
+            )
+        if waited_s > QUIET_S and not is_announced:
+            _announce(f"waiting for another command's build of {build.name}")
+            is_announced = True
+        time.sleep(_POLL_S)
+    try:
+        yield
+    finally:
+        # A daemon that the build started, such as a compiler cache, still has the file open.
+        with contextlib.suppress(OSError):
+            fcntl.flock(file, fcntl.LOCK_UN)
+
+
+def _try_lock(file: IO[bytes]) -> bool:
+    try:
+        fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+    except OSError as error:  # a file system without locks must not prevent the build
+        return not isinstance(error, BlockingIOError)
+    return True
+
+
+def _masked(file: IO[bytes]) -> str:
+    """Mask the secrets in a log, and return its text."""
+    file.seek(0)
+    data = file.read()
+    masked = masking.current().data(data)
+    if masked != data:
+        file.truncate(0)
+        file.write(masked)
+    return masked.decode(errors="replace")
+
+
+def _announce(line: str) -> None:
+    with contextlib.suppress(OSError):  # a closed stderr is no reason to give up the build
+        print(line, file=sys.stderr, flush=True)

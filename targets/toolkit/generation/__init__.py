@@ -1,0 +1,1 @@
+"""Generators and mutations that the grammars of several targets share."""

@@ -1,1 +1,0 @@
-"""Runs, watches and ends trees of processes, whatever they are for."""
