@@ -11,7 +11,9 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from fuzzfarm.harness.doctor.finding import Finding
+from fuzzfarm.harness.failures.native import symbolizer
 from fuzzfarm.targets.discovery.selection import Selected
+from fuzzfarm.targets.support.processes import running
 from fuzzfarm.targets.toolkit import front_ends
 from fuzzfarm.targets.toolkit.front_ends import CommonSettings
 
@@ -61,8 +63,7 @@ def _build_tools(commands: Sequence[str]) -> Iterator[Finding]:
 
 
 def _symbolizer() -> Finding:
-    names = ("llvm-symbolizer", *(f"llvm-symbolizer-{it}" for it in range(30, 10, -1)))
-    path = next(filter(None, map(shutil.which, names)), None)
+    path = symbolizer.find_program(llvm_only=True)
     return _tool("symbolizer", path, "native stack traces need it", "apt install llvm")
 
 
@@ -105,18 +106,10 @@ def _rust() -> Finding:
 
 def _output(*command: str) -> str:
     """Return a program's stdout, or else its stderr. Return "" if it is missing or fails."""
+    # A look at the versions must not download the toolchain that a project asks for.
+    environment = {**os.environ, "GOTOOLCHAIN": "local", "RUSTUP_AUTO_INSTALL": "0"}
     try:
-        done = subprocess.run(
-            command,
-            stdin=subprocess.DEVNULL,
-            capture_output=True,
-            text=True,
-            errors="replace",
-            # A look at the versions must not download the toolchain that a project asks for.
-            env={**os.environ, "GOTOOLCHAIN": "local", "RUSTUP_AUTO_INSTALL": "0"},
-            timeout=VERSION_TIMEOUT_S,
-            check=True,
-        )
+        done = running.run(command, VERSION_TIMEOUT_S, environment=environment)
     except (OSError, subprocess.SubprocessError):
         return ""
-    return (done.stdout or done.stderr).strip()
+    return "" if done.returncode else (done.stdout or done.stderr).strip()

@@ -1,4 +1,7 @@
-"""Parses native stack traces from gdb, sanitizers and, since Python 3.14, faulthandler."""
+"""Parses native stack traces from gdb and, since Python 3.14, faulthandler.
+
+Old crash IDs depend on how it reads a sanitizer's frames, so it cannot use `native.frame_lines`.
+"""
 
 from __future__ import annotations
 

@@ -15,7 +15,7 @@ from fuzzfarm.targets.support.uv_program import VARIABLES, find_uv
 from fuzzfarm.targets.toolkit import builds
 
 FLAGS: Final = (
-    "-gdwarf-4",  # with version 5, llvm-addr2line repeats a relative folder in a file's path
+    "-gdwarf-4",  # with version 5, LLVM's symbolizer repeats a relative folder in a file's path
     *("-O1", "-gline-tables-only", "-fno-omit-frame-pointer", "-fno-optimize-sibling-calls"),
     # Two failures could share one call to abort, which has no line and no inlined frames.
     *("-mllvm", "-enable-tail-merge=0"),

@@ -15,13 +15,11 @@ from fuzzfarm.harness.engines.libfuzzer import block_flow
 from fuzzfarm.harness.engines.libfuzzer.block_flow import Instruction
 from fuzzfarm.harness.engines.libfuzzer.coverage_run import Module
 from fuzzfarm.harness.engines.libfuzzer.llvm_tools import output_of, without_hashes
-from fuzzfarm.harness.engines.libfuzzer.symbolizer import find_llvm_symbolizer
+from fuzzfarm.harness.failures.native import symbolizer
 from fuzzfarm.targets.support.errors import MissingError
 
 _PIECE_BYTES: Final = 2 << 20
 """The amount of machine code that is examined at once, which bounds the memory for its text."""
-_ADDRESS: Final = re.compile(r"^0x([0-9a-f]+)\n", re.MULTILINE)
-_FRAME: Final = re.compile(r"(.*)\n(.*?):(\d+|\?)(?::\d+)?(?: \(discriminator \d+\))?\n")
 _GENERATED: Final = re.compile(r"\w+\.module_[cd]tor|_GLOBAL__sub_I_|__cxx_global_|__clang_call_")
 """The names of the functions that the compiler adds."""
 
@@ -55,7 +53,7 @@ def lines_of(module: Module, reached: Collection[int]) -> list[FileHits]:
 
 
 def _named(functions: Collection[Function]) -> tuple[Function, ...]:
-    return tuple(it._replace(name=without_hashes(it.name)) for it in functions if it.name != "??")
+    return tuple(it._replace(name=without_hashes(it.name)) for it in functions if it.name)
 
 
 def _functions(module: Module) -> list[range]:
@@ -78,15 +76,11 @@ def _disassembled(module: Module, functions: Sequence[range]) -> Iterator[list[I
 
 def _frames(module: Module, addresses: Sequence[int]) -> Iterator[tuple[int, str, str, int]]:
     """Yield the function, file and line of each address, and those of the calls that inline it."""
-    tool = _required(find_llvm_symbolizer() or shutil.which("addr2line"), "addr2line")
+    tool = _required(symbolizer.find_program(), "addr2line")
     stdin = "".join(f"{it:#x}\n" for it in addresses)
-    _, *parts = _ADDRESS.split(
-        output_of(tool, "-a", "-i", "-f", "-C", "-e", module.path, stdin=stdin)
-    )
-    for address, frames in zip(parts[::2], parts[1::2], strict=True):
-        for name, file, line in _FRAME.findall(frames):
-            if line not in ("0", "?"):
-                yield int(address, 16), name, file, int(line)
+    output = output_of(*symbolizer.command(tool, module.path), stdin=stdin)
+    for address, symbols in symbolizer.parsed(output):
+        yield from ((address, it.function, it.file, it.line) for it in symbols if it.line)
 
 
 def _required(path: str | None, name: str) -> str:

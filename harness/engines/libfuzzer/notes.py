@@ -3,11 +3,10 @@
 from __future__ import annotations
 
 import functools
-import shutil
 
 from fuzzfarm.harness.engines.libfuzzer import preload
 from fuzzfarm.harness.engines.libfuzzer.binary import Binary
-from fuzzfarm.harness.engines.libfuzzer.symbolizer import find_llvm_symbolizer
+from fuzzfarm.harness.failures.native import symbolizer
 
 
 def note(binary: Binary, *, can_continue: bool, fault: str) -> str:
@@ -35,6 +34,6 @@ def _note(binary: Binary, can_continue: bool, fault: str, finds_leaks: bool) -> 
         )
     if binary.wants_leaks and not finds_leaks:
         remarks.append("leaks are not detected, because LeakSanitizer may not use ptrace here")
-    if not find_llvm_symbolizer() and not shutil.which("addr2line"):
+    if not symbolizer.find_program():
         remarks.append("stacks lack source lines and inlined calls: install llvm-symbolizer")
     return "; ".join(remarks)

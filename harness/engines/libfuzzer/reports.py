@@ -9,18 +9,17 @@ import signal
 from collections.abc import Sequence
 from typing import Final
 
-from fuzzfarm.harness.engines.libfuzzer import stacks, symbolizer
+from fuzzfarm.harness.engines.libfuzzer import stacks
 from fuzzfarm.harness.engines.libfuzzer.binary import Binary
 from fuzzfarm.harness.engines.libfuzzer.preload import Event, Kind
-from fuzzfarm.harness.engines.libfuzzer.stacks import Location
 from fuzzfarm.harness.failures.exit_cause import cause_of
 from fuzzfarm.harness.failures.failure import MAX_TEXT, Failure
 from fuzzfarm.harness.failures.fingerprint import where
+from fuzzfarm.harness.failures.native.frame_lines import FRAME, Location, Symbol, line, unsymbolized
+from fuzzfarm.harness.failures.native.symbolizer import Symbolizer, symbolized
 
 _DEADLY: Final = re.compile(r"==\d+== ?ERROR: libFuzzer: deadly signal\n")
 _ERROR: Final = re.compile(r"SUMMARY: \w+: [\w-]+|panicked at \S+|: Assertion .*")
-_NAMED_FRAME: Final = re.compile(r"#\d+ 0x[0-9a-f]+ in (.+)")
-"""A frame that the sanitizer has symbolized by itself, in order to apply suppressions."""
 _NAMED_FRAMES: Final = 12
 _CACHED_FAILURES: Final = 200
 _ADVICE: Final = re.compile(r"(?m)^(?:MS: \d+ |artifact_prefix=|stat::)(?s:.*)")
@@ -33,7 +32,7 @@ class Reports:
     def __init__(self, binary: Binary) -> None:
         self._binary = binary
         self.functions = stacks.Functions(binary.path, binary.elf)
-        self._symbolizer = symbolizer.Symbolizer(binary.path, self.functions)
+        self._symbolizer = Symbolizer()
         self._parsed: dict[object, Failure] = {}
 
     def key(self, output: str, code: int) -> tuple[object, ...]:
@@ -41,7 +40,9 @@ class Reports:
         errors = tuple(_ERROR.findall(output)[-2:])
         is_overflow = any(error.endswith("stack-overflow") for error in errors)
         stack = self.functions.key(stacks.first_stack(output), is_overflow=is_overflow)
-        return code, errors, stack or tuple(_NAMED_FRAME.findall(output)[:_NAMED_FRAMES])
+        # A sanitizer symbolizes frames by itself in order to apply suppressions.
+        named = (it["rest"] for it in FRAME.finditer(output) if it["named"])
+        return code, errors, stack or tuple(named)[:_NAMED_FRAMES]
 
     def deepen_key(self, stack: Sequence[Location], failure: Failure) -> bool:
         """Extend the key of a stack to the frame that names its failure. Return whether it grew.
@@ -53,20 +54,20 @@ class Reports:
             return False
         source = re.compile(rf"(?:^|/){re.escape(frame.file.rpartition('/')[2])}:{frame.line}\b")
         for depth, location in enumerate(stack, 1):
-            if any(source.search(call.source) for call in self._symbolizer.calls(location)):
+            if any(source.search(call.source) for call in self._symbols_at(location)):
                 return self.functions.deepen(stack, depth)
         return False
 
     def of_exit(self, output: str, code: int) -> Failure:
         """Return the failure that the output of an ended process describes."""
-        return _parsed(self._symbolizer.symbolized(_ADVICE.sub("", output)), code)
+        return _parsed(symbolized(_ADVICE.sub("", output), self._symbols_at), code)
 
     def like_exit(self, output: str, code: int) -> Failure:
         """Return the failure of an ended process, or that of an earlier one with the same stacks.
 
         Parsing a report takes longer than running a fork. Only the name is sure to be right.
         """
-        frames = tuple(it.group("module", "offset") for it in stacks.FRAME.finditer(output))
+        frames = tuple(location for _, location in unsymbolized(output))
         if not frames:
             return self.of_exit(output, code)
         key = (self.key(output, code), frames)
@@ -84,7 +85,8 @@ class Reports:
         elif event.kind == Kind.SIGNAL and event.detail == signal.SIGSEGV:
             error = "AddressSanitizer: SEGV on unknown address"
         before = _DEADLY.split(output)[0]
-        failure = self.of_exit(f"{before}==0==ERROR: {error}\n{stacks.written(stack)}", 1)
+        frames = "".join(line(number, it, Symbol()) for number, it in enumerate(stack))
+        failure = self.of_exit(f"{before}==0==ERROR: {error}\n{frames}", 1)
         if self._binary.prints_stacks:
             return failure
         return dataclasses.replace(failure, text=failure.text.replace("AddressSanitizer: ", ""))
@@ -105,6 +107,19 @@ class Reports:
         """End the symbolizer."""
         self._symbolizer.close()
 
+    def _symbols_at(self, location: Location) -> list[Symbol]:
+        """Return the symbolizer's result, or else the name in the binary's symbol table."""
+        if location.module.startswith("/proc/"):  # the preloaded library is no part of the binary
+            return []
+        is_binary = location.module == self._binary.path
+        # In a stripped binary, the symbolizer would name the nearest exported function.
+        is_stripped = is_binary and self.functions.are_unnamed
+        symbols = [] if is_stripped else self._symbolizer.symbols_at(location)
+        if any(it.function for it in symbols):
+            return symbols
+        names = self.functions.names_at(location.offset) if is_binary else []
+        return [Symbol(min(names, default=""))]
+
     def _of_limit(self, error: str, output: str, samples: Sequence[Sequence[Location]]) -> Failure:
         """Return a failure in the innermost function that all samples of the stack contain.
 
@@ -112,13 +127,13 @@ class Reports:
         """
         samples = samples or [stacks.first_stack(_DEADLY.split(output)[-1])]
         calls = [
-            [(location, call) for location in sample for call in self._symbolizer.calls(location)]
+            [(location, call) for location in sample for call in self._symbols_at(location)]
             for sample in samples
         ]
         common = set.intersection(*({call.function for _, call in it} for it in calls))
         start = next((at for at, (_, call) in enumerate(calls[-1]) if call.function in common), 0)
-        lines = (symbolizer.line(number, *it) for number, it in enumerate(calls[-1][start:]))
-        return _parsed("\n".join((f"==0== ERROR: libFuzzer: {error}", *lines, "")), 1)
+        frames = "".join(line(number, *it) for number, it in enumerate(calls[-1][start:]))
+        return _parsed(f"==0== ERROR: libFuzzer: {error}\n{frames}", 1)
 
 
 def _parsed(text: str, code: int) -> Failure:

@@ -1,4 +1,4 @@
-"""Stacks without symbols: how they are written in reports, and which part identifies a failure."""
+"""Stacks without symbols: where their addresses lie, and which part identifies a failure."""
 
 from __future__ import annotations
 
@@ -6,28 +6,16 @@ import bisect
 import collections
 import re
 from collections.abc import Iterable, Sequence
-from typing import Final, NamedTuple
+from typing import Final
 
+from fuzzfarm.harness.failures.native.frame_lines import Location, unsymbolized
 from fuzzfarm.targets.toolkit.binaries.elf import RUNTIME, Elf
 
-FRAME: Final = re.compile(
-    r"^ *#(?P<number>\d+) (?:0x[0-9a-f]+ +|<null> <null> )"
-    r"\((?P<module>.+?)\+0x(?P<offset>[0-9a-f]+)\)(?: \(BuildId: \w+\))?$\n?",
-    re.MULTILINE,
-)
-"""A frame as the sanitizers print it with `symbolize=0`."""
 _SYSTEM: Final = re.compile(
     r"/lib(?:c|m|pthread|gcc_s|stdc\+\+|c\+\+\w*|clang_rt\..*)\.so[.\d]*$|/ld-linux|^/proc/self/fd/"
 )
 _OWN_FRAMES: Final = 3
 """The number of innermost frames of the code under test that distinguish two failures."""
-
-
-class Location(NamedTuple):
-    """An instruction, as an offset in the binary or in a shared library."""
-
-    module: str
-    offset: int
 
 
 class Modules:
@@ -103,16 +91,8 @@ class Functions:
 def first_stack(report: str) -> list[Location]:
     """Return the first stack in a report."""
     stack: list[Location] = []
-    for frame in FRAME.finditer(report):
-        if stack and frame["number"] == "0":
+    for number, location in unsymbolized(report):
+        if stack and number == 0:
             break
-        stack.append(Location(frame["module"], int(frame["offset"], 16)))
+        stack.append(location)
     return stack
-
-
-def written(stack: Iterable[Location]) -> str:
-    """Return a stack as the sanitizers print it."""
-    return "".join(
-        f"    #{number} {offset:#x}  ({module}+{offset:#x})\n"
-        for number, (module, offset) in enumerate(stack)
-    )

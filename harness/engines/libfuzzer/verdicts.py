@@ -13,9 +13,10 @@ from fuzzfarm.harness.engines.libfuzzer.occurrences import Occurrences
 from fuzzfarm.harness.engines.libfuzzer.preload import Event, Kind
 from fuzzfarm.harness.engines.libfuzzer.runner import Runner
 from fuzzfarm.harness.engines.libfuzzer.session import Session
-from fuzzfarm.harness.engines.libfuzzer.stacks import Location, first_stack
+from fuzzfarm.harness.engines.libfuzzer.stacks import first_stack
 from fuzzfarm.harness.failures.exit_cause import cause_of
 from fuzzfarm.harness.failures.failure import Failure
+from fuzzfarm.harness.failures.native.frame_lines import Location
 
 LOCATING_S: Final = 0.3
 """The time for which an input that is known to hang runs again, to show where it hangs."""

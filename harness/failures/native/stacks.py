@@ -7,6 +7,7 @@ import re
 from collections.abc import Sequence
 
 from fuzzfarm.harness.failures.failure import NATIVE, Frame
+from fuzzfarm.harness.failures.native.frame_lines import FRAME
 from fuzzfarm.harness.failures.native.symbols import function_name
 
 MAX_CALLS = 300
@@ -20,7 +21,6 @@ MAX_PATH = 500
 UNKNOWN = "?"
 """The name of a source file or function that a report does not show."""
 
-_NUMBERED = re.compile(r"#(?P<number>\d{1,6}) +(?:0x[0-9a-f]+ *(?:in )?)?(?P<rest>.*)")
 _BINARY = re.compile(r" ?\((?P<binary>[^()]+)\+0x[0-9a-f]+\)| ?\(<unknown module>\)")
 _SOURCE = re.compile(
     r"(?:^| )(?P<file><null>|(?:/|[A-Za-z]:\\)[^<>]*?|[^\s()<>]*[./][^\s()<>]*?)"
@@ -81,7 +81,7 @@ def sanitizer_stacks(lines: Sequence[str]) -> list[tuple[str, list[Call]]]:
     stacks: list[tuple[str, list[Call]]] = []
     heading, last_number, last_at = "", -1, 0
     for at, line in enumerate(lines):
-        found = _NUMBERED.fullmatch(line)
+        found = FRAME.fullmatch(line)
         # libFuzzer's status lines also begin with a number sign.
         if found is None or " exec/s" in line:
             heading = line or heading
