@@ -11,7 +11,7 @@ import pymysql
 from fuzzfarm.targets.frontends.cluster.clients import locations
 from fuzzfarm.targets.frontends.cluster.interfaces import Node, Rejected, Unreachable
 from fuzzfarm.targets.frontends.cluster.settings import PROMISES, ClusterSettings
-from fuzzfarm.targets.frontends.cluster.suite.replicas import ONE_LEADER, Replicas
+from fuzzfarm.targets.frontends.cluster.suite.replicas import ONE_LEADER, ScenarioReplicas
 from fuzzfarm.targets.frontends.cluster.suite.waiting import Goal, Pending, wait
 from fuzzfarm.targets.sqlite_cluster.failover import changes
 from fuzzfarm.targets.sqlite_cluster.subjects import Implementation
@@ -40,7 +40,7 @@ def cluster_settings(subject: Implementation, count: int) -> ClusterSettings:
     )
 
 
-class ReferenceNodes(Replicas):
+class ReferenceNodes(ScenarioReplicas):
     """Reference nodes, which have a table of their peers and log their role changes."""
 
     successor: Node | None = None
@@ -92,7 +92,7 @@ class ReferenceNodes(Replicas):
         """Raise Violation if a node that has never been primary accepts a write."""
         for node in self.running:
             with contextlib.suppress(Rejected, Unreachable):
-                self._client(node).write("anybody", "takes this")
+                self.client(node).write("anybody", "takes this")
                 if "start primary" not in self.cluster.logs()[node.name]:
                     raise Violation(
                         "failover: a replica accepts a write",

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from fuzzfarm.targets.frontends.cluster.suite import elections
-from fuzzfarm.targets.frontends.cluster.suite.replicas import ONE_LEADER, Replicas
+from fuzzfarm.targets.frontends.cluster.suite.replicas import ONE_LEADER, ScenarioReplicas
 from fuzzfarm.targets.frontends.cluster.suite.waiting import Goal, Pending, wait
 from fuzzfarm.targets.sqlite_cluster.failover.changes import are_healthy
 from fuzzfarm.targets.sqlite_cluster.failover.nodes import ReferenceNodes
@@ -43,7 +43,7 @@ def failover(nodes: ReferenceNodes, scale: float) -> str:
     others = [node for node in nodes.running if node is not nodes.successor]
 
     def poll() -> None:
-        if found := Replicas(nodes.cluster).leaders(others):
+        if found := ScenarioReplicas(nodes.cluster).leaders(others):
             raise Violation(STAYS.failure, found[0].name)
 
     wait(nodes.cluster, STAYS, poll)

@@ -15,7 +15,6 @@ from fuzzfarm.targets.frontends.cluster.clients import locations, user_class
 from fuzzfarm.targets.frontends.cluster.clients.bounded import BoundedClient
 from fuzzfarm.targets.frontends.cluster.clients.resp import RespClient
 from fuzzfarm.targets.frontends.cluster.interfaces import (
-    Client,
     Cluster,
     Node,
     Rejected,
@@ -80,12 +79,6 @@ def connect(cluster: Cluster, node: Node, seconds: float = CALL_S) -> BoundedCli
         return any(other.address == address for other in cluster.nodes)
 
     return BoundedClient(lambda: RespClient(node.address, location, seconds, is_node), seconds)
-
-
-def read_local(client: Client, key: str) -> str | None:
-    """Return the node's own copy of a value."""
-    value: str | None = getattr(client, "read_local", client.read)(key)
-    return value
 
 
 def members(cluster: Cluster, node: Node, seconds: float = CALL_S) -> frozenset[str]:

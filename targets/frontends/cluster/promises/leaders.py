@@ -8,11 +8,11 @@ from __future__ import annotations
 
 import dataclasses
 import itertools
-from collections.abc import Callable, Set
+from collections.abc import Callable, Sequence, Set
 from typing import Final
 
 from fuzzfarm.targets.frontends.cluster.clients import access
-from fuzzfarm.targets.frontends.cluster.interfaces import Cluster, Event
+from fuzzfarm.targets.frontends.cluster.interfaces import Cluster, Event, Node
 from fuzzfarm.targets.frontends.cluster.outcomes import Broken
 from fuzzfarm.targets.frontends.cluster.promises import polling, waiting
 from fuzzfarm.targets.frontends.cluster.settings import ClusterSettings
@@ -27,15 +27,19 @@ ANSWER_S: Final = 2.0
 """The time limit of a poll during faults."""
 
 
-def claims(cluster: Cluster, seconds: float) -> tuple[list[str], dict[str, Exception]]:
+def claims(
+    cluster: Cluster, seconds: float = access.CALL_S, among: Sequence[Node] | None = None
+) -> tuple[list[str], dict[str, Exception]]:
     """Return the names of the running nodes that consider themselves leaders, and the errors."""
-    roles, errors = polling.ask_all(cluster, lambda node: access.is_leader(cluster, node, seconds))
+    roles, errors = polling.ask_all(
+        cluster, lambda it: access.is_leader(cluster, it, seconds), among
+    )
     return [name for name, is_leader in roles.items() if is_leader], errors
 
 
 def poll(cluster: Cluster) -> Broken | None:
     """Return what is wrong, unless all nodes answer and exactly one is the leader."""
-    leaders, errors = claims(cluster, access.CALL_S)
+    leaders, errors = claims(cluster)
     if len(leaders) > 1:
         return _suspicion(tuple(leaders))
     if errors:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import concurrent.futures
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import TypeVar
 
 from fuzzfarm.targets.frontends.cluster.interfaces import Cluster, Node, Rejected, Unreachable
@@ -17,10 +17,13 @@ def running(cluster: Cluster) -> list[Node]:
 
 
 def ask_all(
-    cluster: Cluster, question: Callable[[Node], T]
+    cluster: Cluster, question: Callable[[Node], T], among: Sequence[Node] | None = None
 ) -> tuple[dict[str, T], dict[str, Exception]]:
-    """Return the answers and the errors, each by the node's name."""
-    nodes = running(cluster)
+    """Return the answers and the errors, each by the node's name.
+
+    With `among`, ask only the running nodes in it.
+    """
+    nodes = [node for node in running(cluster) if among is None or node in among]
     with concurrent.futures.ThreadPoolExecutor(max(len(nodes), 1)) as pool:
         futures = {node.name: pool.submit(question, node) for node in nodes}
     answers: dict[str, T] = {}

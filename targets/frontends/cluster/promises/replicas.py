@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import itertools
 import secrets
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Final
 
 from fuzzfarm.targets.frontends.cluster.clients import access
@@ -44,17 +44,20 @@ class Replicas:
         self, keys: Sequence[str], *, is_local: bool = False
     ) -> tuple[Reads, dict[str, Exception]]:
         """Read keys on all nodes. Return the reads, and the errors of the nodes that failed."""
-        now_s = self.cluster.now_s
+        return polling.ask_all(
+            self.cluster,
+            lambda node: {it.key: it for it in self.read_on(node, keys, is_local=is_local)},
+        )
 
-        def read_on(node: Node) -> dict[str, Operation]:
-            client, reads = self.client(node), {}
-            for key in keys:
-                began_s = now_s()
-                value = client.read_local(key) if is_local else client.read(key)
-                reads[key] = Operation(0, node.name, "read", key, value, began_s, now_s(), "ok")
-            return reads
-
-        return polling.ask_all(self.cluster, read_on)
+    def read_on(
+        self, node: Node, keys: Iterable[str], *, is_local: bool = False
+    ) -> Iterator[Operation]:
+        """Read keys on one node, and yield each read at once. Raise Rejected or Unreachable."""
+        client, now_s = self.client(node), self.cluster.now_s
+        for key in keys:
+            began_s = now_s()
+            value = client.read_local(key) if is_local else client.read(key)
+            yield Operation(0, node.name, "read", key, value, began_s, now_s(), "ok")
 
 
 def _silent(errors: Mapping[str, Exception]) -> dict[str, Exception]:

@@ -12,10 +12,16 @@ from typing import Final
 
 from fuzzfarm.targets.frontends.cluster import running
 from fuzzfarm.targets.frontends.cluster.clients import access
-from fuzzfarm.targets.frontends.cluster.interfaces import Cluster, Node, Unreachable
+from fuzzfarm.targets.frontends.cluster.interfaces import Cluster, Node
+from fuzzfarm.targets.frontends.cluster.promises import leaders
 from fuzzfarm.targets.frontends.cluster.settings import ClusterSettings
 from fuzzfarm.targets.frontends.cluster.suite.needs import Scenario
-from fuzzfarm.targets.frontends.cluster.suite.replicas import DURABLE, ONE_LEADER, Replicas, names
+from fuzzfarm.targets.frontends.cluster.suite.replicas import (
+    DURABLE,
+    ONE_LEADER,
+    ScenarioReplicas,
+    names,
+)
 from fuzzfarm.targets.frontends.cluster.suite.waiting import Goal, Pending, wait
 from fuzzfarm.targets.toolkit.oracles import Violation
 
@@ -33,7 +39,7 @@ KEYS: Final = 100
 FEWEST_NODES: Final = 3
 
 
-def election(replicas: Replicas, _scale: float) -> str:
+def election(replicas: ScenarioReplicas, _scale: float) -> str:
     """Check that new nodes discover each other, and that exactly one becomes the leader."""
     replicas.found()
     parts = []
@@ -44,7 +50,7 @@ def election(replicas: Replicas, _scale: float) -> str:
     return ", ".join([*parts, f"{leader.name} leads {elected}"])
 
 
-def replication(replicas: Replicas, scale: float) -> str:
+def replication(replicas: ScenarioReplicas, scale: float) -> str:
     """Check that acknowledged writes reach every node."""
     replicas.found()
     if replicas.promises("one-leader"):
@@ -56,7 +62,7 @@ def replication(replicas: Replicas, scale: float) -> str:
     )
 
 
-def failover(replicas: Replicas, scale: float) -> str:
+def failover(replicas: ScenarioReplicas, scale: float) -> str:
     """Kill the leader right after its writes, check that another takes over, and restart it."""
     count = _keys(scale)
     old = _begin(replicas, count)
@@ -71,7 +77,7 @@ def failover(replicas: Replicas, scale: float) -> str:
     return "; ".join([*parts, *_recovered(replicas, f"{old.name} restarted")])
 
 
-def split_brain(replicas: Replicas, scale: float) -> str:
+def split_brain(replicas: ScenarioReplicas, scale: float) -> str:
     """Leave the leader in a minority, write on both sides, and let the cluster recover."""
     cluster, count = replicas.cluster, _keys(scale / 10)
     old = _begin(replicas, count)
@@ -99,7 +105,7 @@ def split_brain(replicas: Replicas, scale: float) -> str:
     return "; ".join([*parts, *_recovered(replicas, "healed")])
 
 
-def _begin(replicas: Replicas, count: int) -> Node:
+def _begin(replicas: ScenarioReplicas, count: int) -> Node:
     """Start the nodes, write keys before a fault, and return the leader."""
     replicas.found()
     replicas.elect(ONE_LEADER)
@@ -110,7 +116,7 @@ def _begin(replicas: Replicas, count: int) -> Node:
     return leader
 
 
-def _recovered(replicas: Replicas, event: str) -> list[str]:
+def _recovered(replicas: ScenarioReplicas, event: str) -> list[str]:
     """Check the promises after the end of a fault, and return the measurements."""
     leader, took = replicas.elect(ONE_LEADER)
     parts = [f"{event}, {leader.name} is the only leader {took}"]
@@ -139,33 +145,26 @@ def _separate(cluster: Cluster, minority: Sequence[Node], majority: Sequence[Nod
 
 def _step_down(cluster: Cluster, minority: Sequence[Node]) -> str:
     """Wait until the minority has no leader, watch it for a while, and return the times."""
-    followers: set[Node] = set()
+    followers: set[str] = set()
 
     def poll() -> Pending | None:
-        pending = None
-        for node in minority:
-            try:
-                leads = access.is_leader(cluster, node)
-            except Unreachable:  # some nodes answer nothing without a majority
-                continue
-            if not leads:
-                followers.add(node)
-            elif node in followers:
-                raise Violation(MINORITY_ELECTS, f"{node.name}, among {names(minority)}")
-            else:
-                pending = Pending(f"{node.name} still leads")
-        return pending
+        # Some nodes answer nothing without a majority, so an error shows neither role.
+        leading, errors = leaders.claims(cluster, among=minority)
+        if elected := [name for name in leading if name in followers]:
+            raise Violation(MINORITY_ELECTS, f"{elected[0]}, among {names(minority)}")
+        followers.update({node.name for node in minority} - {*leading, *errors})
+        return Pending(f"{leading[-1]} still leads") if leading else None
 
     limit_s = float(cluster.settings.limits.get(STEPPED_DOWN.limit, STEPPED_DOWN.default_s))
     goal = dataclasses.replace(STEPPED_DOWN, stable_s=WATCHED * limit_s)
     return f"{wait(cluster, goal, poll)}, no leader in the minority for {goal.stable_s:g} s"
 
 
-def _has_data(replicas: Replicas) -> bool:
+def _has_data(replicas: ScenarioReplicas) -> bool:
     return replicas.promises("convergence", *DURABLE)
 
 
-def _write(replicas: Replicas, count: int, nodes: Sequence[Node] = ()) -> None:
+def _write(replicas: ScenarioReplicas, count: int, nodes: Sequence[Node] = ()) -> None:
     if _has_data(replicas):
         replicas.write(count, nodes)
 
@@ -191,8 +190,8 @@ def _lacks_for_split(settings: ClusterSettings) -> str:
     return "partitions, or the fault kill or pause"
 
 
-def _on_handle(play: Callable[[Replicas, float], str]) -> Callable[[Cluster, float], str]:
-    return lambda cluster, scale: play(Replicas(cluster), scale)
+def _on_handle(play: Callable[[ScenarioReplicas, float], str]) -> Callable[[Cluster, float], str]:
+    return lambda cluster, scale: play(ScenarioReplicas(cluster), scale)
 
 
 _SAFETY: Final = (("one-leader", *DURABLE),)

@@ -5,16 +5,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
-from fuzzfarm.targets.frontends.cluster.clients import access
-from fuzzfarm.targets.frontends.cluster.interfaces import (
-    Client,
-    Cluster,
-    Node,
-    Rejected,
-    Unreachable,
-)
-from fuzzfarm.targets.frontends.cluster.promises import polling
-from fuzzfarm.targets.frontends.cluster.promises.replicas import DIVERGED, LOST
+from fuzzfarm.targets.frontends.cluster.interfaces import Cluster, Node, Rejected, Unreachable
+from fuzzfarm.targets.frontends.cluster.promises import leaders, polling
+from fuzzfarm.targets.frontends.cluster.promises.replicas import DIVERGED, LOST, Replicas
 from fuzzfarm.targets.frontends.cluster.suite import views
 from fuzzfarm.targets.frontends.cluster.suite.waiting import Goal, Pending, Reached, wait
 from fuzzfarm.targets.toolkit.oracles import Violation
@@ -29,19 +22,18 @@ SPREAD: Final = Goal("an acknowledged write does not reach every node", "replica
 UNREADABLE: Final = "a node does not answer reads"
 
 
-class Replicas:
+class ScenarioReplicas(Replicas):
     """The nodes of one scenario, and the writes that they must have.
 
     A subclass may override methods to demand more than the promises do.
     """
 
     def __init__(self, cluster: Cluster) -> None:
-        self.cluster = cluster
+        super().__init__(cluster)
         self.acknowledged: dict[str, str] = {}
         """The writes that the cluster must have."""
         self._uncertain: list[str] = []
         """The keys that may or may not have a value, but must have the same one on all nodes."""
-        self._clients: dict[Node, Client] = {}
         self._writer: Node | None = None
         self._written = 0
 
@@ -68,12 +60,10 @@ class Replicas:
 
     def leaders(self, nodes: Sequence[Node]) -> list[Node]:
         """Return those of `nodes` that are leaders. Raise Unreachable if one does not answer."""
-        roles, errors = polling.ask_all(
-            self.cluster, lambda node: node in nodes and access.is_leader(self.cluster, node)
-        )
+        found, errors = leaders.claims(self.cluster, among=nodes)
         if errors:
             raise Unreachable(f"no answer from {polling.describe(errors)}")
-        return [node for node in nodes if roles.get(node.name)]
+        return [node for node in nodes if node.name in found]
 
     def elect(self, goal: Goal, nodes: Sequence[Node] = ()) -> tuple[Node, Reached]:
         """Wait until exactly one of `nodes` is the leader. The default is all running nodes.
@@ -113,7 +103,7 @@ class Replicas:
         """Try one write on a node without a majority, and return whether it was acknowledged."""
         key, value = self._next_row()
         try:
-            self._client(node).write(key, value)
+            self.client(node).write(key, value)
         except (Rejected, Unreachable):
             self._uncertain.append(key)
             return False
@@ -133,14 +123,14 @@ class Replicas:
         left = dict(self.acknowledged)
 
         def poll() -> Pending | None:
-            for key, value in list(left.items()):
-                try:
-                    found = self._client(leader).read(key)
-                except (Rejected, Unreachable) as error:
-                    return Pending(f"{leader.name}: {error}", failure=UNREADABLE)
-                if found != value:
-                    return Pending(f"{key} is {found!r} on the leader {leader.name}, not {value!r}")
-                del left[key]
+            try:
+                for read in self.read_on(leader, list(left)):
+                    if read.value != left[read.key]:
+                        found = f"{read.key} is {read.value!r} on the leader {leader.name}"
+                        return Pending(f"{found}, not {left[read.key]!r}")
+                    del left[read.key]
+            except (Rejected, Unreachable) as error:
+                return Pending(f"{leader.name}: {error}", failure=UNREADABLE)
             return None
 
         wait(self.cluster, KEPT, poll)
@@ -151,15 +141,12 @@ class Replicas:
         return wait(self.cluster, SPREAD, lambda: (copies and copies.poll()) or self._difference())
 
     def _difference(self) -> Pending | None:
-        def read(node: Node) -> list[str | None]:
-            return [access.read_local(self._client(node), key) for key in self._uncertain]
-
-        values, errors = polling.ask_all(self.cluster, read)
+        reads, errors = self.read(self._uncertain, is_local=True)
         if errors:
             return Pending(polling.describe(errors), failure=UNREADABLE)
-        for index, key in enumerate(self._uncertain):
-            if len({own[index] for own in values.values()}) > 1:
-                found = ", ".join(f"{own[index]!r} on {name}" for name, own in values.items())
+        for key in self._uncertain:
+            if len({own[key].value for own in reads.values()}) > 1:
+                found = ", ".join(f"{own[key].value!r} on {name}" for name, own in reads.items())
                 return Pending(f"{key} is {found}", failure=DIVERGED)
         return None
 
@@ -169,7 +156,7 @@ class Replicas:
             # Repeating a write is safe, because each key gets only one value.
             for node in sorted(nodes, key=lambda it: it is not self._writer):
                 try:
-                    self._client(node).write(key, value)
+                    self.client(node).write(key, value)
                 except (Rejected, Unreachable) as error:
                     errors.append(f"{node.name}: {error}")
                 else:
@@ -183,11 +170,6 @@ class Replicas:
     def _next_row(self) -> tuple[str, str]:
         self._written += 1
         return f"key-{self._written}", self.value(self._written)
-
-    def _client(self, node: Node) -> Client:
-        if node not in self._clients:
-            self._clients[node] = access.connect(self.cluster, node)
-        return self._clients[node]
 
 
 def names(nodes: Sequence[Node]) -> str:

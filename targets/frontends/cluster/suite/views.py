@@ -9,6 +9,7 @@ from typing import Final
 from fuzzfarm.targets.frontends.cluster.clients import access
 from fuzzfarm.targets.frontends.cluster.interfaces import Cluster, Node, Rejected, Unreachable
 from fuzzfarm.targets.frontends.cluster.promises import membership, polling
+from fuzzfarm.targets.frontends.cluster.promises.replicas import Replicas
 from fuzzfarm.targets.frontends.cluster.promises.waiting import SILENT
 from fuzzfarm.targets.frontends.cluster.suite.waiting import MARKS, Pending
 
@@ -63,13 +64,13 @@ class Copies:
     """The keys that each running node has yet to show in its own copy of the data."""
 
     def __init__(self, cluster: Cluster, entries: Mapping[str, str]) -> None:
-        self._cluster, self._entries = cluster, entries
+        self._replicas, self._entries = Replicas(cluster), entries
         self._sample = list(entries)[:: max(1, len(entries) // SAMPLE)]
         self._missing = {node: dict(entries) for node in polling.running(cluster)}
 
     def poll(self) -> Pending | None:
         """Return None if every node has shown every key."""
-        answers, errors = polling.ask_all(self._cluster, self._read)
+        answers, errors = polling.ask_all(self._replicas.cluster, self._read)
         problems = [*filter(None, answers.values()), *filter(None, [polling.describe(errors)])]
         lacking = sum(key in it for it in self._missing.values() for key in self._sample)
         done = 1 - lacking / (len(self._sample) * len(self._missing))
@@ -78,15 +79,15 @@ class Copies:
     def _read(self, node: Node) -> str:
         """Read the keys that a node has not shown, and describe the first that is still wrong."""
         missing = self._missing[node]
-        with contextlib.closing(access.connect(self._cluster, node)) as client:
+        with contextlib.closing(self._replicas.client(node)):
             for keys in (self._sample, self._entries):
-                wrong = {}
-                for key in [key for key in keys if key in missing]:
+                wrong, unseen = {}, [key for key in keys if key in missing]
+                for read in self._replicas.read_on(node, unseen, is_local=True):
                     # Record each key at once, so that one late reply does not undo the others.
-                    if (value := client.read_local(key)) == missing[key]:
-                        del missing[key]
+                    if read.value == missing[read.key]:
+                        del missing[read.key]
                     else:
-                        wrong[key] = value
+                        wrong[read.key] = read.value
                 if wrong:
                     key, value = next(iter(wrong.items()))
                     return (
