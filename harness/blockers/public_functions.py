@@ -68,8 +68,7 @@ def _exports(module: Measured, symbols: Program) -> list[str]:
 
 def _included(module: Measured, symbols: Program) -> Iterator[str]:
     """Yield the names that `__all__` takes from other modules, as in `__all__ += core.__all__`."""
-    values = (it for it in module.names["__all__"] if isinstance(it, ast.expr))
-    for node in (part for value in values for part in ast.walk(value)):
+    for node in module.export_nodes:
         if isinstance(node, ast.Attribute) and node.attr == "__all__":
             for other in symbols.definitions(node.value, module):
                 yield from other.exported or ()

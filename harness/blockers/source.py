@@ -6,9 +6,9 @@ import ast
 import dataclasses
 import pathlib
 import tokenize
-import warnings
 from collections.abc import Sequence
 
+from fuzzfarm.targets.support.source import trees
 from fuzzfarm.targets.support.source.scopes import Function
 
 
@@ -61,11 +61,11 @@ def last_line(node: ast.AST) -> int:
 def parsed(coverage: FileCoverage, packages: Sequence[str]) -> Source | None:
     """Return the parsed file, or None if it is not valid Python."""
     try:
-        with tokenize.open(coverage.path) as file, warnings.catch_warnings():
-            warnings.simplefilter("ignore")  # such as invalid escape sequences in the subject
+        with tokenize.open(coverage.path) as file:
             text = file.read()
-            tree = ast.parse(text)
-    except (OSError, SyntaxError, ValueError, RecursionError):
+    except (OSError, SyntaxError, ValueError):
+        return None
+    if (tree := trees.parsed(text)) is None:
         return None
     return Source(module_name(coverage.path, packages), tree, text.split("\n"), coverage)
 

@@ -6,17 +6,13 @@ import ast
 import collections
 from collections.abc import Iterable, Iterator
 
+from fuzzfarm.targets.support.source.scopes import Function
+from fuzzfarm.targets.support.source.trees import all_parameters, children
+
 Read = tuple[str, str | None]
 """A global name and the attribute that is read from it, or None if the name is used directly."""
-Function = ast.FunctionDef | ast.AsyncFunctionDef
 _Definition = Function | ast.ClassDef
 _Importing = ast.Import | ast.ImportFrom
-_LEAVES = frozenset(
-    leaf
-    for kind in (ast.expr_context, ast.boolop, ast.operator, ast.unaryop, ast.cmpop)
-    for leaf in kind.__subclasses__()
-) | {ast.Constant}
-"""The types of AST nodes that cannot contain a name."""
 _Comprehension = ast.ListComp | ast.SetComp | ast.DictComp | ast.GeneratorExp
 
 
@@ -58,18 +54,6 @@ def statements(node: ast.AST) -> Iterator[ast.AST]:
                 waiting.extend(below)
 
 
-def _children(node: ast.AST) -> Iterator[ast.AST]:
-    """Yield the child nodes that can contain a name; `ast.iter_child_nodes` is half as fast."""
-    for name in node._fields:
-        value: object = getattr(node, name, None)
-        if isinstance(value, list):
-            for item in value:
-                if isinstance(item, ast.AST) and type(item) not in _LEAVES:
-                    yield item
-        elif isinstance(value, ast.AST) and type(value) not in _LEAVES:
-            yield value
-
-
 def _read(node: ast.AST, known: frozenset[str], found: set[Read]) -> None:
     match node:
         case ast.Attribute(value=ast.Name(id=name), attr=attribute):
@@ -86,9 +70,9 @@ def _read(node: ast.AST, known: frozenset[str], found: set[Read]) -> None:
         case ast.ListComp() | ast.SetComp() | ast.DictComp() | ast.GeneratorExp():
             _read(node.generators[0].iter, known, found)
             targets = binds(generator.target for generator in node.generators)
-            _read_all(_children(node), known | targets, found)
+            _read_all(children(node), known | targets, found)
         case _:
-            _read_all(_children(node), known | _type_parameters(node), found)
+            _read_all(children(node), known | _type_parameters(node), found)
 
 
 def _read_all(nodes: Iterable[ast.AST | None], known: frozenset[str], found: set[Read]) -> None:
@@ -101,7 +85,7 @@ def _read_function(node: Function, known: frozenset[str], found: set[Read]) -> N
     outside = known | _type_parameters(node)
     arguments = node.args
     _read_all([*node.decorator_list, *arguments.defaults, *arguments.kw_defaults], known, found)
-    _read_all([item.annotation for item in _all_parameters(arguments)], outside, found)
+    _read_all([item.annotation for item in all_parameters(arguments)], outside, found)
     _read_all([node.returns], outside, found)
     declared = {
         name for item in statements(node) if isinstance(item, ast.Global) for name in item.names
@@ -110,13 +94,8 @@ def _read_function(node: Function, known: frozenset[str], found: set[Read]) -> N
     _read_all(node.body, inside, found)
 
 
-def _all_parameters(arguments: ast.arguments) -> list[ast.arg]:
-    single = [item for item in (arguments.vararg, arguments.kwarg) if item is not None]
-    return [*arguments.posonlyargs, *arguments.args, *arguments.kwonlyargs, *single]
-
-
 def _parameters(arguments: ast.arguments) -> frozenset[str]:
-    return frozenset(item.arg for item in _all_parameters(arguments))
+    return frozenset(item.arg for item in all_parameters(arguments))
 
 
 def _type_parameters(node: ast.AST) -> frozenset[str]:
@@ -139,7 +118,7 @@ def _bind(node: ast.AST, bound: set[str]) -> None:
             # An except clause or a pattern binds `name`; a mapping pattern binds `rest`.
             named = (getattr(node, "name", None), getattr(node, "rest", None))
             bound.update(item for item in named if isinstance(item, str))
-        for child in _children(node):
+        for child in children(node):
             _bind(child, bound)
 
 

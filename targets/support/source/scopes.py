@@ -9,6 +9,7 @@ import pathlib
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final, Self
 
+from fuzzfarm.targets.support.source import trees
 from fuzzfarm.targets.support.source.imports import Imported, bound_by
 
 Function = ast.FunctionDef | ast.AsyncFunctionDef
@@ -29,10 +30,20 @@ class Scope:
         """Whether this is a class."""
         return isinstance(self.node, ast.ClassDef)
 
-    @property
+    @functools.cached_property
     def is_function(self) -> bool:
         """Whether this is a function or a method."""
         return isinstance(self.node, Function)
+
+    @property
+    def is_method(self) -> bool:
+        """Whether this is a function directly in a class."""
+        return self.is_function and self.parent is not None and self.parent.is_class
+
+    @property
+    def is_static(self) -> bool:
+        """Whether this is a method that can be called without an instance."""
+        return not self.decorators.isdisjoint(("staticmethod", "classmethod"))
 
     @functools.cached_property
     def is_package(self) -> bool:
@@ -60,8 +71,25 @@ class Scope:
     def decorators(self) -> set[str]:
         """The last part of the name of each decorator."""
         nodes = () if isinstance(self.node, ast.Module) else self.node.decorator_list
-        called = (it.func if isinstance(it, ast.Call) else it for it in nodes)
-        return {getattr(it, "id", getattr(it, "attr", "")) for it in called}
+        return {trees.last_name(it.func if isinstance(it, ast.Call) else it) for it in nodes}
+
+    @functools.cached_property
+    def code(self) -> dict[ast.AST, Self]:
+        """The nodes of the body that can contain a name, each with the scope of its names.
+
+        The statements are in order, and the nodes of each are breadth first.
+        """
+        scopes: dict[ast.AST, Self] = {}
+        for statement in self.node.body:
+            scopes[statement] = self
+            waiting: list[ast.AST] = [statement]
+            for node in waiting:
+                if not isinstance(node, ast.Name):
+                    inner = scopes[node].children.get(node, scopes[node])
+                    for child in trees.children(node):
+                        scopes[child] = inner
+                        waiting.append(child)
+        return scopes
 
     @functools.cached_property
     def bindings(self) -> list[tuple[str, Self | Imported | ast.expr]]:
@@ -81,7 +109,10 @@ class Scope:
         """The bindings of each name. A parameter or a loop variable of a function has none."""
         names: dict[str, list[Self | Imported | ast.expr]] = {}
         if isinstance(self.node, Function):
-            names = {name: [] for name in _variables(self.node)}
+            names = {it.arg: [] for it in trees.all_parameters(self.node.args)}
+            for node, scope in self.code.items():
+                if isinstance(node, ast.Name) and isinstance(node.ctx, ast.Store) and scope is self:
+                    names[node.id] = []
         for name, bound in self.bindings:
             if name != "*":
                 names.setdefault(name, []).append(bound)
@@ -98,11 +129,16 @@ class Scope:
         return {it.node: it for _, it in self.bindings if isinstance(it, Scope)}
 
     @functools.cached_property
+    def export_nodes(self) -> list[ast.AST]:
+        """All nodes of the expressions that make up a module's `__all__`."""
+        values = (it for it in self.names.get("__all__", ()) if isinstance(it, ast.expr))
+        return [node for value in values for node in ast.walk(value)]
+
+    @functools.cached_property
     def exported(self) -> list[str] | None:
         """The names in a module's `__all__`, or None if it has none or computes it."""
-        values = [it for it in self.names.get("__all__", ()) if isinstance(it, ast.expr)]
-        parts = [part for value in values for part in ast.walk(value)]
-        if not values or any(isinstance(it, ast.comprehension) for it in parts):
+        parts = self.export_nodes
+        if not parts or any(isinstance(it, ast.comprehension) for it in parts):
             return None
         texts = (it.value for it in parts if isinstance(it, ast.Constant))
         return [name for text in texts if isinstance(text, str) for name in text.split()]
@@ -132,17 +168,6 @@ def statements(body: Sequence[ast.AST]) -> Iterator[ast.AST]:
             waiting += reversed(
                 [it for it in ast.iter_child_nodes(node) if isinstance(it, _BLOCKS)]
             )
-
-
-def _variables(function: Function) -> Iterator[str]:
-    """Yield the parameters of a function, and the names to which it assigns."""
-    yield from (it.arg for it in ast.walk(function.args) if isinstance(it, ast.arg))
-    waiting: list[ast.AST] = list(function.body)
-    for node in waiting:
-        if isinstance(node, ast.Name):
-            yield from [node.id] if isinstance(node.ctx, ast.Store) else ()
-        elif not isinstance(node, (ast.ClassDef, ast.FunctionDef, ast.AsyncFunctionDef)):
-            waiting += ast.iter_child_nodes(node)
 
 
 def _assigned(node: ast.AST) -> Iterable[tuple[str, ast.expr]]:

@@ -98,8 +98,7 @@ class Symbols(abc.ABC, Generic[S]):
 
     def _passed_on(self, module: S) -> list[S]:
         # `__all__` may be composed of those of other modules, and then lists only its own part.
-        parts = (it for it in module.names.get("__all__", ()) if isinstance(it, ast.expr))
-        is_composed = any(isinstance(it, ast.Attribute) for part in parts for it in ast.walk(part))
+        is_composed = any(isinstance(it, ast.Attribute) for it in module.export_nodes)
         return self._stars(module) if is_composed or not module.exported else []
 
     def _providing(self, module: S, name: str) -> list[S]:

@@ -8,11 +8,11 @@ import contextlib
 import enum
 import re
 import textwrap
-import warnings
 from collections.abc import Iterator
 from typing import Final
 
 from fuzzfarm.targets.support.secret_detector import is_secret_identifier
+from fuzzfarm.targets.support.source.trees import last_name, parsed
 
 MOST_BYTES: Final = 4096
 """The size of the largest seed."""
@@ -49,22 +49,6 @@ class Rank(enum.IntEnum):
 Found = Iterator[tuple[Rank, str | bytes]]
 _Values = dict[str, list[ast.expr]]
 """The expressions that are assigned to each name."""
-
-
-def parsed(source: str) -> ast.Module | None:
-    """Return the syntax tree of some code, or None if it is not valid Python."""
-    try:
-        with warnings.catch_warnings(action="ignore"):  # invalid escapes are not our concern
-            return ast.parse(source)
-    except (SyntaxError, ValueError, RecursionError, MemoryError):
-        return None
-
-
-def last_name(node: ast.AST) -> str:
-    """Return `c` for the expressions `c` and `a.b.c`, and otherwise ""."""
-    if isinstance(node, ast.Attribute):
-        return node.attr
-    return node.id if isinstance(node, ast.Name) else ""
 
 
 def in_code(tree: ast.Module, qualname: str) -> Found:

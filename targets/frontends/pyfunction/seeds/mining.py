@@ -17,6 +17,7 @@ from fuzzfarm.targets.frontends.pyfunction.seeds import literals
 from fuzzfarm.targets.frontends.pyfunction.seeds.files import Files, text_in
 from fuzzfarm.targets.frontends.pyfunction.seeds.literals import MOST_BYTES, Found, Rank
 from fuzzfarm.targets.support.secret_detector import is_secret_file, kind_in
+from fuzzfarm.targets.support.source import trees
 
 MOST_SEEDS: Final = 400
 QUOTAS: Final = {Rank.ARGUMENT: 250, Rank.NEARBY: 80, Rank.FILE: 80, Rank.OTHER: 120}
@@ -55,10 +56,10 @@ class Miner:
     def _values(self, package: str | None) -> Found:
         top = self.module.partition(".")[0]
         for text in self._texts(self.files.tests, top):
-            if tree := literals.parsed(text):
+            if tree := trees.parsed(text):
                 yield from literals.in_code(tree, self.qualname)
         for text in self._texts(self.files.code, ">>>"):
-            if tree := literals.parsed(text):
+            if tree := trees.parsed(text):
                 yield from literals.in_docstrings(tree, self.qualname)
         for text in (readme_of(package), *self._texts(self.files.documents, top)):
             yield from literals.in_prose(text[:MOST_PARSED_BYTES], self.qualname)

@@ -6,14 +6,13 @@ import ast
 import dataclasses
 import itertools
 import re
-from collections.abc import Iterator
 from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.seeds.literals import last_name
 from fuzzfarm.targets.frontends.pyfunction.suggesting.candidates import parameters
 from fuzzfarm.targets.frontends.pyfunction.suggesting.symbols import Definition, Package, Symbol
 from fuzzfarm.targets.support.source.graphs import reachable
 from fuzzfarm.targets.support.source.scopes import Function, Scope
+from fuzzfarm.targets.support.source.trees import last_name
 
 DEPTH: Final = 4
 """The number of nested calls that are searched for side effects."""
@@ -87,8 +86,8 @@ class CallGraph:
             found[start.owner] = Definition(start.owner)
 
         def used(scope: Scope) -> list[Scope]:
-            methods = self._package.methods(scope).values()
-            others = methods if scope.is_class else self._of(found[scope]).used
+            methods = self._package.methods
+            others = methods(scope).values() if scope.is_class else self._of(found[scope]).used
             # A method that several classes inherit counts once, for the first of them.
             return [found.setdefault(it.scope, it).scope for it in others]
 
@@ -121,29 +120,24 @@ class CallGraph:
 
     def _read(self, function: Definition) -> _Body:
         scope, owner, infer = function.scope, function.owner, self._package.infer
-        nodes = [pair for statement in scope.node.body for pair in _walk(statement, scope)]
+        nodes = scope.code.items()
         defaults = scope.node.args.defaults if isinstance(scope.node, Function) else []
         mentioned = (
             infer(node, inner, owner)
-            for node, inner in (*nodes, *((it, scope.module) for it in defaults))
-            if isinstance(node, ast.Name | ast.Attribute) and last_name(node) not in ("self", "cls")
+            for node, inner in itertools.chain(nodes, ((it, scope.module) for it in defaults))
+            if isinstance(node, (ast.Name, ast.Attribute))
+            and last_name(node) not in ("self", "cls")
         )
         return _Body(
             [(it, infer(it.func, inner, owner)) for it, inner in nodes if isinstance(it, ast.Call)],
             [it for it, _ in nodes if isinstance(it, ast.Assign)],
-            [it for it in mentioned if isinstance(it, Definition) and _is_separate(it.scope)],
+            [
+                it
+                for it in dict.fromkeys(mentioned)
+                if isinstance(it, Definition) and _is_separate(it.scope)
+            ],
             sum(isinstance(it, ast.stmt) for it, _ in nodes),
         )
-
-
-def _walk(root: ast.AST, scope: Scope) -> Iterator[tuple[ast.AST, Scope]]:
-    """Yield the nodes of a tree, each with the scope in which its names are looked up."""
-    waiting = [(root, scope)]
-    for node, outer in waiting:
-        yield node, outer
-        if not isinstance(node, ast.Name):
-            inner = outer.children.get(node, outer)
-            waiting += [(it, inner) for it in ast.iter_child_nodes(node)]
 
 
 def _is_separate(scope: Scope) -> bool:

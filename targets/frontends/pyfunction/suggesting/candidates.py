@@ -43,7 +43,7 @@ class Candidate:
     @property
     def needs_instance(self) -> bool:
         """Whether it is an ordinary method that is named through its class."""
-        return "." in self.qualname and self.body is not None and not _is_static(self.body)
+        return "." in self.qualname and self.body is not None and not self.body.scope.is_static
 
     @property
     def docstring(self) -> str:
@@ -110,12 +110,8 @@ def _named(package: Package, module: Scope, name: str) -> Iterator[Candidate]:
             "setter",
             "abstractmethod",
         }
-        if not is_hidden and (can_create or _is_static(method)):
+        if not is_hidden and (can_create or method.scope.is_static):
             yield Candidate(module, f"{name}.{member}", method, is_imported=is_imported)
-
-
-def _is_static(method: Definition) -> bool:
-    return bool(method.scope.decorators & {"staticmethod", "classmethod"})
 
 
 def _is_compiled(package: Package, dotted: str) -> bool:

@@ -66,7 +66,7 @@ def inverse_of(candidate: Candidate, package: Package) -> str | None:
                 return qualname
             continue
         positional, required = parameters(body)
-        is_method = "." in qualname and not body.scope.decorators & {"staticmethod", "classmethod"}
+        is_method = "." in qualname and not body.scope.is_static
         fits = not required if is_method else bool(positional) and len(required) <= 1
         other = Candidate(candidate.module, qualname, body)
         reformats = "parse" in candidate.last and hint_of(main_parameter(other)) == "str"

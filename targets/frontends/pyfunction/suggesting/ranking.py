@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import gc
 import pathlib
 from collections.abc import Iterator, Sequence
 from typing import Final
@@ -41,6 +42,17 @@ class Suggestion:
 
 def rank(sources: Sequence[Source]) -> list[Suggestion]:
     """Return the suggestions for some packages, best first, including the unsafe ones."""
+    # All syntax trees live until the end, so collections would only scan them again and again.
+    was_collecting = gc.isenabled()
+    gc.disable()
+    try:
+        return _rank(sources)
+    finally:
+        if was_collecting:
+            gc.enable()
+
+
+def _rank(sources: Sequence[Source]) -> list[Suggestion]:
     tops = list(dict.fromkeys(it.top for it in sources))
     found = files.of_packages(tops)
     package = Package(pair for top in tops for pair in _modules(top, found.code))

@@ -9,9 +9,9 @@ from collections.abc import Iterable, Iterator
 from typing import Final, NamedTuple
 
 from fuzzfarm.targets.frontends.pyfunction.seeds.files import text_in
-from fuzzfarm.targets.frontends.pyfunction.seeds.literals import last_name, parsed
 from fuzzfarm.targets.support.source.scopes import Function, Scope
 from fuzzfarm.targets.support.source.symbols import Symbols, Value
+from fuzzfarm.targets.support.source.trees import last_name, parsed
 
 MOST_BYTES: Final = 400_000
 """The size above which a module is assumed to hold tables rather than code."""
@@ -132,8 +132,7 @@ class Package(Symbols[Scope]):
             return self.infer(found.node, found.scope, owner)
         if isinstance(found, str):
             return found
-        is_method = found.is_function and found.parent is not None and found.parent.is_class
-        return Definition(found, found.parent if is_method else None)
+        return Definition(found, found.parent if found.is_method else None)
 
 
 def _is_compiled(found: Definition | str) -> bool:
