@@ -59,7 +59,8 @@ class Package(Symbols[Scope]):
             # The last definition counts, but the first value of a variable shows its type.
             found = [self._inferred(it, owner) for it in meanings[:: 1 if is_variable else -1]]
             # Of a compiled function and its fallback in Python, the one with source is preferred.
-            self._known[key] = min(filter(None, found), key=_is_compiled, default=None)
+            usable: list[Definition | str] = [it for it in found if it]
+            self._known[key] = min(usable, key=_is_compiled) if usable else None
         return self._known[key]
 
     def infer(self, node: ast.AST | None, scope: Scope, owner: Scope | None = None) -> Symbol:
