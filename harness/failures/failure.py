@@ -211,7 +211,7 @@ def qualified(cls: type) -> str:
 def from_exception(error: BaseException) -> Failure:
     """Return the failure for a live exception, including its chain and the members of groups."""
     failure = dataclasses.replace(_describe(error, set(), 0), text=_text(error))
-    evidence = error.__dict__.get("evidence")
+    evidence = getattr(error, "__dict__", {}).get("evidence")  # a compiled class may have none
     has_evidence = isinstance(evidence, trial_evidence.Evidence)
     return dataclasses.replace(failure, evidence=evidence) if has_evidence else failure
 
