@@ -92,8 +92,10 @@ def fuzzed(tmp_path_factory: pytest.TempPathFactory) -> tuple[Farm, Done]:
         """
         crashes = farm.crashes.values()
         others = [one for one in crashes if "falling" not in one["title"] and one["state"] != "new"]
-        idle_pids, last = pids("nothing.txt"), pids("falling.txt")[-1:]
-        had_turns = last == idle_pids[-1:] != [] and idle_pids.count(last[0]) > MANY
+        idle_pids = pids("nothing.txt")
+        last = idle_pids[-1] if idle_pids else ""
+        # Replays write to the second file too, so the worker need not be the last one in it.
+        had_turns = last in pids("falling.txt") and idle_pids.count(last) > MANY
         return had_turns and len(others) == len(FAILING) - 1
 
     done = farm.hunt(*arguments, deaths=2 * DEATHS, until=is_enough)
