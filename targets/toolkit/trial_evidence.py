@@ -86,7 +86,7 @@ class Evidence:
             "schedule": self.schedule,
             "operations": [it._asdict() for it in self.operations],
             "timeline": [it._asdict() for it in self.timeline],
-            "logs": dict(self.logs),
+            "logs": [[*log] for log in self.logs],
         }
 
 
@@ -96,7 +96,7 @@ def from_record(record: Mapping[str, Any]) -> Evidence:
         tuple(map(str, record["schedule"])),
         tuple(map(_moment, record["operations"])),
         tuple(map(_moment, record["timeline"])),
-        tuple((str(name), str(log)) for name, log in dict(record["logs"]).items()),
+        tuple((str(name), str(log)) for name, log in record["logs"]),
     )
 
 

@@ -417,7 +417,7 @@ class AtherisWorker:
         ways = 16 if isinstance(check, Fuzz) and check.rarely_blurred else 4
         usual = mixed(self._grammar, ways, bytewise)
         if described is not None and self._grammar is None:
-            head = HarnessSettings.of(described.settings).head_bytes
+            head = HarnessSettings.of(described.settings).head_bytes if self._harness else 0
             path = self._spec.dictionary
             entries = dictionaries.read(pathlib.Path(path)) if path else ()
             usual = WordMutator(self._loaded.own, self._spec.seed, head, entries).mixed_with(usual)

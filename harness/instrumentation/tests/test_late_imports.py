@@ -115,7 +115,7 @@ def test_an_endless_import_is_a_hang_and_leaves_no_half_of_a_package(
     farm = write(tmp_path, {"toy/__init__.py": package, "toy/part.py": "ANSWER = 42"})
     script = """
         import os
-        from fuzzfarm.harness.workers import import_time as patience
+        from fuzzfarm.harness.workers.timing import import_time as patience
         from fuzzfarm.harness.workers.timing.watchdog import Watch
         from fuzzfarm.harness.failures.failure import Hang
         patience.LOADING_S = 0.1

@@ -41,7 +41,7 @@ def test_a_request_survives_json(given: RunRequest) -> None:
 
 
 def test_every_option_is_a_field_or_chooses_the_output() -> None:
-    assert {option.name for option in command.params if option.expose_value} ^ FIELDS == {
+    assert {option.name for option in command.params if option.name != "alias"} ^ FIELDS == {
         "as_json",
         "every_crash",
         "junit",
