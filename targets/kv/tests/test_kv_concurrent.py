@@ -28,8 +28,8 @@ def test_a_race_is_found(name: str, plan) -> None:
         with pytest.raises(
             Violation, match="concurrent: no sequential order of the commands explains"
         ):
-            for _ in range(20):  # a race needs luck, above all on a busy machine
-                check.check(plan, pair)
+            # A race needs luck, above all on a busy machine.
+            [check.check(plan, pair) for _ in range(20)]
         pair.networked.stop()
 
 
