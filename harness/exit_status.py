@@ -50,7 +50,7 @@ def is_full(error: Exception) -> bool:
     return any(f"[Errno {number}]" in last for number in _FULL)
 
 
-def mishap(error: Exception) -> str:
+def system_problem(error: Exception) -> str:
     """Return a one-line message for an error that is not a bug in fuzzfarm, or else "".
 
     Such errors include a full disk and missing permissions, also when a child process hit them.
@@ -72,9 +72,9 @@ def run(command: click.Command, args: Sequence[str] | None = None) -> int:
     """Run a click command with `args` (default: `sys.argv`) and return its exit code.
 
     This function never raises. If the command returns an int, that is the exit code. A `FarmError`,
-    or a system error that `mishap` recognizes, is printed as one line on stderr and exits with the
-    error's code. A usage error exits with code 2. Any other exception is a bug in fuzzfarm, which
-    prints a traceback and exits with code 70. All output is masked and escaped (see
+    or a system error that `system_problem` recognizes, is printed as one line on stderr and exits
+    with the error's code. A usage error exits with code 2. Any other exception is a bug in
+    fuzzfarm, which prints a traceback and exits with code 70. All output is masked and escaped (see
     `output_streams`).
     """
     descriptors.open_closed_streams()
@@ -110,7 +110,7 @@ def _exit_code(command: click.Command, args: Sequence[str] | None) -> int:
             return _discard_stdout()
         return leave.code if isinstance(leave.code, int) else int(leave.code is not None)
     except Exception as error:  # anything but a system error is a bug in fuzzfarm
-        if message := mishap(error):
+        if message := system_problem(error):
             _print_error(f"{name}: {message}")
             _drop_unwritten()
             return FarmError.exit_code

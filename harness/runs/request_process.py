@@ -131,14 +131,14 @@ def _report(error: Exception, output: Output) -> int:
     import json
     import traceback
 
-    from fuzzfarm.harness.exit_status import BROKEN, mishap
+    from fuzzfarm.harness.exit_status import BROKEN, system_problem
     from fuzzfarm.targets.support.errors import FarmError
     from fuzzfarm.targets.support.secrets import masking
 
     signals.hold()
     if isinstance(error, FarmError):
         message, code = " ".join(str(error).split()), error.exit_code
-    elif message := mishap(error):
+    elif message := system_problem(error):
         code = FarmError.exit_code
     else:
         message, code = "".join(traceback.format_exception(error)), BROKEN

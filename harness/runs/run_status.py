@@ -8,7 +8,7 @@ from typing import NamedTuple, Protocol
 
 from fuzzfarm.harness.events.event_log import NAME
 from fuzzfarm.harness.events.events import CrashFound, RunFinished
-from fuzzfarm.harness.exit_status import BROKEN, INTERRUPTED, is_full, mishap
+from fuzzfarm.harness.exit_status import BROKEN, INTERRUPTED, is_full, system_problem
 from fuzzfarm.harness.planning.options import Options
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 
@@ -90,7 +90,7 @@ def sorted_crashes(found: Mapping[str, CrashFound], options: Options) -> SortedC
 
 def cause_of(error: Exception, folder: pathlib.Path) -> tuple[str, Exception]:
     """Return the reason to report for a run that `error` ended, and the exception to raise."""
-    if mishap(error):
+    if system_problem(error):
         return "full" if is_full(error) else "surroundings", error
     if not (folder / NAME).exists():
         return "surroundings", FarmError(

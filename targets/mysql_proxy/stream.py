@@ -17,7 +17,7 @@ from fuzzfarm.targets.mysql.reference.results import Row
 from fuzzfarm.targets.mysql_proxy import line as wire
 from fuzzfarm.targets.mysql_proxy.client import Answer, Client, give_way
 from fuzzfarm.targets.mysql_proxy.rig import Rig, remarked
-from fuzzfarm.targets.mysql_proxy.tap import LATE_S, Mishap, Way
+from fuzzfarm.targets.mysql_proxy.tap import LATE_S, ReplyFault, Way
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 POOL: Final = 2
@@ -120,11 +120,13 @@ async def _read_at_once(rig: Rig, clients: list[Client]) -> None:
     taps = rig.stand.taps if rig.stand.pool else ()
     markers = [f"mark-9{number}-00" for number in range(len(clients))]
     for tap in taps:
-        tap.mishaps |= {marker.encode(): Mishap("answers", (), 0) for marker in markers}
+        tap.reply_faults |= {marker.encode(): ReplyFault("answers", (), 0) for marker in markers}
         tap.gate.clear()
     for client, marker in zip(clients, markers, strict=True):
         await client.send(wire.QUERY + query("one row", 1, marker)[0].encode())
-    while taps and any(all(marker.encode() in tap.mishaps for tap in taps) for marker in markers):
+    while taps and any(
+        all(marker.encode() in tap.reply_faults for tap in taps) for marker in markers
+    ):
         await asyncio.sleep(0.001)  # the rig reports a hang if this never ends
     for tap in taps:
         tap.gate.set()
@@ -148,7 +150,7 @@ async def _exchange(rig: Rig, client: Client, marker: str, exchange: Exchange) -
     if way == "says it twice" and exchange.size not in SMALL:
         way = "answers"  # the duplicate would not arrive together with the reply
     for tap in rig.stand.taps:
-        tap.mishaps[marker.encode()] = Mishap(way, exchange.cuts, exchange.percent)
+        tap.reply_faults[marker.encode()] = ReplyFault(way, exchange.cuts, exchange.percent)
     text, rows = query(exchange.shape, exchange.size, marker)
     if exchange.shape == "in a transaction":
         await client.rows("BEGIN")

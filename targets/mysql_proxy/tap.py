@@ -22,7 +22,7 @@ Way = Literal["answers", "is late", "dies", "says it twice"]
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Mishap:
+class ReplyFault:
     """A failure to inject into one reply, which is sent in chunks of the sizes in `cuts`."""
 
     way: Way
@@ -37,14 +37,14 @@ class Tap:
     def __init__(self, server: wire.Address) -> None:
         self.server = server
         self.relays: list[Relay] = []
-        self.mishaps: dict[bytes, Mishap] = {}
+        self.reply_faults: dict[bytes, ReplyFault] = {}
         """The failure to inject once into a reply, keyed by a marker in the query."""
         self.tasks: set[asyncio.Task[None]] = set()
         self.most = 0
         """The highest number of connections that were in use at once."""
         self.moved_bytes = 0
         self.gate = asyncio.Event()
-        """An event that holds back the replies listed in `mishaps` until it is set."""
+        """An event that holds back the replies listed in `reply_faults` until it is set."""
         self.gate.set()
 
     @property
@@ -66,7 +66,7 @@ class Tap:
             relay.end()
         self.gate.set()
         await asyncio.gather(*self.tasks)
-        self.relays, self.mishaps, self.most = [], {}, 0
+        self.relays, self.reply_faults, self.most = [], {}, 0
 
 
 class Relay(asyncio.Protocol):
@@ -113,7 +113,7 @@ class Relay(asyncio.Protocol):
         if self._held is None:
             self._write(data)
         elif self._held.is_complete(data):
-            self._spawn(self._spoil(bytes(self._held.data), self._held.mishap))
+            self._spawn(self._spoil(bytes(self._held.data), self._held.reply_fault))
             self._held = None
 
     def end(self) -> None:
@@ -136,22 +136,24 @@ class Relay(asyncio.Protocol):
             case wire.RESET | wire.CHANGE_USER:
                 self.statements.clear()
             case wire.QUERY:
-                if marker := next((marker for marker in tap.mishaps if marker in command), None):
-                    self._held = _Held(tap.mishaps.pop(marker))
+                if marker := next(
+                    (marker for marker in tap.reply_faults if marker in command), None
+                ):
+                    self._held = _Held(tap.reply_faults.pop(marker))
 
-    async def _spoil(self, reply: bytes, mishap: Mishap) -> None:
+    async def _spoil(self, reply: bytes, reply_fault: ReplyFault) -> None:
         await self._tap.gate.wait()
-        at = len(reply) * mishap.percent // 100
-        for piece in pieces(reply[:at], mishap.cuts):
+        at = len(reply) * reply_fault.percent // 100
+        for piece in pieces(reply[:at], reply_fault.cuts):
             self._write(piece)
             await give_way()
-        if mishap.way == "dies":
+        if reply_fault.way == "dies":
             self.end()
-        elif mishap.way == "is late":
+        elif reply_fault.way == "is late":
             await asyncio.sleep(LATE_S)
         # The duplicate is sent together with the end of the reply. If it arrived after the next
         # command, no proxy could distinguish it from a real reply.
-        self._write(reply[at:] + (reply if mishap.way == "says it twice" else b""))
+        self._write(reply[at:] + (reply if reply_fault.way == "says it twice" else b""))
 
     def _write(self, data: bytes) -> None:
         if not self._near.is_closing():
@@ -190,8 +192,8 @@ class _Far(asyncio.Protocol):
 class _Held:
     """A reply that is buffered until it is complete."""
 
-    def __init__(self, mishap: Mishap) -> None:
-        self.mishap = mishap
+    def __init__(self, reply_fault: ReplyFault) -> None:
+        self.reply_fault = reply_fault
         self.data = bytearray()
         self._packets = PacketReader()
         self._reader = results.read_reply([], binary=False)

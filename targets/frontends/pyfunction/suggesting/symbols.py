@@ -44,7 +44,11 @@ class Package(Symbols[Scope]):
         self._methods: dict[Scope, dict[str, Definition]] = {}
         self._known: dict[tuple[Scope, str, Scope | None], Symbol] = {}
 
-    def module(self, name: str, near: Scope | None = None) -> Scope | None:  # noqa: ARG002
+    def module(
+        self,
+        name: str,
+        near: Scope | None = None,  # noqa: ARG002 - the base class passes it; names are unique here
+    ) -> Scope | None:
         """Return a module by its dotted name."""
         if name in self.files and name not in self._modules:
             self._modules[name] = _read(name, self.files[name])
