@@ -1,6 +1,6 @@
 """The folders where workers write new inputs until the supervisor moves them to the corpus.
 
-Each worker has its own folder, which libFuzzer lists every second. That folder stays small no
+Each worker has its own folder, which a libFuzzer binary lists every second. It stays small no
 matter how large the corpus is. The next run picks up the inputs that a killed run left.
 """
 

@@ -34,8 +34,8 @@ def stage_seeds(
     """Link the usable seed files in the folders `sources` into the folder `into`.
 
     Return the paths of the seeds larger than `large_bytes`, and a message for each file that is too
-    big for the check or unreadable. Large seeds are not linked, because libFuzzer would grow its
-    inputs to the length of the longest seed. With `may_defer`, only a sample of a large number of
+    big for the check or unreadable. Large seeds are not linked, because they would make every
+    execution slower. With `may_defer`, only a sample of a large number of
     seeds is staged, and the others are listed for later.
     """
     into.mkdir(parents=True, exist_ok=True)

@@ -281,6 +281,16 @@ class RejectionCount(TypedDict):
     count: int
 
 
+class StrategyTotals(TypedDict):
+    """The time of one strategy of the search, the inputs that it added, and its new failures."""
+
+    name: str
+    effort_s: float
+    executions: int
+    inputs: int
+    crashes: int
+
+
 class JobFinished(NamedTuple):
     """The final statistics of a job. The lanes of a check all have the same estimate."""
 
@@ -322,6 +332,7 @@ class JobFinished(NamedTuple):
     """See `Progress`."""
     plateau_s: float | None = None
     """The duration of `--until-plateau` if that stopped the job, and otherwise None."""
+    strategies: tuple[StrategyTotals, ...] = ()
 
 
 class RunFinished(NamedTuple):

@@ -19,7 +19,7 @@ _MACHINERY: Final = (
 """The modules whose calls are never examined. The last two generate code from validated names."""
 _WATCH: Final = "fuzzfarm.harness.injection.watch"
 """The module whose frame begins an execution."""
-_WORKERS: Final = ("fuzzfarm.harness.engines.atheris.mutator", "fuzzfarm.harness.workers.loading")
+_WORKERS: Final = ("fuzzfarm.harness.search.own_mutators", "fuzzfarm.harness.workers.loading")
 """The modules that call a user's code outside of executions."""
 _CALLEE: Final = "fuzzfarm.targets.frontends.pyfunction.callee"
 """The module that calls a function that the user has named."""

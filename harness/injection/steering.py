@@ -100,7 +100,17 @@ class Steering:
         """Return whether an injection has been found at a site."""
         return key in self._sites and self._sites[key].is_proven
 
+    @property
+    def has_sinks(self) -> bool:
+        """Whether a canary at a random position could reach a sink that is not proven yet."""
+        is_open = any(not site.is_proven for site in self._sites.values())
+        return is_open or any(module in sys.modules for module in self._unseen)
+
     def probe(self, values: Callable[[], Values], seed: int) -> Values | None:
+        """Return a planned probe, at times a random one, or None."""
+        return self.next_probe(values, seed) if self.waiting or seed % RANDOM_EVERY == 0 else None
+
+    def next_probe(self, values: Callable[[], Values], seed: int) -> Values | None:
         """Return the next probe, or None. `values` returns any input from the corpus."""
         while self.waiting:
             site, probes = self.waiting.popleft()
@@ -108,7 +118,7 @@ class Steering:
             if made is not None:
                 self.waiting.append((site, probes))
                 return made
-        return self._random(values(), seed) if seed % RANDOM_EVERY == 0 else None
+        return self._random(values(), seed)
 
     @contextlib.contextmanager
     def probing(self) -> Iterator[None]:

@@ -5,16 +5,14 @@ tenth of that time:
 
     branch.hits = MORE[branch.hits]
 
-After each execution the counts are copied to libFuzzer's counters, which are the only ones that
-libFuzzer reads. A subject has many more branches than its inputs reach, so only the branches that
-some execution has reached are cleared and copied, in the order of their discovery. Generated code
-without loops does this in groups. Branches that were discovered together tend to be idle together,
-and an idle group is not copied.
+A subject has many more branches than its inputs reach, so only the branches that some execution has
+reached are cleared and read, in the order of their discovery. Generated code without loops does
+this in groups. A branch that is not an integer yet reports its own first hit, so an execution that
+takes only known branches needs neither step.
 """
 
 from __future__ import annotations
 
-import ctypes
 import dataclasses
 import functools
 import types
@@ -30,27 +28,27 @@ GROUP: Final = 30
 
 Python builds a longer tuple item by item, which is slow.
 """
-_ALL: Final = slice(None)
 
 
 class Branch:
-    """The counter of one branch. `number` is the index of the libFuzzer counter reserved for it."""
+    """The counter of one branch. `number` identifies it in this process."""
 
-    __slots__ = ("hits", "number")
+    __slots__ = ("hits", "number", "place")
 
     def __init__(self, number: int) -> None:
         self.number = number
+        self.place = -1
+        """The index among the reached branches, or -1."""
         self.hits: Any = self
-        """The hit count in the current execution, or the branch itself until an execution has
-        reached it.
+        """The hit count in the current execution, or the branch itself while its next hit is to be
+        reported.
         """
 
     def __index__(self) -> int:
-        """Register the branch as discovered and return 0.
-
-        `MORE[branch.hits]` calls this on the first hit.
-        """
-        _found.append(self)
+        """Report a hit and return 0. `MORE[branch.hits]` calls this."""
+        news.append(self)
+        if self.place < 0:
+            _found.append(self)
         return 0
 
     def __reduce__(self) -> tuple[Callable[[int], Branch], tuple[int]]:
@@ -62,18 +60,12 @@ class Branch:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class _Group:
-    """A group of reached branches that are copied to consecutive libFuzzer counters."""
+    """A group of reached branches that are cleared and read together."""
 
     clear: Callable[[], None]
     read: Callable[[], tuple[int, ...]]
     idle: tuple[int, ...]
     """The result of `read` if none of the branches was taken."""
-    counters: memoryview
-    capacity: memoryview
-    """The counters of the group's branches, followed by free counters for branches that join
-    later."""
-    first: int
-    """The index of the group's first branch in `_reached`."""
 
 
 _files: Final[dict[tuple[str, int], list[Branch]]] = {}
@@ -82,16 +74,13 @@ _found: Final[list[Branch]] = []
 """The branches that were just reached for the first time and are not in a group yet."""
 newly_reached: Final[Sized] = _found
 """A live view that is not empty if the current execution has reached a new branch."""
+news: Final[list[Branch]] = []
+"""The branches that have reported a hit since the last `take_news`."""
 _reached: Final[list[Branch]] = []
-_known: Final[set[Branch]] = set()
-"""A set of the branches in `_reached`, for fast membership tests."""
 _groups: Final[list[_Group]] = []
-_taken: Final[dict[int, int]] = {}
-"""The number of each file's counters that are assigned to groups, keyed by the file's first
-counter.
-"""
-_start = 0
-"""The address of libFuzzer's first counter, or 0 if it has none yet."""
+_called: Final[dict[int, Branch]] = {}
+"""The branches that are counted by a call of `hit`."""
+_ZEROS: Final = tuple(bytes(size) for size in range(GROUP + 1))
 
 
 def _numbered(number: int) -> Branch:
@@ -102,27 +91,25 @@ def _numbered(number: int) -> Branch:
 def branches_of(path: str, size: int, reserve: Callable[[], int]) -> list[Branch]:
     """Return the `size` branches of a source file, which are the same each time that it is loaded.
 
-    `reserve` allocates a libFuzzer counter and returns its index.
+    `reserve` returns an unused number.
     """
     if (path, size) not in _files:
         _files[path, size] = [Branch(reserve()) for _ in range(size)]
     return _files[path, size]
 
 
-def begin(start: int) -> None:
-    """Reset all branches, and copy counts to the libFuzzer counters at address `start` from now on.
+def hit(number: int) -> None:
+    """Count a branch that has no inline counter."""
+    branch = _called.get(number) or _called.setdefault(number, Branch(number))
+    branch.hits = MORE[branch.hits]
 
-    Pass 0 if the counts are read with `features` instead.
-    """
-    global _start  # noqa: PLW0603 - a process has only one array of libFuzzer counters
-    _start = start
-    for branch in (*_found, *_reached):  # coverage from imports must not count for inputs
-        branch.hits = branch
-    _found.clear()
-    _reached.clear()
-    _known.clear()
-    _groups.clear()
-    _taken.clear()
+
+def begin() -> None:
+    """Reset all branches, because coverage from imports must not count for inputs."""
+    for branch in (*_found, *_reached):
+        branch.hits, branch.place = branch, -1
+    for known in (_found, news, _reached, _groups):
+        known.clear()
 
 
 def clear() -> None:
@@ -134,15 +121,33 @@ def clear() -> None:
         wipe()
 
 
-def write() -> None:
-    """Copy the counts to libFuzzer's counters, which must have been zero when the execution
-    began."""
+def copy() -> bytes:
+    """Return the counts since `clear`, one byte for each reached branch."""
     if _found:
         _take_in()
+    parts = []
     for group in _groups:
         read = group.read  # calling a slot directly is slow on Python 3.11
-        if (hits := read()) != group.idle:
-            group.counters[_ALL] = bytearray(hits)
+        hits = read()
+        parts.append(_ZEROS[len(hits)] if hits == group.idle else bytearray(hits))
+    return b"".join(parts)
+
+
+def take_news() -> int:
+    """Return and forget the branches that have reported a hit, with bit `8 * place` for each."""
+    _take_in()
+    marks = bytearray(len(_reached))
+    while news:
+        if (place := news.pop().place) >= 0:
+            marks[place] = 1
+    return int.from_bytes(marks, "little")
+
+
+def watch_others(known: int) -> None:
+    """Make each branch report its next hit, unless `known` has the bit `8 * place` for it."""
+    marks, place = known.to_bytes(len(_reached), "little"), -1
+    while (place := marks.find(0, place + 1)) >= 0:
+        _reached[place].hits = _reached[place]
 
 
 def save() -> dict[Branch, Any]:
@@ -157,6 +162,7 @@ def restore(saved: dict[Branch, Any]) -> None:
     for branch in _found:
         branch.hits = saved.get(branch, branch)
     _found[:] = [branch for branch in _found if branch in saved]
+    news[:] = [branch for branch in news if saved.get(branch, branch) is not branch]
 
 
 def reached() -> int:
@@ -171,50 +177,26 @@ def features(kinds: bytes) -> list[int]:
 
 
 def _take_in() -> None:
-    """Assign counters to the branches that were reached for the first time."""
+    """Give a place and a group to the branches that were reached for the first time."""
     while _found:
         branch = _found.pop()
-        if branch.hits is branch or branch in _known:  # interrupted, or reached by two threads
-            continue
-        _known.add(branch)
-        _reached.append(branch)
-    while (first := _grouped()) < len(_reached):
-        if _groups and len(_groups[-1].idle) < len(_groups[-1].capacity):
-            _groups[-1] = _group(_groups[-1].first, _groups[-1].capacity)
-        else:
-            _groups.append(_group(first, _allocate_counters()))
+        if branch.hits is not branch and branch.place < 0:  # not interrupted, or in two threads
+            branch.place = len(_reached)
+            _reached.append(branch)
+    if _groups and len(_groups[-1].idle) < min(GROUP, len(_reached) - GROUP * (len(_groups) - 1)):
+        _groups.pop()
+    while (first := GROUP * len(_groups)) < len(_reached):
+        _groups.append(_group(_reached[first : first + GROUP]))
 
 
-def _grouped() -> int:
-    """Return the number of reached branches that are already in groups."""
-    return _groups[-1].first + len(_groups[-1].idle) if _groups else 0
-
-
-def _allocate_counters() -> memoryview:
-    """Allocate counters for a new group from the file that has the most unassigned counters."""
-    if not _start:
-        return memoryview(bytearray(GROUP))
-    file = max(_files.values(), key=lambda file: len(file) - _taken.get(file[0].number, 0))
-    taken = _taken.get(file[0].number, 0)
-    size = min(len(file) - taken, GROUP)
-    _taken[file[0].number] = taken + size
-    address = _start + file[0].number + taken
-    return memoryview((ctypes.c_ubyte * size).from_address(address)).cast("B")
-
-
-def _group(first: int, capacity: memoryview) -> _Group:
-    """Build a group of the reached branches from index `first` on, as many as there are counters
-    for.
-    """
-    branches = _reached[first : first + len(capacity)]
-
+def _group(branches: list[Branch]) -> _Group:
     def function_of(code: types.CodeType) -> Any:
         constants = (branches[int(one)] if type(one) is str else one for one in code.co_consts)
         return types.FunctionType(code.replace(co_consts=tuple(constants)), {})
 
     size = len(branches)
     clearing, reading = map(function_of, _codes(size))
-    return _Group(clearing, reading, (0,) * size, capacity[:size], capacity, first)
+    return _Group(clearing, reading, (0,) * size)
 
 
 @functools.cache

@@ -1,4 +1,4 @@
-"""Reads the coverage of single executions from atheris's counters.
+"""Reads the coverage of single executions from the counters of Python and of C extensions.
 
 As in libFuzzer, a feature is an edge together with the power-of-two bucket of its hit count.
 """
@@ -6,24 +6,24 @@ As in libFuzzer, a feature is an edge together with the power-of-two bucket of i
 from __future__ import annotations
 
 import bisect
-import ctypes
-import functools
-import mmap
-import pathlib
 import sys
-from collections.abc import Callable
-from typing import Any
+from collections.abc import Callable, Sized
+from typing import Any, Protocol
 
 from fuzzfarm.harness.instrumentation import branch_counts, native_counters, sys_monitoring
+from fuzzfarm.harness.instrumentation.traced_counts import TracedCounters
 from fuzzfarm.targets.discovery.registry import BUILT_IN
 
-_COUNTERS = "_ZN7atheris8countersE"
-"""The symbol of atheris's pointer to its first counter."""
 _BUCKET_STARTS = (1, 2, 3, 4, 8, 16, 32, 128)
 _BUCKET_OF = bytes(
     0 if hits == 0 else 1 << (bisect.bisect_right(_BUCKET_STARTS, hits) - 1) for hits in range(256)
 )
 """A table from a hit count (saturating at 255) to one of eight bits, as in libFuzzer."""
+_ANY_HIT = b"\0".ljust(256, b"\1")
+COUNTING_S = 3e-8
+"""The time that clearing and reading take for each reached branch."""
+COUNTING_SHARE, LEAST_COUNTED = 0.06, 1 / 32
+"""The share of the time that they may take, and the smallest share of executions with them."""
 _extra = 0
 """The number of branches that `extra_counters` has given out without atheris."""
 
@@ -31,6 +31,11 @@ _extra = 0
 def features_of(counters: bytes) -> int:
     """Return the features of one execution as a bit set, given its 8-bit edge counters."""
     return int.from_bytes(counters.translate(_BUCKET_OF), "little")
+
+
+def branches_of(counters: bytes) -> int:
+    """Return the branches of one execution as a bit set, with bit `8 * index` for each."""
+    return int.from_bytes(counters.translate(_ANY_HIT), "little")
 
 
 class Incidence:
@@ -60,73 +65,94 @@ class Incidence:
         return (self._once & ~self._again).bit_count()
 
 
-class Counters:
-    """A view of the 8-bit edge counters in atheris's native library and in C extensions."""
+class Counters(Protocol):
+    """The 8-bit counters of a process. A set of branches has bit `8 * index` for each."""
 
-    is_complete = True
-    """Whether every branch is being counted; see `TracedCounters`."""
+    @property
+    def news(self) -> Sized:
+        """A live view that is not empty once a branch is taken that is new, or is screened for."""
 
-    def __init__(self, address: int, used: ctypes.c_int) -> None:
-        self._address = address
-        self._used = used
+    def begin(self) -> None:
+        """Start counting."""
 
-    def count_all(self) -> bool:
-        """Return True, because atheris always counts every branch."""
-        return True
+    def take_news(self) -> int:
+        """Return the branches in `news`, and empty it."""
+
+    def count_all(self) -> object:
+        """Count every branch from the next `clear` on."""
+
+    def screen(self, known: int) -> bool:
+        """Notice only the branches that are not `known`, and return whether that is possible."""
+
+    def counted_share(self, execution_s: float) -> float:
+        """Return the share of executions that can be counted at little cost."""
+
+    def clear(self) -> None:
+        """Reset the counts before an execution."""
 
     def copy(self) -> bytes:
-        """Return a copy of the counters of the current execution so far."""
-        branch_counts.write()
-        # Python's counters come last, because lazy imports add to them.
-        return native_counters.copy() + ctypes.string_at(self._address, self._used.value)
+        """Return the counts of the current execution so far."""
 
-    def forget(self) -> None:
-        """Clear the coverage of the current execution, so that libFuzzer does not keep its input.
+    def has_any(self) -> bool:
+        """Return whether any execution has taken a branch."""
 
-        In libFuzzer the callback's return value can reject an input, but atheris does not pass it
-        on.
-        """
+
+class InlineCounters:
+    """The `Counters` of code that atheris has patched, after those of C extensions."""
+
+    news = branch_counts.news
+
+    def __init__(self, *, always_counts: bool) -> None:
+        self._native_bytes = len(native_counters.copy())
+        self._always_counts = always_counts or self._native_bytes > 0
+        self._has_native = False
+        self.clear = self._clear_all if self._native_bytes else branch_counts.clear
+        self.copy = self._copy_all if self._native_bytes else branch_counts.copy
+
+    def begin(self) -> None:
+        """Start counting. `atheris.Fuzz` replaces the hook, so call this after it."""
+        import atheris
+
+        vars(atheris)["_trace_branch"] = branch_counts.hit
+        branch_counts.begin()
+
+    def take_news(self) -> int:
+        """See `Counters`."""
+        return branch_counts.take_news() << 8 * self._native_bytes
+
+    def count_all(self) -> None:
+        """Do nothing, because `clear` is enough."""
+
+    def screen(self, known: int) -> bool:
+        """See `Counters`."""
+        if not self._always_counts:
+            branch_counts.watch_others(known)
+        return not self._always_counts
+
+    def counted_share(self, execution_s: float) -> float:
+        """See `Counters`."""
+        counting_s = (branch_counts.reached() + 60) * COUNTING_S
+        return min(max(COUNTING_SHARE * execution_s / counting_s, LEAST_COUNTED), 1.0)
+
+    def has_any(self) -> bool:
+        """See `Counters`."""
+        return bool(branch_counts.reached() or self.news or self._has_native)
+
+    def _clear_all(self) -> None:
         branch_counts.clear()
         native_counters.clear()
-        ctypes.memset(self._address, 0, self._used.value)
+
+    def _copy_all(self) -> bytes:
+        native = native_counters.copy()
+        self._has_native = self._has_native or any(native)
+        return native + branch_counts.copy()  # Python's come last, because their number grows
 
 
-def find_counters() -> Counters | None:
-    """Return atheris's counters, or None if fuzzing has not started or this release hides them."""
-    # Do not import it here. If it is loaded before `atheris.Setup`, it misses the custom mutator.
-    core = sys.modules.get("atheris.core_with_libfuzzer")
-    core = core or sys.modules.get("atheris.core_without_libfuzzer")  # libFuzzer is preloaded
-    if core is None or core.__file__ is None:
-        return None
-    library = ctypes.CDLL(core.__file__)
-    try:
-        start = ctypes.c_void_p.in_dll(library, _COUNTERS).value
-        used = ctypes.c_int.in_dll(library, "_ZN7atheris13counter_indexE")
-    except ValueError:
-        return None
-    if not start:  # no Python code is instrumented
-        return Counters(0, ctypes.c_int(0)) if native_counters.copy() else None
-    branch_counts.begin(start)
-    return Counters(start, used)
-
-
-@functools.cache
-def shows_counters() -> bool:
-    """Return whether this release of atheris exports its counters, which inline counting
-    requires."""
-    from atheris import native
-
-    core = pathlib.Path(native.__file__).parent.glob("core_with_libfuzzer.*")
-    return any(map(_names_counters, core))
-
-
-def _names_counters(library: pathlib.Path) -> bool:
-    """Return whether a library contains the counters' symbol.
-
-    Exported symbols are in its first few pages.
-    """
-    with library.open("rb") as file, mmap.mmap(file.fileno(), 0, prot=mmap.PROT_READ) as content:
-        return content.find(_COUNTERS.encode()) >= 0
+def counters(*, always_counts: bool = False) -> Counters:
+    """Return the counters that work in this process."""
+    if sys_monitoring.has_atheris():
+        return InlineCounters(always_counts=always_counts)
+    return TracedCounters(always_counts=always_counts)
 
 
 def collect_custom_coverage() -> None:

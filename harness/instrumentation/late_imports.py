@@ -7,7 +7,7 @@ credited to the input that happened to import it.
 from __future__ import annotations
 
 import contextlib
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Any, TypeVar, cast
 
 from fuzzfarm.harness.instrumentation import branch_counts, traced_counts
@@ -29,6 +29,15 @@ def have_begun() -> bool:
     return _learn is not None
 
 
+@contextlib.contextmanager
+def uncounted() -> Iterator[None]:
+    """Return a context whose branches are forgotten, unless it ends with an error."""
+    before, traced = branch_counts.save(), traced_counts.save()
+    yield
+    branch_counts.restore(before)
+    traced_counts.restore(traced)
+
+
 def observed(execute: Function) -> Function:
     """Wrap a function that runs a module's top level, so that a late import adds words but no
     coverage.
@@ -39,17 +48,15 @@ def observed(execute: Function) -> Function:
 
     def execute_late(*arguments: Any) -> None:
         global _depth  # noqa: PLW0603 - see `begin`
-        before, traced = branch_counts.save(), traced_counts.save()
-        _depth += 1
-        try:
-            execute(*arguments)
-        finally:
-            _depth -= 1
         # The coverage of a failing import stays, because it belongs to a failing execution.
-        if not _depth:
-            with contextlib.suppress(RecursionError, MemoryError):  # the import itself succeeded
-                learn()
-        branch_counts.restore(before)
-        traced_counts.restore(traced)
+        with uncounted():
+            _depth += 1
+            try:
+                execute(*arguments)
+            finally:
+                _depth -= 1
+            if not _depth:
+                with contextlib.suppress(RecursionError, MemoryError):  # the import has succeeded
+                    learn()
 
     return cast(Function, execute_late)

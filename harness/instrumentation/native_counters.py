@@ -1,8 +1,4 @@
-"""Reads and clears the coverage counters of instrumented C extensions.
-
-An extension registers its counters with libFuzzer when it is loaded, so they guide the search
-without the farm. The farm needs them to measure the corpus and to forget failing inputs.
-"""
+"""Reads and clears the coverage counters of instrumented C extensions."""
 
 from __future__ import annotations
 

@@ -2,7 +2,7 @@
 
 `atheris.instrument_all` patches every function of the process, which takes about 20 seconds. Here,
 a profile function observes some executions instead: the first ones, a sample of the others, and a
-repetition of each one that reaches a new branch. If an observed execution enters a module without
+repetition of most that reach a new branch. If an observed execution enters a module without
 instrumentation, the module is patched in place and the input runs again. All intervals are counted
 in executions, so the same seed gives the same run.
 """
@@ -31,10 +31,12 @@ from fuzzfarm.targets.toolkit.callbacks import Callback
 
 Run = Callable[[bytes, Any], object]
 
-FIRST: Final = 32
+FIRST: Final = 8
 """The number of executions that are all observed. The gaps then grow by `GAP_STEP`."""
 GAP_STEP: Final = 4
-LONGEST_GAP: Final = 256
+LONGEST_GAP: Final = 1024
+REPETITIONS, REPETITION_COST = 12, 40
+"""The number of repetitions that are free, and the executions that earn each further one."""
 _IMPORT: Final = sys.modules["_frozen_importlib"]._find_and_load.__code__
 """The code of the function through which every import of a new module passes."""
 _NEVER: Final = Finder(
@@ -66,16 +68,19 @@ class Observer:
         """Return a function that calls `run`, and instruments the modules that it executes."""
         found, observed = branch_counts.newly_reached, self._observed
         gap = left = -FIRST
+        calls, free_at = 0, -REPETITIONS * REPETITION_COST
 
         def run_on_demand(data: bytes, subject: Any) -> object:
-            nonlocal gap, left
+            nonlocal gap, left, calls, free_at
             left -= 1
             if left > 0:
                 result = run(data, subject)
-                if not found:
+                if not found or free_at > calls + gap - left:
                     return result
+                free_at += REPETITION_COST
                 _forget_coverage()
             else:
+                calls += max(gap, 1)
                 gap = left = min(gap + (GAP_STEP if gap > 0 else 1), LONGEST_GAP)
             return observed(run, data, subject)
 
@@ -99,8 +104,9 @@ class Observer:
 
         def profile(frame: FrameType, event: str, _argument: object) -> None:
             nonlocal importing
-            # The top level of a module that is being imported is not the input's work.
-            if frame.f_code is _IMPORT:
+            # The top level of a module that is being imported is not the input's work, and
+            # neither is the farm's signal handler.
+            if frame.f_code is _IMPORT or frame.f_code is preloaded.HANDLER:
                 importing += (event == "call") - (event == "return")
             elif not importing:
                 entered[frame.f_globals.get("__name__")] = frame.f_globals

@@ -67,6 +67,20 @@ def code_of(
     return _settled(portable, path)
 
 
+def unpatched_code_of(path: str, compile_: Compile, makers: Iterable[str]) -> types.CodeType:
+    """Return the result of `compile_` for a source file, from the cache if possible."""
+    kept = _cache_path(path, tuple(makers), None)
+    if kept is not None:
+        with contextlib.suppress(OSError, ValueError, EOFError, TypeError):  # absent, or damaged
+            cached: types.CodeType = marshal.loads(kept.read_bytes())
+            code_cache.used(kept)
+            return cached
+    code = compile_()
+    if kept is not None:
+        code_cache.write(kept, marshal.dumps(code))
+    return code
+
+
 def uncached(code: types.CodeType, hooks: Hooks) -> types.CodeType:
     """Return the patched code of a module, without caching it."""
     return _settled(_patched(code, hooks), code.co_filename)
@@ -86,7 +100,7 @@ def renamed(code: types.CodeType, path: str) -> types.CodeType:
     return _with(code, lambda constant: constant, path)
 
 
-def _cache_path(path: str, makers: tuple[str, ...], hooks: Hooks) -> pathlib.Path | None:
+def _cache_path(path: str, makers: tuple[str, ...], hooks: Hooks | None) -> pathlib.Path | None:
     """Return the path of the cache file, or None if there is no cache.
 
     With `makers`, the key includes the source's path, because transformed code may contain it.
@@ -95,11 +109,17 @@ def _cache_path(path: str, makers: tuple[str, ...], hooks: Hooks) -> pathlib.Pat
     if folder is None:
         return None
     name = hashlib.sha256(pathlib.Path(path).read_bytes())
-    name.update(_digest(makers) + bytes(hooks))
-    if makers:
+    name.update(_digest(makers) if hooks is None else _digest(_patchers() + makers) + bytes(hooks))
+    if makers or hooks is None:
         name.update(path.encode("utf-8", "surrogateescape"))
     text = name.hexdigest()
     return folder / code_cache.INSTRUMENTED / text[:2] / text[2:]
+
+
+def _patchers() -> tuple[str, ...]:
+    from atheris import instrument_bytecode, version_dependent
+
+    return instrument_bytecode.__file__, version_dependent.__file__, __file__, patcher.__file__
 
 
 @functools.cache
@@ -107,12 +127,8 @@ def _digest(makers: tuple[str, ...]) -> bytes:
     """Return a digest of all code that determines the patched result, so that a change invalidates
     the cache.
     """
-    from atheris import instrument_bytecode, version_dependent
-
-    ours = (__file__, patcher.__file__)
-    files = (instrument_bytecode.__file__, version_dependent.__file__, *ours, *makers)
     found = hashlib.sha256(importlib.util.MAGIC_NUMBER + bytes([sys.flags.optimize]))
-    for name in files:
+    for name in makers:
         found.update(pathlib.Path(name).read_bytes())
     return found.digest()
 

@@ -132,8 +132,6 @@ def unobserved(handler: Handler) -> Handler:
 
     Handlers run in the middle of an execution, at moments that depend on a clock.
     """
-    if not _shared:
-        return handler
 
     def handle(number: int, frame: types.FrameType | None) -> None:
         current = [function.__code__ for function, _ in _shared]
@@ -146,3 +144,7 @@ def unobserved(handler: Handler) -> Handler:
                 function.__code__ = code
 
     return handle
+
+
+HANDLER = unobserved(lambda _number, _frame: None).__code__
+"""The code through which every such handler is called."""

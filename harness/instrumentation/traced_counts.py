@@ -7,16 +7,15 @@ branches, so it runs almost at full speed and detects only branches that are new
 
 from __future__ import annotations
 
-import contextlib
 import sys
 import types
-from collections.abc import Iterator
 from typing import Any, Final
 
 from fuzzfarm.harness.instrumentation import sys_monitoring
 from fuzzfarm.harness.instrumentation.branch_counts import MORE
 from fuzzfarm.harness.instrumentation.sys_monitoring import ENTRY, MONITORING
 
+MOST_NEWS: Final = 4096
 _DISABLES_BOTH: Final = sys.version_info < (3, 14)
 """Whether switching off the event of a branch also switches off that of its opposite."""
 
@@ -27,6 +26,8 @@ _indexes: Final[dict[str, dict[int, dict[int, int]]]] = {}
 _answers: Final[dict[str, dict[int, dict[int, Any]]]] = {}
 """The screening callback's result for each known branch, with the same keys."""
 _branches: Final[list[tuple[str, int, int]]] = []
+_news: Final[list[int]] = []
+"""The indexes of the branches that were discovered, or that screening has noticed."""
 
 
 def clear() -> None:
@@ -49,55 +50,61 @@ def save() -> bytes:
 def restore(saved: bytes) -> None:
     """Forget what was counted since `save` returned these counts."""
     _hits[:] = saved.ljust(len(_hits), b"\0")
+    _news[:] = [index for index in _news if _hits[index]]
 
 
 class TracedCounters:
-    """The counters of this process, with the interface of atheris's `Counters`."""
+    """The `coverage.Counters` of a process without atheris."""
 
-    def __init__(self) -> None:
-        self.is_complete = False
+    def __init__(self, *, always_counts: bool = False) -> None:
+        self.news = _news
+        self._may_screen = MONITORING is not None and not always_counts
+        self._is_complete = False
         """Whether every branch is being counted, and not only the new ones."""
-        self.is_suspended = False
-        """Whether the subject runs a version of its code that reports no branches."""
         self._known = 0
-        self.count_all()
 
     copy = staticmethod(save)
-    forget = staticmethod(clear)
+    clear = staticmethod(clear)
 
-    def count_all(self) -> bool:
-        """Count every branch from now on, and return whether that is possible."""
-        if not (self.is_complete or self.is_suspended):
-            self.is_complete = True
+    def begin(self) -> None:
+        """Start counting."""
+        self.count_all()
+
+    def take_news(self) -> int:
+        """Return the branches in `news`, and empty it."""
+        taken = sum(1 << 8 * index for index in set(_news))
+        _news.clear()
+        return taken
+
+    def count_all(self) -> None:
+        """Count every branch from now on."""
+        if not self._is_complete:
+            self._is_complete = True
             sys_monitoring.listen(_count, _count_entry)
             if self._known:
                 MONITORING.restart_events()
-        return self.is_complete
 
-    @contextlib.contextmanager
-    def suspended(self) -> Iterator[None]:
-        """Return a context in which the counts are meaningless."""
-        was_complete, self.is_complete, self.is_suspended = self.is_complete, False, True
-        try:
-            yield
-        finally:
-            self.is_complete, self.is_suspended = was_complete, False
-
-    def screen(self, known: int) -> None:
-        """Count only the branches that are not known, if this Python can skip the others.
-
-        `known` has bit `8 * index` set for each known branch. It may only grow between calls.
-        """
-        if MONITORING is None:
-            return
+    def screen(self, known: int) -> bool:
+        """Notice only the branches that are not `known`, which may only grow between calls."""
+        if not self._may_screen:
+            return False
         new = (known & ~self._known).to_bytes(len(_hits), "little")
         self._known = known
         index = -1
         while (index := new.find(1, index + 1)) >= 0:
             _settle(*_branches[index])
-        if self.is_complete:
-            self.is_complete = False
+        if self._is_complete:
+            self._is_complete = False
             sys_monitoring.listen(_screen, _screen_entry)
+        return True
+
+    def counted_share(self, _execution_s: float) -> float:
+        """Return the share of batches that are counted, which is several times slower."""
+        return 0.2
+
+    def has_any(self) -> bool:
+        """Return whether any execution has taken a branch."""
+        return bool(_hits)
 
 
 def _settle(mark: str, source: int, destination: int) -> None:
@@ -128,7 +135,10 @@ def _screen(code: types.CodeType, source: int, destination: int) -> Any:
     try:
         return _answers[code.co_consts[-1]][source][destination]
     except KeyError:
-        return _count(code, source, destination)
+        _count(code, source, destination)
+        if len(_news) < MOST_NEWS:
+            _news.append(_indexes[code.co_consts[-1]][source][destination])
+        return None
 
 
 def _screen_entry(code: types.CodeType, source: int) -> Any:
@@ -141,4 +151,5 @@ def _discover(mark: str, source: int, destination: int) -> int:
     _branches.append((mark, source, destination))
     _hits.extend(bytes(len(_branches) - len(_hits)))
     _indexes.setdefault(mark, {}).setdefault(source, {})[destination] = index
+    _news.append(index)
     return index

@@ -53,13 +53,15 @@ class Source:
         """Return a version with the same branches that does not report its comparisons."""
         return self._version(self._hooks._replace(compares=False))
 
+    def like(self, other: Source) -> types.CodeType:
+        """Return a version that reports its branches as another source of this module does."""
+        return self._version(other._hooks)
+
     def untraced(self) -> types.CodeType:
         """Return the rewritten code without anything that reports branches."""
         try:
-            code = self._rewritten()
-        except (
-            Exception
-        ):  # Python may reject the rewritten source, although it accepts the real one
+            code = patch_cache.unpatched_code_of(self.path, self._rewritten, self._makers)
+        except Exception:  # Python may reject the rewritten source, but accept the real one
             return self.plain()
         excluded = jit.compiled_functions(self.path, self.plain) | exclusions.functions_in(
             self.name

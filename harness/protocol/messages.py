@@ -104,6 +104,8 @@ class Progress(NamedTuple):
     """The number of inputs that the subject rejected on purpose in this process, by rejection."""
     has_reached: bool | None = None
     """Whether a harness has called the code that it tests, or None if that is unknown."""
+    strategies: dict[str, dict[str, float]] | None = None
+    """The effort, executions, kept inputs and new failures of each strategy in this process."""
 
 
 INITIAL: Final = "initial"

@@ -6,6 +6,7 @@ import collections
 import dataclasses
 from typing import NamedTuple
 
+from fuzzfarm.harness.events.events import StrategyTotals
 from fuzzfarm.harness.protocol.messages import Progress
 
 
@@ -64,6 +65,27 @@ class Totals:
     _rejections_before: collections.Counter[str] = dataclasses.field(
         default_factory=collections.Counter
     )
+    _strategies: list[dict[str, dict[str, float]]] = dataclasses.field(default_factory=list)
+    """The latest report about the strategies from each worker."""
+
+    @property
+    def strategies(self) -> tuple[StrategyTotals, ...]:
+        """The time and the finds of each strategy, those with the most time first."""
+        sums: dict[str, collections.Counter[str]] = collections.defaultdict(collections.Counter)
+        for report in self._strategies:
+            for name, totals in report.items():
+                sums[name].update(totals)
+        found = (
+            StrategyTotals(
+                name=name,
+                effort_s=round(it["effort_s"], 3),
+                executions=it["executions"],
+                inputs=it["inputs"],
+                crashes=it["crashes"],
+            )
+            for name, it in sums.items()
+        )
+        return tuple(sorted(found, key=lambda it: -it["effort_s"]))
 
     @property
     def stopped(self) -> int:
@@ -75,6 +97,7 @@ class Totals:
     def begin_worker(self) -> None:
         """Record that a new process of the job starts counting from zero."""
         self._untested_before, self._rejections_before = self.untested, self.rejections
+        self._strategies.append({})
 
     def begin_again(self) -> None:
         """Reset the failure counts, because the job restarts with different exclusions."""
@@ -96,5 +119,6 @@ class Totals:
         self.failures.update(progress.counts)
         self.untested = self._untested_before + collections.Counter(progress.untested)
         self.rejections = self._rejections_before + collections.Counter(progress.rejections)
+        self._strategies[-1:] = [progress.strategies or {}]
         silent = frozenset(progress.silent)
         self.silent = silent if self.silent is None else self.silent & silent

@@ -60,6 +60,8 @@ class Drive:
     probe: Callable[[Spec, Callable[[], object]], None] | None = None
     """A function that calls its argument with the engine's hooks installed; see the module
     `probe`."""
+    compares: bool = True
+    """Whether the instrumented code reports its comparisons to atheris's hook."""
 
 
 def drive_of(module: str) -> Drive:
@@ -115,7 +117,12 @@ def load(drive: Drive, spec: Spec, channel: Channel) -> Loaded | None:
     native_counters.configure(spec.extensions)
     exclusions.configure(spec.uninstrumented, spec.folder)
     try:
-        loaded = load_job(spec, instrumented=True, rewrite=drive.rewrite, hooks=hooks())
+        loaded = load_job(
+            spec,
+            instrumented=True,
+            rewrite=drive.rewrite,
+            hooks=hooks()._replace(compares=drive.compares),
+        )
     except FarmError as error:
         if sources and not isinstance(error, MissingError):
             channel.send(Suspicious())
@@ -160,11 +167,9 @@ def hooks() -> Hooks:
     """Return the instrumentation hooks that work with the installed atheris and Python."""
     if not sys_monitoring.has_atheris():
         return CALLS
-    if patcher.IS_KNOWN and coverage.shows_counters():
+    if patcher.IS_KNOWN:
         return COUNTS
-    remarks.remark(
-        "subject uses atheris's slower instrumentation (atheris or Python is too new for ours)"
-    )
+    remarks.remark("subject uses atheris's slower instrumentation (Python is too new for ours)")
     return CALLS
 
 

@@ -31,8 +31,10 @@ import time
 from collections.abc import Iterator, Sequence
 
 from fuzzfarm.harness.early_start import ROOT
+from fuzzfarm.harness.protocol import messages
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.targets.discovery.registry import open_target
+from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.support.processes import procfs
 from fuzzfarm.targets.toolkit.kinds import Inputs
 from fuzzfarm.targets.toolkit.references import load
@@ -233,18 +235,23 @@ class _Running:
 
     def read(self) -> None:
         """Read the available output. Raise RuntimeError if the process exited too early."""
-        if self._events in self.fds and _chunk(self._events) == b"":
-            self.fds.discard(self._events)
-        chunk = _chunk(self._stats)
+        events, chunk = _chunk(self._events), _chunk(self._stats)
         now_s = procfs.cpu_s([self.pid])
+        if events == b"":
+            self.fds.discard(self._events)
+        for message in map(messages.from_line, (events or b"").splitlines()):
+            if isinstance(message, messages.Coverage) and message.origin == messages.INITIAL:
+                self._began_s, self._began = now_s, message.executions or 0
         if chunk is None:
             return
         if not chunk:
-            # A worker that also runs inputs of its own reaches the limit before libFuzzer does.
+            # Only plain atheris prints libFuzzer's status lines. A worker exits at its limit.
             if self._began and self._child.wait(SILENCE_S) == 0:
                 self.rate = (self.case.executions - self._began) / (now_s - self._began_s)
                 return
             last = self._last_output.decode(errors="replace")
+            if missing := last.partition(f"{MissingError.__name__}: ")[2].strip():
+                raise MissingError(missing.splitlines()[0])
             raise RuntimeError(f"{self.case.name}: exited before finishing its executions: {last}")
         *lines, self._rest = (self._rest + chunk).split(b"\n")
         self._last_output = (self._last_output + chunk)[-500:]

@@ -15,6 +15,7 @@ from typing import Final
 
 from fuzzfarm.targets.path.request import parse
 from fuzzfarm.targets.path.server import Server
+from fuzzfarm.targets.support.effort import Account
 from fuzzfarm.targets.toolkit import growth, resource
 from fuzzfarm.targets.toolkit.growth import Growth
 
@@ -73,10 +74,9 @@ def rising(data: bytes) -> bytes:
 
 def _require_ranges_linear(data: bytes, server: Server) -> None:
     found = _HEADER.search(data)
-    if found is None or not _sampling.due():
+    if found is None or not resource.may_time(_ranges, SHARE):
         return
-    started = resource.worked_s()
-    try:
+    with _ranges.measuring(0.05):
         head, rest = data[: found.end(1)], data[found.end() :]
         for name, method, left, tail in LIST if b"," in found[2] else SINGLE:
             growth.require_slope(
@@ -86,8 +86,6 @@ def _require_ranges_linear(data: bytes, server: Server) -> None:
                 limit_bytes=LIMIT_BYTES,
                 settled_s=SETTLED_S,
             )
-    finally:
-        _sampling.spent_s += resource.worked_s() - started
 
 
 def _ask(data: bytes, server: Server, method: bytes | None = None) -> None:
@@ -95,20 +93,4 @@ def _ask(data: bytes, server: Server, method: bytes | None = None) -> None:
     server.ask(request if method is None else dataclasses.replace(request, method=method))
 
 
-class _Sampling:
-    """Limits the timing of range lists to their share of the time."""
-
-    __slots__ = ("since", "spent_s")
-
-    def __init__(self) -> None:
-        self.spent_s = 0.0
-        self.since = resource.worked_s()
-
-    def due(self) -> bool:
-        if resource.deterministic or resource.every >= resource.NEVER:
-            return False
-        elapsed_s = resource.worked_s() - self.since
-        return resource.every <= 1 or self.spent_s <= SHARE * elapsed_s
-
-
-_sampling = _Sampling()
+_ranges = Account("range lists")

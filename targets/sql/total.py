@@ -11,6 +11,7 @@ from typing import Final
 
 from fuzzfarm.targets.sql.implementation import Choices, Implementation, divide, read
 from fuzzfarm.targets.sql.scan import is_blank
+from fuzzfarm.targets.support.effort import Account
 from fuzzfarm.targets.toolkit import growth, resource
 from fuzzfarm.targets.toolkit.oracles import Violation
 
@@ -25,26 +26,15 @@ FREE_S: Final = 2.0
 _SAME: Final = re.compile(rb"([\s\S]{1,12}?)\1{9}")
 
 
-class _Purse:
-    """The CPU time budget for expensive texts.
-
-    Nested brackets take cubic time, so one such text costs as much as a hundred plain statements.
-    Without a limit they use nearly all the time and find the same few crashes.
-    """
-
-    def __init__(self) -> None:
-        self.spent_s = 0.0
-        self.since = resource.worked_s()
-
-    def allows(self, text: bytes) -> bool:
-        """Return whether this expensive text may run. In a replay it always may."""
-        if resource.deterministic and resource.every > 1:
-            return zlib.crc32(text) % DEAR_ONE_IN == 0
-        elapsed_s = resource.worked_s() - self.since
-        return resource.every <= 1 or self.spent_s <= FREE_S + DEAR_SHARE * elapsed_s
+_expensive = Account("expensive texts", FREE_S)
+"""Nested brackets take cubic time, so one such text costs as much as a hundred plain statements."""
 
 
-_purse = _Purse()
+def _allows(text: bytes) -> bool:
+    """Return whether this expensive text may run. In a replay it always may."""
+    if resource.deterministic and resource.every > 1:
+        return zlib.crc32(text) % DEAR_ONE_IN == 0
+    return resource.every <= 1 or _expensive.left_s(DEAR_SHARE) >= 0
 
 
 def check(data: bytes, subject: Implementation) -> None:
@@ -56,12 +46,9 @@ def check(data: bytes, subject: Implementation) -> None:
     body, _ = divide(data)
     if not is_dear(body):
         _run(data, body, subject)
-    elif _purse.allows(body):
-        started = resource.worked_s()
-        try:
+    elif _allows(body):
+        with _expensive.measuring(0.02):
             _run(data, body, subject)
-        finally:
-            _purse.spent_s += resource.worked_s() - started
 
 
 def is_dear(body: bytes) -> bool:

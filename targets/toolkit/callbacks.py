@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from typing import Final
+
+from fuzzfarm.targets.toolkit.generation.fields import Field
 
 Observing = Callable[[bytes, Callable[[str, str], None]], contextlib.AbstractContextManager[None]]
 REJECTED: Final = -1
@@ -37,3 +39,5 @@ class Callback:
     """A context for some executions, which reports each call that never gets a byte of the input,
     together with the call that takes them all.
     """
+    split: Callable[[bytes, Callable[[bytes], object]], Sequence[Field]] = lambda _data, _run: ()
+    """A function that executes an input with its second argument, and returns its fields."""

@@ -17,7 +17,6 @@ each with a short repetition.
 from __future__ import annotations
 
 import collections
-import contextlib
 import dataclasses
 import heapq
 import re
@@ -25,6 +24,7 @@ import zlib
 from collections.abc import Iterator, Sequence
 from typing import Final
 
+from fuzzfarm.targets.support.effort import Account
 from fuzzfarm.targets.toolkit import cpu_time, resource
 from fuzzfarm.targets.toolkit.cpu_time import CAP_S, Run, exceeds, hottest, timed
 from fuzzfarm.targets.toolkit.notes import note
@@ -163,16 +163,17 @@ def require_linear(
     """
     if not data:
         return
-    if _probing.due(share * PROBING):
-        with _probing.spending():
+    if resource.may_time(_probes, share * PROBING):
+        with _probes.measuring(0.005):
             require_brief(oracle, run, data)
             if len(data) <= LONGEST_PROBED_BYTES:
                 parts = _insertions(data, cuts, PROBED) + _repetitions(data, cuts, PROBED)
-                for growth in _probing.least_measured(oracle, parts, PROBES):
+                for growth in _least_measured(f"{oracle}, probed", parts, PROBES):
                     _require_no_explosion(oracle, run, growth)
-    if _sampling.due(share * (1 - PROBING)):
-        with _sampling.spending():
-            for growth in _sampling.least_measured(oracle, ways(data, cuts, CANDIDATES)):
+    if resource.may_time(_slopes, share * (1 - PROBING)):
+        tries = FEW if _slopes.spent_s < CREDIT_S else TRIES
+        with _slopes.measuring(0.02 * tries):
+            for growth in _least_measured(oracle, ways(data, cuts, CANDIDATES), tries):
                 require_slope(oracle, run, growth, limit_bytes=limit_bytes)
 
 
@@ -410,58 +411,18 @@ def _again(run: Run, growth: Growth, size_bytes: int) -> tuple[float, float, flo
     return best[0], best[1], best[2]
 
 
-class _Sampling:
-    """The time budget that decides which executions and growth patterns are measured."""
-
-    __slots__ = ("credit_s", "measured", "on_credit", "since", "spent_s")
-
-    def __init__(self, credit_s: float = 0.0) -> None:
-        self.credit_s = credit_s
-        self.on_credit = False
-        self.spent_s = 0.0
-        self.since = resource.worked_s()
-        self.measured: collections.Counter[tuple[str, int]] = collections.Counter()
-
-    @contextlib.contextmanager
-    def spending(self) -> Iterator[None]:
-        """Charge the CPU time spent inside the context to the budget."""
-        started = resource.worked_s()
-        try:
-            yield
-        finally:
-            took_s = resource.worked_s() - started
-            if self.on_credit:
-                self.credit_s -= took_s
-            else:
-                self.spent_s += took_s
-
-    def due(self, share: float) -> bool:
-        if resource.deterministic or resource.every >= resource.NEVER:
-            return False
-        elapsed_s = resource.worked_s() - self.since
-        earned = resource.every <= 1 or self.spent_s <= share * elapsed_s
-        self.on_credit = not earned and self.credit_s > 0
-        return earned or self.on_credit
-
-    def least_measured(
-        self, oracle: str, candidates: Sequence[Growth], tries: int = TRIES
-    ) -> Iterator[Growth]:
-        """Yield the `tries` least measured candidates during fuzzing, or all of them in a
-        replay."""
-        if resource.every <= 1:
-            yield from candidates
-            return
-        count = self.measured
-        for growth in heapq.nsmallest(
-            FEW if self.on_credit else tries,
-            candidates,
-            key=lambda growth: count[oracle, growth.key()],
-        ):
-            count[oracle, growth.key()] += 1
-            yield growth
+def _least_measured(oracle: str, candidates: Sequence[Growth], tries: int) -> Iterator[Growth]:
+    """Yield the `tries` least measured candidates during fuzzing, or all of them in a replay."""
+    if resource.every <= 1:
+        yield from candidates
+        return
+    for growth in heapq.nsmallest(tries, candidates, key=lambda it: _measured[oracle, it.key()]):
+        _measured[oracle, growth.key()] += 1
+        yield growth
 
 
+_measured: Final = collections.Counter[tuple[str, int]]()
 _reported: Final = collections.Counter[tuple[str, str]]()
 """The number of violations that this process has raised, by oracle and function."""
-_sampling = _Sampling(CREDIT_S)
-_probing = _Sampling()
+_slopes = Account("slopes", CREDIT_S)
+_probes = Account("short repetitions")

@@ -312,9 +312,10 @@ class Fuzz(Check):
 
     A check with a share must pass such inputs to `large_growth.require_linear`.
     """
+    fields: Reference | None = dataclasses.field(default=None, kw_only=True)
+    """A reference to a `fields.Split` function, if an input encodes several values."""
     rarely_blurred: bool = dataclasses.field(default=False, kw_only=True)
-    """Whether libFuzzer's byte-level mutations apply to one in eight inputs instead of half of
-    them.
+    """Whether the grammar gets nearly all of the time, instead of about half of it.
 
     Set this for a slow check with a grammar whose bugs need inputs that parse. It also turns off
     the searches for sizes and lengths.

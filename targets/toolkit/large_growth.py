@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from typing import Final
 
 from fuzzfarm.targets.toolkit import cpu_time, growth, resource
@@ -41,6 +41,9 @@ STEPS: Final = (2.6, 2.35, 17.0)
 Linear time gives 2, 2 and 8, and n log n gives 2.1, 2.1 and 9.5. A single jump, as when the data
 outgrows a cache, fails one of the first two.
 """
+LEAP: Final = 6.0
+"""The time ratio of one doubling that shows cubic or exponential time, up to `SMALL_BYTES`."""
+SMALL_BYTES: Final = 1 << 14
 REPLAY_MARGIN: Final = 0.6
 """The factor on `HARMFUL_S` in a replay, so that a finding near the threshold reproduces."""
 _LETTERS: Final = bytes.maketrans(b"0123456789", b"ghijklmnop")
@@ -59,6 +62,28 @@ class Large(Growth):
         names = (b"%05x " * times % tuple(range(times))).translate(_LETTERS)
         left = before + names[:-1].replace(b" ", after + before) + after
         return self.head + left + self.middle + self.right * times + self.tail
+
+
+@dataclasses.dataclass(slots=True)
+class Limit:
+    """The CPU seconds that a measurement may take before it has a verdict."""
+
+    left_s: float
+    is_reached: bool = False
+    """Whether the measurement has ended without a verdict, because it would have taken longer."""
+
+
+_limits: Final[list[Limit]] = []
+
+
+@contextlib.contextmanager
+def limited(limit: Limit) -> Iterator[None]:
+    """Return a context in which measurements keep to a limit."""
+    _limits.append(limit)
+    try:
+        yield
+    finally:
+        _limits.pop()
 
 
 def stored(way: Growth) -> bytes:
@@ -115,7 +140,9 @@ def _steep(oracle: str, run: Run, way: Growth) -> tuple[int, list[float]] | None
     size = 1 << way.start_bytes().bit_length()
     times: list[float] = []
     while size <= LIMIT_BYTES:
-        times.append(cpu_time.timed(run, way.at(size), CAP_S))
+        times.append(cpu_time.timed(run, way.at(size), _cap_s(times)))
+        if _explodes(run, way, size, times):
+            return size, [0.0, 0.0, *times]
         if times[-1] >= harmful_s and len(times) > 3:
             if times[-1] >= 0.8 * STEPS[2] * min(times[-4], times[-3] / 2):
                 again = _again(run, way, size)
@@ -127,8 +154,31 @@ def _steep(oracle: str, run: Run, way: Growth) -> tuple[int, list[float]] | None
             return None
         if times[-1] >= LAST_S * (2 if is_replay else 1):
             return None
+        if _limits and sum(times) + 5 * times[-1] > _limits[-1].left_s:
+            _limits[-1].is_reached = size < LIMIT_BYTES
+            return None
         size *= 2
     return None
+
+
+def _cap_s(times: Sequence[float]) -> float:
+    """Return the time after which the next call is interrupted, as more would tell nothing."""
+    return min(HARMFUL_S + LEAP * times[-1], CAP_S) if times else HARMFUL_S
+
+
+def _explodes(run: Run, way: Growth, size: int, times: Sequence[float]) -> bool:
+    """Return whether one doubling of a small input makes a call harmfully slow, twice.
+
+    The time must go on rising, because a single jump may only be another path through the code.
+    """
+    if size > SMALL_BYTES or len(times) < 2 or times[-1] < max(HARMFUL_S, LEAP * times[-2]):
+        return False
+    half_s = cpu_time.timed(run, way.at(size // 2), HARMFUL_S)
+    whole_s = cpu_time.timed(run, way.at(size), _cap_s([half_s]))
+    if whole_s < max(HARMFUL_S, LEAP * half_s):
+        return False
+    needed_s = STEPS[0] * whole_s
+    return cpu_time.timed(run, way.at(2 * size), 1.1 * needed_s) >= needed_s
 
 
 def _settles(run: Run, way: Growth, size: int, times: list[float]) -> bool:

@@ -15,12 +15,12 @@ import dataclasses
 import functools
 import gc
 import inspect
-import os
 import sys
-import time
 from collections.abc import Callable
 from types import CodeType, FrameType
 from typing import Any, Final
+
+from fuzzfarm.targets.support.effort import Account
 
 every = 64
 """The sampling interval: one in this many executions is measured.
@@ -75,68 +75,38 @@ class Bound:
 _SUSPENDED: Final = inspect.CO_COROUTINE | inspect.CO_GENERATOR | inspect.CO_ASYNC_GENERATOR
 
 
-class _Clock:
-    """A CPU clock that continues across a fork, where the process's own clock restarts at 0."""
-
-    def __init__(self) -> None:
-        self._inherited_s = self._forked_s = 0.0
-        os.register_at_fork(before=self._note, after_in_child=self._inherit)
-
-    def read_s(self) -> float:
-        return self._inherited_s + time.process_time()
-
-    def _note(self) -> None:
-        self._forked_s = self.read_s()
-
-    def _inherit(self) -> None:
-        self._inherited_s = self._forked_s
-
-
-worked_s: Final = _Clock().read_s
-"""A function that returns the CPU seconds used so far, on which measuring budgets are based.
-
-Wall-clock time is unsuitable, because a worker is paused during other workers' time slices.
-"""
-
-
-class _Sampling:
-    """The counters that decide which executions are measured."""
-
-    __slots__ = ("calls", "peaks_s", "since", "spent_s")
-
-    def __init__(self) -> None:
-        self.calls = 0
-        self.spent_s = 0.0
-        self.peaks_s = -PEAK_CREDIT_S
-        self.since = worked_s()
-
-    def due(self) -> bool:
-        if every <= 1:
-            return True
-        self.calls += 1
-        if self.calls % (every * RARER if deterministic else every):
-            return False
-        return deterministic or self.spent_s <= SHARE * (worked_s() - self.since)
-
-
-_sampling = _Sampling()
+_lines = Account("lines and allocations")
+_peaks = Account("peak memory", PEAK_CREDIT_S)
+_calls = 0
 
 
 def due() -> bool:
     """Return whether the current execution should be measured."""
-    return _sampling.due()
+    global _calls  # noqa: PLW0603 - checks sample the executions of their process
+    if every <= 1:
+        return True
+    _calls += 1
+    if _calls % (every * RARER if deterministic else every):
+        return False
+    return deterministic or _lines.left_s(SHARE) >= 0
 
 
 def due_peak() -> bool:
     """Return whether the peak memory of the current execution should be measured.
 
     Call this after `due` returned False. Measuring the peak alone is cheap, so it is done eight
-    times as often, and has a separate time budget of `SHARE`.
+    times as often, and has its own `SHARE`.
     """
-    if _sampling.calls % (every // 8 or 1):
+    if _calls % (every // 8 or 1):
         return False
-    elapsed_s = worked_s() - _sampling.since
-    return every <= 1 or deterministic or _sampling.peaks_s <= SHARE * elapsed_s
+    return every <= 1 or deterministic or _peaks.left_s(SHARE) >= 0
+
+
+def may_time(account: Account, share: float) -> bool:
+    """Return whether a measurement of time is due, which may take this share of the effort."""
+    if deterministic or every >= NEVER:
+        return False
+    return every <= 1 or account.left_s(share) >= 0
 
 
 def _start_tracing() -> None:
@@ -175,14 +145,13 @@ def peak(action: Callable[[], object]) -> int:
 
     if tracemalloc.is_tracing():
         return measure(action, ()).peak_bytes
-    started = worked_s()
-    _start_tracing()
-    try:
-        action()
-        return tracemalloc.get_traced_memory()[1]
-    finally:
-        tracemalloc.stop()
-        _sampling.peaks_s += worked_s() - started
+    with _peaks.measuring(1e-4):
+        _start_tracing()
+        try:
+            action()
+            return tracemalloc.get_traced_memory()[1]
+        finally:
+            tracemalloc.stop()
 
 
 def measure(
@@ -196,7 +165,6 @@ def measure(
     """
     import tracemalloc
 
-    started = worked_s()
     meter = _Meter(modules, enough_lines)
     _running.append(meter)
     was_tracing = tracemalloc.is_tracing()
@@ -205,14 +173,14 @@ def measure(
     if not was_tracing:
         _start_tracing()
     try:
-        meter.run(action)
+        with _lines.measuring(2e-3):
+            meter.run(action)
     finally:
         _running.pop()
         if not was_tracing:
             tracemalloc.stop()
         if collecting:
             gc.enable()
-        _sampling.spent_s += worked_s() - started
     return Use(meter.lines, meter.volume, meter.peak)
 
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from fuzzfarm.harness.engines import libfuzzer_output
 from fuzzfarm.harness.engines.interface import Capabilities, Engine, Forking
 from fuzzfarm.harness.engines.python_program import (
     MINIMIZE,
@@ -16,7 +15,7 @@ WORKER = "fuzzfarm.harness.engines.atheris.worker"
 
 ENGINE = Engine(
     name="atheris",
-    fuzz=python_program(WORKER, libfuzzer_output.parse),
+    fuzz=python_program(WORKER),
     replay=REPLAY,
     minimize=MINIMIZE,
     measure=python_program("fuzzfarm.harness.engines.atheris.measure"),

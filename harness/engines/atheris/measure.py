@@ -13,19 +13,14 @@ import json
 import os
 import pathlib
 import sys
-import traceback
 from collections.abc import Iterator
-from typing import Final, cast
+from typing import Final, NoReturn, cast
 
 from fuzzfarm.harness.engines.atheris.corpus_intake import Intake
 from fuzzfarm.harness.engines.atheris.worker import AtherisWorker
-from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.corpus_index import REACHED
-from fuzzfarm.harness.protocol.messages import InternalError
-from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.workers import lifecycle
 from fuzzfarm.harness.workers.corpus.corpus_backlog import Backlog, Item
-from fuzzfarm.harness.workers.lifecycle import INTERNAL_ERROR
 from fuzzfarm.targets.toolkit import resource
 
 COLLECT: Final = 50
@@ -53,7 +48,7 @@ class Everything(Backlog):
                 if number % COLLECT == 0:
                     gc.collect()
                     self.send()  # one message for a whole corpus might be too long for the pipe
-                # Treat the input as unmeasured. A needed input would only be passed to libFuzzer.
+                # Treat the input as unmeasured.
                 item = self._take(name, needed=False)
                 if item is not None:
                     yield item
@@ -67,52 +62,30 @@ class Everything(Backlog):
             return 0, name
 
 
-class Measure(Intake):
-    """A corpus intake that gives each input a verdict as usual, but passes none to libFuzzer."""
-
-    def __init__(self, spec: Spec, channel: Channel, max_size_bytes: int) -> None:
-        super().__init__(spec, channel, max_size_bytes)
-        self.everything = self.backlog = Everything(spec, channel, max_size_bytes)
-        self.reached = [0, 0]
-        """The number of features that the needed inputs reach, and the number that all inputs
-        reach.
-        """
-
-    def judge(self, item: Item, counters: bytes, *, fails: bool) -> bool:
-        """Record the coverage of an input, update `reached`, and return whether the input is
-        needed.
-        """
-        judged = super().judge(item, counters, fails=fails)
-        self.reached[1] = (self._reached | self._reached_failing).bit_count()
-        if not self.everything.at_others:
-            self.reached[0] = self.reached[1]
-        return judged
-
-    def give(self, item: Item, cost_s: float | None = None) -> None:
-        """Do nothing, because this worker never fuzzes."""
-
-
 class Measuring(AtherisWorker):
-    """A worker that exits before libFuzzer mutates anything."""
+    """A worker that gives each stored input a verdict, and exits before it mutates anything."""
 
-    takes = Measure
+    def _backlog(self) -> Backlog:
+        return Everything(self._spec, self._channel, self._loaded.check.max_size_bytes)
 
-    def _go_on_beginning(self) -> None:
-        intake = cast(Measure, self._intake)
+    def _begin(self) -> NoReturn:
+        intake = cast(Intake, self._intake)
+        everything = cast(Everything, intake.backlog)
+        self._start()
         gc.disable()
         # Sampled resource measurements would credit their coverage to arbitrary inputs.
         resource.every = resource.NEVER
-        try:
-            self._take_portion(intake)
-            text = json.dumps(intake.reached)
-            (pathlib.Path(self._spec.folder) / REACHED).write_text(text, encoding="ascii")
-        except BaseException:  # our own bug or a full disk; subject failures are caught earlier
-            self._channel.send(InternalError(traceback.format_exc()))
-            os._exit(INTERNAL_ERROR)
+        of_needed = of_all = 0
+        for item in everything.portion():
+            intake.judge(item, *self._search.measure(item.data))
+            of_all = (intake.reached | intake.reached_failing).bit_count()
+            of_needed = of_needed if everything.at_others else of_all
+        text = json.dumps([of_needed, of_all])
+        (pathlib.Path(self._spec.folder) / REACHED).write_text(text, encoding="ascii")
         os._exit(0)
 
 
-DRIVE = lifecycle.Drive(Measuring)
+DRIVE = lifecycle.Drive(Measuring, compares=False)
 
 
 def main(arguments: list[str]) -> int:

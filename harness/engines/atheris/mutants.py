@@ -16,10 +16,10 @@ import time
 from collections.abc import Callable, Iterator
 from typing import Any, Final
 
-from fuzzfarm.harness.engines.atheris.byte_mutations import ByteMutator
 from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.messages import Refused, Tried
 from fuzzfarm.harness.protocol.spec import read
+from fuzzfarm.harness.search.byte_mutations import ByteMutator
 from fuzzfarm.harness.workers import confinement, limits
 from fuzzfarm.harness.workers.loading import load_job
 from fuzzfarm.targets.support.errors import FarmError

@@ -6,9 +6,9 @@ import pathlib
 import sys
 from collections.abc import Callable
 
-from fuzzfarm.harness.engines.choices import compatibility, guidance, string_hooks
+from fuzzfarm.harness.engines.choices import compatibility, guidance
 from fuzzfarm.harness.engines.choices.feedback import Feedback
-from fuzzfarm.harness.instrumentation import omissions
+from fuzzfarm.harness.instrumentation import omissions, string_hooks
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.workers import lifecycle
 from fuzzfarm.harness.workers.context import WorkerContext

@@ -10,13 +10,12 @@ from __future__ import annotations
 import collections
 import itertools
 import operator
-from collections.abc import Callable, Hashable, Iterable, Iterator
+from collections.abc import Callable, Hashable, Iterable
 from typing import Any, Final
 
-from fuzzfarm.harness.engines.choices import string_hooks
-from fuzzfarm.harness.instrumentation import branch_counts, sys_monitoring
+from fuzzfarm.harness.instrumentation import branch_counts, string_hooks, sys_monitoring
 from fuzzfarm.harness.instrumentation.branch_counts import KIND_BITS
-from fuzzfarm.harness.instrumentation.comparisons import EACH, Compares
+from fuzzfarm.harness.instrumentation.comparisons import Compares
 
 Feature = Hashable
 """Anything that an execution either shows or does not show: a branch (int), an event or a step."""
@@ -44,6 +43,8 @@ _OPERANDS: Final = 4000
 An execution that reaches this number is *long*. It usually stops reporting comparisons, because
 they would take most of its time.
 """
+_FULLY: Final = 8
+"""One in this many long executions reports all of its comparisons."""
 _SELDOM: Final = 7
 """The sampling interval for comparisons in a long execution that keeps reporting them."""
 
@@ -117,7 +118,7 @@ class Feedback:
             return
         import atheris
 
-        branch_counts.begin(0)
+        branch_counts.begin()
         self._is_installed = True
         module: Any = atheris
         module._trace_branch = self.trail.append
@@ -135,7 +136,7 @@ class Feedback:
         """Discard the feedback of the previous execution."""
         if self._is_installed:
             self._long += len(self.operands) >= _OPERANDS
-            self._may_stop = self._long % EACH != 0 and self._compares.prepare()
+            self._may_stop = self._long % _FULLY != 0 and self._compares.prepare()
             self._compares.enable(True)
             branch_counts.clear()
         else:
@@ -217,7 +218,7 @@ class Feedback:
             text = getattr(method, "__self__", None)
             if type(text) in _TEXTS:
                 apart = 0
-                for there, wanted in _wanted(text, method.__name__, given):
+                for there, wanted in string_hooks.wanted(text, method.__name__, given):
                     apart = _differing(there, wanted)
                     if len(known) < _OPERANDS:
                         note((there, wanted))
@@ -228,26 +229,6 @@ class Feedback:
             return method(*given)
 
         return asks
-
-
-def _wanted(text: Any, method: str, given: tuple[Any, ...]) -> Iterator[Operands]:
-    """Yield pairs of a part of the text and the value it needs for the method to match.
-
-    Yield nothing if the method already matches.
-    """
-    if method in string_hooks.KINDS:
-        if not getattr(text, method)():
-            sample = string_hooks.KINDS[method]
-            yield text, sample if type(text) is str else sample.encode()
-        return
-    words: Any = given[:1] if not given or type(given[0]) is not tuple else given[0]
-    words = [word for word in words if type(word) is type(text) and word]
-    if method in string_hooks.SEEKS:
-        yield from ((text, text + word) for word in words if word not in text)
-        return
-    ends = method in string_hooks.ENDS
-    if words and not (text.endswith if ends else text.startswith)(tuple(words), *given[1:]):
-        yield from ((text[-len(word) :] if ends else text[: len(word)], word) for word in words)
 
 
 def _differing(left: Any, right: Any) -> int:

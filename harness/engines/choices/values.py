@@ -5,15 +5,13 @@ from __future__ import annotations
 import math
 import random
 from collections.abc import Callable, Iterator, Sequence
-from typing import Any, Final, Literal
+from typing import Any, Final
 
 from fuzzfarm.harness.engines.choices.feedback import Operands
 from fuzzfarm.harness.engines.choices.internals import ChoiceNode
 from fuzzfarm.harness.engines.choices.trees import Value
+from fuzzfarm.harness.search.operand_forms import binary_forms
 
-_WIDTHS: Final = (1, 2, 4, 8)
-"""The sizes in bytes of integers in binary formats."""
-_ORDERS: Final[tuple[Literal["big", "little"], ...]] = ("big", "little")
 _SMALL: Final = 0.3
 """The probability that a new byte is a small number, as type tags and lengths usually are."""
 _NUMBERS: Final = ("0", "1", "2", "10", "99", "100", "255", "256", "1000", "65536")
@@ -157,13 +155,9 @@ def _rewritten(whole: str | bytes, old: int, new: int) -> Iterator[str | bytes]:
         return
     if old < 0 or new < 0:
         return
-    for size in _WIDTHS:
-        if max(old, new) >> 8 * size:
-            continue
-        for order in _ORDERS[: min(size, 2)]:
-            part = old.to_bytes(size, order)
-            if part in whole:
-                yield whole.replace(part, new.to_bytes(size, order), 1)
+    for part, other in binary_forms(old, new):
+        if part in whole:
+            yield whole.replace(part, other, 1)
 
 
 def _integer(value: int, constraints: Any, rng: random.Random) -> int:

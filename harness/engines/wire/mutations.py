@@ -8,8 +8,8 @@ import re
 from collections.abc import Callable, Sequence
 from typing import Final, TypeVar
 
-from fuzzfarm.harness.engines.atheris.byte_mutations import ByteMutator
 from fuzzfarm.harness.engines.wire.words import TOKEN, Words
+from fuzzfarm.harness.search.byte_mutations import ByteMutator
 from fuzzfarm.targets.toolkit.generation import length_fields
 from fuzzfarm.targets.toolkit.wire.dialogs import CLOSE, SEND, Dialog, Message
 

@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Final
 
 from fuzzfarm.harness.engines.wire.words import Words
+from fuzzfarm.harness.search.operand_forms import places
 from fuzzfarm.targets.toolkit.generation import length_fields
 from fuzzfarm.targets.toolkit.wire.dialogs import SEND, Dialog, Message
 
@@ -121,10 +122,7 @@ def _places(data: bytes, there: bytes) -> Iterator[int]:
     if not there:
         yield from (found.start() for found in _LINE_END.finditer(data))
         return
-    at = data.find(there)
-    while at >= 0:
-        yield at
-        at = data.find(there, at + 1)
+    yield from places(data, there)
 
 
 @functools.lru_cache(1 << 15)

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import collections
-import ctypes
 import itertools
 import pickle
 import types
@@ -62,26 +61,23 @@ def loaded(hooks: patch_cache.Hooks) -> types.SimpleNamespace:
 
 
 class CounterReader:
-    """A reader of libFuzzer's counters after a call. `subject` counts its own branches."""
+    """A reader of the counters after a call. `subject` counts its own branches."""
 
     def __init__(self) -> None:
         self.subject = loaded(patch_cache.COUNTS)
-        self._memory = (ctypes.c_ubyte * (1 << 20))()
-        branch_counts.begin(ctypes.addressof(self._memory))
+        branch_counts.begin()
 
     def __call__(self, call: Call, number: int) -> list[int]:
         branch_counts.clear()
-        ctypes.memset(self._memory, 0, len(self._memory))
         call(number)
-        branch_counts.write()
-        return list(bytes(self._memory))
+        return list(branch_counts.copy().rstrip(b"\0"))
 
 
 @pytest.fixture
 def reader() -> Iterator[CounterReader]:
     """Yield the counters of a new subject."""
     yield CounterReader()
-    branch_counts.begin(0)
+    branch_counts.begin()
 
 
 @pytest.mark.parametrize("number", [0, 1, 4, 30])
@@ -103,6 +99,19 @@ def test_counters_keep_their_places(reader) -> None:
     assert not any(reader(lambda number: number, 2))
 
 
+def test_only_branches_that_are_not_known_report_their_next_hit(reader) -> None:
+    reader(reader.subject.deep, 2)
+    known = branch_counts.take_news()
+    reader(reader.subject.work, 9)
+    others = branch_counts.take_news()
+    assert min(known, others) > 0 == known & others
+    branch_counts.watch_others(known)
+    reader.subject.deep(2)
+    assert not branch_counts.news
+    reader.subject.work(9)
+    assert branch_counts.take_news() == others
+
+
 def test_branch_counts_saturate_at_255(reader) -> None:
     assert max(reader(reader.subject.deep, 254)) == 255
     assert max(reader(reader.subject.deep, 700)) == 255
@@ -117,7 +126,7 @@ def test_a_subject_may_hash_and_store_its_code(reader) -> None:
 
 
 def test_many_branches_of_small_and_large_files_have_a_counter_each(reader) -> None:
-    """The branches are reached one by one, and fill all the counters of their files."""
+    """The branches are reached one by one, and fill several groups."""
 
     def module(size: int) -> Call:
         path = f"/nowhere/subject{next(numbers)}.py"

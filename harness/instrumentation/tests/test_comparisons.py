@@ -8,7 +8,6 @@ import sys
 
 import pytest
 
-from fuzzfarm.harness.instrumentation.comparisons import Pace
 from fuzzfarm.harness.workers.tests.test_children import python
 
 pytest.importorskip("atheris")
@@ -22,7 +21,7 @@ class Reader:
         return "large" if number > 2 else "small"
 """
 SCRIPT = """
-import ctypes, json, sys
+import json, sys
 import atheris
 from fuzzfarm.harness.instrumentation import branch_counts as counts, import_hook as instrument
 from fuzzfarm.harness.instrumentation.comparisons import Compares
@@ -30,8 +29,7 @@ from fuzzfarm.harness.instrumentation.patch_cache import COUNTS
 sys.path.insert(0, sys.argv[1])
 instrument.install(["subject"], hooks=COUNTS)
 import subject
-memory = (ctypes.c_ubyte * 4096)()
-counts.begin(ctypes.addressof(memory))
+counts.begin()
 told, usual = [], atheris._trace_cmp
 atheris._trace_cmp = lambda *terms: told.append(terms[:2]) or usual(*terms)
 compares, seen = Compares(("subject",)), []
@@ -39,8 +37,7 @@ for turn in range(4):
     told.clear()
     counts.clear()
     result = subject.Reader().read(5)
-    counts.write()
-    seen.append([len(told), result, bytes(memory).hex()])
+    seen.append([len(told), result, counts.copy().hex()])
     compares.enable(turn % 2 == 1)
 print(json.dumps(seen))
 """
@@ -57,21 +54,10 @@ def test_comparisons_are_reported_intermittently(tmp_path: pathlib.Path) -> None
     assert first[1:3] == quiet[1:3] == again[1:3]
 
 
-@pytest.mark.parametrize(
-    ("when_reporting", "in_pauses", "least", "most"),
-    [(0, 0, 0.02, 0.025), (1, 0, 0.45, 0.5), (1, 1, 0.05, 0.07), (0, 1, 0.05, 0.07)],
-)
-def test_the_share_of_comparisons_follows_their_finds(when_reporting, in_pauses, least, most):
-    pace, reporting = Pace(), [True]
-    for _ in range(2000):
-        reporting.append(pace.reports(when_reporting if reporting[-1] else in_pauses))
-    assert least <= sum(reporting) / len(reporting) <= most
-
-
 LONG = """
 import json, sys
 from fuzzfarm.harness.instrumentation import import_hook as instrument
-from fuzzfarm.harness.engines.choices import string_hooks as questions
+from fuzzfarm.harness.instrumentation import string_hooks as questions
 from fuzzfarm.harness.engines.choices.feedback import Feedback
 from fuzzfarm.harness.instrumentation.patch_cache import COUNTS
 sys.path.insert(0, sys.argv[1])

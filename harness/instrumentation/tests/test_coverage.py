@@ -1,12 +1,9 @@
-"""Coverage is counted, measured and instrumented, with the real libFuzzer."""
+"""Coverage is counted, measured and instrumented."""
 
 from __future__ import annotations
 
 import collections
-import json
-from pathlib import Path
 
-import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -34,73 +31,6 @@ def test_incidence_agrees_with_sets(samples: list[bytes]) -> None:
     assert incidence.sampled == len(samples)
     assert incidence.seen == len(naive)
     assert incidence.singletons == sum(1 for count in naive.values() if count == 1)
-
-
-FUZZ = """
-import json, pathlib, sys
-import atheris
-from fuzzfarm.harness.instrumentation import coverage, import_hook as instrument
-
-forgets, folder = sys.argv[1] == "forgets", pathlib.Path(sys.argv[2])
-instrument.install(["fuzzfarm.targets.canary.reference"])
-from fuzzfarm.targets.canary.reference import Canary
-import fuzzfarm.targets.canary.sing
-canary, said = Canary(), {"early": coverage.find_counters() is None, "forgot": True}
-
-def run(data):
-    if data[:2] not in (b"HA", b"ME"):
-        canary.sing(data)
-
-def features(data):
-    counters = coverage.find_counters()
-    counters.forget()
-    run(data)
-    return coverage.features_of(counters.copy())
-
-def execute(data):
-    try:
-        run(data)
-    except LookupError:
-        counters = coverage.find_counters()
-        said["counted"] = any(counters.copy())
-        if forgets:
-            counters.forget()
-            said["forgot"] = not any(counters.copy())
-    if "features" not in said:
-        said["features"] = [features(data) for data in (b"a", b"E", b"a")]
-        (folder / "said").write_text(json.dumps(said))
-    if data[:2] == b"EX":
-        (folder / "said").write_text(json.dumps(said))
-
-corpus, seeds = folder / "corpus", folder / "seeds"
-corpus.mkdir(), seeds.mkdir()
-(seeds / "0").write_bytes(b"a")
-atheris.Setup(
-    ["x", "-runs=300", "-seed=1", "-max_len=8", str(corpus), str(seeds)],
-    execute,
-    custom_mutator=lambda data, size, seed: b"EX" if seed & 1 else b"EY",
-)
-atheris.Fuzz()
-"""
-
-
-@pytest.mark.parametrize("way", ["forgets", "remembers"])
-def test_a_failing_input_is_not_kept(tmp_path: Path, way: str) -> None:
-    """libFuzzer keeps no input whose counters were cleared.
-
-    Without clearing it keeps the input, which proves that these are the right counters.
-    """
-    done = python(FUZZ, way, str(tmp_path))
-    assert done.returncode == 0, done.stdout + done.stderr
-    kept = [path.read_bytes() for path in (tmp_path / "corpus").iterdir()]
-    assert kept == [b"EX" if way == "remembers" else b"EY"]
-    said = json.loads((tmp_path / "said").read_text())
-    assert said["early"], "there are no counters before fuzzing begins"
-    assert said["counted"]
-    assert said["forgot"]
-    plain, near, again = said["features"]
-    assert plain == again != near
-    assert plain
 
 
 def test_a_finder_covers_modules_by_prefix() -> None:

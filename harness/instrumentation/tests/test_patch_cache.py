@@ -27,7 +27,7 @@ def ask(number):
 SCRIPT = """
 import json, sys
 from fuzzfarm.harness.instrumentation import import_hook as instrument, patch_cache as patches
-from fuzzfarm.harness.engines.choices import string_hooks as questions
+from fuzzfarm.harness.instrumentation import string_hooks as questions
 from fuzzfarm.harness.engines.choices.feedback import Feedback
 made = []
 patch = patches._patched

@@ -20,7 +20,7 @@ SCRIPT = """
 import json, sys
 sys.modules["atheris"] = None  # its import fails
 from fuzzfarm.harness.instrumentation import import_hook as instrument
-from fuzzfarm.harness.engines.choices import string_hooks as questions
+from fuzzfarm.harness.instrumentation import string_hooks as questions
 from fuzzfarm.harness.engines.choices.feedback import Feedback
 sys.path.insert(0, sys.argv[1])
 instrument.install(["subject"], questions.rewritten)

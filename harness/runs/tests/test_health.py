@@ -64,7 +64,7 @@ def test_failures_that_no_clean_process_shows_fail_the_run_in_every_report(tmp_p
     project = write_target(tmp_path, FUZZ, code)
     words = ("run", "mine", "--executions", "200", "--junit", "junit.xml")
     done = project.command(*words, FIRST=str(project.temporary / "first"))
-    line = "mine:one@own: did not test its subject: 199 of 200 executions had a failure that"
+    line = "mine:one@own: did not test its subject: 200 of 200 executions had a failure that"
     assert (done.returncode, line in done.stdout) == (3, True), done.stdout
     assert "chance of a new branch" not in done.stdout
     assert ET.parse(project.folder / "junit.xml").find("testsuite").get("errors") == "1"

@@ -83,7 +83,7 @@ class Backlog:
         """The names of the inputs that this worker has already loaded or must skip."""
         self._verdicts: dict[str, str] = {}
         self._damaged: list[str] = []
-        self._rest_until_s = self._owed_s = 0.0
+        self._rest_until_s = 0.0
         self._looked_s = now_s()
         verdicts = self._index.news()
         every = os.listdir(self._folder)  # noqa: PTH208 - three times as fast as pathlib
@@ -141,8 +141,12 @@ class Backlog:
         """
         if time.process_time() + TICK_S / 2 < self._rest_until_s:
             return False
-        waits = self._new_finds or self._needed or self._unmeasured or self.seeds
-        return bool(waits or self._tries_again()) or now_s() - self._looked_s >= LOOK_S
+        return self.has_waiting or self._tries_again() or now_s() - self._looked_s >= LOOK_S
+
+    @property
+    def has_waiting(self) -> bool:
+        """Whether any input or seed has yet to run."""
+        return bool(self._new_finds or self._needed or self._unmeasured or self.seeds)
 
     def portion(self) -> Iterator[Item]:
         """Yield waiting inputs for `PORTION_S` seconds.
@@ -153,7 +157,7 @@ class Backlog:
         if now_s() - self._looked_s >= LOOK_S:
             self._looked_s = now_s()
             self._look()
-        while time.process_time() - began_s + self._owed_s < PORTION_S:
+        while time.process_time() - began_s < PORTION_S:
             queue = self._new_finds or self._needed
             needed = bool(queue)
             name = queue.popleft() if needed else self._unmeasured.take()
@@ -165,18 +169,11 @@ class Backlog:
             if item is not None:
                 yield item
         end_s = time.process_time()
-        self._rest_until_s = end_s + (end_s - began_s) + 2 * self._owed_s
-        self._owed_s = 0.0
+        self._rest_until_s = end_s + (end_s - began_s)
         self.send()
 
     def _tries_again(self) -> bool:
         return bool(self._again) and time.process_time() >= self._again_s
-
-    def owe(self, cost_s: float) -> None:
-        """Charge this portion for CPU seconds that one of its inputs will use after the portion
-        ends.
-        """
-        self._owed_s += cost_s
 
     def judge(self, item: Item, verdict: str) -> None:
         """Record the subject's verdict on an input that this backlog has handed out."""

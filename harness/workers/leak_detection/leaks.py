@@ -20,7 +20,7 @@ from fuzzfarm.harness.workers import limits
 from fuzzfarm.harness.workers.leak_detection import resource_usage
 from fuzzfarm.harness.workers.leak_detection.resource_usage import Usage
 from fuzzfarm.targets.support.unpatched import unpatched
-from fuzzfarm.targets.toolkit import input_sequences
+from fuzzfarm.targets.toolkit import input_sequences, large_growth
 
 FULL, NEARLY_FULL = 7 / 8, 1 / 2
 """The fractions of a resource's headroom at which a worker is replaced.
@@ -175,6 +175,8 @@ class LeakWatch:
     def _report(self, name: str, rate: float, *, replaced: bool) -> None:
         inputs, size_bytes = [], 0
         for data in dict.fromkeys(reversed(self._recent)):
+            if large_growth.REPEAT in data:  # a measurement makes many calls, which skews the rate
+                continue
             inputs.append(data)
             size_bytes += len(data)
             if size_bytes > MAX_RECENT_BYTES:

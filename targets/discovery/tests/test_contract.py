@@ -14,6 +14,7 @@ from hypothesis import strategies as st
 
 from fuzzfarm.targets.discovery import contract, registry
 from fuzzfarm.targets.discovery.registry import Found
+from fuzzfarm.targets.support.effort import Account
 from fuzzfarm.targets.toolkit import dictionaries, growth
 from fuzzfarm.targets.toolkit.kinds import Fuzz, Property, Subject, Target
 
@@ -28,8 +29,8 @@ def test_every_target_of_the_farm_keeps_its_contract(
     name: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The contract covers docstring, references, adapters, seeds, mutator, dictionary and names."""
-    for sampling in ("_sampling", "_probing"):  # other tests' time must not count
-        monkeypatch.setattr(growth, sampling, growth._Sampling())
+    for sampling in ("_slopes", "_probes"):  # other tests' time must not count
+        monkeypatch.setattr(growth, sampling, Account(sampling))
     assert contract.problems(KNOWN.found[name]) == []
 
 

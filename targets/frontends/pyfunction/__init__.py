@@ -19,8 +19,10 @@ TARGET = Target(
         "call": Fuzz(
             "fuzzfarm.targets.frontends.pyfunction.calling:check",
             "the function returns or rejects its input on purpose",
+            max_size_bytes=ROOM_BYTES,  # for sample files; mutations follow the largest seed
             max_resized_bytes=ROOM_BYTES,
             growth_share=0.1,
+            fields="fuzzfarm.targets.frontends.pyfunction.calling:fields",
         ),
         "typed": Property(
             "fuzzfarm.targets.frontends.pyfunction.calling:strategy",

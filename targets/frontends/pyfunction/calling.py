@@ -11,24 +11,25 @@ import sys
 from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any, Final
 
+from fuzzfarm.targets.frontends.pyfunction import mutating
 from fuzzfarm.targets.frontends.pyfunction.callee import Arguments
 from fuzzfarm.targets.frontends.pyfunction.contents import Content
 from fuzzfarm.targets.frontends.pyfunction.function import Function
 from fuzzfarm.targets.frontends.pyfunction.layout import FIELD
-from fuzzfarm.targets.frontends.pyfunction.mutating import Mutator
 from fuzzfarm.targets.frontends.pyfunction.names import Name, resolve
 from fuzzfarm.targets.frontends.pyfunction.option_errors import blamed, blaming
+from fuzzfarm.targets.frontends.pyfunction.oracles import scaling
 from fuzzfarm.targets.frontends.pyfunction.oracles.agreement import Agreement
 from fuzzfarm.targets.frontends.pyfunction.oracles.round_trip import RoundTrip
 from fuzzfarm.targets.frontends.pyfunction.oracles.scaling import (
     COMPARED_BYTES,
     LARGE_BYTES,
-    Scaling,
 )
 from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
 from fuzzfarm.targets.frontends.pyfunction.source_code import Code, Writer
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import custom_coverage, remarks
+from fuzzfarm.targets.toolkit.generation.fields import Field
 from fuzzfarm.targets.toolkit.growth import Growth
 from fuzzfarm.targets.toolkit.large_growth import Large, growth_of
 from fuzzfarm.targets.toolkit.notes import note
@@ -58,8 +59,6 @@ class Prepared:
         self.agreement: Agreement | None = None
         if settings.inverse or settings.same_as:
             self._prepare_oracles(self.function)
-        self.scaling = Scaling()
-        self.mutator = Mutator(0, "", None, ())
         self._is_compiled = not hasattr(inspect.unwrap(resolve(self.name)[1]), "__code__")
         self.intercept: Callable[[Arguments, bool], None] | None = None
         """A function that receives the arguments instead of the function under test, and whether
@@ -67,8 +66,8 @@ class Prepared:
         """
 
     def mutate(self, data: bytes, max_size: int, rng: random.Random) -> bytes:
-        """Return a mutation of `data` of at most `max_size` bytes."""
-        return self.mutator.mutate(data, max_size, rng)
+        """Return a mutation of `data` by the grammar of `--format`, of at most `max_size` bytes."""
+        return mutating.of_format(self._settings.format, data, max_size, rng)
 
     def _prepare_oracles(self, function: Function) -> None:
         settings = self._settings
@@ -134,7 +133,7 @@ class Prepared:
                 return
 
         try:
-            self.scaling.require_linear(run, way)
+            scaling.require_linear(run, way)
         except Violation:
             self._note(largest)
             raise
@@ -152,14 +151,14 @@ def prepare(record: Mapping[str, Any]) -> Prepared:
     settings = FunctionSettings.of(record)
     _require_unshadowed(settings.module, settings.file)
     prepared = Prepared(settings)
-    if prepared.is_class:  # its constructor need not be worth fuzzing alone
-        return prepared
-    plan = prepared.function.plan
-    scaling = prepared.scaling if plan.main is not None else None
-    own = prepared.function.rejections.packages
-    format_name = settings.format
-    prepared.mutator = Mutator(plan.field_count, format_name, scaling, own, plan.option_fields)
+    if not prepared.is_class:  # its constructor need not be worth fuzzing alone
+        _ = prepared.function.plan
     return prepared
+
+
+def fields(data: bytes, subject: Prepared, _execute: object) -> list[Field]:
+    """Return the arguments that an input encodes."""
+    return mutating.fields_of(data, subject.function.plan)
 
 
 def check(data: bytes, subject: Prepared) -> None:

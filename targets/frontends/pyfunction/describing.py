@@ -13,6 +13,7 @@ from fuzzfarm.targets.frontends.pyfunction import METHODS, TARGET, formats, loca
 from fuzzfarm.targets.frontends.pyfunction.definitions import Sources
 from fuzzfarm.targets.frontends.pyfunction.names import Name
 from fuzzfarm.targets.frontends.pyfunction.naming import FOLDER, PACKAGE
+from fuzzfarm.targets.frontends.pyfunction.seeds.literals import MOST_BYTES
 from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
 from fuzzfarm.targets.support import user_code
 from fuzzfarm.targets.support.errors import FarmError
@@ -33,7 +34,9 @@ def collect(subject: Subject) -> Iterator[bytes]:
     """Yield the seeds of the function's format, and those found in its package."""
     settings = FunctionSettings.of_subject(subject)
     if settings.methods:
-        yield from (vocabulary.SAMPLE + seed for seed in seeds.collect(subject))
+        yield from (
+            vocabulary.SAMPLE + seed for seed in seeds.collect(subject) if len(seed) <= MOST_BYTES
+        )
         return
     if name := settings.format:
         yield from formats.FORMATS[name].seed_inputs()
@@ -128,7 +131,7 @@ def _inputs(name: Name, format_name: str) -> Inputs:
     dictionary = formats.FORMATS[format_name].dictionary_path() if format_name else None
     return Inputs(
         user_code.corpus_name(name.unpinned, name.unpinned),
-        mutate=f"{_HERE}.calling:Prepared.mutate",
+        mutate=f"{_HERE}.calling:Prepared.mutate" if format_name else None,
         tokens=f"{_HERE}.layout:tokens",
         dictionary=dictionary,
         collect=f"{_HERE}.describing:collect",

@@ -18,7 +18,8 @@ TARGET = Target(
             "fuzzfarm.targets.frontends.pyharness.capture:check",
             "the harness's callback raises no exception",
             max_resized_bytes=ROOM_BYTES,
-            growth_share=0.1,
+            growth_share=0.05,
+            fields="fuzzfarm.targets.frontends.pyharness.capture:fields",
         ),
     },
     # Many harnesses write each input to a fixed file in /tmp.

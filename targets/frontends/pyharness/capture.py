@@ -14,8 +14,8 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, Final
 
 from fuzzfarm.targets.frontends.pyharness import (
-    drained_providers,
     provided_values,
+    provider_calls,
     setup_flags,
     source,
     start_errors,
@@ -25,6 +25,7 @@ from fuzzfarm.targets.frontends.pyharness.settings import HarnessSettings
 from fuzzfarm.targets.support.errors import MissingError, one_line
 from fuzzfarm.targets.toolkit import large_growth
 from fuzzfarm.targets.toolkit.callbacks import Callback
+from fuzzfarm.targets.toolkit.generation.fields import Field
 
 PORT_ATTEMPTS: Final = 300
 PORT_PAUSE_S: Final = 0.003
@@ -63,11 +64,13 @@ def load(record: Mapping[str, Any]) -> Callback:
     _rename(module, settings.module)
     provided_values.show_in_replays(atheris)
     _recorders.append(recorder)
+    watcher = provider_calls.Watcher(atheris.FuzzedDataProvider)
     return dataclasses.replace(
         recorder.callback,
         tested=tuple(settings.tested),
         scaffolding=tuple(settings.scaffolding),
-        observing=drained_providers.Watcher(atheris.FuzzedDataProvider).observing,
+        observing=watcher.observing,
+        split=watcher.split,
     )
 
 
@@ -82,7 +85,7 @@ def _rename(module: types.ModuleType, name: str) -> None:
 
 def check(data: bytes, harness: Callback) -> object:
     """Call the harness's callback, and return its result."""
-    if (way := large_growth.requested(data)) is not None:
+    if data[:6] == large_growth.LARGE and (way := large_growth.requested(data)) is not None:
         # Time that the harness itself spends, as in comparing results, is no bug of the subject.
         own = (f", in {getattr(harness.function, '__module__', '')}.", ", in fuzzfarm.")
         large_growth.require_linear(
@@ -99,6 +102,11 @@ def check(data: bytes, harness: Callback) -> object:
             if error.errno != errno.EADDRINUSE or not attempts:
                 raise
         time.sleep(PORT_PAUSE_S)
+
+
+def fields(data: bytes, harness: Callback, execute: Callable[[bytes], object]) -> Sequence[Field]:
+    """Return the values that the harness reads from an input."""
+    return harness.split(data, execute)
 
 
 class _Recorder:

@@ -114,8 +114,6 @@ def _reading(sources: list[source.Source]) -> dict[str, object]:
     """Return the settings that describe how a harness reads its input."""
     names = {name for it in sources for name in it.names}
     return {
-        "head_bytes": next((it.head_bytes for it in sources if it.head_bytes), 0),
-        "reads_numbers": not names.isdisjoint(("ConsumeIntInRange", "PickValueInList")),
         "has_mutator": "custom_mutator" in names,
         "entry": next((it.entry for it in sources), ""),
     }

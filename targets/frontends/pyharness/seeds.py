@@ -4,36 +4,28 @@ from __future__ import annotations
 
 import dataclasses
 import itertools
+import sys
 from collections.abc import Iterator
 from typing import Final
 
 from fuzzfarm.targets.frontends.pyfunction import seeds as examples
+from fuzzfarm.targets.frontends.pyfunction.seeds.literals import MOST_BYTES
 from fuzzfarm.targets.frontends.pyharness.settings import HarnessSettings
 from fuzzfarm.targets.toolkit.binaries import companions
 from fuzzfarm.targets.toolkit.kinds import Described, Subject
 
-MOST_EXAMPLES: Final = 100
-LONGEST_EXAMPLE: Final = 400
-"""The maximum size of an example. Longer ones would make every execution slower."""
-ASCII: Final = b"\x01"
-"""The byte that makes `FuzzedDataProvider` read the following bytes as ASCII text."""
-LONG: Final = b"\xff\xff"
-"""Bytes at the end of an input, where `ConsumeIntInRange` reads, that give a large length."""
+MOST_EXAMPLES: Final = 300
 
 
 def collect(subject: Subject) -> Iterator[bytes]:
-    """Yield the harness's seeds as they are, and also in the form in which it reads text."""
+    """Yield the harness's own seeds, and the examples. The search encodes them for a provider."""
     described = subject.described
     if described is None:
         return
     settings = HarnessSettings.of(described.settings)
-    own = list(companions.collect(subject))
-    yield from own
-    if settings.has_mutator:  # the harness may rely on a format that only its mutator writes
-        return
-    head, tail = ASCII * settings.head_bytes, LONG * settings.reads_numbers
-    for text in (*(own[:MOST_EXAMPLES] if head else ()), *_examples(subject, described)):
-        yield head + text + tail
+    yield from companions.collect(subject)
+    if not settings.has_mutator:  # the harness may rely on a format that only its mutator writes
+        yield from _examples(subject, described)
 
 
 def _examples(subject: Subject, described: Described) -> Iterator[bytes]:
@@ -46,6 +38,7 @@ def _examples(subject: Subject, described: Described) -> Iterator[bytes]:
     )
     if described.project == settings.module:
         return iter(())
-    longest = min(settings.flags.get("max_len") or LONGEST_EXAMPLE, LONGEST_EXAMPLE)
-    found = (data for data in examples.collect(package) if len(data) <= longest)
-    return itertools.islice(found, MOST_EXAMPLES)
+    longest = settings.flags.get("max_len") or sys.maxsize
+    found = [data for data in examples.collect(package) if len(data) <= longest]
+    small = [data for data in found if len(data) <= MOST_BYTES]
+    return itertools.chain(small[:MOST_EXAMPLES], found[len(small) :])

@@ -25,9 +25,6 @@ class HarnessSettings(Settings):
     given: Sequence[str] = ()
     """The names of the `flags` that the command line sets."""
     seeds: Sequence[str] = ()
-    head_bytes: int = 0
-    """The number of bytes that the harness consumes before it reads text."""
-    reads_numbers: bool = False
     has_mutator: bool = False
     entry: str = ""
     """The name of the function under test, by which example inputs are found."""

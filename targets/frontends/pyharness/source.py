@@ -16,14 +16,6 @@ from fuzzfarm.targets.support.errors import FarmError, one_line
 MOST_BYTES: Final = 1 << 20
 """The size above which a file is assumed to hold data rather than a harness."""
 _NO_ENTRIES: Final = ("Consume", "Pick", "range", "append", "BytesIO", "StringIO")
-MOST_HEAD_BYTES: Final = 32
-_HEAD_READERS: Final = {
-    "ConsumeBool": 1,
-    "ConsumeProbability": 8,
-    "ConsumeFloatInRange": 8,
-    "ConsumeRegularFloat": 9,
-}
-"""The provider's methods that read a fixed number of bytes at the start. Ranges read at the end."""
 _SERVERS: Final = frozenset(("bind", "create_server", "serve_forever", "make_server"))
 _FLAG: Final = re.compile(r"-([a-z_]+)=([^\s%{]+)")
 """A flag with its value, and not a template for one."""
@@ -41,8 +33,6 @@ class Source:
     """The libFuzzer flags that occur as string literals, each with its value."""
     entry: str
     """The name of the first function that receives a provided value, or "" if none is evident."""
-    head_bytes: int
-    """The number of bytes at the start of an input that precede the provider's first text."""
     is_exclusive: bool
     """Whether the code opens a port or names a file in /tmp, which two processes cannot share."""
     calls_at_top: bool
@@ -74,7 +64,6 @@ def read(path: pathlib.Path) -> Source:
         names=frozenset(+uses),
         flags=tuple(flags),
         entry=_entry(tree),
-        head_bytes=_head_bytes(tree),
         is_exclusive=has_fixed_file or not _SERVERS.isdisjoint(uses),
         calls_at_top=any(map(_calls, tree.body)),
     )
@@ -157,24 +146,6 @@ def _entry(tree: ast.Module) -> str:
         if "Consume" in ast.unparse(call.args[0]) and not name.startswith(_NO_ENTRIES):
             return name
     return ""
-
-
-def _head_bytes(tree: ast.Module) -> int:
-    """Add up what the first function that reads text or bytes has read before that."""
-    for function in (node for node in ast.walk(tree) if isinstance(node, ast.FunctionDef)):
-        calls = (node for node in ast.walk(function) if isinstance(node, ast.Call))
-        size = 0
-        for call in sorted(calls, key=lambda node: (node.end_lineno, node.end_col_offset)):
-            name = getattr(call.func, "attr", "")
-            count = getattr(call.args[0], "value", None) if call.args else None
-            if name.startswith("Consume") and ("Unicode" in name or "String" in name):
-                return size + 1  # one more byte chooses the encoding
-            if name == "ConsumeBytes" and (type(count) is not int or count > MOST_HEAD_BYTES):
-                return size
-            if name in ("ConsumeInt", "ConsumeUInt", "ConsumeBytes") and type(count) is int:
-                size += min(count, MOST_HEAD_BYTES)
-            size += _HEAD_READERS.get(name, 0)
-    return 0
 
 
 def _instrumented_blocks(tree: ast.Module) -> list[ast.With]:

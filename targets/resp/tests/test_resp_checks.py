@@ -26,6 +26,7 @@ from fuzzfarm.targets.resp.frames import encode
 from fuzzfarm.targets.resp.implementation import Decoder, Implementation, run
 from fuzzfarm.targets.resp.reference import CONTRACT
 from fuzzfarm.targets.resp.tests import faulty_resp as faulty
+from fuzzfarm.targets.support.effort import Account
 from fuzzfarm.targets.toolkit import deviations, resource
 from fuzzfarm.targets.toolkit.oracles import Violation
 
@@ -185,8 +186,9 @@ def test_an_expensive_parser_is_detected_within_a_few_thousand_executions(
 ) -> None:
     """As in a worker, one execution in 64 is measured."""
     monkeypatch.setattr(resource, "every", 64)
-    monkeypatch.setattr(resource, "SHARE", float("inf"))  # independent of CPU speed
-    monkeypatch.setattr(resource, "_sampling", resource._Sampling())
+    monkeypatch.setattr(resource, "_calls", 0)
+    for name in ("_lines", "_peaks"):  # independent of CPU speed
+        monkeypatch.setattr(resource, name, Account(name, credit_s=1e9))
     subject = dataclasses.replace(planted(decoder), limits=None, serves=False)
     pool = [data for data in SMALL if data[:1] in b"*$:+" and b"X" not in data]
     draw = random.Random(5)

@@ -150,9 +150,7 @@ def test_expensive_inputs_get_a_limited_share_of_the_time(monkeypatch: pytest.Mo
     assert total.is_dear(b"a " * 400)
     calls: list[str] = []
     subject = Implementation(name="any", operations={"call": lambda text, _: calls.append(text)})
-    purse = total._Purse()
-    purse.spent_s = 1e9
-    monkeypatch.setattr(total, "_purse", purse)
+    monkeypatch.setattr(total._expensive, "spent_s", 1e9)
     monkeypatch.setattr(resource, "every", 64)
     total.check(b"(" * 20, subject)
     assert not calls

@@ -161,10 +161,9 @@ def test_a_run_of_letters_that_nothing_ends_is_tried() -> None:
 def test_many_inputs_share_the_work(monkeypatch: pytest.MonkeyPatch) -> None:
     """Ways of growing an input that have not been measured come first."""
     monkeypatch.setattr(resource, "every", 64)
-    sampling = growth._Sampling()
     all_ways = growth.ways(b"a=b; c=d, (e) [f] {g}", count=growth.CANDIDATES)
-    first = list(sampling.least_measured("x", all_ways))
-    again = list(sampling.least_measured("x", all_ways))
+    first = list(growth._least_measured("x", all_ways, growth.TRIES))
+    again = list(growth._least_measured("x", all_ways, growth.TRIES))
     assert len(first) == len(again) == growth.TRIES
     assert len({way.key() for way in first} & {way.key() for way in again}) < growth.TRIES
 
@@ -235,9 +234,7 @@ def test_a_grown_input_has_the_size_asked_for() -> None:
 def test_timing_takes_a_share_of_the_time(monkeypatch: pytest.MonkeyPatch) -> None:
     """A worker stops measuring executions once measurement has used its share."""
     monkeypatch.setattr(resource, "every", 64)
-    sampling = growth._Sampling()
-    sampling.spent_s = 1e9
-    monkeypatch.setattr(growth, "_sampling", sampling)
+    monkeypatch.setattr(growth._slopes, "spent_s", 1e9)
     growth.require_linear("slow", compare_all, b"abc")
 
 

@@ -10,6 +10,7 @@ import tracemalloc
 
 import pytest
 
+from fuzzfarm.targets.support.effort import Account
 from fuzzfarm.targets.toolkit import resource
 
 
@@ -118,31 +119,28 @@ def test_sampling(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(resource, "every", 1)
     assert all(resource.due() for _ in range(10))
     monkeypatch.setattr(resource, "every", 10)
-    monkeypatch.setattr(resource, "_sampling", resource._Sampling())
+    monkeypatch.setattr(resource, "_lines", Account("lines"))
     assert sum(resource.due() for _ in range(100)) == 10
 
 
 def test_sampling_stays_cheap(monkeypatch: pytest.MonkeyPatch) -> None:
     """When measuring has taken too large a part of the time, it pauses."""
     monkeypatch.setattr(resource, "every", 2)
-    sampling = resource._Sampling()
-    sampling.spent_s = 1e9
-    monkeypatch.setattr(resource, "_sampling", sampling)
+    monkeypatch.setattr(resource._lines, "spent_s", 1e9)
     assert not any(resource.due() for _ in range(100))
 
 
-def test_a_pause_earns_no_measuring(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(resource, "every", 2)
-    sampling = resource._Sampling()
-    sampling.spent_s = 0.2 * resource.SHARE
+def test_a_pause_earns_no_measuring() -> None:
+    account = Account("paused")
+    account.left_s(1)
     threading.Event().wait(0.3)
-    assert not any(sampling.due() for _ in range(4))
+    assert account.left_s(1) < 0.2
 
 
-def test_the_time_that_was_worked_continues_in_a_fork() -> None:
-    code = """import os; from fuzzfarm.targets.toolkit.resource import worked_s
-before_s = worked_s()
-os.wait() if os.fork() else print(worked_s() >= before_s > 0)"""
+def test_the_effort_continues_in_a_fork() -> None:
+    code = """import os; from fuzzfarm.targets.support.effort import clock
+before_s = clock.now_s()
+os.wait() if os.fork() else print(clock.now_s() >= before_s > 0)"""
     assert subprocess.check_output([sys.executable, "-c", code]) == b"True\n"
 
 

@@ -9,10 +9,10 @@ from typing import Any
 
 import pytest
 
-from fuzzfarm.harness.engines.choices import string_hooks
 from fuzzfarm.harness.engines.choices.feedback import Feedback
 from fuzzfarm.harness.failures.failure import from_exception
 from fuzzfarm.harness.failures.fingerprint import fingerprint
+from fuzzfarm.harness.instrumentation import string_hooks
 
 EXPRESSIONS = (
     '"b" in text',

@@ -6,10 +6,9 @@ import os
 import pathlib
 import sys
 
-from fuzzfarm.harness.engines.choices import string_hooks
 from fuzzfarm.harness.engines.choices.cases import of_test
 from fuzzfarm.harness.engines.choices.worker import ChoicesWorker
-from fuzzfarm.harness.instrumentation import code_words, import_hook
+from fuzzfarm.harness.instrumentation import code_words, import_hook, string_hooks
 from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.workers import lifecycle, limits

@@ -20,7 +20,7 @@ from fuzzfarm.targets.toolkit.kinds import Subject
 
 
 def collect(subject: Subject) -> Iterable[bytes]:
-    """Return raw values for the function's main argument, best first. Text is in UTF-8."""
+    """Return values for the function's main argument, best first, and then large sample files."""
     described = subject.described
     if described is None:
         return []
@@ -38,7 +38,7 @@ def collect(subject: Subject) -> Iterable[bytes]:
         locations = [it for name in modules if (it := files.locate(name, described.folders))]
         found = files.of_packages(locations)
         miner = mining.Miner(found, module, qualname)
-        seeds = _without_secrets(miner.seeds(subject.package))
+        seeds = _without_secrets(miner.seeds(subject.package) + miner.samples())
         own = pathlib.Path(__file__).parent.glob("*.py")
         paths = [*map(str, (*own, *locations, *found.watched, *miner.read))]
         record = {"paths": paths, "state": _state(paths), "seeds": [it.hex() for it in seeds]}

@@ -6,8 +6,10 @@ The limits count bytes and files, not seconds, so that every machine gets the sa
 from __future__ import annotations
 
 import collections
+import contextlib
 import hashlib
 import importlib.metadata
+import itertools
 import pathlib
 import re
 from collections.abc import Iterable, Iterator
@@ -22,6 +24,8 @@ from fuzzfarm.targets.support.source import trees
 MOST_SEEDS: Final = 400
 QUOTAS: Final = {Rank.ARGUMENT: 250, Rank.NEARBY: 80, Rank.FILE: 80, Rank.OTHER: 120}
 """The maximum number of seeds of each rank."""
+MOST_SAMPLES, SAMPLE_BYTES, ALL_SAMPLES_BYTES = 48, 1 << 17, 1 << 20
+"""The number of larger data files that become seeds, the size of one, and that of all."""
 MOST_READ: Final = 600
 """The number of files of each kind that are searched for the function's name."""
 MOST_PARSED_BYTES: Final = 500_000
@@ -53,6 +57,20 @@ class Miner:
             chosen |= {data: None for _, data in zip(range(quota), harmless, strict=False)}
         return list(chosen)[:MOST_SEEDS]
 
+    def samples(self) -> list[bytes]:
+        """Return data files that are too large for `seeds`: the smallest few of each suffix."""
+        kinds: dict[str, list[pathlib.Path]] = collections.defaultdict(list)
+        for file in sorted(self._readable(self.files.data, SAMPLE_BYTES), key=_size):
+            kinds[file.suffix.lower()] += [file] * (_size(file) > MOST_BYTES)
+        rounds = itertools.zip_longest(*(kinds[it] for it in sorted(kinds)))
+        found, left = [], ALL_SAMPLES_BYTES
+        for file in itertools.islice(filter(None, itertools.chain(*rounds)), MOST_SAMPLES):
+            with contextlib.suppress(OSError):
+                if len(data := file.read_bytes()) <= left and not kind_in(data, wary=True):
+                    found.append(data)
+                    left -= len(data)
+        return found
+
     def _values(self, package: str | None) -> Found:
         top = self.module.partition(".")[0]
         for text in self._texts(self.files.tests, top):
@@ -80,7 +98,13 @@ class Miner:
         """Yield small data files, preferring those whose path resembles the function's name."""
         files = self._readable(self.files.data, MOST_BYTES)
         common = collections.Counter(file.suffix for file in files)
-        files.sort(key=lambda file: (file.suffix[1:] not in self.words, -common[file.suffix]))
+        seen = collections.Counter[str]()
+
+        def rank(file: pathlib.Path) -> tuple[bool, bool, int]:
+            seen[file.suffix] += 1  # a few files of each kind come before the rest of any kind
+            return file.suffix[1:] not in self.words, seen[file.suffix] > 3, -common[file.suffix]
+
+        files.sort(key=rank)
         for file in files[: QUOTAS[Rank.FILE]]:
             try:
                 yield file.read_bytes()

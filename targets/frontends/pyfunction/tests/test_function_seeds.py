@@ -117,10 +117,11 @@ def test_the_number_and_size_of_seeds_are_bounded(project):
     calls = "".join(f"parse('input {number}')\n" for number in range(1000))
     large = "parse('a' * 10**12), parse('a' * 999999999999)"
     write(project, {"tests/test_many.py": calls + large, "tests/big.txt": "x" * 10_000})
+    write(project, {"tests/huge.txt": "x" * (mining.SAMPLE_BYTES + 1)})
     write(project, {"tests/test_broken.py": "parse(("})
     found = collect(project)
     assert 250 <= len(found) <= mining.MOST_SEEDS
-    assert max(map(len, found)) < 100
+    assert [len(it) for it in found if len(it) >= 100] == [10_000]
 
 
 def test_files_are_read_again_only_after_a_change(project, monkeypatch):

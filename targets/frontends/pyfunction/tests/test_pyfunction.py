@@ -273,11 +273,9 @@ def test_only_superlinear_time_is_reported():
         calling.check(measurement, prepare("quadratic"))
 
 
-def test_the_mutator_gets_past_a_pattern_and_varies_other_arguments():
-    subject = prepare("options")
-    made = [subject.mutate(b"a", 100, random.Random(seed)) for seed in range(200)]
-    assert any(named_functions.SERIAL.fullmatch(it.decode("latin-1")) for it in made)
-    assert any(FIELD in it for it in made)
+def test_each_argument_is_a_field_that_leaves_the_others_as_they_are():
+    main, other, *_ = calling.fields(b"a" + FIELD + b"x", prepare("options"), None)
+    assert (main.put(b"b"), other.put(b"y")) == (b"b" + FIELD + b"x", b"a" + FIELD + b"y")
 
 
 @pytest.mark.parametrize("name", formats.FORMATS)

@@ -2,6 +2,7 @@
 
 import itertools
 import random
+import types
 
 import pytest
 
@@ -76,10 +77,11 @@ def test_a_class_gets_the_checks_that_apply(tmp_path, monkeypatch, name, options
 
 
 def test_mutations_of_one_input_set_every_pair_of_options():
-    mutator, rng = mutating.Mutator(6, "", None, (), range(6)), random.Random(1)
+    plan = types.SimpleNamespace(main="text", field_count=6, option_fields=range(6))
+    options, rng = mutating.fields_of(b"rare", plan)[-1], random.Random(1)
     pairs = set()
     for _ in range(400):
-        main, *fields = mutator.mutate(b"rare", 100, rng).split(FIELD)
+        main, *fields = options.put(options.vary(rng)).split(FIELD)
         if main == b"rare":
             pairs.update(itertools.combinations([at for at, it in enumerate(fields) if it], 2))
     assert len(pairs) == 15

@@ -6,7 +6,6 @@ import re
 import pytest
 
 from fuzzfarm.targets.discovery.own_code import selections_of
-from fuzzfarm.targets.frontends.pyharness import seeds
 from fuzzfarm.targets.frontends.pyharness.describing import describe
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit.binaries import companions
@@ -74,22 +73,6 @@ def test_the_command_line_overrides_the_harness_and_its_options_file(project):
     described = describe("fuzz/fuzz_x.py?max_len=20").described
     assert described.settings["flags"] == {"timeout": 7, "rss_limit_mb": 99, "max_len": 20}
     assert (described.limits["timeout_s"], described.limits["memory_mib"]) == (7, 99)
-
-
-def test_text_seeds_reach_the_harness_after_the_values_that_it_reads_first(project):
-    atheris = pytest.importorskip("atheris")
-    code = """def feed(data):
-        it = atheris.FuzzedDataProvider(data)
-        return it.ConsumeBool(), it.ConsumeInt(4), it.ConsumeString(it.ConsumeIntInRange(0, 4096))
-    """
-    (project / "fuzz/fuzz_x.py").write_text(HARNESS.format(code))
-    (project / "fuzz/corpus").mkdir()
-    (project / "fuzz/corpus/one").write_text("BEGIN:X")
-    namespace = {"atheris": atheris}
-    exec(code, namespace)
-    found = list(seeds.collect(describe("fuzz/fuzz_x.py")))
-    assert found[0] == b"BEGIN:X"
-    assert namespace["feed"](found[1])[2] == "BEGIN:X"
 
 
 def test_a_damaged_seed_archive_is_named(project):

@@ -1,20 +1,12 @@
-"""libFuzzer's byte-level mutations, for a worker without atheris."""
+"""Byte-level mutations like libFuzzer's, for where atheris is not available."""
 
 from __future__ import annotations
 
 import random
 import re
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Sequence
 from typing import Any, Final
 
-Replacement = tuple[bytes, bytes]
-"""A part of an input that the subject compared, and the value that it was compared with."""
-
-MAX_REPLACEMENTS: Final = 128
-"""The maximum number of replacements that are kept for one input."""
-_MAX_OPERANDS: Final = 1024
-"""The maximum number of compared values that are kept as words for all inputs."""
-_MAX_WORD: Final = 64
 _SPECIAL: Final = b"!*'();:@&=+$,/?%#[]012Az-`~.\xff\x00"
 _DIGITS: Final = re.compile(rb"[0-9]{1,18}")
 _WIDTHS: Final = (1, 2, 4, 8)
@@ -31,13 +23,10 @@ class ByteMutator:
         self._random = rng.random
         self._words = words
         self._others = others
-        self._operands: list[bytes] = []
-        self.replacements: Sequence[Replacement] = ()
-        """The replacements for the input that is being mutated; see `learn`."""
         self._ways: tuple[Callable[[bytes], bytes], ...] = (
             *(self._erase, self._insert_byte, self._insert_run, self._change_byte, self._flip_bit),
             *(self._shuffle, self._change_digits, self._change_integer, self._copy_part),
-            *(self._cross_over, self._add_word, self._add_operand, self._replace, self._replace),
+            *(self._cross_over, self._add_word),
         )
 
     def __call__(self, data: bytes, max_size: int) -> bytes:
@@ -48,27 +37,6 @@ class ByteMutator:
             if made and made != data:
                 return made
         return self._byte()[:max_size]
-
-    def learn(self, data: bytes, operands: Iterable[tuple[Any, Any]]) -> list[Replacement]:
-        """Remember the values that an input made the subject compare.
-
-        Return the replacements in that input which would make such values equal.
-        """
-        found: dict[Replacement, None] = {}
-        words = dict.fromkeys(self._operands)
-        for left, right in dict.fromkeys(operands):
-            for one, other in _encodings(left, right):
-                for there, wanted in ((one, other), (other, one)):
-                    if there and there in data:
-                        found[there, wanted] = None
-                    elif 0 < len(there) <= _MAX_WORD and type(left) is not int:
-                        words[there] = None
-        self._operands = [*words][-_MAX_OPERANDS:]
-        if len(found) > MAX_REPLACEMENTS:
-            # A long match is rarely a coincidence.
-            ordered = self._rng.sample([*found], len(found))
-            return sorted(ordered, key=lambda pair: len(pair[0]) < 2)[:MAX_REPLACEMENTS]
-        return [*found]
 
     def _below(self, limit: int) -> int:
         """Return a random number below the limit, several times faster than `randrange`."""
@@ -153,31 +121,3 @@ class ByteMutator:
     def _add_word(self, data: bytes) -> bytes:
         words = self._words
         return self._put(data, words[self._below(len(words))]) if words else data
-
-    def _add_operand(self, data: bytes) -> bytes:
-        words = self._operands
-        return self._put(data, words[self._below(len(words))]) if words else data
-
-    def _replace(self, data: bytes) -> bytes:
-        if not self.replacements:
-            return data
-        there, wanted = self.replacements[self._below(len(self.replacements))]
-        at = data.find(there, self._below(len(data)))
-        if at < 0 and (at := data.find(there)) < 0:
-            return self._put(data, wanted)
-        return data[:at] + wanted + data[at + len(there) :]
-
-
-def _encodings(left: Any, right: Any) -> Iterator[Replacement]:
-    """Yield the forms in which two compared values of the same type may occur in an input."""
-    if type(left) is bytes:
-        yield left, right
-    elif type(left) is str:
-        yield left.encode("utf-8", "surrogatepass"), right.encode("utf-8", "surrogatepass")
-    elif type(left) is int and (bits := max(left.bit_length(), right.bit_length())) <= 64:
-        yield b"%d" % left, b"%d" % right
-        width = next(width for width in _WIDTHS if bits <= 8 * width)
-        one, other = ((value % (1 << 8 * width)).to_bytes(width) for value in (left, right))
-        yield one, other
-        if width > 1:
-            yield one[::-1], other[::-1]

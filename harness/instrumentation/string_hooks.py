@@ -12,7 +12,7 @@ import builtins
 import operator
 import sys
 import zlib
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Any, Final
 
 from fuzzfarm.harness.instrumentation import sys_monitoring
@@ -51,6 +51,7 @@ _FLAG_BITS: Final = 0 if sys.version_info < (3, 12) else 4 if sys.version_info <
 """The number of low bits in the argument of COMPARE_OP that do not select the operator."""
 OPERATORS: Final = tuple(one for one in _ORDER for _ in range(1 << _FLAG_BITS))
 """The comparison operators, indexed by the argument of COMPARE_OP."""
+EQUALS: Final = OPERATORS.index(operator.eq)
 
 
 def contains(item: Any, container: Any) -> bool:
@@ -66,6 +67,26 @@ def asks(method: Callable[..., Any], _site: int, *given: Any) -> Any:
 def compares(left: Any, right: Any, which: int, _site: int, _constant: bool) -> Any:
     """Return the result of a comparison such as `left < right`. This is the default hook."""
     return OPERATORS[which](left, right)
+
+
+def wanted(text: Any, method: str, given: tuple[Any, ...]) -> Iterator[tuple[Any, Any]]:
+    """Yield pairs of a part of the text and the value it needs for the method to match.
+
+    Yield nothing if the method already matches.
+    """
+    if method in KINDS:
+        if not getattr(text, method)():
+            sample = KINDS[method]
+            yield text, sample if type(text) is str else sample.encode()
+        return
+    words: Any = given[:1] if not given or type(given[0]) is not tuple else given[0]
+    words = [word for word in words if type(word) is type(text) and word]
+    if method in SEEKS:
+        yield from ((text, text + word) for word in words if word not in text)
+        return
+    ends = method in ENDS
+    if words and not (text.endswith if ends else text.startswith)(tuple(words), *given[1:]):
+        yield from ((text[-len(word) :] if ends else text[: len(word)], word) for word in words)
 
 
 def answer(
@@ -91,6 +112,11 @@ def rewritten(source: bytes, path: str, *, wholly: bool | None = None) -> ast.Mo
     except RecursionError:
         return ast.parse(source, path)
     return tree
+
+
+def wholly_rewritten(source: bytes, path: str) -> ast.Module:
+    """Parse a module and replace its string tests and its comparisons with calls of the hooks."""
+    return rewritten(source, path, wholly=True)
 
 
 class _Rewriter(ast.NodeTransformer):

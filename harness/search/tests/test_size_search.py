@@ -1,5 +1,6 @@
 """Bugs that need an exact size, a wrong length or a very large input are found."""
 
+import collections
 import contextlib
 import pathlib
 import random
@@ -7,13 +8,12 @@ import shutil
 
 import pytest
 
-from fuzzfarm.harness.engines.atheris.growth_search import candidate
-from fuzzfarm.harness.engines.atheris.shares import Effort
-from fuzzfarm.harness.engines.atheris.size_search import Runner, SizeSearch
 from fuzzfarm.harness.instrumentation import code_patterns
+from fuzzfarm.harness.search.growth import candidate
+from fuzzfarm.harness.search.tests.subjects import Trial
 from fuzzfarm.harness.tests.farm import Farm
 from fuzzfarm.harness.tests.misses import parsers
-from fuzzfarm.targets.toolkit import cpu_time, drawing, large_growth, resource, sizes
+from fuzzfarm.targets.toolkit import cpu_time, drawing, growth, large_growth, resource, sizes
 from fuzzfarm.targets.toolkit.large_growth import NUMBER, Large
 from fuzzfarm.targets.toolkit.oracles import Violation
 
@@ -36,20 +36,16 @@ def test_the_size_search_alone_finds(name, monkeypatch):
     monkeypatch.setattr(sizes, "_constants", [])
     source = pathlib.Path(parsers.__file__).read_text()
     sizes.add_constants(code_patterns.integers(compile(source, "parsers", "exec")))
-    calls, steps = [], []
 
-    def execute(data):
-        calls.append(len(data))
+    def subject(data, reach):
+        reach("begin")
         with contextlib.suppress(ValueError):
             getattr(parsers, name)(data)
-        return True
 
-    # Each step follows so many executions that every account has effort left.
-    effort = Effort(lambda: 1_000_000 * len(steps), is_deterministic=True)
-    search = SizeSearch(Runner(effort, execute, lambda: 0, print), (), sizes.ROOM_BYTES, 1)
-    with pytest.raises(parsers.BugError):
-        steps.extend(search.step(parsers.SEEDS[name]) for _ in range(300))
-    assert max(calls) <= sizes.ROOM_BYTES
+    trial = Trial(subject, [parsers.SEEDS[name]])
+    trial.run(60_000, ["sizes", "lengths"], parsers.BugError, resized_bytes=sizes.ROOM_BYTES)
+    assert parsers.BugError in trial.failures
+    assert max(map(len, trial.executed)) <= sizes.ROOM_BYTES
 
 
 def measure(monkeypatch, seconds):
@@ -57,11 +53,12 @@ def measure(monkeypatch, seconds):
     seen = []
     monkeypatch.setattr(resource, "deterministic", False)
     monkeypatch.setattr(resource, "every", 64)
+    monkeypatch.setattr(growth, "_reported", collections.Counter())
     monkeypatch.setattr(cpu_time, "hottest", lambda *_: "")
 
-    def timed(_run, data, _cap_s=0):
+    def timed(_run, data, cap_s=cpu_time.CAP_S):
         seen.append(len(data))
-        return seconds(len(data), len(seen))
+        return min(seconds(len(data), len(seen)), cap_s)
 
     monkeypatch.setattr(cpu_time, "timed", timed)
     large_growth.require_linear("simulated", len, Large(b"", b"a"))
@@ -78,13 +75,29 @@ def test_a_small_quadratic_term_is_followed_until_it_dominates(monkeypatch):
     [
         lambda size, _: size * size.bit_length() * 1e-7,
         lambda size, _: size * (1e-8 if size < 1 << 20 else 1e-6),
+        lambda size, _: size * 1e-7 if size < 8192 else 0.6,
         lambda size, call: size * 1e-8 * 1.3**call,
         lambda size, call: size * 1e-8 + (call == 20),
     ],
-    ids=["n log n", "one jump", "slower with each call", "one pause"],
+    ids=["n log n", "one jump", "a small step", "slower with each call", "one pause"],
 )
 def test_no_false_alarm(monkeypatch, seconds):
     assert len(measure(monkeypatch, seconds)) > 10
+
+
+def test_exponential_time_is_reported_for_a_short_input(monkeypatch):
+    with pytest.raises(Violation, match="32 bytes take"):
+        measure(monkeypatch, lambda size, _: 2**size * 1e-8)
+
+
+def test_a_measurement_keeps_to_its_limit_and_says_that_it_has_no_verdict(monkeypatch):
+    def seconds(size, _):
+        return size * size * 1e-10
+
+    with large_growth.limited(limit := large_growth.Limit(0.12)):
+        seen = measure(monkeypatch, seconds)
+    assert limit.is_reached
+    assert sum(seconds(size, 0) for size in seen) <= 0.12
 
 
 def test_linear_time_is_not_followed_far(monkeypatch):

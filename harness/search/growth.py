@@ -8,15 +8,17 @@ measured, so a few seconds cover the loops of a parser.
 from __future__ import annotations
 
 import collections
-import random
+import dataclasses
 import re
-from collections.abc import Callable
+from collections.abc import Sequence
 from typing import Final
 
-from fuzzfarm.harness.engines.atheris.shares import Share
-from fuzzfarm.harness.engines.atheris.size_search import Runner
+from fuzzfarm.harness.search.loop import Outcome, Search
+from fuzzfarm.harness.search.sizes import parent_field
+from fuzzfarm.targets.support.effort import clock
 from fuzzfarm.targets.toolkit import drawing, growth, large_growth, resource
 from fuzzfarm.targets.toolkit.drawing import Draw
+from fuzzfarm.targets.toolkit.generation.fields import Field
 from fuzzfarm.targets.toolkit.grammar import words
 from fuzzfarm.targets.toolkit.large_growth import NUMBER, Large
 
@@ -25,8 +27,13 @@ LONGEST_BYTES: Final = 512
 """The size of the start of an input in which parts are repeated."""
 SCREENING: Final = 0.2
 """The part of the share that goes to running candidates. The rest goes to measurements."""
-BATCH: Final = 8
-"""The most candidates from one input."""
+SHORT_S: Final = 0.12
+"""The CPU seconds for the first measurement of a candidate, in which linear time shows."""
+LONG_S: Final = 2.0
+"""The CPU seconds that must be available for the measurement of a suspicious candidate."""
+MEASUREMENT_S: Final = 0.2
+"""The counted work of a measurement."""
+_MARK: Final = b"(=content=)"
 WAITING: Final = 256
 """The most candidates that wait for a measurement."""
 _IN_LOOP: Final = bytes(hits >= REPETITIONS - 2 for hits in range(256))
@@ -35,65 +42,75 @@ _CLOSING: Final = {b"(": b")", b"[": b"]", b"{": b"}", b"<": b">"}
 
 
 class GrowthSearch:
-    """The candidates of one worker.
+    """The candidates of one worker. `share` is the fraction of all effort that they should take."""
 
-    `counters` returns the counters of the latest execution, and `failures` the number of different
-    failures so far.
-    """
-
-    def __init__(
-        self,
-        runner: Runner,
-        counters: Callable[[], bytes],
-        failures: Callable[[], int],
-        share: float,
-        seed: int,
-    ) -> None:
-        self._runner, self._counters, self._failures = runner, counters, failures
-        self._draw = drawing.from_random(random.Random(seed))
-        self._screening = Share(runner.effort, share * SCREENING, has_credit=True)
-        self._measuring = Share(runner.effort, share * (1 - SCREENING))
+    def __init__(self, search: Search, seeds: Sequence[bytes], share: float) -> None:
+        self._search, self._seeds, self._share = search, seeds, share
+        self._draw = drawing.from_random(search.rng)
+        self._balance_s = self._spent_s = 0.0
         self._waiting: dict[int, Large] = {}
         """The shortest candidate for each loop. A loop has the bit `8 * index` for each branch."""
         self._timed = 0
         """The branches of all loops that were measured."""
         self._counts = collections.Counter[int]()
-        """The number of measurements by the hash of the loop."""
+        """The number of measurements by the hash of the loop, or by the key of the pattern."""
         self._slow: list[int] = []
         """The loops that are known to be slow. A loop that includes one would only repeat it."""
         self._others: collections.deque[Large] = collections.deque(maxlen=16)
         """Candidates without a loop in Python. They may still have one in C or in a pattern."""
+        self._postponed: collections.deque[tuple[int, Large]] = collections.deque(maxlen=8)
+        """Candidates that looked superlinear, but whose measurement would have taken too long."""
+        self._has_begun = False
 
-    def step(self, data: bytes) -> None:
-        """Screen candidates from a corpus input and measure the best, as far as effort is left."""
-        now = self._runner.effort.now
-        for _ in range(BATCH):
-            if not self._screening.is_left(began := now()):
-                break
-            self._screen(candidate(self._draw, data))
-            self._screening.spent += now() - began
-        if self._measuring.is_left(began := now()) and (chosen := self._next()) is not None:
-            loop, way = chosen
-            before = self._failures()
-            self._runner.execute(large_growth.stored(way))
-            if self._failures() == before:  # a finding must not use up the time for the next one
-                self._measuring.spent += now() - began
-            elif loop:
-                self._slow.append(loop)
+    def is_ready(self) -> bool:
+        """Return whether the search has slowed down once. Until then, coverage pays better."""
+        self._has_begun = self._has_begun or self._search.has_slowed_down
+        return self._has_begun
+
+    def step(self, budget_s: float) -> None:
+        """Screen some candidates, or measure the best one."""
+        began_s = clock.searching_s()
+        # A long measurement may run ahead of the share, or a short run could never finish one.
+        allowed_s = 2.5 * self._share * self._search.elapsed_s - self._spent_s
+        if self._postponed and allowed_s >= LONG_S:
+            self._measure(*self._postponed.popleft(), large_growth.LONGEST_S)
+        elif self._balance_s > 0 and (chosen := self._next()) is not None:
+            self._measure(*chosen, SHORT_S)
+            self._balance_s -= SCREENING * (clock.searching_s() - began_s)
+        else:
+            while clock.searching_s() < began_s + budget_s:
+                field = parent_field(self._search, self._seeds)
+                self._screen(_within(field, candidate(self._draw, field.data)))
+            self._balance_s += (1 - SCREENING) * (clock.searching_s() - began_s)
+        self._spent_s += clock.searching_s() - began_s
+
+    def _measure(self, loop: int, way: Large, allowed_s: float) -> None:
+        if any(loop & slow == slow for slow in self._slow):
+            return
+        clock.add(MEASUREMENT_S)
+        # Counted work must not depend on how long a measurement takes.
+        limit = large_growth.Limit(large_growth.LONGEST_S if clock.is_counted else allowed_s)
+        with large_growth.limited(limit):
+            outcome = self._search.time(large_growth.stored(way))
+        if limit.is_reached:
+            self._postponed.append((loop, way))
+        elif outcome in (Outcome.NEW_FAILURE, Outcome.REPEAT) and loop:
+            self._slow.append(loop)
 
     def _screen(self, way: Large) -> None:
         each = way.start_bytes() - len(way.head + way.middle + way.tail)
         grown = way.at(way.start_bytes() + each * REPETITIONS)
-        if len(grown) > 8 * LONGEST_BYTES:
+        clock.add(1e-4)
+        if len(grown) > min(8 * LONGEST_BYTES, self._search.subject.max_size):
             return
         every, resource.every = resource.every, resource.NEVER
         try:
-            passed = self._runner.execute(grown)
+            outcome = self._search.attempt(grown, counts=True)
         finally:
             resource.every = every
-        if not passed:
+        if outcome not in (None, Outcome.REJECTED):
             return
-        loop = int.from_bytes(self._counters().translate(_IN_LOOP), "little")
+        loop = int.from_bytes(self._search.subject.counters.copy().translate(_IN_LOOP), "little")
         known = self._waiting.get(loop)
         if not loop:
             self._others.append(way)
@@ -108,14 +125,22 @@ class GrowthSearch:
     def _next(self) -> tuple[int, Large] | None:
         """Remove and return the best candidate with its loop, or None if there is none."""
         if self._others and (not self._waiting or self._draw.chance(0.5)):
-            return 0, self._others.pop()
+            other = min(self._others, key=lambda way: self._counts[way.key()])
+            self._others.remove(other)
+            self._counts[other.key()] += 1
+            return 0, other
         if not self._waiting:
             return None
         loop = max(self._waiting, key=self._merit)
         self._timed |= loop
         self._counts[hash(loop)] += 1
-        way = self._waiting.pop(loop)
-        return None if any(loop & slow == slow for slow in self._slow) else (loop, way)
+        return loop, self._waiting.pop(loop)
+
+
+def _within(field: Field, way: Large) -> Large:
+    """Return the pattern for the whole input, in which this pattern is the content of a field."""
+    head, found, tail = field.put(_MARK).partition(_MARK)
+    return dataclasses.replace(way, head=head + way.head, tail=way.tail + tail) if found else way
 
 
 def candidate(draw: Draw, data: bytes) -> Large:

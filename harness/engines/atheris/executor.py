@@ -1,0 +1,148 @@
+"""Executes one input of a `Fuzz` check: records it first, and afterwards its failure."""
+
+from __future__ import annotations
+
+import hashlib
+import os
+import traceback
+from collections.abc import Callable
+from typing import Any, Final
+
+from fuzzfarm.harness.failures.failure import Hang
+from fuzzfarm.harness.instrumentation import coverage
+from fuzzfarm.harness.protocol import last_input
+from fuzzfarm.harness.protocol.messages import InternalError
+from fuzzfarm.harness.search.loop import Outcome
+from fuzzfarm.harness.search.repeats import Repeats
+from fuzzfarm.harness.workers import lifecycle
+from fuzzfarm.harness.workers.context import WorkerContext
+from fuzzfarm.harness.workers.failure_recorder import MAX_RECENT_BYTES, recent_inputs
+from fuzzfarm.harness.workers.lifecycle import INTERNAL_ERROR
+from fuzzfarm.harness.workers.server_guidance import Guide
+from fuzzfarm.harness.workers.uncaught_errors import noted as strays
+from fuzzfarm.harness.workers.uncaught_errors import raise_first
+from fuzzfarm.targets.support.effort import clock
+from fuzzfarm.targets.toolkit import large_growth
+from fuzzfarm.targets.toolkit.callbacks import REJECTED, Callback
+
+Run = Callable[[bytes, Any], object]
+SERVER_EDGES: Final = 1 << 16
+"""The number of a server's edges that can be reached before two share a counter."""
+FAILURE_S, EXPENSIVE_S = 1e-4, 0.05
+"""The estimated cost of an ordinary failure, and that of a hang or of exhausted memory."""
+
+
+class Executor:
+    """The executions of one worker.
+
+    `milestone` is called before certain executions with their number, and returns the number of the
+    next such execution. The first is 1.
+    """
+
+    def __init__(
+        self, context: WorkerContext, max_size: int, milestone: Callable[[int], int]
+    ) -> None:
+        self._context = context
+        check = context.loaded.check
+        self.largest_bytes = max(check.max_size_bytes, getattr(check, "max_resized_bytes", 0))
+        self.recent = recent_inputs(min(MAX_RECENT_BYTES // max_size, 1000))
+        self.recorder = context.recorder(self.recent)
+        self.repeats = Repeats(Outcome.IGNORED, [*map(bytes.fromhex, context.spec.fatal_inputs)])
+        self.execution_s: Callable[[], float] = lambda: 0.0
+        """A function that returns the usual cost of an execution."""
+        self._is_harness = isinstance(context.loaded.adapter, Callback)
+        self._fingerprints: set[str] = set()
+        self.execute, self.count, self.reconsider = self._closures(milestone)
+
+    def _closures(
+        self, milestone: Callable[[int], int]
+    ) -> tuple[Callable[[bytes], Outcome | None], Callable[[], int], Callable[[], None]]:
+        """Return functions that execute, count, and make the next execution a milestone.
+
+        They are closures, to avoid lookups of attributes.
+        """
+        memory = last_input.create(self._context.folder, self.largest_bytes)
+        header = memoryview(memory)[: last_input.HEADER_BYTES].cast("Q")
+        start, remember = last_input.HEADER_BYTES, self.recent.append
+        run, subject = self._check(), self._context.loaded.adapter
+        failed, returned = self.failed, self._returned
+        executions, next_milestone = 0, 1
+
+        def execute(data: bytes) -> Outcome | None:
+            nonlocal executions, next_milestone
+            if executions + 1 == next_milestone:
+                next_milestone = milestone(next_milestone)
+            size = len(data)
+            memory[start : start + size] = data
+            header[0] = size + 1
+            header[1] = executions = executions + 1
+            remember(data)
+            try:
+                result = run(data, subject)
+                if strays:
+                    raise_first()
+            except BaseException as error:  # every exception from the check is a finding
+                return failed(error, data)
+            return None if result is None else returned(result)
+
+        def reconsider() -> None:
+            nonlocal next_milestone
+            next_milestone = executions + 1
+
+        return execute, lambda: executions, reconsider
+
+    def _check(self) -> Run:
+        run = self._context.loaded.run
+        if self._context.server is not None:
+            run = _guided(self._context.server, run)
+        if not (deadly := frozenset(self._context.spec.deadly)):
+            return run
+
+        def passing_over(data: bytes, subject: Any) -> object:
+            is_known = hashlib.sha256(data).hexdigest() in deadly
+            return Outcome.IGNORED if is_known else run(data, subject)
+
+        return passing_over
+
+    def _returned(self, result: object) -> Outcome | None:
+        if type(result) is int:
+            return Outcome.REJECTED if result == REJECTED and self._is_harness else None
+        return Outcome.IGNORED if result is Outcome.IGNORED else None
+
+    def failed(self, error: BaseException, data: bytes) -> Outcome:
+        """Record a failing execution."""
+        channel = self._context.channel
+        lifecycle.refuse(error, channel)
+        try:
+            self.recorder.keep(error, data)
+        except BaseException:  # our own bug must not look like a bug of the subject
+            channel.send(InternalError(traceback.format_exc()))
+            os._exit(INTERNAL_ERROR)
+        measurement, clock.failed = clock.failed, None
+        if (fingerprint := self.recorder.latest) is None:
+            return Outcome.IGNORED
+        is_new = fingerprint not in self._fingerprints
+        self._fingerprints.add(fingerprint)
+        if measurement is not None:
+            measurement.crashes += is_new
+        elif large_growth.REPEAT not in data:
+            cost_s = EXPENSIVE_S if isinstance(error, Hang | MemoryError) else FAILURE_S
+            clock.add(cost_s)
+            self.repeats.failed(fingerprint, data, cost_s + self.execution_s())
+        return Outcome.NEW_FAILURE if is_new else Outcome.REPEAT
+
+
+def _guided(guide: Guide, run: Run) -> Run:
+    """Return `run` with the server's edges counted as branches, and slow inputs ignored."""
+    count = coverage.extra_counters(SERVER_EDGES)
+    numbers: dict[int, int] = {}
+
+    def guided(data: bytes, subject: Any) -> object:
+        guide.begin()
+        result = run(data, subject)
+        edges = guide.end()
+        for edge in edges or ():
+            count(numbers.setdefault(edge, len(numbers) % SERVER_EDGES))
+        return Outcome.IGNORED if edges is None else result
+
+    return guided

@@ -1,0 +1,1 @@
+"""The search for inputs of bytes: a pool, named strategies and a scheduler; see docs/search.md."""

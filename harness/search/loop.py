@@ -1,0 +1,404 @@
+"""Executes the inputs that strategies make, and keeps those that reach new coverage.
+
+Reading every counter after each execution would cost as much as a fast subject itself. Most batches
+are therefore *screened*: they only notice a branch that no kept input takes. The others are
+*counted*, and also notice a branch that is taken a new number of times.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import enum
+import hashlib
+import pathlib
+import random
+from collections.abc import Callable, Sequence
+from typing import Final
+
+from fuzzfarm.harness.instrumentation.coverage import (
+    LEAST_COUNTED,
+    Counters,
+    branches_of,
+    features_of,
+)
+from fuzzfarm.harness.search.pool import Entry, Pool
+from fuzzfarm.harness.search.repeats import Repeats
+from fuzzfarm.harness.search.scheduler import Scheduler
+from fuzzfarm.targets.support.effort import Account, clock
+from fuzzfarm.targets.toolkit.generation.fields import Field
+
+Mutation = Callable[[bytes, int], bytes]
+"""A function that takes the content of a field and the largest size, and returns other content."""
+
+BATCH_S: Final = 0.005
+VISIT_S: Final = 0.001
+"""The effort for the mutations of one parent in a row."""
+FEWEST, MOST = 3, 256
+"""The limits of the number of those mutations."""
+GROWTH_BYTES: Final = 4096
+"""The number of bytes that mutations may add to a parent."""
+EXECUTION_S: Final = 2e-5
+"""The counted work of an execution, before its branches and bytes."""
+BRANCH_S, BYTE_S = 2e-7, 4e-8
+NEW_BRANCH, NEW_COUNT, NEW_CRASH = 1.0, 0.02, 3.0
+"""The value of each kind of find for the scheduler."""
+QUIET_S, QUIET_SHARE, PATIENT_S = 0.3, 0.1, 20.0
+"""The search has slowed down if the latest `QUIET_S`, and that share of all effort, brought no new
+branch, and in any case after `PATIENT_S`.
+"""
+_PRINTABLE: Final = bytes(
+    it if 32 <= it < 127 or 9 <= it <= 13 else 32 for it in (byte & 127 for byte in range(256))
+)
+
+
+class Outcome(enum.Enum):
+    """The result of an execution that did not simply pass."""
+
+    REJECTED = enum.auto()
+    IGNORED = enum.auto()
+    """The input was skipped, gave no verdict, or is too slow to be kept."""
+    REPEAT = enum.auto()
+    NEW_FAILURE = enum.auto()
+
+
+@dataclasses.dataclass(frozen=True, slots=True, kw_only=True)
+class Subject:
+    """The code under test, as the search sees it."""
+
+    execute: Callable[[bytes], Outcome | None]
+    executions: Callable[[], int]
+    counters: Counters
+    split: Callable[[bytes, Callable[[bytes], object]], Sequence[Field]] = lambda *_: ()
+    """A function that returns an input's fields. It may execute it with its second argument."""
+    max_size: int
+    """The size of the largest parent and mutation."""
+    stored_size: int = 1 << 20
+    """The size of the largest input that is written."""
+    folder: pathlib.Path | None = None
+    """The folder to which found inputs are written."""
+    keeps_form: bool = False
+    """Whether only the subject's own mutator may make inputs, and only from passing ones."""
+    is_ascii: bool = False
+
+
+class Search:
+    """The state of the search, and the operations from which strategies are made."""
+
+    def __init__(self, subject: Subject, seed: int, repeats: Repeats[Outcome]) -> None:
+        self.subject = subject
+        self.rng = random.Random(seed)
+        self.pool = Pool(self.rng)
+        self.features = self.branches = 0
+        """The coverage of the passing entries, as bit sets."""
+        self.listeners: list[Callable[[Entry], None]] = []
+        """The functions that are called with each entry when it has been described."""
+        self.on_written: Callable[[bytes], None] = lambda _: None
+        self.preparations: dict[str, Callable[[], None]] = {}
+        """For some strategies, work that comes before a batch but does not count as its cost."""
+        self.parent = Entry(b"", 0, 0)
+        """The entry whose mutations are running."""
+        self.latest = b""
+        """A recent mutation."""
+        self.sample = b""
+        """The counters of the latest counted execution that passed."""
+        self.found_at = 0
+        """The number of the latest execution that was kept."""
+        self._counters, self._repeats = subject.counters, repeats
+        self._execute = subject.execute
+        self._account = Account("")
+        self._seen = 0
+        """The branches of all entries, including those that do not pass."""
+        self._finds = self._credit = self._searched_s = 0.0
+        self._budget_s = BATCH_S
+        self._began_s = self._branch_at_s = clock.now_s()
+        self.execution_s = EXECUTION_S
+        """The recent effort for one execution."""
+        self._is_counting = True
+        self._undescribed: list[Entry] = []
+
+    @property
+    def elapsed_s(self) -> float:
+        """The effort since the search began."""
+        return clock.now_s() - self._began_s
+
+    @property
+    def has_slowed_down(self) -> bool:
+        """Whether new branches have become rare, so that long measurements delay little."""
+        quiet_s, elapsed_s = clock.now_s() - self._branch_at_s, self.elapsed_s
+        return quiet_s > max(QUIET_S, QUIET_SHARE * elapsed_s) or elapsed_s > PATIENT_S
+
+    def step(self, scheduler: Scheduler) -> None:
+        """Run one batch of the strategy whose turn it is."""
+        if not self.pool.entries:
+            self._add(Entry(b"\n", 0, 0, passes=False))
+        began_s = clock.searching_s()
+        self._searched_s = self._searched_s or began_s
+        while self._undescribed and clock.searching_s() - began_s < BATCH_S:
+            self._describe(self._undescribed.pop())
+        turn, before = scheduler.next(), self.subject.executions()
+        self.preparations.get(turn.strategy.name, int)()
+        self._account, self._finds = turn.account, 0.0
+        # Inputs with new hit counts are long and slow, so they wait until new branches are rare.
+        most = 0.25 if self.has_slowed_down else LEAST_COUNTED
+        self._credit += min(self._counters.counted_share(self.execution_s), most)
+        self._is_counting = self._credit >= 1
+        self._credit -= self._is_counting
+        self._switch()
+        self._execute = self._repeats.guarded(self.subject.execute)
+        began_s = clock.searching_s()
+        # The first batches are short, so that even a very short run uses every strategy.
+        self._budget_s = min(BATCH_S, self.execution_s + (began_s - self._searched_s) / 40)
+        turn.strategy.step(self._budget_s)
+        clock.add(EXECUTION_S)  # a batch without executions must not be free
+        cost_s, executions = clock.searching_s() - began_s, self.subject.executions() - before
+        if executions >= FEWEST:
+            self.execution_s += (min(cost_s / executions, BATCH_S) - self.execution_s) / 8
+        turn.account.executions += executions
+        scheduler.charge(turn, cost_s, self._finds)
+        self._account, self._execute = Account(""), self.subject.execute
+
+    def _switch(self) -> None:
+        if self._is_counting:
+            self._counters.count_all()
+        else:
+            self._is_counting = not self._counters.screen(self.branches)
+
+    def resume(self) -> None:
+        """Discard what executions outside the search have counted."""
+        self._counters.take_news()
+        self._switch()
+
+    def pick(self) -> Entry:
+        """Choose the next parent."""
+        entry = self.parent = self.pool.pick()
+        self._describe(entry)
+        return entry
+
+    def field_of(self, entry: Entry) -> Field:
+        """Return a random field of an entry by its weight, or else the whole input."""
+        fields = entry.fields
+        if len(fields) == 1:
+            return fields[0] if fields[0].weight else Field(entry.data)
+        point = self.rng.random() * sum(field.weight for field in fields)
+        for field in fields:
+            if (point := point - field.weight) < 0:
+                return field
+        return Field(entry.data)
+
+    def mutate(self, mutation: Mutation, depth: int, whole: float, budget_s: float) -> None:
+        """Execute mutations of several parents, in chains of `depth`.
+
+        `whole` is the fraction of parents that are mutated as a whole, instead of in one field.
+        """
+        until_s = clock.searching_s() + budget_s
+        while True:
+            entry = self.pick()
+            is_whole = self.rng.random() < whole
+            field = Field(entry.data) if is_whole else self.field_of(entry)
+            if self.visit(entry, field, mutation, depth) >= until_s:
+                return
+
+    def visit(
+        self, entry: Entry, field: Field, mutation: Mutation, depth: int, limit: int = 0
+    ) -> float:
+        """Execute mutations of one field, of up to `limit` bytes, and return the effort so far."""
+        count = max(
+            min(int(min(VISIT_S, self._budget_s) / (entry.cost_s or VISIT_S)), MOST), FEWEST
+        )
+        execute, news, put = self._execute, self._counters.news, self._putter(field)
+        is_counting, clear, max_size = (
+            self._is_counting,
+            self._counters.clear,
+            self.subject.max_size,
+        )
+        start = content = data = field.data
+        limit, left = max(limit or min(max_size, len(start) + GROWTH_BYTES), len(start)), depth
+        self.parent, began_s = entry, clock.searching_s()
+        for _ in range(count):
+            content = mutation(content, limit)
+            data = content if put is None else put(content)[:max_size]
+            if is_counting:
+                clear()
+            outcome = execute(data)
+            left -= 1
+            if (outcome or news or is_counting) and self._judge(data, outcome):
+                left = 0
+            if not left:
+                content, left = start, depth
+        clock.add(count * (entry.work_s + len(data) * BYTE_S))
+        ended_s = clock.searching_s()
+        cost_s = (ended_s - began_s) / count
+        entry.cost_s = cost_s if entry.children < 8 else 0.7 * entry.cost_s + 0.3 * cost_s
+        entry.children += count
+        self.latest = data
+        self._repeats.sample(data)
+        return ended_s
+
+    def _putter(self, field: Field) -> Callable[[bytes], bytes] | None:
+        if self.subject.is_ascii:
+            return lambda content: field.put(content).translate(_PRINTABLE)
+        return None if field.put is bytes else field.put
+
+    def attempt(self, data: bytes, *, counts: bool = False) -> Outcome | None:
+        """Execute one input, and keep it if it is new. With `counts`, the counters then have it."""
+        if self.subject.is_ascii:
+            data = data.translate(_PRINTABLE)
+        if counts and not self._is_counting:
+            self._is_counting = True
+            self._switch()
+        if self._is_counting:
+            self._counters.clear()
+        clock.add(self.parent.work_s + len(data) * BYTE_S)
+        outcome = self._execute(data)
+        self._judge(data, outcome)
+        return outcome
+
+    def measure(self, data: bytes) -> tuple[Outcome | None, bytes]:
+        """Execute an input without keeping it, and return its outcome and its counters."""
+        self._counters.count_all()
+        self._counters.clear()
+        outcome = self.subject.execute(data)
+        counters = self._counters.copy()
+        self._counters.take_news()
+        if not self._is_counting:
+            self._switch()
+        return outcome, counters
+
+    def time(self, data: bytes) -> Outcome | None:
+        """Execute an input that asks the check for a measurement of time. It is never kept."""
+        outcome = self.subject.execute(data)
+        if outcome is Outcome.NEW_FAILURE and not clock.is_counted:
+            self._finds += NEW_CRASH
+        self._account.crashes += outcome is Outcome.NEW_FAILURE
+        self.resume()
+        return outcome
+
+    def take(self, data: bytes) -> tuple[Outcome | None, bytes]:
+        """Execute a seed or a stored input, keep it if it is new, and return as `measure` does."""
+        began_s = clock.searching_s()
+        outcome, counters = self.measure(data)
+        if outcome is not Outcome.IGNORED:
+            # The empty input is never stored, so it must not make others look unnecessary.
+            judged = outcome if data else outcome or Outcome.REJECTED
+            entry = self._offer(data, features_of(counters), branches_of(counters), judged)
+            if entry is not None:
+                self._count(entry, counters, clock.searching_s() - began_s)
+        return outcome, counters
+
+    def _judge(self, data: bytes, outcome: Outcome | None) -> bool:
+        """Keep an input if it is new, and return whether its chain of mutations ends."""
+        if outcome is Outcome.REPEAT:
+            self.parent.repeats += 1
+        elif outcome is Outcome.NEW_FAILURE:
+            self._account.crashes += 1
+            self._finds += NEW_CRASH
+        branches = self._counters.take_news() if self._counters.news else 0
+        if outcome is Outcome.IGNORED or not data:
+            return True
+        features, counters = branches, b""
+        if self._is_counting and outcome is None:
+            counters = self.sample = self._counters.copy()
+            features = features_of(counters)
+            if not (branches or features & ~self.features):
+                return self._shorten(data, features)
+            taken = branches_of(counters)
+            features, branches = features | branches & ~taken, branches | taken
+        entry = self._offer(data, features, branches, outcome)
+        if entry is not None:
+            self._finds += NEW_BRANCH if entry.first else NEW_COUNT
+            if counters:
+                self._count(entry, counters, self.parent.cost_s)
+            if outcome is None and len(data) <= self.subject.stored_size:
+                self._account.inputs += 1
+                self._write(entry, data)
+        return entry is not None or outcome not in (None, Outcome.REJECTED)
+
+    def _offer(
+        self, data: bytes, features: int, branches: int, outcome: Outcome | None
+    ) -> Entry | None:
+        """Add an input to the pool if it shows something new, and return its entry."""
+        if outcome is None:
+            entry = Entry(data, features & ~self.features, branches & ~self.branches)
+            if not (entry.unique or entry.first):
+                return None
+            self.features |= features
+            self.branches |= branches
+            self.found_at = self.subject.executions()
+        else:
+            entry = Entry(data, 0, branches & ~self._seen, passes=False)
+            is_usable = outcome is Outcome.REJECTED or not self.subject.keeps_form
+            if not (entry.first or outcome is Outcome.NEW_FAILURE) or not is_usable:
+                return None
+        if entry.first:
+            self._branch_at_s = clock.now_s()
+        self._seen |= branches
+        self._add(entry)
+        return entry
+
+    def adopt(self, data: bytes) -> None:
+        """Keep a passing input that has made progress which coverage does not show."""
+        self._finds += NEW_COUNT
+        self._add(Entry(data, 0, 0))
+
+    def _add(self, entry: Entry) -> None:
+        # A larger input is only worth its coverage, as its mutations would be cut off.
+        if len(entry.data) > self.subject.max_size:
+            entry.data, entry.passes = entry.data[: self.subject.max_size], False
+        self.pool.add(entry)
+        self._undescribed.append(entry)
+
+    def _shorten(self, data: bytes, features: int) -> bool:
+        """Replace the parent with a shorter input that has its unique features."""
+        parent = self.parent
+        if not (0 < len(data) < len(parent.data) and parent.unique) or parent.unique & ~features:
+            return False
+        longer, parent.data, parent.is_described = parent.data, data, False
+        # Whether the supervisor has already taken the longer one depends on the clock.
+        if (folder := self.subject.folder) is not None and not clock.is_counted:
+            if parent.is_written:
+                (folder / _name(longer)).unlink(missing_ok=True)
+            self._write(parent, data)
+        return False
+
+    def _write(self, entry: Entry, data: bytes) -> None:
+        if self.subject.folder is not None:
+            (self.subject.folder / _name(data)).write_bytes(data)
+            entry.is_written = True
+            self.on_written(data)
+
+    def _describe(self, entry: Entry) -> None:
+        """Find the branches and the fields of an entry, which may take an execution."""
+        if entry.is_described:
+            return
+        entry.is_described, is_new = True, not entry.children
+        if entry.passes and not entry.branches:
+            entry.fields = self.subject.split(entry.data, lambda _: self._measure_entry(entry))
+            if not entry.branches:  # the fields are known without an execution
+                self._measure_entry(entry)
+        else:
+            entry.fields = self.subject.split(entry.data, self.subject.execute)
+        if self._counters.news:
+            self.resume()
+        for text in [it.data for it in entry.fields if it.weight] or [entry.data]:
+            self.pool.add_text(text)
+        for listener in self.listeners if is_new else ():
+            listener(entry)
+
+    def _measure_entry(self, entry: Entry) -> None:
+        began_s = clock.searching_s()
+        outcome, counters = self.measure(entry.data)
+        self._count(entry, counters, clock.searching_s() - began_s)
+        if outcome is None:
+            features = features_of(counters)
+            entry.unique = entry.unique & features | features & ~self.features
+            self.features |= features
+            self.branches |= entry.branches
+
+    def _count(self, entry: Entry, counters: bytes, took_s: float) -> None:
+        self.pool.describe(entry, counters)
+        entry.work_s = sum(counters) * BRANCH_S
+        entry.cost_s = EXECUTION_S + entry.work_s if clock.is_counted else took_s
+
+
+def _name(data: bytes) -> str:
+    return hashlib.sha1(data, usedforsecurity=False).hexdigest()

@@ -1,0 +1,40 @@
+"""Executes the probes of the injection detectors: inputs into which a canary has been put."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+from fuzzfarm.harness.search.loop import Search
+from fuzzfarm.targets.support.effort import clock
+
+if TYPE_CHECKING:
+    from fuzzfarm.harness.injection.steering import Steering
+
+MOST: Final = 32
+"""The number of probes in one batch."""
+
+
+class Probes:
+    """The probes of one worker."""
+
+    def __init__(self, search: Search, steering: Steering) -> None:
+        self._search, self._steering = search, steering
+
+    def has_plans(self) -> bool:
+        """Return whether an input has reached a sink, and its probes have yet to run."""
+        return bool(self._steering.waiting)
+
+    def has_sinks(self) -> bool:
+        """Return whether a canary at a random position could reach any sink."""
+        return self._steering.has_sinks
+
+    def step(self, budget_s: float) -> None:
+        """Execute the planned probes, or else random ones."""
+        search, steering, until_s = self._search, self._steering, clock.searching_s() + budget_s
+        for _ in range(MOST):
+            probe = steering.next_probe(lambda: (search.pick().data,), search.rng.getrandbits(32))
+            if probe is not None and len(probe[0]) <= search.subject.max_size:
+                with steering.probing():
+                    search.attempt(probe[0])
+            if clock.searching_s() >= until_s:
+                return
