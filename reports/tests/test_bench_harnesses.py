@@ -1,43 +1,36 @@
-"""`fuzz bench harnesses`: its CPU meter, its referee, its medians and the whole command."""
+"""`fuzz bench harnesses`: its CPU meter, its forks of atheris, its medians and the command."""
 
 from __future__ import annotations
 
-import concurrent.futures
 import json
-import multiprocessing
 import os
 import subprocess
 import sys
-from collections.abc import Callable
 from pathlib import Path
-from typing import Any
 
 import pytest
 
-from fuzzfarm.reports.bench.harnesses import metering, plain_atheris, summary, table, trials
-from fuzzfarm.reports.bench.harnesses.results import Output, Settings, Side, Trial
+from fuzzfarm.reports.bench.harnesses import (
+    metering,
+    plain_atheris,
+    results,
+    summary,
+    table,
+    variants,
+)
+from fuzzfarm.reports.bench.harnesses.results import (
+    Report,
+    Run,
+    Settings,
+    Side,
+    Trial,
+)
 from fuzzfarm.reports.command import fuzz
+from fuzzfarm.reports.tests.sample_harnesses import HARNESS, apart, files, harness
+from fuzzfarm.targets.support.errors import FarmError
 
 pytest.importorskip("atheris")
 
-HARNESS = """
-import os, sys
-import atheris
-
-@atheris.instrument_func
-def one(data):
-    if data == b"index":
-        [][0]
-    if data.startswith(b"key"):
-        {}[data]
-    if data == b"abort":
-        os.abort()
-    if data == b"fine":
-        return
-
-atheris.Setup(sys.argv, one)
-atheris.Fuzz()
-"""
 ORPHAN = """
 import os, time
 if os.fork() == 0:
@@ -49,31 +42,17 @@ if os.fork() == 0:
     os._exit(0)
 time.sleep(600)
 """
+LATE = """
+import time
+began = time.time()
+while time.process_time() < 0.8:
+    pass
+print("ready", began, flush=True)
+"""
 
 
-def settings(seconds: float = 1.0, *, free_start: bool = False) -> Settings:
-    return Settings("/harnesses", seconds, "warm", free_start, "3.11.0", "3.0.0")
-
-
-def apart(function: Callable[..., Any], *arguments: Any) -> Any:
-    """Call a function in a process without other children, which the meter requires."""
-    context = multiprocessing.get_context("fork")
-    with concurrent.futures.ProcessPoolExecutor(1, context) as pool:
-        return pool.submit(function, *arguments).result()
-
-
-def files(folder: Path, *contents: bytes) -> list[Path]:
-    folder.mkdir(parents=True)
-    paths = [folder / str(number) for number in range(len(contents))]
-    for path, data in zip(paths, contents, strict=True):
-        path.write_bytes(data)
-    return paths
-
-
-def harness(folder: Path, text: str = HARNESS, name: str = "fuzz_one.py") -> Path:
-    folder.mkdir(exist_ok=True)
-    (folder / name).write_text(text)
-    return folder / name
+def settings(seconds: float = 1.0) -> Settings:
+    return Settings("/harnesses", seconds, "warm", "3.11.0", "3.0.0")
 
 
 def bench(folder: Path, *arguments: str) -> subprocess.CompletedProcess[str]:
@@ -97,58 +76,107 @@ def test_the_meter_counts_and_ends_an_orphan_in_another_session(tmp_path: Path) 
     assert not Path("/proc", lines[0].split()[1].decode()).exists()
 
 
-def test_the_referee_counts_branches_and_groups_crashes(tmp_path: Path) -> None:
-    path = harness(tmp_path)
-    crashes = files(tmp_path / "crashes", b"index", b"key1", b"key2", b"abort", b"passes")
-    full = Output(Side(executions=1), files(tmp_path / "corpus", b"fine"), crashes)
-    judged = apart(trials.judged, path, full, [], tmp_path / "full")
-    bare = apart(trials.judged, path, Output(Side(executions=1)), [], tmp_path / "bare")
-    assert (bare.branches, judged.branches) == (4, 5)
-    titles = sorted(title.split()[0] for title in judged.crashes.values())
-    assert titles == ["Aborted", "IndexError", "KeyError"]
-    assert judged.unconfirmed == 1
-
-
-def test_the_referee_counts_installed_packages_and_the_standard_library(tmp_path: Path) -> None:
-    text = (
-        "import atheris, shlex\nfrom packaging.requirements import Requirement\n"
-        "atheris.Setup([], lambda data: Requirement(*shlex.split(data.decode())))\natheris.Fuzz()"
+def meter_late_line(folder: Path) -> metering.Metered:
+    command = metering.Command(
+        [sys.executable, "-c", LATE],
+        folder,
+        os.environ,
+        b"ready",
+        reads_stdout=True,
+        ready_at=lambda line: float(line.split()[1]),
     )
-    output = Output(Side(executions=1), files(tmp_path / "corpus", b"a[b]>=1"))
-    judged = apart(trials.judged, harness(tmp_path, text), output, [], tmp_path / "referee")
-    assert judged.branches > 10
-    assert judged.stdlib_branches > 10
+    return metering.run(command, metering.after_start(5), lambda _: None)
+
+
+def test_the_clock_starts_at_the_time_that_a_late_line_names(tmp_path: Path) -> None:
+    ran = apart(meter_late_line, tmp_path)
+    assert ran.start_s < 0.4
+    assert ran.main_s == pytest.approx(ran.cpu_s - ran.start_s, abs=0.1)
 
 
 def test_atheris_continues_without_a_crashing_seed(tmp_path: Path) -> None:
     seeds = files(tmp_path / "seeds", b"index", b"fine")
     command = [str(harness(tmp_path))]
     output = apart(plain_atheris.run, command, seeds, 1, settings(1.5), tmp_path / "run")
-    assert b"index" in {path.read_bytes() for path in output.crashes}
+    assert b"index" in {finding.path.read_bytes() for finding in output.findings}
     assert {b"index", b"fine"} & {path.read_bytes() for path in output.corpus} == {b"fine"}
     assert output.side.restarts >= 1
     assert output.side.cpu_s >= 1.5
     assert output.side.executions > 10
 
 
-@pytest.mark.parametrize("free_start", [False, True])
-def test_a_long_start_uses_up_the_budget_unless_it_is_free(
-    tmp_path: Path, free_start: bool
-) -> None:
-    slow = f"import time\nwhile time.process_time() < 1:\n    pass\n{HARNESS}"
-    terms = settings(0.3, free_start=free_start)
-    output = apart(
-        plain_atheris.run, [str(harness(tmp_path, slow))], [], 1, terms, tmp_path / "run"
+def test_atheris_starts_up_once_and_outside_its_budget(tmp_path: Path) -> None:
+    slow = (
+        "import time\nopen('starts', 'a').write('x')\n"
+        f"while time.process_time() < 1:\n    pass\n{HARNESS}"
     )
-    assert not output.side.error
-    assert output.side.executed == free_start
+    seeds = files(tmp_path / "seeds", b"index", b"key1", b"abort")
+    command = [str(harness(tmp_path, slow))]
+    side = apart(plain_atheris.run, command, seeds, 1, settings(0.6), tmp_path / "run").side
+    assert (tmp_path / "run" / "starts").read_text() == "x"
+    assert side.restarts >= 3
+    assert side.start_s >= 0.9
+    assert 0.55 <= side.fuzzing_s < 1.5
+    assert side.rate == side.executions / side.fuzzing_s
+
+
+def test_atheris_continues_after_a_crash_without_an_artifact(tmp_path: Path) -> None:
+    command = [str(harness(tmp_path, HARNESS.replace("os.abort()", "os._exit(3)")))]
+    seeds = files(tmp_path / "seeds", b"abort")
+    side = apart(plain_atheris.run, command, seeds, 1, settings(0.3), tmp_path / "run").side
+    assert side.restarts >= 1
+    assert side.fuzzing_s >= 0.25
+
+
+def test_atheris_is_stopped_if_it_rejects_its_arguments(tmp_path: Path) -> None:
+    command = [str(harness(tmp_path)), "-dict=absent"]
+    side = apart(plain_atheris.run, command, [], 1, settings(), tmp_path / "run").side
+    assert side.error
+    assert not side.restarts
+
+
+def test_variants_select_their_farm(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    for name in (
+        "a/fuzzfarm/__init__.py",
+        "b/fuzzfarm/__init__.py",
+        "v/pyvenv.cfg",
+        "v/bin/python",
+    ):
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / name).touch()
+    monkeypatch.setenv("PYTHONPATH", f"{tmp_path / 'a'}:/library")
+    monkeypatch.setenv(variants.WITHOUT, "inherited")
+    own, checkout, venv, reduced = variants.chosen([tmp_path / "b", tmp_path / "v"], ["y,x", "x,y"])
+    assert variants.WITHOUT not in own.variables()
+    assert checkout.variables()["PYTHONPATH"] == f"{tmp_path / 'b'}:/library"
+    assert venv.variables()["PYTHONPATH"] == "/library"
+    assert venv.python == str(tmp_path / "v" / "bin" / "python")
+    assert (reduced.name, reduced.variables()[variants.WITHOUT]) == ("farm-without-x,y", "x,y")
+
+
+def test_results_are_loaded_as_saved_unless_the_method_differs(tmp_path: Path) -> None:
+    side = Side(cpu_s=2, executions=4, reports=(Report("leak", "title", True, "it grows"),))
+    measured = {Run("a.py", 1, "atheris"): side, Run("b.py", 1, "farm-without-x"): side}
+    path, values = tmp_path / "results.json", results.record(settings(), measured)
+    results.save(path, values)
+    assert results.load(path, settings()) == measured
+    del values["settings"]["method"]
+    results.save(path, values)
+    with pytest.raises(FarmError, match="another method"):
+        results.load(path, settings())
 
 
 def test_missing_results_never_favour_the_farm() -> None:
-    ours = Side(cpu_s=10, executions=4000, branches=30, crashes={"a": "A", "b": "B"})
-    theirs = Side(
-        cpu_s=10, executions=1000, running_rate=200, branches=20, crashes={"b": "B", "c": "C"}
+    ours = Side(
+        cpu_s=12,
+        start_s=2,
+        supervisor_s=1,
+        executions=4000,
+        branches=30,
+        crashes={"a": "A", "b": "B"},
+        reports=[Report("hang", "Hang", False, "it passes")],
     )
+    theirs = Side(cpu_s=35, start_s=25, executions=1000, branches=20, crashes={"b": "B", "c": "C"})
     found = summary.summarize(
         [
             Trial("both.py", 1, ours, theirs),
@@ -157,11 +185,14 @@ def test_missing_results_never_favour_the_farm() -> None:
         ]
     )
     ratios = found.rows[0].ratios
-    assert (ratios["rate"], ratios["running_rate"], ratios["branches"]) == (4, 2, 1.5)
-    assert found.medians["rate"] == summary.Median(2, 2)
+    assert (ratios["rate"], ratios["running_rate"], ratios["branches"]) == (4, 4, 1.5)
+    assert found.medians["rate"] == summary.Median(2, 2, 0, "refused.py")
+    assert found.supervisor_share == 0.1
+    assert found.reports["farm"]["hang"] == {"confirmed": 0, "false": 2}
     assert found.crashes == {"farm": 4, "atheris": 4, "only_farm": 3, "only_atheris": 3}
-    lines = list(table.lines(found, settings()))
-    assert "both.py: only atheris found C" in lines
+    lines = list(table.lines({"farm": found, "other": found}, settings()))
+    assert "both.py: the farm missed C" in lines
+    assert "both.py: other missed C" in lines
     assert "slow.py: atheris did not get to its first execution" in lines
     assert "refused.py: the farm cannot run it: no module x" in lines
 
@@ -174,6 +205,10 @@ def test_missing_results_never_favour_the_farm() -> None:
         (["fuzz", "--only", "other*"], "matches no harness"),
         (["fuzz", "--output", "fuzz/fuzz_one.py"], "add --resume"),
         (["fuzz", "--output", "fuzz/fuzz_one.py", "--resume"], "is not a results file"),
+        (["fuzz", "--farm", "empty"], "is no checkout"),
+        (["fuzz", "--without", "a b"], "is no list of names"),
+        (["fuzz", "--rerun", "farm"], "add --output"),
+        (["fuzz", "--rerun", "other"], "matches no tool"),
     ],
 )
 def test_bad_input_gets_one_line(tmp_path: Path, arguments: list[str], message: str) -> None:
@@ -195,7 +230,7 @@ def test_the_command_compares_both_tools_and_resumes(tmp_path: Path) -> None:
     assert first.returncode == 0, first.stderr
     (trial,) = json.loads(first.stdout)["trials"]
     for tool in ("farm", "atheris"):
-        assert trial[tool]["cpu_s"] >= 4
+        assert trial[tool]["cpu_s"] - trial[tool]["start_s"] >= 3.9
         assert trial[tool]["executions"] > 100
         assert trial[tool]["branches"] >= 5
         assert any(title.startswith("IndexError") for title in trial[tool]["crashes"].values())
@@ -204,3 +239,11 @@ def test_the_command_compares_both_tools_and_resumes(tmp_path: Path) -> None:
     assert "not_installed" in broken["farm"]["error"]
     assert "not_installed" in broken["atheris"]["error"]
     assert "was measured with seconds = 4" in bench(tmp_path, *arguments, "--seconds", "5").stderr
+    again = bench(
+        tmp_path, *arguments, "--only", "fuzz_one.py", "--rerun", "farm", "--without", "sizes"
+    )
+    (rerun,) = json.loads(again.stdout)["trials"]
+    assert rerun["atheris"] == trial["atheris"]
+    assert rerun["farm"] != trial["farm"]
+    assert 0 < rerun["farm"]["supervisor_s"] < 4
+    assert list(rerun["variants"]) == ["farm-without-sizes"]

@@ -3,26 +3,26 @@
 from __future__ import annotations
 
 import dataclasses
+import fcntl
 import json
-import os
 import pathlib
 import signal
+from collections.abc import Iterator
 from typing import Final
 
 from fuzzfarm.harness.crashes import store
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.home import Home
 from fuzzfarm.reports.bench.harnesses import metering
-from fuzzfarm.reports.bench.harnesses.results import Output, Settings, Side
+from fuzzfarm.reports.bench.harnesses.results import Finding, Output, Settings, Side
+from fuzzfarm.reports.bench.harnesses.variants import Variant
 from fuzzfarm.reports.command import fuzz
+from fuzzfarm.targets.toolkit import large_growth
 
 WARM_UP: Final = 2000
 """The executions of the unmeasured run that fills the code cache."""
 WARM_UP_S: Final = 5.0
 """The most CPU seconds for which that run goes on after its first execution."""
-COMPARABLE: Final = frozenset(("exception", "hang", "memory", "death"))
-"""The kinds of crashes that plain atheris can find too. The referee replays no others."""
-_COLD_START_S: Final = 600.0
 _WALL_FACTOR: Final = 50
 """The run's own time limit as a multiple of the CPU budget, which is meant to end it first."""
 _READY: Final = b'"JobReady"'
@@ -58,63 +58,83 @@ class _Events:
                 self.last = line.decode(errors="replace").strip() or self.last
 
 
-def run(
-    harness: pathlib.Path, seed: int, settings: Settings, folder: pathlib.Path, shared: pathlib.Path
-) -> Output:
-    """Fuzz in `folder` with a new state directory.
+@dataclasses.dataclass(frozen=True, slots=True)
+class Farm:
+    """A variant of the farm on one harness."""
 
-    `shared` is the warm code cache of this harness, which its first trial fills.
-    """
-    is_cold = settings.cache == "cold"
-    cache = folder / "cache" if is_cold else shared
-    cold_start_s = None if is_cold else _warm_up(harness, folder / "warm-up", shared)
-    events = _Events()
-    options = ["--seed", str(seed), "--seconds", f"{settings.seconds * _WALL_FACTOR:.0f}"]
-    command = _command(harness, options, folder, cache)
-    ran = metering.run(command, lambda _: settings.seconds, events.read)
-    error = ""
-    if not ran.stopped and (ran.exit_code not in (0, 1) or not events.executions):
-        error = events.problem or events.last or f"it exited with code {ran.exit_code}"
-    home = Home(folder / "home")
-    found = [one for one in store.crashes(home) if isinstance(one, Crash)]
-    crashes = []
-    for crash in found:
-        if crash.kind in COMPARABLE:
-            crashes.append(folder / f"crash-{crash.id}")
-            crashes[-1].write_bytes(crash.data)
-    side = Side(
-        error=error,
-        cpu_s=ran.cpu_s,
-        executions=events.executions,
-        start_s=ran.start_s,
-        restarts=events.restarts,
-        cold_start_s=ran.start_s if is_cold else cold_start_s,
-        unconfirmed=len(found) - len(crashes),
-    )
-    return Output(side, sorted(home.root.glob(f"corpus/*/*/{'[0-9a-f]' * 64}")), crashes)
+    variant: Variant
+    harness: pathlib.Path
+    warm_cache: pathlib.Path
+    """The code cache that the first trial of this harness fills."""
+
+    def run(self, seed: int, settings: Settings, folder: pathlib.Path) -> Output:
+        """Fuzz in `folder` with a new state directory."""
+        is_cold = settings.cache == "cold"
+        cache = folder / "cache" if is_cold else self.warm_cache
+        cold_start_s = None if is_cold else self._warm_up(folder / "warm-up")
+        events = _Events()
+        options = ["--seed", str(seed), "--seconds", f"{settings.seconds * _WALL_FACTOR:.0f}"]
+        command = self._command(options, folder, cache)
+        ran = metering.run(command, metering.after_start(settings.seconds), events.read)
+        error = ""
+        if not ran.stopped and (ran.exit_code not in (0, 1) or not events.executions):
+            error = events.problem or events.last or f"it exited with code {ran.exit_code}"
+        side = Side(
+            error=error,
+            cpu_s=ran.cpu_s,
+            executions=events.executions,
+            start_s=ran.start_s,
+            restarts=events.restarts,
+            cold_start_s=ran.start_s if is_cold else cold_start_s,
+            supervisor_s=ran.main_s,
+        )
+        home = Home(folder / "home")
+        corpus = sorted(home.root.glob(f"corpus/*/*/{'[0-9a-f]' * 64}"))
+        return Output(side, corpus, list(_findings(home, folder)))
+
+    def _warm_up(self, folder: pathlib.Path) -> float | None:
+        """Fill the code cache unless it is full, and return the start-up time if it was empty."""
+        cache = self.warm_cache
+        cache.mkdir(parents=True, exist_ok=True)
+        with (cache / "lock").open("wb") as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)  # another trial may be filling the cache
+            if (cache / "filled").exists():
+                return None
+            # The variants that only leave out strategies share this cache.
+            whole = dataclasses.replace(self, variant=dataclasses.replace(self.variant, without=""))
+            command = whole._command(["--seed", "0", "--executions", str(WARM_UP)], folder, cache)
+            ran = metering.run(command, metering.after_start(WARM_UP_S), lambda _: None)
+            (cache / "filled").touch()
+        return ran.start_s
+
+    def _command(
+        self, options: list[str], folder: pathlib.Path, cache: pathlib.Path
+    ) -> metering.Command:
+        folder.mkdir(parents=True, exist_ok=True)
+        variables = {**self.variant.variables(), "XDG_CACHE_HOME": str(cache)}
+        variables.pop("PYTHONPYCACHEPREFIX", None)  # it would take the place of the cache
+        options = ["--jobs", "1", "--home", str(folder / "home"), "--json", *options]
+        arguments = fuzz("run", str(self.harness), *options, python=self.variant.python)
+        return metering.Command(
+            arguments, folder, variables, _READY, _STOP, reads_stdout=True, ready_at=_time_of
+        )
 
 
-def _warm_up(harness: pathlib.Path, folder: pathlib.Path, cache: pathlib.Path) -> float | None:
-    """Fill the code cache unless it is full, and return the start-up time if it was empty."""
-    filled, was_empty = cache / "filled", not cache.exists()
-    if filled.exists():
+def _time_of(line: bytes) -> float | None:
+    """Return the Unix time of an event."""
+    try:
+        return float(json.loads(line)["time_s"])
+    except (ValueError, KeyError, TypeError):
         return None
-    cache.mkdir(parents=True, exist_ok=True)
-    ran = metering.run(
-        _command(harness, ["--seed", "0", "--executions", str(WARM_UP)], folder, cache),
-        lambda start_s: _COLD_START_S if start_s is None else start_s + WARM_UP_S,
-        lambda _: None,
-    )
-    filled.touch()
-    return ran.start_s if was_empty else None
 
 
-def _command(
-    harness: pathlib.Path, options: list[str], folder: pathlib.Path, cache: pathlib.Path
-) -> metering.Command:
-    folder.mkdir(parents=True, exist_ok=True)
-    variables = {**os.environ, "XDG_CACHE_HOME": str(cache)}
-    variables.pop("PYTHONPYCACHEPREFIX", None)  # it would take the place of the cache
-    home = str(folder / "home")
-    arguments = fuzz("run", str(harness), "--jobs", "1", "--home", home, "--json", *options)
-    return metering.Command(arguments, folder, variables, _READY, _STOP, reads_stdout=True)
+def _findings(home: Home, folder: pathlib.Path) -> Iterator[Finding]:
+    """Write each input that the farm has reported to a file in `folder`, and yield it."""
+    for crash in store.crashes(home):
+        if not isinstance(crash, Crash):
+            continue
+        kind = crash.kind if crash.kind in ("hang", "leak") else "crash"
+        for number, data in enumerate((crash.data, *(it.data for it in crash.other_samples))):
+            path = folder / f"crash-{crash.id}-{number}"
+            path.write_bytes(data)
+            yield Finding("slow" if large_growth.requested(data) else kind, crash.title, path)

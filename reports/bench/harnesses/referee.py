@@ -1,7 +1,7 @@
 """Judges the inputs that a tool has left, without the instrumentation of either tool.
 
 `python -m fuzzfarm.reports.bench.harnesses.referee HARNESS FOLDER` reads the paths of the inputs
-from `inputs.json` in FOLDER. It writes the fingerprint of each crash to `crash-N.json`, and the
+from `inputs.json` in FOLDER. It adds a line to `outcomes.jsonl` for each finding, and writes the
 branches that coverage.py counts for the corpus to `branches.json`.
 """
 
@@ -16,24 +16,20 @@ import runpy
 import signal
 import sys
 import sysconfig
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from typing import Any, Final, NoReturn
 
-from fuzzfarm.harness.failures import fingerprint
-from fuzzfarm.harness.failures.failure import Hang, from_exception
+from fuzzfarm.harness.failures.failure import Hang
 from fuzzfarm.harness.workers import limits
+from fuzzfarm.reports.bench.harnesses import replays
+from fuzzfarm.reports.bench.harnesses.replays import HANG_S, SLEEP_S, Callback, Outcome, limit_time
+from fuzzfarm.targets.toolkit import input_sequences, large_growth
 
-HANG_S: Final = 5
-"""The CPU seconds after which an input counts as a hang. This is the farm's default limit."""
-SLEEP_S: Final = 6 * HANG_S
-"""The wall seconds after which an input that uses no CPU time counts as a hang."""
 MEMORY_MIB: Final = 2048
 """The memory that an input may use. This is libFuzzer's default limit."""
 INPUTS: Final = "inputs.json"
 BRANCHES: Final = "branches.json"
-_HANG: Final = ("hang", f"an input takes more than {HANG_S} seconds")
-
-Callback = Callable[[bytes], object]
+OUTCOMES: Final = "outcomes.jsonl"
 
 
 def main(harness: str, folder: pathlib.Path) -> None:
@@ -64,47 +60,23 @@ def main(harness: str, folder: pathlib.Path) -> None:
 def _judge(callback: Callback, folder: pathlib.Path) -> NoReturn:
     inputs = json.loads((folder / INPUTS).read_bytes())
     limits.limit_memory(MEMORY_MIB)
-    for number, path in enumerate(inputs["crashes"]):
-        _replay(callback, pathlib.Path(path).read_bytes(), folder / f"crash-{number}.json")
+    with (folder / OUTCOMES).open("wb", buffering=0) as outcomes:
+        for kind, path in inputs["findings"]:
+            outcome = _check(callback, kind, pathlib.Path(path).read_bytes())
+            outcomes.write(json.dumps(outcome).encode() + b"\n")
     counts = _branches(callback, [pathlib.Path(path) for path in inputs["corpus"]], folder)
     (folder / BRANCHES).write_text(json.dumps(counts), encoding="utf-8")
     os._exit(0)  # atheris.Fuzz does not return either
 
 
-def _replay(callback: Callback, data: bytes, result: pathlib.Path) -> None:
-    """Run an input in a new process. If it fails, write its fingerprint and title to `result`."""
-    pid = os.fork()
-    if pid == 0:
-        try:
-            # These signals end the process, because a harness may catch any exception.
-            signal.signal(signal.SIGALRM, signal.SIG_DFL)
-            _limit_time(HANG_S, SLEEP_S)
-            try:
-                callback(data)
-            except BaseException as error:  # any exception is a crash for atheris
-                _limit_time(0, 0)
-                limits.lift_memory_limit()
-                result.write_text(json.dumps(_identity(error)), encoding="utf-8")
-        finally:
-            os._exit(0)
-    code = os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1])
-    if -code in (signal.SIGPROF, signal.SIGALRM):
-        result.write_text(json.dumps(_HANG), encoding="utf-8")
-    elif code:
-        cause = signal.strsignal(-code) if code < 0 else f"exit code {code}"
-        result.write_text(json.dumps((f"death|{code}", cause)), encoding="utf-8")
-
-
-def _identity(error: BaseException) -> tuple[str, str]:
-    """Return the fingerprint and the title of an exception, without the referee's own frame."""
-    frames = error.__traceback__
-    failure = from_exception(error.with_traceback(frames and frames.tb_next))
-    return fingerprint.fingerprint(failure, ()), fingerprint.title(failure, ())
-
-
-def _limit_time(cpu_s: float, wall_s: float) -> None:
-    signal.setitimer(signal.ITIMER_PROF, cpu_s, cpu_s)
-    signal.setitimer(signal.ITIMER_REAL, wall_s, wall_s)
+def _check(callback: Callback, kind: str, data: bytes) -> Outcome:
+    """Check a finding. The farm's code only decodes the stored input, and measures nothing."""
+    if kind == "slow" and (pattern := large_growth.requested(data)):
+        return replays.time_growth(callback, pattern.at)
+    inputs = input_sequences.split(data)
+    if kind == "leak" and (expected := input_sequences.expected(data)):
+        return replays.watch_leak(callback, inputs, expected.resource)
+    return replays.replay(callback, inputs)
 
 
 def _interrupt(_number: int, _frame: object) -> None:
@@ -117,8 +89,8 @@ def _branches(
     """Return the branches that the corpus takes, outside and inside the standard library."""
     import coverage
 
-    # Both tools start with the empty input, and neither has to store it.
-    inputs = sorted({b"", *(path.read_bytes() for path in corpus)})
+    # libFuzzer starts with the empty input and a newline, and stores neither in its corpus.
+    inputs = sorted({b"", b"\n", *(path.read_bytes() for path in corpus)})
     # Without `include`, coverage.py leaves out installed packages and the standard library.
     own = [__file__, str(pathlib.Path(coverage.__file__).with_name("*"))]
     measured = coverage.Coverage(
@@ -130,7 +102,7 @@ def _branches(
     for number in (signal.SIGPROF, signal.SIGALRM):
         signal.signal(number, _interrupt)
     for data in inputs:
-        _limit_time(HANG_S, SLEEP_S)
+        limit_time(HANG_S, SLEEP_S)
         # A RecursionError can remove the trace function, so each input gets a new one.
         measured.start()
         try:
@@ -139,7 +111,7 @@ def _branches(
             continue
         finally:
             measured.stop()
-            _limit_time(0, 0)
+            limit_time(0, 0)
     limits.lift_memory_limit()
     counts = {"branches": 0, "stdlib_branches": 0}
     files = sorted(measured.get_data().measured_files())

@@ -8,20 +8,14 @@ import statistics
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final
 
-from fuzzfarm.reports.bench.harnesses.results import Side, Trial
+from fuzzfarm.reports.bench.harnesses.results import REPORTS, Report, Side, Trial
 
-RATIOS: Final = {
-    "executions": ("executions", "executions"),
-    "rate": ("rate", "rate"),
-    "running_rate": ("rate", "running_rate"),
-    "branches": ("branches", "branches"),
-    "branches_with_stdlib": ("branches_with_stdlib", "branches_with_stdlib"),
-}
-"""The attributes of the farm's and of atheris's `Side` that each ratio divides."""
-FIGURES: Final = (
-    *("executions", "rate", "running_rate", "branches", "branches_with_stdlib"),
-    *("cpu_s", "start_s", "cold_start_s", "restarts"),
+RATIOS: Final = (
+    *("executions", "rate", "running_rate"),
+    *("branches", "branches_with_stdlib", "distinct_crashes"),
 )
+"""The attributes of a `Side` for which the farm's value is divided by that of atheris."""
+FIGURES: Final = (*RATIOS, "cpu_s", "start_s", "cold_start_s", "restarts", "supervisor_share")
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -32,6 +26,8 @@ class Tool:
     crashes: Mapping[str, str]
     """The titles of the crashes that any seed found, by fingerprint."""
     problems: Sequence[str]
+    reports: Sequence[Report]
+    """The reports of all seeds."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -50,10 +46,12 @@ class Row:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Median:
-    """The median of a ratio, and the number of harnesses that have that ratio."""
+    """The median of a ratio, the number of harnesses that have that ratio, and the lowest one."""
 
     ratio: float | None
     harnesses: int
+    worst_ratio: float | None = None
+    worst_harness: str | None = None
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -64,6 +62,10 @@ class Summary:
     medians: Mapping[str, Median]
     crashes: Mapping[str, int]
     """The number of distinct crashes: `farm`, `atheris`, `only_farm` and `only_atheris`."""
+    reports: Mapping[str, Mapping[str, Mapping[str, int]]]
+    """For `farm` and `atheris`, and each kind of report: the numbers `confirmed` and `false`."""
+    supervisor_share: float | None
+    """The median over the harnesses."""
 
 
 def summarize(trials: Sequence[Trial]) -> Summary:
@@ -72,15 +74,28 @@ def summarize(trials: Sequence[Trial]) -> Summary:
     rows = [_row(list(own)) for _, own in itertools.groupby(ordered, lambda trial: trial.harness)]
     medians = {}
     for name in RATIOS:
-        known = [row.ratios[name] for row in rows if row.ratios[name] is not None]
-        medians[name] = Median(median(known), len(known))
+        known = [(ratio, row.harness) for row in rows if (ratio := row.ratios[name]) is not None]
+        worst = min(known) if known else (None, None)
+        medians[name] = Median(median(ratio for ratio, _ in known), len(known), *worst)
     crashes = {
         "farm": sum(len(row.farm.crashes) for row in rows),
         "atheris": sum(len(row.atheris.crashes) for row in rows),
         "only_farm": sum(len(row.only_farm) for row in rows),
         "only_atheris": sum(len(row.only_atheris) for row in rows),
     }
-    return Summary(rows, medians, crashes)
+    reports = {
+        "farm": _verdicts([one for row in rows for one in row.farm.reports]),
+        "atheris": _verdicts([one for row in rows for one in row.atheris.reports]),
+    }
+    share = median(row.farm.medians["supervisor_share"] for row in rows)
+    return Summary(rows, medians, crashes, reports, share)
+
+
+def _verdicts(reports: Sequence[Report]) -> dict[str, dict[str, int]]:
+    counts = {kind: {"confirmed": 0, "false": 0} for kind in REPORTS}
+    for report in reports:
+        counts[report.kind]["confirmed" if report.confirmed else "false"] += 1
+    return counts
 
 
 def median(values: Iterable[float | None]) -> float | None:
@@ -109,13 +124,12 @@ def _ratio(trial: Trial, name: str) -> float | None:
     A trial in which atheris never executed has no ratio. One in which only the farm failed to
     execute has the ratio 0, so that leaving trials out cannot favour the farm.
     """
-    ours, theirs = RATIOS[name]
-    divisor: Any = getattr(trial.atheris, theirs)
+    divisor: Any = getattr(trial.atheris, name)
     if not trial.atheris.executed or not divisor:
         return None
     if not trial.farm.executed:
         return 0.0
-    dividend: Any = getattr(trial.farm, ours)
+    dividend: Any = getattr(trial.farm, name)
     return None if dividend is None else float(dividend / divisor)
 
 
@@ -125,6 +139,7 @@ def _tool(sides: Sequence[Side]) -> Tool:
         medians={name: median(getattr(side, name) for side in sides) for name in FIGURES},
         crashes={line: title for side in sides for line, title in side.crashes.items()},
         problems=list(dict.fromkeys(problems)),
+        reports=[report for side in sides for report in side.reports],
     )
 
 

@@ -1,97 +1,121 @@
-"""Formats the summary of the benchmark as text."""
+"""Formats the summaries of the benchmark as text."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
-from fuzzfarm.reports.bench.harnesses.results import Settings
-from fuzzfarm.reports.bench.harnesses.summary import Row, Summary, median
+from fuzzfarm.reports.bench.harnesses.results import ATHERIS, FARM, REPORTS, Settings
+from fuzzfarm.reports.bench.harnesses.summary import Row, Summary, Tool, median
 from fuzzfarm.targets.support.escaping import for_terminal
 
-_GROUPS: Final = (
-    ("", ("harness",)),
-    ("executions", ("farm", "atheris")),
-    ("per CPU second", ("farm", "atheris", "ratio")),
-    ("once started", ("atheris", "ratio")),
-    ("branches", ("farm", "atheris", "ratio")),
-    ("crashes", ("farm", "atheris")),
-    ("start-up, s", ("farm", "atheris")),
+_HEADS: Final = (
+    *("harness", "tool", "branches", "ratio", "exec/CPU s", "ratio", "crashes", "missed"),
+    *("confirmed", "false", "supervisor", "start-up, s"),
 )
 _MEDIANS: Final = {
-    "executions": "executions",
-    "rate": "executions per CPU second, start-up included",
-    "running_rate": "executions per CPU second, without the start-up of atheris",
     "branches": "branches outside the standard library",
     "branches_with_stdlib": "branches, standard library included",
+    "rate": "executions per CPU second",
+    "distinct_crashes": "crashes, where atheris found any",
 }
+_CRASHES: Final = {
+    "farm": "distinct crashes",
+    "atheris": "  of atheris",
+    "only_farm": "  that atheris missed",
+    "only_atheris": "  that the farm missed",
+}
+_REPORTS: Final = {"slow": "superlinear time", "hang": "a hang", "leak": "a leak"}
 
 
-def lines(summary: Summary, settings: Settings) -> Iterator[str]:
-    """Yield the table of harnesses, their problems and crashes, and the medians."""
-    start = "plus the first start-up of atheris" if settings.free_start else "start-up included"
+def lines(summaries: Mapping[str, Summary], settings: Settings) -> Iterator[str]:
+    """Yield the table of harnesses, their problems and findings, and the totals of each farm.
+
+    `summaries` has the same harnesses for each variant of the farm, and includes `FARM`.
+    """
     yield (
         f"Python {settings.python}, atheris {settings.atheris}, {settings.seconds:g} CPU seconds "
-        f"for each tool ({start}), {settings.cache} code cache"
+        f"for each tool from its first execution, {settings.cache} code cache"
     )
-    yield ""
-    yield from _aligned([_cells(row) for row in summary.rows])
-    notes = [for_terminal(note) for row in summary.rows for note in _notes(row)]
-    yield from ["", *notes] if notes else []
-    yield ""
-    yield "Median ratios of the farm to atheris:"
+    cells, notes = [list(_HEADS)], list[str]()
+    for rows in zip(*(summary.rows for summary in summaries.values()), strict=True):
+        cells.append([rows[0].harness, ATHERIS, *_cells(rows[0].atheris, None)])
+        notes += _notes(rows[0].harness, ATHERIS, rows[0].atheris)
+        for name, row in zip(summaries, rows, strict=True):
+            cells.append(["", name, *_cells(row.farm, row)])
+            called = "the farm" if name == FARM else name
+            notes += (*_notes(row.harness, called, row.farm), *_differences(row, called))
+    yield from ("", *_aligned(cells, 2))
+    yield from ["", *map(for_terminal, notes)] if notes else []
+    columns = [dict(_totals(summary)) for summary in summaries.values()]
+    totals = [[label.partition("|")[0], *(it[label] for it in columns)] for label in columns[0]]
+    yield from ("", *_aligned([["", *summaries], *totals], 1 + len(columns)))
+
+
+def _cells(tool: Tool, row: Row | None) -> list[str]:
+    """Return the figures of a tool. With a row, they include the comparison with atheris."""
+    figures, confirmed = tool.medians, sum(report.confirmed for report in tool.reports)
+    return [
+        *(_number(figures["branches"]), _number(row.ratios["branches"], 2) if row else ""),
+        *(_number(figures["rate"]), _number(row.ratios["rate"], 2) if row else ""),
+        *(str(len(tool.crashes)), str(len(row.only_atheris)) if row else ""),
+        *(str(confirmed), str(len(tool.reports) - confirmed)),
+        _percent(figures["supervisor_share"]) if row else "",
+        _number(figures["start_s"], 1),
+    ]
+
+
+def _totals(summary: Summary) -> Iterator[tuple[str, str]]:
+    """Yield the labels and values of a farm's column. Text after `|` only makes a label unique."""
     for name, label in _MEDIANS.items():
         found = summary.medians[name]
-        ratio = _number(found.ratio, 2)
-        yield f"  {ratio:>6}  {label} ({found.harnesses} of {len(summary.rows)} harnesses)"
-    yield (
-        "Distinct crashes: farm {farm}, atheris {atheris}; only the farm found {only_farm}, "
-        "and only atheris found {only_atheris}."
-    ).format_map(summary.crashes)
-    ours, cold = (
+        count = f"{found.harnesses} of {len(summary.rows)} harnesses"
+        yield f"median ratio of {label}", f"{_number(found.ratio, 2)} ({count})"
+        yield f"  worst|{name}", f"{_number(found.worst_ratio, 2)} {found.worst_harness or ''}"
+    for name, label in _CRASHES.items():
+        yield label, str(summary.crashes[name])
+    for kind in REPORTS:
+        verdicts = "{confirmed} confirmed, {false} false".format_map(summary.reports["farm"][kind])
+        yield f"reports of {_REPORTS[kind]}", verdicts
+    yield "median share of the supervisor in CPU time", _percent(summary.supervisor_share)
+    usual, cold = (
         _number(median(row.farm.medians[name] for row in summary.rows), 1)
         for name in ("start_s", "cold_start_s")
     )
-    theirs = _number(median(row.atheris.medians["start_s"] for row in summary.rows), 1)
-    yield f"Median start-up in CPU seconds: farm {ours} (cold cache: {cold}), atheris {theirs}."
+    yield "median start-up in CPU seconds", f"{usual} (cold cache: {cold})"
 
 
-def _cells(row: Row) -> list[str]:
-    ours, theirs = row.farm.medians, row.atheris.medians
-
-    def both(name: str, digits: int = 0) -> tuple[str, str]:
-        return _number(ours[name], digits), _number(theirs[name], digits)
-
-    return [
-        for_terminal(row.harness),
-        *both("executions"),
-        *(*both("rate"), _number(row.ratios["rate"], 2)),
-        *(_number(theirs["running_rate"]), _number(row.ratios["running_rate"], 2)),
-        *(*both("branches"), _number(row.ratios["branches"], 2)),
-        *(str(len(row.farm.crashes)), str(len(row.atheris.crashes))),
-        *both("start_s", 1),
-    ]
+def _aligned(rows: Sequence[list[str]], texts: int) -> Iterator[str]:
+    """Yield rows with the first `texts` columns aligned to the left, and the rest to the right."""
+    shown = [[for_terminal(cell) for cell in row] for row in rows]
+    widths = [max(map(len, column)) for column in zip(*shown, strict=True)]
+    for row in shown:
+        yield "  ".join(
+            cell.ljust(width) if index < texts else cell.rjust(width)
+            for index, (cell, width) in enumerate(zip(row, widths, strict=True))
+        ).rstrip()
 
 
-def _aligned(rows: Sequence[list[str]]) -> Iterator[str]:
-    heads = [head for _, group in _GROUPS for head in group]
-    widths = [max(map(len, column)) for column in zip(heads, *rows, strict=True)]
-    remaining = iter(widths)
-    yield "".join(title.rjust(sum(next(remaining) + 2 for _ in group)) for title, group in _GROUPS)[
-        2:
-    ]
-    for first, *others in (heads, *rows):
-        cells = (cell.rjust(width) for cell, width in zip(others, widths[1:], strict=True))
-        yield "  ".join((first.ljust(widths[0]), *cells))
+def _notes(harness: str, name: str, tool: Tool) -> Iterator[str]:
+    for problem in tool.problems:
+        yield f"{harness}: {name} {problem}"
+    for report in tool.reports:
+        verdict = "confirmed" if report.confirmed else "false"
+        yield (
+            f"{harness}: {name} reported {_REPORTS[report.kind]}, {verdict}: "
+            f"{report.evidence} ({report.title})"
+        )
 
 
-def _notes(row: Row) -> Iterator[str]:
-    tools = (("the farm", row.farm, row.only_farm), ("atheris", row.atheris, row.only_atheris))
-    for name, tool, only in tools:
-        for problem in tool.problems:
-            yield f"{row.harness}: {name} {problem}"
-        for fingerprint in only:
-            yield f"{row.harness}: only {name} found {tool.crashes[fingerprint]}"
+def _differences(row: Row, name: str) -> Iterator[str]:
+    for fingerprint in row.only_atheris:
+        yield f"{row.harness}: {name} missed {row.atheris.crashes[fingerprint]}"
+    for fingerprint in row.only_farm:
+        yield f"{row.harness}: {name} found, and atheris missed, {row.farm.crashes[fingerprint]}"
+
+
+def _percent(share: float | None) -> str:
+    return "-" if share is None else f"{share:.1%}"
 
 
 def _number(value: float | None, digits: int = 0) -> str:

@@ -1,8 +1,9 @@
-"""Runs both tools and the referee on harnesses, several trials at a time."""
+"""Runs the tools and the referee on harnesses, several runs at a time."""
 
 from __future__ import annotations
 
 import dataclasses
+import hashlib
 import json
 import multiprocessing
 import os
@@ -14,12 +15,14 @@ from typing import Final
 
 from fuzzfarm.harness.workers import limits
 from fuzzfarm.reports.bench.harnesses import farm, metering, plain_atheris, referee
-from fuzzfarm.reports.bench.harnesses.results import Output, Settings, Side, Trial
+from fuzzfarm.reports.bench.harnesses.replays import Outcome
+from fuzzfarm.reports.bench.harnesses.results import REPORTS, Output, Report, Run, Settings, Side
+from fuzzfarm.reports.bench.harnesses.variants import Variant
 from fuzzfarm.targets.frontends.pyharness.describing import describe
 from fuzzfarm.targets.support import temporary_folders
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.removal import remove_tree
-from fuzzfarm.targets.support.user_code import corpus_name, with_options
+from fuzzfarm.targets.support.user_code import with_options
 from fuzzfarm.targets.toolkit.binaries import companions
 
 REFEREE_S: Final = 300.0
@@ -28,23 +31,28 @@ REFEREE_S: Final = 300.0
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class _Task:
-    harness: str
-    seed: int
+    run: Run
+    variant: Variant | None
+    """The farm to run, or None for atheris."""
     settings: Settings
-    scratch: pathlib.Path
+    folder: pathlib.Path
 
 
 def run(
-    wanted: Sequence[tuple[str, int]], settings: Settings, jobs: int
-) -> Generator[Trial, None, None]:
-    """Yield a trial for each pair of a harness's name and a random seed, as soon as it ends.
+    wanted: Sequence[Run], variants: Sequence[Variant], settings: Settings, jobs: int
+) -> Generator[tuple[Run, Side], None, None]:
+    """Yield the result of each run as soon as it ends.
 
-    Each trial runs in a process of a pool, because `metering` counts all children of its process.
+    Each run has a process of a pool, because `metering` counts all children of its process.
     """
+    named = {variant.name: variant for variant in variants}
     with temporary_folders.temporary_folder(f"{temporary_folders.PREFIX}bench-") as scratch:
-        tasks = [_Task(harness, seed, settings, scratch) for harness, seed in wanted]
+        tasks = [
+            _Task(one, named.get(one.tool), settings, scratch / str(number))
+            for number, one in enumerate(wanted)
+        ]
         with multiprocessing.get_context("fork").Pool(jobs, _prepare_process) as pool:
-            yield from pool.imap_unordered(_trial, tasks)
+            yield from pool.imap_unordered(_measure, tasks)
 
 
 def _prepare_process() -> None:
@@ -54,27 +62,22 @@ def _prepare_process() -> None:
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
 
 
-def _trial(task: _Task) -> Trial:
-    harness = pathlib.Path(task.settings.folder, task.harness)
-    name = corpus_name(task.harness, task.harness)
-    folder = task.scratch / f"{name}-{task.seed}"
+def _measure(task: _Task) -> tuple[Run, Side]:
+    (name, seed, _), settings, folder = task.run, task.settings, task.folder
+    harness = pathlib.Path(settings.folder, name)
     try:
         seeds, flags = _companions(harness, folder / "seeds")
     except FarmError as error:
-        unusable = Side(error=str(error))
-        return Trial(task.harness, task.seed, unusable, unusable)
-    ours = farm.run(harness, task.seed, task.settings, folder / "farm", task.scratch / name)
-    theirs = plain_atheris.run(
-        [str(harness), *flags], seeds, task.seed, task.settings, folder / "atheris"
-    )
-    trial = Trial(
-        task.harness,
-        task.seed,
-        judged(harness, ours, seeds, folder / "farm-referee"),
-        judged(harness, theirs, seeds, folder / "atheris-referee"),
-    )
+        return task.run, Side(error=str(error))
+    if (variant := task.variant) is None:
+        output = plain_atheris.run([str(harness), *flags], seeds, seed, settings, folder / "tool")
+    else:
+        key = hashlib.sha256(repr((name, variant.python, variant.checkout)).encode()).hexdigest()
+        cache = folder.with_name(f"cache-{key[:16]}")
+        output = farm.Farm(variant, harness, cache).run(seed, settings, folder / "tool")
+    side = judged(harness, output, seeds, folder / "referee")
     remove_tree(folder)
-    return trial
+    return task.run, side
 
 
 def _companions(
@@ -96,12 +99,13 @@ def _companions(
 def judged(
     harness: pathlib.Path, output: Output, seeds: Sequence[pathlib.Path], folder: pathlib.Path
 ) -> Side:
-    """Return a tool's figures with the referee's branches and crashes."""
+    """Return a tool's figures with the referee's branches, crashes and verdicts."""
     side = output.side
     if not side.executions:
         return side
     folder.mkdir(parents=True)
-    inputs = {"corpus": [*seeds, *output.corpus], "crashes": output.crashes}
+    findings = [(finding.kind, finding.path) for finding in output.findings]
+    inputs = {"corpus": [*seeds, *output.corpus], "findings": findings}
     (folder / referee.INPUTS).write_text(json.dumps(inputs, default=str), encoding="utf-8")
     arguments = [sys.executable, "-P", "-m", referee.__name__, str(harness), str(folder)]
     variables = {**os.environ, "PYTHONHASHSEED": "0", "TMPDIR": str(folder)}
@@ -111,10 +115,27 @@ def judged(
         last[0] = line.strip() or last[0]
 
     ran = metering.run(metering.Command(arguments, folder, variables), lambda _: REFEREE_S, read)
-    confirmed = [json.loads(path.read_bytes()) for path in sorted(folder.glob("crash-*.json"))]
-    unconfirmed = side.unconfirmed + len(output.crashes) - len(confirmed)
-    side = dataclasses.replace(side, crashes=dict(confirmed), unconfirmed=unconfirmed)
+    if (folder / referee.OUTCOMES).exists():
+        lines = (folder / referee.OUTCOMES).read_bytes().splitlines()
+        side = _with_outcomes(output, [Outcome(*json.loads(line)) for line in lines])
     if (folder / referee.BRANCHES).exists():
         return dataclasses.replace(side, **json.loads((folder / referee.BRANCHES).read_bytes()))
     reason = last[0].decode(errors="replace") or f"it exited with code {ran.exit_code}"
     return dataclasses.replace(side, referee_error="it took too long" if ran.stopped else reason)
+
+
+def _with_outcomes(output: Output, outcomes: Sequence[Outcome]) -> Side:
+    """Return a tool's figures with the outcomes, which may end early if the referee failed."""
+    crashes, reports, unconfirmed = {}, [], 0
+    for finding, outcome in zip(output.findings, outcomes, strict=False):
+        if outcome.kind == "crash":
+            crashes[outcome.fingerprint] = outcome.text
+        if outcome.kind in REPORTS:
+            reports.append(Report(outcome.kind, finding.title, True, outcome.text))
+        elif finding.kind in REPORTS:
+            reports.append(Report(finding.kind, finding.title, False, outcome.text))
+        elif outcome.kind == "passed":
+            unconfirmed += 1
+    return dataclasses.replace(
+        output.side, crashes=crashes, reports=tuple(reports), unconfirmed=unconfirmed
+    )
