@@ -113,7 +113,8 @@ class Corpus:
             self.arrived += len(appeared)
             for subject in subjects:
                 self._note(subject, appeared)
-        found = itertools.chain(self.inbox.found(), self._waiting())
+        # A damaged file is set aside first, because a worker may have found its input again.
+        found = itertools.chain(self._waiting(), self.inbox.found())
         adopted = self._adopt(found, subjects, settled=settled)
         if settled:
             self.inbox.close()

@@ -136,7 +136,7 @@ def test_a_home_is_used_again_and_damage_is_set_aside(farm: Farm, tmp_path: path
     before = shas(corpus)
     assert first.code == 0
     assert before
-    victim = sorted(before)[0]
+    victim = hashlib.sha256(b"an input that no search finds again").hexdigest()
     (corpus / victim).write_bytes(b"damaged")
     seeds = tmp_path / "seeds"
     seeds.mkdir()
@@ -145,8 +145,8 @@ def test_a_home_is_used_again_and_damage_is_set_aside(farm: Farm, tmp_path: path
         os.truncate(huge.fileno(), 1 << 30)
     second = farm.fuzz("run", "clean", "--executions", "20000", "--seeds", str(seeds))
     assert second.code == 0
-    assert before - {victim} <= shas(corpus)
-    assert farm.said("Progress")[-1]["corpus"] >= len(before) - 1
+    assert before <= shas(corpus)
+    assert farm.said("Progress")[-1]["corpus"] >= len(before)
     notices = [event["message"] for event in farm.said("Noticed")]
     assert len([line for line in notices if str(seeds / "huge") in line]) == 1
     assert len([line for line in notices if victim in line and "; moved to " in line]) == 1
