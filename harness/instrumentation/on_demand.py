@@ -28,6 +28,7 @@ from fuzzfarm.harness.instrumentation.import_hook import Finder
 from fuzzfarm.harness.instrumentation.patch_cache import Hooks
 from fuzzfarm.harness.instrumentation.variants import sources
 from fuzzfarm.targets.toolkit.callbacks import Callback
+from fuzzfarm.targets.toolkit.large_growth import LARGE
 
 Run = Callable[[bytes, Any], object]
 
@@ -79,6 +80,8 @@ class Observer:
                     return result
                 free_at += REPETITION_COST
                 _forget_coverage()
+            elif data.startswith(LARGE):  # observing a measurement would distort its times
+                return run(data, subject)
             else:
                 calls += max(gap, 1)
                 gap = left = min(gap + (GAP_STEP if gap > 0 else 1), LONGEST_GAP)

@@ -10,6 +10,7 @@ from __future__ import annotations
 import contextlib
 from collections.abc import Iterator
 
+from fuzzfarm.harness.instrumentation import branch_counts
 from fuzzfarm.harness.instrumentation.code_versions import Versions
 
 
@@ -29,8 +30,11 @@ class Bare:
         before = [(function, function.__code__) for function, _, _ in self._versions.found]
         for function, _, bare in self._versions.found:
             function.__code__ = bare
+        # How far a measurement gets depends on the clock, so other modules must not count either.
+        counts = branch_counts.save()
         try:
             yield
         finally:
+            branch_counts.restore(counts)
             for function, own in before:
                 function.__code__ = own

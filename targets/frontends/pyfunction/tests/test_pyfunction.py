@@ -17,7 +17,7 @@ from fuzzfarm.targets.frontends.pyfunction.layout import FIELD
 from fuzzfarm.targets.frontends.pyfunction.tests import named_functions
 from fuzzfarm.targets.frontends.pyfunction.tests.named_functions import Mode, Span
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.toolkit import notes
+from fuzzfarm.targets.toolkit import notes, resource
 from fuzzfarm.targets.toolkit.large_growth import REPEAT
 from fuzzfarm.targets.toolkit.oracles import Violation
 
@@ -266,7 +266,8 @@ def test_another_release_answers_from_its_own_process():
 
 
 @pytest.mark.nightly
-def test_only_superlinear_time_is_reported():
+def test_only_superlinear_time_is_reported(monkeypatch):
+    monkeypatch.setattr(resource, "every", 1)  # as in a replay, for which this form is kept
     measurement = REPEAT.join((b"", b"a", b""))
     calling.check(measurement, prepare("unhinted_text"))
     with pytest.raises(Violation, match="time grows faster than the input"):
