@@ -90,11 +90,12 @@ class ValkeyOperator(Operator):
                 client.ask("MEET", other.address, PORT, BUS)
 
     def remove(self, node: Node) -> None:
-        """Reset a node to a new identity, stop it, and make all others forget it."""
-        client = Client(node.address)
-        identity = client.ask("MYID")
-        client.ask("RESET", "HARD")
+        """Stop a node, delete its identity, and make all others forget it."""
+        identity = Client(node.address).ask("MYID")
+        # After `CLUSTER RESET HARD`, the node would answer with a new ID until it stops. Another
+        # node with an unfinished handshake would learn that ID, and list it as failed for good.
         self.cluster.leave(node)
+        self.cluster.wipe(node)
         self._departed.append(identity)
         for other in self.cluster.nodes:
             if other.state in ("running", "paused"):
