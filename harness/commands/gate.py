@@ -27,7 +27,13 @@ from fuzzfarm.harness.home import default_root, open_home
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
 from fuzzfarm.harness.output.listeners import Sink
 from fuzzfarm.harness.planning.options import Options
-from fuzzfarm.harness.planning.planning import Plan, optional, selected, with_project
+from fuzzfarm.harness.planning.planning import (
+    Plan,
+    optional,
+    selected,
+    with_project,
+    with_recordings,
+)
 from fuzzfarm.harness.runs.execution import execute
 from fuzzfarm.harness.subcommands import python_option
 from fuzzfarm.targets.discovery import harness_arguments, ignored
@@ -122,6 +128,7 @@ def command(**given: Any) -> int:
             click.echo(line, err=True)
         if not arguments.selections:  # bugs in third-party packages must not fail the gate
             jobs = [job for job in jobs if _is_own(job)]
+        jobs = with_recordings(jobs, lambda line: click.echo(line, err=True))
         choices = choose([job.selected for job in jobs], registry.found.values(), change)
         options = Options(
             run="gate",

@@ -19,7 +19,7 @@ from fuzzfarm.harness.commands.sandbox_option import sandbox_argument
 from fuzzfarm.harness.durations import MINUTES, SECONDS
 from fuzzfarm.harness.output.listeners import Sink
 from fuzzfarm.harness.planning.planning import planned
-from fuzzfarm.harness.planning.request import CRASH_KINDS, RunRequest
+from fuzzfarm.harness.planning.request import CRASH_KINDS, POSSIBLE, RunRequest
 from fuzzfarm.harness.runs.execution import execute
 from fuzzfarm.harness.subcommands import python_option
 from fuzzfarm.targets.support.errors import FarmError
@@ -35,7 +35,7 @@ PLATEAU = (
 )
 FAIL = (
     "Exit with code 1 for these kinds of crashes, separated by commas: new, regressed or known. "
-    "Use 'nothing' to ignore all crashes."
+    "Add 'possible' to count a package's possible bugs, too. Use 'nothing' to ignore all crashes."
 )
 SCALE = "Multiply the size of suite scenarios, such as those of kv:stress, by this factor."
 YES = "Allow the run to write to a server that you started yourself."
@@ -108,13 +108,13 @@ def command(
     fail_on: str,
     **fields: Any,
 ) -> int:
-    """Fuzz targets, harnesses, functions or Hypothesis tests.
+    """Fuzz packages, targets, harnesses, functions or tests.
 
     Each SELECTION is TARGET[:CHECK][@SUBJECT[==VERSION]] and may contain globs, for example resp or
-    'resp:*@hiredis'; `fuzz list` shows the names. A SELECTION can also be your own code: an
-    atheris harness (followed by corpus folders, as for libFuzzer), a folder of harnesses, a
-    function as MODULE:FUNCTION, or a file of Hypothesis tests. The default is all targets,
-    harnesses, saved functions and Hypothesis tests of the project.
+    'resp:*@hiredis'; `fuzz list` shows the names. A SELECTION can also be your own code: a
+    package, an atheris harness (followed by corpus folders, as for libFuzzer), a folder of
+    harnesses, a function as MODULE:FUNCTION, or a file of Hypothesis tests. The default is all
+    targets, harnesses, saved functions and Hypothesis tests of the project, or else its packages.
 
     With -runs=0, each input of the folders, the seeds and the corpus runs once, and nothing is
     mutated. Files after a harness run alone. A harness receives the arguments after --.
@@ -160,9 +160,9 @@ def _kinds(text: str) -> tuple[str, ...]:
     kinds = tuple(word.strip() for word in text.split(",") if word.strip())
     if kinds == ("nothing",):
         return ()
-    if not kinds or set(kinds) - set(CRASH_KINDS):
+    if not kinds or set(kinds) - {*CRASH_KINDS, POSSIBLE}:
         raise FarmError(
-            f"--fail-on {text!r}: give a comma-separated list of {', '.join(CRASH_KINDS)}, or the "
-            "word 'nothing', e.g. --fail-on new,regressed"
+            f"--fail-on {text!r}: give a comma-separated list of {', '.join(CRASH_KINDS)}, "
+            f"{POSSIBLE}, or the word 'nothing', e.g. --fail-on new,regressed"
         )
     return kinds

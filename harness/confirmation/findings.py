@@ -33,6 +33,7 @@ from fuzzfarm.harness.output.crash_description import describe
 from fuzzfarm.harness.planning.options import Options
 from fuzzfarm.harness.workers.failure_recorder import is_worth_it
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit import doubts
 
 IMPROVEMENTS = 3
 """The number of slightly smaller inputs of a crash that are replayed in one run."""
@@ -113,17 +114,18 @@ class Findings:
         key = (job.selected.name, fingerprint)
         if self.trusts_store and key not in self._known:
             self._trust(job, fingerprint, failure)
+        size = doubts.size(data)
         known, is_sample = self._known.get(key), self._variety.admits(key, failure, data)
         if known is None:
-            self._known[key] = _Known(len(data))
+            self._known[key] = _Known(size)
         elif is_sample:
-            known.smallest_bytes = min(known.smallest_bytes, len(data))
+            known.smallest_bytes = min(known.smallest_bytes, size)
         elif known.differs and known.others < OTHERS:
             known.others += 1
-        elif not is_worth_it(len(data), known.smallest_bytes, known.improvements < IMPROVEMENTS):
+        elif not is_worth_it(size, known.smallest_bytes, known.improvements < IMPROVEMENTS):
             return
         else:
-            known.smallest_bytes = len(data)
+            known.smallest_bytes = size
             known.improvements += 1
         corpus = self._home.corpus(job.selected.found.name, job.corpus)
         before = functools.partial(preceding_inputs.inputs, corpus, recent)
@@ -136,7 +138,7 @@ class Findings:
         """Store an occurrence without a replay, if the store has its crash as a confirmed one."""
         crash = replay_cases.occurrence(job, failure, b"", self._run, 0.0).crash
         if stored := rechecks.confirmed(self._home, job, crash):
-            known = self._known[job.selected.name, fingerprint] = _Known(len(stored.data))
+            known = self._known[job.selected.name, fingerprint] = _Known(doubts.size(stored.data))
             suspect = Suspect(job, fingerprint, stored.example.failure, stored.data)
             if event := self._store(Verdict(suspect, suspect.failure, fingerprint, 0, 0), known):
                 self._trusted.append((job, event))
@@ -150,7 +152,7 @@ class Findings:
         suspect = verdict.suspect
         key = (suspect.job.selected.name, suspect.fingerprint)
         is_first = key not in self._known
-        known = self._known.setdefault(key, _Known(len(suspect.data)))
+        known = self._known.setdefault(key, _Known(doubts.size(suspect.data)))
         self._provisional.pop(key, None)
         is_repeated = key in self._unrepeated and verdict.tries > 0
         (self._unrepeated.discard if is_final or verdict.tries else self._unrepeated.add)(key)
@@ -279,7 +281,7 @@ class Findings:
                     self.unreplayed.append((suspect.job, suspect.regression))
                 continue
             key = (suspect.job.selected.name, suspect.fingerprint or verdict.fingerprint)
-            known = self._known.setdefault(key, _Known(len(suspect.data)))
+            known = self._known.setdefault(key, _Known(doubts.size(suspect.data)))
             event = self._store(verdict, known)
             if event is not None:
                 yield suspect.job, event
@@ -361,6 +363,8 @@ class Findings:
         self._occurrences[crash.id] = occurrence
         self._jobs.setdefault(crash.id, job)
         before = self.found.get(crash.id)
+        doubt = crash.doubt
+        replaces |= before is not None and bool(before.doubt) and not doubt.reason
         if before is not None and not replaces and not (verdict.failed and not before.failed_again):
             return None
         if not verdict.tries and crash.example.failed and crash.state != "fixed":
@@ -378,6 +382,8 @@ class Findings:
             replay=crash.replay + self._suffix,
             accepted=accepted.reason if accepted else "",
             regressed=accepted is None and crash.state == "regressed",
+            doubt=doubt.reason,
+            is_optional=doubt.is_optional,
         )
         self.found[crash.id] = event
         return event

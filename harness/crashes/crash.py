@@ -22,6 +22,7 @@ from fuzzfarm.harness.failures.failure import Failure, plain, to_record
 from fuzzfarm.harness.failures.masked import Scope, exact_line, ids_of, line_of, masked, with_part
 from fuzzfarm.harness.failures.unnamed import is_unnamed
 from fuzzfarm.targets.support.secrets.masking import mask
+from fuzzfarm.targets.toolkit import doubts
 
 __all__ = ["FORMAT", "STATES", "Bisection", "Example", "Issue", "Seen", "Trial"]
 
@@ -163,6 +164,11 @@ class Crash:
     def data(self) -> bytes:
         """The input to replay."""
         return self.example.data
+
+    @property
+    def doubt(self) -> doubts.Doubt:
+        """The reason why the crash is only a possible bug, if its input records one."""
+        return doubts.of(self.example.data)
 
     @property
     def count(self) -> int:
@@ -390,6 +396,7 @@ def _preference(crash: Crash) -> tuple[object, ...]:
     return (
         example.failed == 0,
         example.failed < example.tries,
+        bool(crash.doubt.reason),
         example.size_bytes,
         example.data,
         example.original_bytes is None,
@@ -447,6 +454,7 @@ def to_json(crash: Crash) -> dict[str, Any]:
         "fingerprint_version": crash.fingerprint_version,
         "kind": crash.kind,
         "title": crash.title,
+        **({"doubt": crash.doubt.reason} if crash.doubt.reason else {}),
         "subjects": crash.subjects,
         "checks": crash.checks,
         "state": crash.state,

@@ -22,6 +22,8 @@ def load_function(loaded: Loaded, request: LoadRequest) -> Loaded:
     run = load(reference, request.where)
     _must_take_two(run, where)
     run = awaiting.checking(run, where)
+    if prepare := getattr(loaded.check, "prepare", None):
+        load(prepare)(loaded.adapter)
     mutate = load(loaded.inputs.mutate) if loaded.inputs.mutate else None
     if mutate is not None and mutate in vars(type(loaded.adapter)).values():
         mutate = functools.partial(mutate, loaded.adapter)  # a method of the subject

@@ -98,7 +98,7 @@ class CoverageTask(NamedTuple):
 class InputFormat(NamedTuple):
     """The format of an engine's stored inputs."""
 
-    name: Literal["bytes", "messages", "choices", "go", "schedules"] = "bytes"
+    name: Literal["bytes", "messages", "choices", "go", "programs", "schedules"] = "bytes"
     """The format's key in the minimizer's table of formats.
 
     Choices are displayed as the test case that they draw.
@@ -154,6 +154,8 @@ class Capabilities(NamedTuple):
     It then sends `Ended` with its exit code. For a line of JSON with further `inputs` on its stdin,
     it either sends `Begun` and runs them, or exits.
     """
+    learns_from_tests: bool = False
+    """Whether the project's tests are recorded before a worker starts."""
     tests_project: bool = False
     """Whether all of the user's project is under test. The subject's argument then names tests."""
     memory_limit: Literal["address-space", "resident", "engine"] = "address-space"

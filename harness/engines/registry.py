@@ -18,6 +18,7 @@ ENGINES: Final = {
     "choices": "fuzzfarm.harness.engines.choices.engine:ENGINE",
     "go": "fuzzfarm.harness.engines.go.engine:ENGINE",
     "libfuzzer": "fuzzfarm.harness.engines.libfuzzer.engine:ENGINE",
+    "programs": "fuzzfarm.harness.engines.programs.engine:ENGINE",
     "pytest": "fuzzfarm.harness.engines.choices.engine:PYTEST",
     "scenarios": "fuzzfarm.harness.engines.scenarios.engine:ENGINE",
     "schedules": "fuzzfarm.harness.engines.schedules.engine:ENGINE",
@@ -47,8 +48,9 @@ def require_usable(name: str, selected: Selected) -> None:
     asked, usual = engine_named(name), engine_of(selected.check)
     if asked is usual:
         return
-    if usual.inputs.is_choices:
-        reason = "the check takes Hypothesis test cases, not bytes"
+    if usual.inputs.name in ("choices", "programs"):
+        takes = "Hypothesis test cases" if usual.inputs.is_choices else "programs"
+        reason = f"the check takes {takes}, not bytes"
     else:
         unsupported = "the engine does not support this kind of check"
         reason = asked.rejects(selected) if asked.rejects else unsupported

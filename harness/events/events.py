@@ -138,6 +138,10 @@ class CrashFound(NamedTuple):
     accepted: str = ""
     regressed: bool = False
     """Whether the crash had been fixed in a later version of the code and now fails again."""
+    doubt: str = ""
+    """The reason why this is only a possible bug, or "" for a likely one."""
+    is_optional: bool = False
+    """Whether it is a possible bug that fails the run only with `--fail-on possible`."""
 
     @property
     def failed_again(self) -> bool:
@@ -291,6 +295,30 @@ class StrategyTotals(TypedDict):
     crashes: int
 
 
+class LeftOutCallable(TypedDict):
+    """A callable or module that a job did not call, with the reason."""
+
+    name: str
+    reason: str
+
+
+class ApiTotals(TypedDict):
+    """The part of a package's or a class's public API that a job has reached."""
+
+    public: int
+    """The number of public functions, classes, methods and properties."""
+    unreached: tuple[str, ...]
+    """The names of those for which no call returned, rejected its input or showed a bug."""
+    left_out: tuple[LeftOutCallable, ...]
+    reached: int
+    branches: int
+    """The number of branches in the code under test, or 0 if it is not known."""
+    recorded: int
+    """The number of calls from tests and examples that the job has learned from."""
+    properties: tuple[str, ...]
+    """The labels of the properties that it has checked."""
+
+
 class JobFinished(NamedTuple):
     """The final statistics of a job. The lanes of a check all have the same estimate."""
 
@@ -333,6 +361,7 @@ class JobFinished(NamedTuple):
     plateau_s: float | None = None
     """The duration of `--until-plateau` if that stopped the job, and otherwise None."""
     strategies: tuple[StrategyTotals, ...] = ()
+    api: ApiTotals | None = None
 
 
 class RunFinished(NamedTuple):

@@ -77,6 +77,7 @@ newly_reached: Final[Sized] = _found
 news: Final[list[Branch]] = []
 """The branches that have reported a hit since the last `take_news`."""
 _reached: Final[list[Branch]] = []
+_imported: Final[set[Branch]] = set()
 _groups: Final[list[_Group]] = []
 _called: Final[dict[int, Branch]] = {}
 """The branches that are counted by a call of `hit`."""
@@ -106,6 +107,7 @@ def hit(number: int) -> None:
 
 def begin() -> None:
     """Reset all branches, because coverage from imports must not count for inputs."""
+    _imported.update(_found)
     for branch in (*_found, *_reached):
         branch.hits, branch.place = branch, -1
     for known in (_found, news, _reached, _groups):
@@ -168,6 +170,11 @@ def restore(saved: dict[Branch, Any]) -> None:
 def reached() -> int:
     """Return the number of branches that any execution has reached."""
     return len(_reached)
+
+
+def total() -> int:
+    """Return the number of branches in the loaded files, without those that only imports took."""
+    return sum(map(len, _files.values())) - sum(branch.place < 0 for branch in _imported)
 
 
 def features(kinds: bytes) -> list[int]:

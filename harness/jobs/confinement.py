@@ -97,6 +97,13 @@ def sandbox_of(selected: Selected, home: pathlib.Path | None) -> str:
     return rules.to_json()
 
 
+def isolated(sandbox: str) -> str:
+    """Return a value of `Spec.sandbox` with isolation, unless the project turns that off."""
+    if not sandbox or not permissions.isolates():
+        return sandbox
+    return dataclasses.replace(policy.from_json(sandbox), is_isolated=True).to_json()
+
+
 def restricts_files(sandbox: str) -> bool:
     """Return whether a value of `Spec.sandbox` protects any files."""
     return bool(sandbox) and "/" not in policy.from_json(sandbox).write

@@ -54,6 +54,8 @@ class Settings:
     network: bool = False
     tests: bool = False
     """Whether the project's Hypothesis tests are confined, too."""
+    isolated: bool = True
+    """Whether recording and package runs may reach only what they have started."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -154,10 +156,17 @@ def policy_of(selected: Selected, home: pathlib.Path | None, root: pathlib.Path)
         protect=tuple(path for path in owned if not any(is_within(path, it) for it in named)),
         network=permissions.network,
         kernel=mode() == ON,
+        is_isolated=permissions.is_isolated and isolates(),
         has_closed_addresses=bool(closed_addresses()),
         loads_in_start=is_suite,  # pytest finds its root folder and settings from there
         placeholders=tuple(path for path in named if path in _placeholders),
     )
+
+
+def isolates() -> bool:
+    """Return whether the project leaves isolation on. Allowing the network turns it off too."""
+    settings = project().settings
+    return settings.isolated and not settings.network
 
 
 def _hypothesis_storage() -> str:

@@ -44,6 +44,8 @@ class Job:
     """Modules and functions that instrumentation was found to break during this run."""
     users_package: str = ""
     """On a node, the job's `package` on the user's machine, where other packages are installed."""
+    recording: str = ""
+    """The file with the recorded calls of the project's tests, if the job learns from them."""
 
     @property
     def engine(self) -> Engine:
@@ -185,6 +187,7 @@ class Job:
             sandbox=self.sandbox(),
             uninstrumented=self.uninstrumented,
             loader=forking.loader,
+            recording=self.recording,
             waits_for_server=forking.waits_for_server,
             memory_limit="resident" if variables else engine.capabilities.memory_limit,
             extensions=self.extensions if variables else (),

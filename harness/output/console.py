@@ -79,7 +79,7 @@ class Console:
                 self._state.pop(job, None)
                 self._plain(job, progress)
             # The live table shows crashes itself.
-            case CrashFound() as found if self._screen is None:
+            case CrashFound(is_optional=False) as found if self._screen is None:
                 self._line(f"{job}: {crash_line(found)}")
             case WorkerDied() as died:
                 self._report_worker_crash(job, died)

@@ -210,4 +210,6 @@ def _attribution(found: CrashTold) -> str:
         )
     if found.kind in ("hang", "memory", "leak", "oracle"):
         return f"found in {found.whose}"
+    if any(it.startswith("call: ") for it in found.notes):  # fuzzfarm has chosen the arguments
+        return f"found in {found.whose}"
     return f"a bug in {found.whose}, not a problem with your installation"

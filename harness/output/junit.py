@@ -35,7 +35,9 @@ class Junit:
         """Add an event of the run to the JUnit report, and write the file when the run finishes."""
         job = envelope.job or ""
         match envelope.event:
-            case CrashFound() as found if found.failed_again and not found.accepted:
+            case CrashFound() as found if found.failed_again and not (
+                found.accepted or found.is_optional
+            ):
                 self._crashes.setdefault(job, []).append(found)
             case SuiteTestFinished() as test:
                 case = _case(job, test.test, test.active_s)

@@ -25,7 +25,7 @@ from fuzzfarm.harness.events.events import (
     RunFinished,
     SuiteTestFinished,
 )
-from fuzzfarm.harness.output import blocked, outlook, rejections
+from fuzzfarm.harness.output import blocked, outlook, packages, rejections
 from fuzzfarm.harness.output.crash_description import lines
 from fuzzfarm.harness.output.omissions import Omissions
 from fuzzfarm.targets.discovery.registry import discover
@@ -125,7 +125,9 @@ def summary(
     guided = (record.full_names.get(job, job) for job, end in record.finished.items() if end.edges)
     if any(map(_is_coverable, guided)):
         yield "`fuzz coverage` with the same selection shows where the search is stuck"
-    yield _last(run)
+    yield _last(
+        run, sum(record.found[it].is_optional for it in run.new_crashes if it in record.found)
+    )
 
 
 def _lane(record: RunRecord, job: str, lanes: list[str]) -> Iterator[str]:
@@ -150,6 +152,8 @@ def _lane(record: RunRecord, job: str, lanes: list[str]) -> Iterator[str]:
         yield f"  {outlook.sentence(end, len(lanes))}"
     if end.note:
         yield f"  {end.note}"
+    if job == lanes[-1]:
+        yield from packages.reach([record.finished[it] for it in lanes])
     if job.partition("#")[0] == job:
         yield from rejections.lines(*_rejections(record, job))
 
@@ -215,6 +219,10 @@ def _state(found: CrashFound) -> str:
 def crashes(record: RunRecord, run: RunFinished, *, every_crash: bool = False) -> Iterator[str]:
     """Yield the lines that describe the groups of crashes, or else every crash."""
     groups = _ranked(record, run)
+    possible = (
+        [] if every_crash else [it for it in groups if record.found[it.crashes[0]].is_optional]
+    )
+    groups = [it for it in groups if it not in possible]
     total = sum(len(group.crashes) for group in groups)
     if every_crash:
         groups = [CrashesGrouped((crash,)) for group in groups for crash in group.crashes]
@@ -224,6 +232,7 @@ def crashes(record: RunRecord, run: RunFinished, *, every_crash: bool = False) -
         if number < WHOLE and first.crash in record.descriptions:
             *description, replay = lines(record.descriptions[first.crash], _state(first))
             yield from description
+            yield from [f"  only a possible bug, because {first.doubt}"] if first.doubt else ()
             if others:
                 yield f"  {_others(first, others)}"
                 yield from (f"    {line}" for line in evidence_lines(group, BRIEF))
@@ -243,10 +252,11 @@ def crashes(record: RunRecord, run: RunFinished, *, every_crash: bool = False) -
         )
     if groups:
         yield ""
+    yield from packages.possible_bugs([record.found[it.crashes[0]] for it in possible])
 
 
 def _ranked(record: RunRecord, run: RunFinished) -> list[CrashesGrouped]:
-    """Return the groups with new or regressed crashes, then known ones, then flaky ones.
+    """Return the groups with new or regressed crashes, then known, flaky and possible ones.
 
     Each part keeps the order by severity. A crash that no event has grouped is a group of its own.
     """
@@ -258,8 +268,15 @@ def _ranked(record: RunRecord, run: RunFinished) -> list[CrashesGrouped]:
     for group in (*record.groups, *(CrashesGrouped((crash,)) for crash in ranks)):
         if members := tuple(crash for crash in group.crashes if crash in left):
             left.difference_update(members)
-            groups.append(group._replace(crashes=members))
-    return sorted(groups, key=lambda group: min(map(ranks.__getitem__, group.crashes)))
+            likely_first = sorted(members, key=lambda it: bool(record.found[it].doubt))
+            groups.append(group._replace(crashes=tuple(likely_first)))
+
+    def order(group: CrashesGrouped) -> tuple[bool, int]:
+        return bool(record.found[group.crashes[0]].doubt), min(
+            map(ranks.__getitem__, group.crashes)
+        )
+
+    return sorted(groups, key=order)
 
 
 def _others(first: CrashFound, others: Sequence[CrashFound]) -> str:
@@ -342,9 +359,10 @@ def _job(job: str, end: JobFinished, deaths: int, *, alone: bool) -> Iterator[st
     )
 
 
-def _last(run: RunFinished) -> str:
+def _last(run: RunFinished, possible: int) -> str:
     parts = [
-        counted(len(run.new_crashes), "new crash", "es"),
+        counted(len(run.new_crashes), "new crash", "es")
+        + f" ({possible} only possible)" * bool(possible),
         f"{len(run.known_crashes)} known",
     ]
     parts += [f"{len(run.regressed_crashes)} of them regressed"] if run.regressed_crashes else []

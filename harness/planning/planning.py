@@ -28,6 +28,7 @@ from fuzzfarm.targets.discovery.project_code import (
     buildable,
     is_discovered,
     own_code,
+    own_packages,
     with_settings,
 )
 from fuzzfarm.targets.discovery.project_targets import own_targets, own_tests
@@ -105,6 +106,7 @@ def _plan(request: RunRequest, command: str, warn: Callable[[str], None], make: 
         if any(map(is_traced, jobs)):
             warn(f"running without atheris: coverage comes from {MECHANISM}, which is slower")
         _require_consent(jobs, request.consent, warn)
+        jobs = jobs if runs == 0 else with_recordings(jobs, warn)
     executions = request.executions if runs is None else runs
     if runs and not for_nodes:
         executions = _with_whole_corpus(runs, home, jobs, seeds)
@@ -130,6 +132,15 @@ def _plan(request: RunRequest, command: str, warn: Callable[[str], None], make: 
     else:
         plan = Plan(home, jobs, options, next(iter(folders), None))
     return with_project(plan, registry, is_whole=is_default)
+
+
+def with_recordings(jobs: list[Job], warn: Callable[[str], object]) -> list[Job]:
+    """Return the jobs with the recorded calls of the project's tests, for those that use them."""
+    if not any(job.engine.capabilities.learns_from_tests for job in jobs):
+        return jobs
+    from fuzzfarm.harness.jobs import recordings  # most runs do without it
+
+    return recordings.applied(jobs, warn)
 
 
 def _seed_folders(folders: tuple[pathlib.Path, ...]) -> tuple[pathlib.Path, ...]:
@@ -210,10 +221,12 @@ def selected(
     if not selections and not suites:  # a cluster cannot share a worker slot with other jobs
         selections = clusters.own_selections()
     if not selections and not suites:
+        selections = tuple(text for own in own_packages(options) for text in own.selections)
+    if not selections and not suites:
         raise FarmError(
-            "nothing is selected, and this project has no targets: name a built-in target (fuzz "
-            "run resp) or your Hypothesis tests (fuzz run tests/test_x.py), find functions to "
-            "fuzz with fuzz suggest, or create a target with fuzz new NAME"
+            "nothing is selected, and this project has no targets or packages: name a package "
+            "(fuzz run mylib), a built-in target (fuzz run resp) or your Hypothesis tests (fuzz "
+            "run tests/test_x.py), or create a target with fuzz new NAME"
         )
     named = (one for text in selections for one in with_settings(text, options))
     return (*named, *map(suite_of, suites))
@@ -222,7 +235,7 @@ def selected(
 def has_own_jobs() -> bool:
     """Return whether the project has anything that a run without a selection would take."""
     found = own_code(lambda _: None) or own_targets(discover()) or own_tests()
-    return bool(found or clusters.own_selections())
+    return bool(found or clusters.own_selections() or own_packages())
 
 
 def optional(jobs: Sequence[Job]) -> frozenset[str]:

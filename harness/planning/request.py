@@ -14,6 +14,8 @@ from typing import Any, Final
 from fuzzfarm.targets.support.errors import FarmError, one_line
 
 CRASH_KINDS: Final = ("new", "regressed", "known")
+POSSIBLE: Final = "possible"
+"""The word with which the possible bugs of a package count like other crashes of their kind."""
 USUAL_KINDS: Final = ("new", "regressed")
 """The kinds of crashes that fail a run by default."""
 LARGEST_SCALE: Final = 100
@@ -190,10 +192,10 @@ class RunRequest:
             )
         if self.jobs is not None and self.jobs < 1:
             raise FarmError(f"--jobs {self.jobs}: give a number of 1 or more")
-        if not set(self.fail_on) <= set(CRASH_KINDS):
+        if not set(self.fail_on) <= {*CRASH_KINDS, POSSIBLE}:
             raise FarmError(
                 f"run request: fail_on is {reprlib.repr(list(self.fail_on))}: give a list with any "
-                f"of {', '.join(CRASH_KINDS)}, or an empty list to ignore all crashes"
+                f"of {', '.join(CRASH_KINDS)}, {POSSIBLE}, or an empty list to ignore all crashes"
             )
 
 

@@ -106,6 +106,8 @@ class Progress(NamedTuple):
     """Whether a harness has called the code that it tests, or None if that is unknown."""
     strategies: dict[str, dict[str, float]] | None = None
     """The effort, executions, kept inputs and new failures of each strategy in this process."""
+    api: dict[str, Any] | None = None
+    """The fields of `events.ApiTotals`, if the job calls a package or a class."""
 
 
 INITIAL: Final = "initial"

@@ -52,6 +52,8 @@ class Spec:
     seeds: tuple[str, ...] = ()
     """Folders with additional inputs, which are read once."""
     dictionary: str = ""
+    recording: str = ""
+    """The file with the recorded calls of the project's tests, or empty if there is none."""
     farm: tuple[str, ...] = ()
     """The farm's own interpreter, followed by the folders from which it imports the farm and the
     target.

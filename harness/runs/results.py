@@ -117,6 +117,7 @@ def job_finished(slots: Slots, index: int, findings: Findings) -> JobFinished:
         unit="schedule" if running.job.engine.capabilities.repeats_trials else "execution",
         plateau_s=totals.plateau_s,
         strategies=totals.strategies,
+        api=totals.api,
     )
 
 

@@ -10,6 +10,7 @@ from fuzzfarm.harness.events.event_log import NAME
 from fuzzfarm.harness.events.events import CrashFound, RunFinished
 from fuzzfarm.harness.exit_status import BROKEN, INTERRUPTED, is_full, system_problem
 from fuzzfarm.harness.planning.options import Options
+from fuzzfarm.harness.planning.request import POSSIBLE, USUAL_KINDS
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 
 
@@ -47,11 +48,17 @@ class SortedCrashes(NamedTuple):
     flaky: tuple[str, ...]
     unjudged: tuple[str, ...]
     """The crashes that no run has replayed. A run that has one does not exit with code 0."""
+    optional: tuple[str, ...] = ()
+    """The possible bugs of packages, which fail a run only on request."""
 
     def failing(self, options: Options, excused: Collection[str]) -> list[str]:
         """Return the crashes that make the run fail."""
         kinds = {"new": self.new, "regressed": self.regressed, "known": self.unaccepted}
-        return [crash for kind in options.fail_on for crash in kinds[kind] if crash not in excused]
+        wanted = [it for it in options.fail_on if it != POSSIBLE]
+        if POSSIBLE not in options.fail_on:
+            excused = (*excused, *self.optional)
+        wanted = wanted or (list(USUAL_KINDS) if options.fail_on else [])
+        return [crash for kind in wanted for crash in kinds[kind] if crash not in excused]
 
     def finished(self, reason: str, code: int, wall_s: float, fixed: Iterable[str]) -> RunFinished:
         """Return the last event of a run with these crashes."""
@@ -83,8 +90,12 @@ def sorted_crashes(found: Mapping[str, CrashFound], options: Options) -> SortedC
         unjudged=tuple(
             crash
             for crash, event in found.items()
-            if event.state == "unconfirmed" and not event.accepted and options.fail_on
+            if event.state == "unconfirmed"
+            and not event.accepted
+            and options.fail_on
+            and not event.is_optional
         ),
+        optional=tuple(crash for crash, event in found.items() if event.is_optional),
     )
 
 

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import collections
 import dataclasses
-from typing import NamedTuple
+from typing import NamedTuple, cast
 
-from fuzzfarm.harness.events.events import StrategyTotals
+from fuzzfarm.harness.events.event_fields import converted
+from fuzzfarm.harness.events.events import ApiTotals, StrategyTotals
 from fuzzfarm.harness.protocol.messages import Progress
 
 
@@ -48,6 +49,7 @@ class Totals:
     silent: frozenset[str] | None = None
     """The known deviations that applied in no worker, or None before the first report."""
     scenario: str = ""
+    api: ApiTotals | None = None
     is_blind: bool = False
     has_reached: bool | None = None
     """Whether any worker's harness has called the code that it tests, if that is known."""
@@ -116,6 +118,8 @@ class Totals:
             progress.is_blind,
         )
         self.has_reached = self.has_reached or progress.has_reached
+        if progress.api and progress.api["reached"] >= (self.api["reached"] if self.api else 0):
+            self.api = cast("ApiTotals", converted(ApiTotals, progress.api))
         self.failures.update(progress.counts)
         self.untested = self._untested_before + collections.Counter(progress.untested)
         self.rejections = self._rejections_before + collections.Counter(progress.rejections)

@@ -16,7 +16,7 @@ import sys
 from collections.abc import Callable, Iterator
 from typing import Any, Final
 
-from fuzzfarm.harness.sandbox import addresses, advice, audit, mounts
+from fuzzfarm.harness.sandbox import addresses, advice, audit, isolation, mounts
 from fuzzfarm.harness.sandbox.attempts import ALLOW_NETWORK, BLOCKED, CONNECT, remedy
 from fuzzfarm.harness.sandbox.policy import Policy, Rules
 from fuzzfarm.harness.sandbox.redirection import WRITING, database_of
@@ -49,6 +49,7 @@ class Guard:
         self._original = original
         self._report = report
         self._network = private_networks.identity()
+        self._root = os.getpid()
         self._active = True
         self._has_blocked = False
         self.is_private: Callable[[str], bool] = lambda _: False
@@ -79,6 +80,9 @@ class Guard:
                 ("socket.connect", "socket.sendto", "socket.sendmsg"), self._send
             )
             checks |= dict.fromkeys(("socket.getaddrinfo", "socket.gethostbyname"), self._look_up)
+
+        if self._policy.is_isolated:
+            checks |= dict.fromkeys(("os.kill", "os.killpg"), self._signal)
 
         def hook(event: str, arguments: tuple[Any, ...]) -> None:
             if self._active:
@@ -215,6 +219,8 @@ class Guard:
     # Network
 
     def _send(self, sender: socket.socket, address: Any) -> None:
+        if self._policy.is_isolated and address and sender.family == socket.AF_UNIX:
+            self._require_own(os.fsdecode(address), os.fsdecode(address))
         if address is None or sender.family not in (socket.AF_INET, socket.AF_INET6):
             return
         host = _text(address[0])
@@ -222,6 +228,20 @@ class Guard:
         if not is_node and not addresses.leads_to_loopback(host):
             resource = addresses.shown(host, address[1])
             raise PermissionError(errno.EACCES, self._reported(CONNECT, resource, ALLOW_NETWORK))
+        if self._policy.is_isolated:
+            self._require_own(int(address[1]), addresses.shown(host, address[1]))
+
+    def _require_own(self, address: int | str, resource: str) -> None:
+        if not isolation.is_own_server(self._root, address):
+            self.deny(CONNECT, resource)
+
+    def _signal(self, pid: int, number: int) -> None:
+        if number and pid not in isolation.family(self._root):
+            self.deny(isolation.SIGNAL, "another process")
+
+    def deny(self, action: str, resource: str) -> None:
+        """Report an attempt that isolation forbids, and raise PermissionError."""
+        raise PermissionError(errno.EACCES, self._reported(action, resource, isolation.SETTING))
 
     def _look_up(self, name: Any, *arguments: Any) -> None:
         """Check a host name lookup, which would send the name to a name server."""

@@ -27,6 +27,7 @@ _CHANGE_FOLDER: Final = sum(1 << bit for bit in range(4, 14))
 """The rights to remove, make, link and rename entries of every type."""
 _TRUNCATE: Final = 1 << 14
 _TRUNCATE_ABI: Final = 3
+_SIGNALS, _SIGNALS_ABI = 1 << 1, 6
 
 
 def abi() -> int:
@@ -37,14 +38,17 @@ def abi() -> int:
         return 0
 
 
-def restrict(writable: Iterable[str]) -> None:
+def restrict(writable: Iterable[str], *, is_isolated: bool = False) -> None:
     """Allow this process and its descendants to write only at or below these paths.
 
-    Paths that do not exist are skipped. Reading is not restricted.
+    Paths that do not exist are skipped. Reading is not restricted. With `is_isolated`, they
+    cannot signal other processes either, if the kernel can prevent that.
     """
     of_files = _WRITE_FILE | (_TRUNCATE if abi() >= _TRUNCATE_ABI else 0)
     of_folders = of_files | _CHANGE_FOLDER
-    ruleset = libc.call("syscall", _CREATE_RULESET, struct.pack("=Q", of_folders), 8, 0)
+    scopes = _SIGNALS if is_isolated and abi() >= _SIGNALS_ABI else 0
+    handled = struct.pack("=QQQ", of_folders, 0, scopes)
+    ruleset = libc.call("syscall", _CREATE_RULESET, handled, len(handled) if scopes else 8, 0)
     try:
         for path in writable:
             with contextlib.suppress(OSError):

@@ -36,6 +36,8 @@ class Policy:
     """Whether connections beyond loopback are allowed."""
     kernel: bool = True
     """Whether the kernel enforces the rules, where it can. The Python-level guard always does."""
+    is_isolated: bool = False
+    """Whether only the servers and processes that the job has started may be reached."""
     has_closed_addresses: bool = False
     """Whether the supervisor rejects connections to some addresses, whatever `network` is."""
     loads_in_start: bool = False

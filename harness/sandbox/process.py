@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 import os
 import pathlib
 import re
 from collections.abc import Callable, Iterable
 from typing import Final
 
-from fuzzfarm.harness.sandbox import attempts, landlock, mounts, seccomp
+from fuzzfarm.harness.sandbox import attempts, audit, isolation, landlock, mounts, seccomp
 from fuzzfarm.harness.sandbox.copies import Copies
 from fuzzfarm.harness.sandbox.folders import Folders
 from fuzzfarm.harness.sandbox.guard import Guard
@@ -20,6 +21,7 @@ from fuzzfarm.targets.support import connects
 DEVICES: Final = re.compile(r"null|zero|full|u?random|ptmx|pts|shm|net|dri|kfd|nvidia.*")
 """Entries of /dev that ordinary programs open for writing. `multiprocessing` keeps its locks in
 `shm`, simulated networks use `net/tun`, and the last three are GPUs."""
+_STARTING: Final = ("subprocess.Popen", "os.system", "os.exec", "os.posix_spawn", "os.spawn")
 
 
 class Sandbox:
@@ -33,6 +35,8 @@ class Sandbox:
         self.job = ""
         self.current_input: Callable[[], bytes | None] = lambda: None
         self.on_block: Callable[[], None] = lambda: None
+        self.blocks = 0
+        """The number of attempts that the guard has blocked."""
         self._recorded: set[tuple[str, str]] = set()
         allowed = Rules(policy.write, policy.protect)
         self._folders = Folders(policy, mirrored=not allowed.allows(policy.start))
@@ -43,9 +47,7 @@ class Sandbox:
         has_view = False
         if policy.is_monitored and landlock.abi() >= landlock.MINIMUM_ABI:
             view = (policy.rehearsal, rules) if policy.rehearsal else None
-            has_view = seccomp.install(policy.root, network=policy.network, view=view) and bool(
-                view
-            )
+            has_view = seccomp.install(policy, view) and bool(view)
             connects.defer_signals()
         self._folders.enter()
         folder = str(self._folders.copies_of(os.getpid()))
@@ -71,6 +73,12 @@ class Sandbox:
         with self._unguarded():
             unredirected(self._folders.discard, pid)
             (self.base / f"group-{pid}").unlink(missing_ok=True)
+
+    def forbid_programs(self) -> None:
+        """Block the start of any program from now on, if this process is isolated."""
+        if self._guard is not None and self.policy.is_isolated:
+            deny = functools.partial(self._guard.deny, isolation.START, "a program")
+            audit.listen(_STARTING, lambda _event, _arguments: deny())
 
     def explain(self, error: BaseException) -> str | None:
         """Return a line that describes the blocked attempt that caused this error, or None."""
@@ -98,13 +106,14 @@ class Sandbox:
             return rules
         if not mounts.protect_holes(rules):
             rules = Rules(landlock.without_holes(rules))
-        landlock.restrict(rules.writable())
+        landlock.restrict(rules.writable(), is_isolated=policy.is_isolated)
         return rules
 
     def _report(self, action: str, resource: str, setting: str, scope: str) -> None:
         # Libraries try to cache bytecode next to their sources, and work fine if that fails.
         if "__pycache__" in resource.split("/"):
             return
+        self.blocks += 1
         self.on_block()
         if (action, scope) not in self._recorded and len(self._recorded) < attempts.MAX_PER_JOB:
             self._recorded.add((action, scope))

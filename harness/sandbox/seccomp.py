@@ -23,8 +23,8 @@ import threading
 from collections.abc import Callable, Collection, Iterator, Sequence
 from typing import Final, NamedTuple
 
-from fuzzfarm.harness.sandbox import addresses, libc, rehearsal
-from fuzzfarm.harness.sandbox.policy import Rules
+from fuzzfarm.harness.sandbox import addresses, isolation, libc, rehearsal
+from fuzzfarm.harness.sandbox.policy import Policy, Rules
 from fuzzfarm.targets.support import private_networks
 
 
@@ -66,21 +66,23 @@ Blocked = Callable[[int, str], None]
 denied."""
 
 
-def install(root: str, *, network: bool = False, view: tuple[str, Rules] | None = None) -> bool:
-    """Make this process's connections need approval by the monitor in `root`.
+def install(policy: Policy, view: tuple[str, Rules] | None = None) -> bool:
+    """Make this process's connections need approval by the command's monitor.
 
-    With `network`, only closed addresses are denied. `view` has the folder of a rehearsal and the
-    rules of this process. Return whether that worked.
+    `view` has the folder of a rehearsal and the rules of this process. Return whether that worked.
     """
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as monitor:
         try:
-            with _socket_path(root) as path:
+            with _socket_path(policy.root) as path:
                 monitor.connect(path)
             listener = new_listener(rehearsal.CALLS if view else ())
         except OSError:  # a container may forbid seccomp, or have a listener of its own
             return False
         details = [view[0], view[1].writable(), view[1].protected()] if view else []
-        socket.send_fds(monitor, [json.dumps([network, *details]).encode()], [listener])
+        family = os.getpid() if policy.is_isolated else 0
+        socket.send_fds(
+            monitor, [json.dumps([policy.network, family, *details]).encode()], [listener]
+        )
         os.close(listener)
     return True
 
@@ -122,6 +124,8 @@ class Monitor:
         """Start the thread. In `closed`, the host `LOOPBACK` stands for all of loopback."""
         self._closed = closed
         self._has_network: dict[int, bool] = {}
+        self._family_of: dict[int, int] = {}
+        """The process that an isolated job began with, or 0, for each filter."""
         self.views: dict[str, rehearsal.View] = {}
         """The views of the rehearsals, by folder."""
         self._view_of: dict[int, rehearsal.View | None] = {}
@@ -158,8 +162,10 @@ class Monitor:
                     poller.unregister(ready)
                     os.close(ready)
 
-    def _register(self, listener: int, network: bool, folder: str = "", *rules: list[str]) -> None:
-        self._has_network[listener] = network
+    def _register(
+        self, listener: int, network: bool, family: int, folder: str = "", *rules: list[str]
+    ) -> None:
+        self._has_network[listener], self._family_of[listener] = network, family
         view = self._view_of[listener] = self.views.get(folder)
         if view is not None:
             view.rules = Rules(*rules)
@@ -173,7 +179,11 @@ class Monitor:
             _respond(listener, number, view.answer(pid, call, arguments) if view else None)
             return
         is_connect = _MACHINE is not None and call == _MACHINE.connect
-        remote = _address(pid, arguments[1 if is_connect else 4])
+        raw = _memory(pid, *(arguments[1:3] if is_connect else arguments[4:6]))
+        remote = _address(raw)
+        if (family := self._family_of[listener]) and _is_foreign(family, remote, raw):
+            fcntl.ioctl(listener, _SEND, _RESPONSE.pack(number, 0, -errno.EACCES, 0))
+            return
         if remote in self._closed and _shares_network(pid):  # as if nothing listened there
             fcntl.ioctl(listener, _SEND, _RESPONSE.pack(number, 0, -errno.ECONNREFUSED, 0))
             return
@@ -248,16 +258,31 @@ def _shares_network(pid: int) -> bool:
         return True
 
 
-def _address(pid: int, pointer: int) -> tuple[str, int] | None:
-    """Return the internet address at `pointer` in a process, or None if there is none.
+def _is_foreign(root: int, remote: tuple[str, int] | None, raw: bytes) -> bool:
+    """Return whether an address is a server on this machine that the job has not started."""
+    if remote is not None:
+        return remote[0] == LOOPBACK and not isolation.is_own_server(root, remote[1])
+    if raw[:2] != struct.pack("=H", socket.AF_UNIX):
+        return False
+    path = raw[2:3] + raw[3:].partition(b"\0")[0]  # an abstract name begins with NUL
+    return not isolation.is_own_server(root, os.fsdecode(path))
 
-    An address that cannot be read is allowed, because denying it would also deny loopback.
+
+def _memory(pid: int, pointer: int, size: int) -> bytes:
+    """Return a socket address in a process, or nothing if it cannot be read.
+
+    Such an address is allowed, because denying it would also deny loopback.
     """
     try:
         with open(f"/proc/{pid}/mem", "rb", buffering=0) as memory:  # noqa: PTH123 - it is faster
-            raw = os.pread(memory.fileno(), 24, pointer).ljust(24, b"\0")
+            return os.pread(memory.fileno(), min(size & 0xFFFF_FFFF, 128), pointer)
     except (OSError, OverflowError):
-        return None
+        return b""
+
+
+def _address(raw: bytes) -> tuple[str, int] | None:
+    """Return the host and the port of a socket address, or None unless it is of the internet."""
+    raw = raw.ljust(24, b"\0")
     (family,) = struct.unpack_from("=H", raw)
     packed = {socket.AF_INET: raw[4:8], socket.AF_INET6: raw[8:24]}.get(family)
     if packed is None:

@@ -68,6 +68,8 @@ class Words:
         self._patterns: set[Pattern] = set()
         self._samplers: list[tuple[Sampler, str, int]] = []
         self._numbers: list[bytes] = []
+        self.compared: list[int] = []
+        """The numbers with which the subject's code compares."""
         self._calls = 0
 
     def with_word(self, data: bytes, max_size: int) -> bytes:
@@ -133,6 +135,7 @@ class Words:
             with contextlib.suppress(OSError, SyntaxError, ValueError):  # the file has changed
                 for number in code_patterns.compared_numbers(sources[name].plain()):
                     numbers.update(_spellings(number))
+                    self.compared.append(number)
         self._numbers = sorted(numbers)
 
 

@@ -89,6 +89,29 @@ def on_block(listener: Callable[[], None]) -> None:
         _sandbox.on_block = listener
 
 
+def also_on_block(listener: Callable[[], None]) -> None:
+    """Call `listener`, too, whenever the guard blocks an attempt."""
+    if _sandbox is not None:
+        first = _sandbox.on_block
+
+        def both() -> None:
+            listener()
+            first()
+
+        _sandbox.on_block = both
+
+
+def blocks() -> int:
+    """Return the number of attempts that the guard in this process has blocked."""
+    return 0 if _sandbox is None else _sandbox.blocks
+
+
+def forbid_programs() -> None:
+    """Block the start of any program from now on, if this process is isolated."""
+    if _sandbox is not None:
+        _sandbox.forbid_programs()
+
+
 def blocked_attempt(error: BaseException) -> str | None:
     """Return a line that describes the blocked operation that caused this error, or None.
 

@@ -19,7 +19,7 @@ from fuzzfarm.harness.workers import confinement, servers
 from fuzzfarm.harness.workers.failing_inputs import FailingInputs
 from fuzzfarm.harness.workers.failure_paths import MAX_PATHS, path_of
 from fuzzfarm.harness.workers.leak_detection import leaks
-from fuzzfarm.targets.toolkit import input_sequences
+from fuzzfarm.targets.toolkit import doubts, input_sequences
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.workers.stopped_executions import Aftermath
@@ -93,7 +93,11 @@ class FailureRecorder:
         is_sample = servers.is_failure(error) and self._variety.admits(
             key, servers.failure_of(error), data
         )
-        if known in self._smallest and not is_sample and not self._improves(known, len(data)):
+        if (
+            known in self._smallest
+            and not is_sample
+            and not self._improves(known, doubts.size(data))
+        ):
             self.latest = known
             self.counts[known] = self.counts.get(known, 0) + 1
             return None
@@ -103,7 +107,7 @@ class FailureRecorder:
         fingerprint = self.latest = self._fingerprint(key, failure)
         self.counts[fingerprint] = self.counts.get(fingerprint, 0) + 1
         new = fingerprint not in self._smallest
-        if new or is_sample or self._improves(fingerprint, len(data)):
+        if new or is_sample or self._improves(fingerprint, doubts.size(data)):
             self._report(fingerprint, failure, data)
         return fingerprint if new else None
 
@@ -155,7 +159,8 @@ class FailureRecorder:
         )
 
     def _report(self, fingerprint: str, failure: Failure, data: bytes) -> None:
-        self._smallest[fingerprint] = min(len(data), self._smallest.get(fingerprint, len(data)))
+        size = doubts.size(data)
+        self._smallest[fingerprint] = min(size, self._smallest.get(fingerprint, size))
         self._reports[fingerprint] = self._reports.get(fingerprint, 0) + 1
         path = self._folder / f"sighting-{hashlib.sha256(data).hexdigest()[:16]}"
         path.write_bytes(data)

@@ -20,7 +20,7 @@ from typing import Final
 from fuzzfarm.reports.nightly.limits import is_native, margin_minutes
 from fuzzfarm.targets.discovery.own_code import selections_of, suite_of
 from fuzzfarm.targets.discovery.patterns import parse
-from fuzzfarm.targets.discovery.project_code import Own, named, own_code
+from fuzzfarm.targets.discovery.project_code import Own, named, own_code, own_packages
 from fuzzfarm.targets.discovery.project_targets import own_targets, own_tests
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.discovery.selection import Selected, select
@@ -105,6 +105,7 @@ def plan(registry: Registry, config: Settings, scale: float = 1.0) -> list[Job]:
     texts = config.select or (*own_targets(registry), *clusters.own_selections())
     tests = () if config.select else own_tests()
     code = [] if config.select else own_code(lambda line: print(line, file=sys.stderr))
+    code = code if texts or tests or code else own_packages()
     if not texts and not tests and not code:
         raise FarmError(
             "there are no nightly jobs, because this project has no targets or Hypothesis tests: "

@@ -33,6 +33,8 @@ RECOGNIZERS: Final = (
     f"{FRONTENDS}.pyharness.naming:recognize",
     f"{FRONTENDS}.libfuzzer.naming:recognize",
 )
+_PACKAGES: Final = f"{FRONTENDS}.pyfunction.package_names:recognize"
+"""The recognizer for all that is nothing else, as a package may contain harnesses."""
 _OWN: Final = re.compile(
     r"(?:pyharness|pyfunction|libfuzzer):[\w*]+@(?:file|name)://(.+?)(==[\w.!+-]+)?(#\d+)?"
 )
@@ -45,6 +47,7 @@ def selections_of(text: str, options: Options | None = None) -> tuple[str, ...]:
     if "://" in text or names_target(text):
         return (text,)
     found = recognized(text, options)
+    found = found or tuple(load(_PACKAGES)(text, options or {}))
     if not found and (is_path(text) or pathlib.Path(text).is_dir()):
         return (suite_of(text),)
     if not found and "/" in text and not any(sign in text for sign in ":@"):

@@ -52,7 +52,7 @@ class Own:
     name: str
     """The function's name, or the harness's path relative to the working directory."""
     kind: str
-    """`function` or `harness`."""
+    """`package`, `function` or `harness`."""
     selections: tuple[str, ...]
     arguments: tuple[str, ...]
     """The arguments with which `fuzz run` runs it alone."""
@@ -65,6 +65,12 @@ def own_code(warn: Warn, options: Options | None = None) -> list[Own]:
     but is unusable. Raise FarmError if something that the settings name is unusable.
     """
     return [*own_harnesses(warn, options), *own_functions(options)]
+
+
+def own_packages(options: Options | None = None) -> list[Own]:
+    """Return the packages of the project, which run if it has nothing else."""
+    found = load(f"{FRONTENDS}.pyfunction.package_names:own_packages")(options)
+    return [Own(name, "package", (text,), (name,)) for name, text in found.items()]
 
 
 def own_functions(options: Options | None = None, only: str | None = None) -> list[Own]:
@@ -121,6 +127,9 @@ def named(text: str) -> list[Own]:
         return functions
     if selections_of(text) in ((text,), (suite_of(text),)):
         return []
+    if not recognized(text):
+        selections = tuple(it for it in selections_of(text) if it != suite_of(text))
+        return [Own(text, "package", selections, (text,))]
     if os.path.lexists(text):
         return [own for path in _at(pathlib.Path(text)) for own in _harnesses(path, None)]
     selections = recognized(text)
@@ -153,6 +162,12 @@ def is_discovered(item: Selected) -> bool:
     """Return whether a default selection is a harness that the settings do not name."""
     if item.subject.described is None or CommonSettings.of_subject(item.subject).build:
         return False  # a manifest or the settings name whatever has a build
+    if (
+        item.subject.described.identity
+        and not item.subject.described.definition
+        and front_ends.named(item.found.name).generates_calls
+    ):
+        return False  # a package runs only if nothing else does
     project = find_project(pathlib.Path.cwd())
     functions = names_in(text for own in own_functions() for text in own.selections) or ()
     return item.found.name not in functions and (project is None or "harnesses" not in project[1])

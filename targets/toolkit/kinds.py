@@ -314,6 +314,8 @@ class Fuzz(Check):
     """
     fields: Reference | None = dataclasses.field(default=None, kw_only=True)
     """A reference to a `fields.Split` function, if an input encodes several values."""
+    prepare: Reference | None = dataclasses.field(default=None, kw_only=True)
+    """A reference to a function `prepare(subject)`, for work that must precede all executions."""
     rarely_blurred: bool = dataclasses.field(default=False, kw_only=True)
     """Whether the grammar gets nearly all of the time, instead of about half of it.
 
@@ -347,6 +349,24 @@ class Generated(Fuzz):
     It returns a warning or an empty string, and raises ValueError if the check would ignore the
     file. It runs in the supervisor, so it must not import the code under test.
     """
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Programs(Fuzz):
+    """A check whose inputs are programs: lists of calls into the user's code.
+
+    `check` is a reference to a function that takes the adapter's result, and returns its `Calls`.
+    """
+
+    engine = "programs"
+
+    max_size_bytes: int = dataclasses.field(default=1 << 18, kw_only=True)
+    former: Check | None = dataclasses.field(default=None, kw_only=True)
+    """The check that replays the Hypothesis test cases which earlier versions have stored."""
+
+    def inputs(self, subject: Subject) -> Inputs:
+        """Return a description without seeds, because the recorded tests take their place."""
+        return Inputs(subject.inputs.name if subject.inputs else "", dictionary=None)
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -506,11 +526,6 @@ class Machine(_HypothesisCheck):
     steps: int = 50
     """The maximum number of rules that run in one test case."""
     timeout_s: float = dataclasses.field(default=10.0, kw_only=True)
-
-    def inputs(self, subject: Subject) -> Inputs:
-        """Return the description of the inputs. A user's class also has collected seeds."""
-        collect = subject.inputs.collect if subject.described and subject.inputs else None
-        return dataclasses.replace(_HypothesisCheck.inputs(self, subject), collect=collect)
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

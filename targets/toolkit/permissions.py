@@ -22,6 +22,8 @@ class Permissions:
     """Whether the check may connect to addresses other than loopback."""
     system_folders: bool = False
     """Whether the check may write to the system's temporary folders and the user's cache folder."""
+    is_isolated: bool = False
+    """Whether the check may reach only the servers and processes that it has started itself."""
 
     def __post_init__(self) -> None:
         """Raise TypeError if `write` is a string, whose characters would each count as a path."""

@@ -20,7 +20,8 @@ from fuzzfarm.harness.output.group_description import described
 from fuzzfarm.harness.output.summary import evidence_lines
 from fuzzfarm.targets.discovery.own_code import named_in, short_form
 from fuzzfarm.targets.discovery.registry import discover
-from fuzzfarm.targets.toolkit import front_ends
+from fuzzfarm.targets.frontends.pyfunction.programs import source
+from fuzzfarm.targets.toolkit import doubts, front_ends
 from fuzzfarm.triage import damaged_folders, finding
 from fuzzfarm.triage.crash_entry import entries
 from fuzzfarm.triage.text import direct_command, hex_dump, literal, moment, replay_command, safe
@@ -102,6 +103,7 @@ def _lines(
     facts = {
         "kind": crash.kind,
         "state": f"{crash.state}{tried}",
+        "possible": crash.doubt.reason and f"it may be no bug, because {crash.doubt.reason}",
         "accepted": f"{accepted.reason} {accepted.upstream}".strip() if accepted else "",
         "aliases": ", ".join(crash.aliases),
         "fuzzed": short_form(example.selection) if named_in(example.selection)[0] else "",
@@ -133,6 +135,9 @@ def _lines(
         return
     yield ""
     yield "input, with its secrets masked" if example.has_secret else "input"
+    if example.shown.startswith(doubts.HEAD):
+        yield from (f"  {safe(text)}" for text in source.lines_of(example.shown))
+        return
     yield from (f"  {text}" for text in hex_dump(example.shown))
     yield f"  {literal(example.shown, crash.target)}"
     yield from _sample_lines(crash, folder)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import pathlib
 import textwrap
 from collections.abc import Iterable
@@ -29,6 +30,14 @@ import sys
 folders = (*pathlib.Path(__file__).resolve().parents, pathlib.Path.cwd())
 root = next((it for it in folders if (it / {marker!r}).exists()), folders[-1])
 sys.path[:0] = [str(root / name) for name in {names!r}]"""
+
+_DJANGO: Final = """\
+import os
+
+import django
+
+os.environ.setdefault("DJANGO_SETTINGS_MODULE", {!r})
+django.setup()"""
 
 
 class Call(NamedTuple):
@@ -58,10 +67,21 @@ def call_of(crash: Crash, registry: Registry, home: Home) -> Call:
     job = replay_cases.job_of(replay_cases.of_crash(crash, registry), registry, home)
     with temporary_folder("fuzzfarm-export-") as scratch:
         (scratch / "call").write_bytes(crash.data)
-        script = single_task.run(job, [_WRITER], [scratch / "call"], scratch, LIMIT_S)
+        failure = crash.example.failure
+        (scratch / "error").write_text(json.dumps([failure.type, failure.message]), "ascii")
+        script = single_task.run(
+            job, [_WRITER], [scratch / "call", scratch / "error"], scratch, LIMIT_S
+        )
     if script is None:
         raise FarmError(f"{problem}, because loading its function hangs or crashes: fix that first")
-    top = (_search(job.selected.subject.described), "\n".join(script["imports"]), script["helpers"])
+    subject = job.selected.subject
+    django = FunctionSettings.of_subject(subject).django
+    top = (
+        _search(subject.described),
+        django and _DJANGO.format(django),
+        "\n".join(script["imports"]),
+        script["helpers"],
+    )
     return Call(tuple(filter(None, top)), "\n".join(script["body"]))
 
 

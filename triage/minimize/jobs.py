@@ -21,7 +21,7 @@ from fuzzfarm.harness.jobs.replay import Outcome
 from fuzzfarm.harness.protocol.batches import CAPACITY, Want
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.stored_choices import bound_of
-from fuzzfarm.targets.toolkit import dictionaries, input_sequences
+from fuzzfarm.targets.toolkit import dictionaries, doubts, input_sequences
 from fuzzfarm.targets.toolkit.references import load
 from fuzzfarm.triage.minimize.clean_replays import Clean
 from fuzzfarm.triage.minimize.formats.inputs import Rows
@@ -36,6 +36,7 @@ if TYPE_CHECKING:
     from fuzzfarm.triage.minimize.formats.cases import Cases, Outlines
     from fuzzfarm.triage.minimize.formats.dialogs import Dialogs
     from fuzzfarm.triage.minimize.formats.go_values import GoValues
+    from fuzzfarm.triage.minimize.formats.programs import Programs
 
 TRIES = 3
 """The number of replays after which the original input counts as not failing."""
@@ -381,6 +382,12 @@ def _go_values(job: Job, _data: bytes, _outline: Outlines | None) -> GoValues:
     return GoValues(passes(_hints(job)))
 
 
+def _programs(_job: Job, data: bytes, _outline: Outlines | None) -> Programs | None:
+    from fuzzfarm.triage.minimize.formats.programs import Programs
+
+    return Programs() if data.startswith(doubts.HEAD) else None
+
+
 def _dialogs(_job: Job, _data: bytes, _outline: Outlines | None) -> Dialogs:
     from fuzzfarm.triage.minimize.formats.dialogs import Dialogs
 
@@ -397,7 +404,9 @@ def _cases(job: Job, data: bytes, outline: Outlines | None) -> Cases:
 class Format(NamedTuple):
     """The way in which the inputs of one format are minimized."""
 
-    structure: Callable[[Job, bytes, Outlines | None], Cases | Dialogs | GoValues] | None = None
+    structure: (
+        Callable[[Job, bytes, Outlines | None], Cases | Dialogs | GoValues | Programs | None] | None
+    ) = None
     """A function that returns the passes for an input, or None for the passes over plain bytes."""
     minimizer: str = ""
     """A reference to a function that replaces `minimize_job`, for a search of its own."""
@@ -408,6 +417,7 @@ FORMATS: Final = {
     "choices": Format(_cases),
     "go": Format(_go_values),
     "messages": Format(_dialogs),
+    "programs": Format(_programs),
     "schedules": Format(minimizer="fuzzfarm.triage.minimize.schedules:minimize_schedule"),
 }
 """The formats by `InputFormat.name`."""

@@ -75,11 +75,15 @@ class CrashEvents:
             replay=crash.replay + self.suffix,
             accepted=accepted.reason if accepted else "",
             regressed=accepted is None and crash.state == "regressed",
+            doubt=printable(crash.doubt.reason),
+            is_optional=crash.doubt.is_optional,
         )
         if before is None:
             for warning in corpus_secrets.warnings(crash, self._home.crash(crash.id)):
                 yield job, Noticed(warning)
-        elif _rank(attempts) <= _rank(_attempts(before.reproduced)):
+        elif _rank(attempts) <= _rank(_attempts(before.reproduced)) and bool(event.doubt) >= bool(
+            before.doubt
+        ):
             return
         self.found[crash.id] = event
         yield self._first_job.setdefault(crash.id, job), event

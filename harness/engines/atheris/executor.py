@@ -107,7 +107,7 @@ class Executor:
     def _returned(self, result: object) -> Outcome | None:
         if type(result) is int:
             return Outcome.REJECTED if result == REJECTED and self._is_harness else None
-        return Outcome.IGNORED if result is Outcome.IGNORED else None
+        return result if isinstance(result, Outcome) else None
 
     def failed(self, error: BaseException, data: bytes) -> Outcome:
         """Record a failing execution."""

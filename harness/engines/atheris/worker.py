@@ -16,7 +16,7 @@ import sys
 import time
 import traceback
 from collections.abc import Callable
-from typing import Final
+from typing import Any, Final
 
 from fuzzfarm.harness.engines.atheris import libfuzzer_host
 from fuzzfarm.harness.engines.atheris.corpus_intake import Intake, files_in
@@ -40,8 +40,8 @@ from fuzzfarm.harness.protocol.messages import (
     Refused,
 )
 from fuzzfarm.harness.protocol.spec import Spec
-from fuzzfarm.harness.search.loop import EXECUTION_S, Search
-from fuzzfarm.harness.search.scheduler import Scheduler
+from fuzzfarm.harness.search.loop import EXECUTION_S, Search, Subject
+from fuzzfarm.harness.search.scheduler import Scheduler, Strategy
 from fuzzfarm.harness.search.strategies import strategies_of
 from fuzzfarm.harness.workers import lifecycle, limits
 from fuzzfarm.harness.workers.context import WorkerContext
@@ -78,8 +78,7 @@ class AtherisWorker:
         if spec.deterministic or spec.executions >= 0:
             clock.count(lambda: executor.count() * EXECUTION_S)
         self._counters = coverage.counters(always_counts=context.server is not None)
-        subject = self._settings.subject(executor, self._counters)
-        self._search = Search(subject, spec.seed, executor.repeats)
+        self._search = Search(self._subject(), spec.seed, executor.repeats)
         executor.execution_s = lambda: self._search.execution_s
         self._intake = Intake(self._backlog(), self._search) if spec.store else None
         self._scheduler: Scheduler | None = None
@@ -97,6 +96,15 @@ class AtherisWorker:
             spec.known_hangs,
             (Executor.failed.__code__, AtherisWorker._milestone.__code__),
         )
+
+    def _subject(self) -> Subject:
+        return self._settings.subject(self._executor, self._counters)
+
+    def _strategies(self, seeds: list[bytes]) -> list[Strategy]:
+        return strategies_of(self._search, self._settings.setup(self._search, seeds))
+
+    def _api(self) -> dict[str, Any] | None:
+        return None
 
     def _backlog(self) -> Backlog:
         return Backlog(self._spec, self._channel, self._loaded.check.max_size_bytes)
@@ -138,21 +146,27 @@ class AtherisWorker:
 
     def _begin(self) -> Scheduler:
         """Run the initial inputs, and return the scheduler of the strategies."""
-        spec, search = self._spec, self._search
+        spec = self._spec
         seeds = files_in(spec.seeds if self._intake else (*spec.seeds, spec.corpus))
-        scheduler = Scheduler(strategies_of(search, self._settings.setup(search, seeds)))
+        scheduler = Scheduler(self._strategies(seeds))
         self._start()
+        free = self._run_first(seeds)
+        self._send_coverage(INITIAL)
+        if spec.executions >= 0:
+            self._limit = spec.executions + free
+            self._executor.reconsider()
+        return scheduler
+
+    def _run_first(self, seeds: list[bytes]) -> int:
+        """Run the initial inputs, and return the number of those that the limit does not count."""
+        spec, search = self._spec, self._search
         for path in spec.inputs:
             search.measure(pathlib.Path(path).read_bytes())
         for data in (b"", *seeds):
             search.take(data[: search.subject.max_size])
         if self._intake is not None:
             self._intake.begin(takes_all=clock.is_counted)
-        self._send_coverage(INITIAL)
-        if spec.executions >= 0:
-            self._limit = spec.executions + (0 if spec.deterministic else len(spec.inputs))
-            self._executor.reconsider()
-        return scheduler
+        return 0 if spec.deterministic else len(spec.inputs)
 
     def _after_batch(self) -> None:
         search, now_s = self._search, clock.now_s()
@@ -233,6 +247,7 @@ class AtherisWorker:
             untested=remarks.untested_counts(),
             rejections=remarks.rejection_counts(),
             strategies={it.name: it.totals() for it in accounts if it.executions},
+            api=self._api(),
         )
         self._channel.send(progress)
 

@@ -1,12 +1,13 @@
 """Writes the call that a stored input of a function encodes as plain Python, without making it.
 
-The argument is a specification file with the path of one input. Only a process that has imported
-the function can do this, because the arguments depend on its signature.
+The argument is a specification file with the paths of one input and of its error. Only a process
+that has imported the function can do this, because the arguments depend on its signature.
 """
 
 from __future__ import annotations
 
 import dataclasses
+import json
 import pathlib
 import sys
 
@@ -14,7 +15,7 @@ from fuzzfarm.harness.protocol import answers, last_input
 from fuzzfarm.harness.protocol.spec import read
 from fuzzfarm.harness.workers import confinement, limits
 from fuzzfarm.harness.workers.loading import load_job
-from fuzzfarm.targets.frontends.pyfunction.exporting import script_of
+from fuzzfarm.targets.frontends.pyfunction.exporting import Failed, script_of
 from fuzzfarm.targets.support.errors import FarmError
 
 
@@ -29,7 +30,9 @@ def main(arguments: list[str]) -> int:
         loaded = load_job(spec, instrumented=False)
         confinement.begin_executing(spec, folder)
         last_input.write(last_input.create(folder, len(data)), data)
-        answers.write(folder, dataclasses.asdict(script_of(loaded.run, data, loaded.adapter)))
+        failed = Failed(*json.loads(pathlib.Path(spec.inputs[1]).read_bytes()))
+        script = script_of(loaded.run, data, loaded.adapter, failed)
+        answers.write(folder, dataclasses.asdict(script))
     except FarmError as error:
         answers.write(folder, error)
     return 0

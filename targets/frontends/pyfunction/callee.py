@@ -97,16 +97,20 @@ class Callee:
         return found
 
     def _completed(self, result: Any, most: int = MAX_ITEMS) -> Any:
-        if inspect.isawaitable(result):
-            self.laziness = AWAITED
-            return _event_loop().run_check(result)
-        if isinstance(result, AsyncIterator):
-            self.laziness = STREAMED
-            return _event_loop().run_check(_collected(result))
-        if isinstance(result, Iterator) and not isinstance(result, io.IOBase):
-            self.laziness = ITERATED
-            return list(itertools.islice(result, most))
+        laziness, result = completed(result, most)
+        self.laziness = laziness or self.laziness
         return result
+
+
+def completed(result: Any, most: int) -> tuple[str, Any]:
+    """Await a result or take up to `most` of its items, and return the way and the outcome."""
+    if inspect.isawaitable(result):
+        return AWAITED, _event_loop().run_check(result)
+    if isinstance(result, AsyncIterator):
+        return STREAMED, _event_loop().run_check(_collected(result))
+    if isinstance(result, Iterator) and not isinstance(result, io.IOBase):
+        return ITERATED, list(itertools.islice(result, most))
+    return "", result
 
 
 def _apply(function: Callable[..., Any], arguments: Arguments, *, of_constructor: bool) -> Any:
@@ -168,7 +172,7 @@ def _parameters(function: Any, skip: int, *, is_needed: bool = True) -> list[Par
         return [Parameter("input")] if is_needed else []
     if skip and declared and declared[0].kind is not declared[0].VAR_POSITIONAL:
         del declared[0]
-    namespace, found = _namespace(function), []
+    namespace, found = namespace_of(function), []
     for index, it in enumerate(declared):
         is_first = index == 0 and is_needed
         is_positional = it.kind is not it.KEYWORD_ONLY and (is_first or it.default is _EMPTY)
@@ -179,7 +183,7 @@ def _parameters(function: Any, skip: int, *, is_needed: bool = True) -> list[Par
     return found
 
 
-def _namespace(function: Any) -> dict[str, Any]:
+def namespace_of(function: Any) -> dict[str, Any]:
     """Return the global names that the function's annotations may use."""
     module = sys.modules.get(getattr(function, "__module__", None) or "")
     inner = inspect.getattr_static(function, "__init__") if isinstance(function, type) else function

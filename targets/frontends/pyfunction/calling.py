@@ -11,7 +11,7 @@ import sys
 from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any, Final
 
-from fuzzfarm.targets.frontends.pyfunction import mutating
+from fuzzfarm.targets.frontends.pyfunction import mutating, preparation
 from fuzzfarm.targets.frontends.pyfunction.callee import Arguments
 from fuzzfarm.targets.frontends.pyfunction.contents import Content
 from fuzzfarm.targets.frontends.pyfunction.function import Function
@@ -25,6 +25,7 @@ from fuzzfarm.targets.frontends.pyfunction.oracles.scaling import (
     COMPARED_BYTES,
     LARGE_BYTES,
 )
+from fuzzfarm.targets.frontends.pyfunction.programs.subject import Calls
 from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
 from fuzzfarm.targets.frontends.pyfunction.source_code import Code, Writer
 from fuzzfarm.targets.support.errors import FarmError
@@ -36,9 +37,7 @@ from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 if TYPE_CHECKING:
-    from hypothesis.strategies import DataObject, SearchStrategy
-
-    from fuzzfarm.targets.frontends.pyfunction.methods import Method, Methods
+    from fuzzfarm.targets.frontends.pyfunction.old_inputs.methods import Method, Methods
 
 NO_ARGUMENTS: Final = (
     "no valid arguments could be made from the type hints: fuzz a small function that builds them"
@@ -59,7 +58,10 @@ class Prepared:
         self.agreement: Agreement | None = None
         if settings.inverse or settings.same_as:
             self._prepare_oracles(self.function)
-        self._is_compiled = not hasattr(inspect.unwrap(resolve(self.name)[1]), "__code__")
+        function = None if settings.is_package else resolve(self.name)[1]
+        self._is_compiled = function is not None and not hasattr(
+            inspect.unwrap(function), "__code__"
+        )
         self.intercept: Callable[[Arguments, bool], None] | None = None
         """A function that receives the arguments instead of the function under test, and whether
         they are for a measurement of time.
@@ -80,13 +82,18 @@ class Prepared:
 
     @functools.cached_property
     def function(self) -> Function:
-        """The function of the checks `call` and `typed`."""
+        """The function of the check `call`, and of the oracles."""
         return Function(self.name, self._settings)
 
     @functools.cached_property
+    def calls(self) -> Calls:
+        """The callables of the checks whose inputs are programs."""
+        return Calls(self._settings, self)
+
+    @functools.cached_property
     def methods(self) -> Methods:
-        """The class of the check `methods`."""
-        from fuzzfarm.targets.frontends.pyfunction.methods import (
+        """The class, for the old inputs of the check `methods`."""
+        from fuzzfarm.targets.frontends.pyfunction.old_inputs.methods import (
             Methods,  # Hypothesis is slow to import
         )
 
@@ -147,13 +154,21 @@ class Prepared:
 
 
 def prepare(record: Mapping[str, Any]) -> Prepared:
-    """Import and probe the function that the settings name. Raise FarmError if that fails."""
+    """Import the code that the settings name. Raise FarmError if that fails."""
     settings = FunctionSettings.of(record)
     _require_unshadowed(settings.module, settings.file)
-    prepared = Prepared(settings)
-    if not prepared.is_class:  # its constructor need not be worth fuzzing alone
-        _ = prepared.function.plan
-    return prepared
+    preparation.set_up(settings.project, settings.django, settings.conftests)
+    return Prepared(settings)
+
+
+def probe(subject: Prepared) -> None:
+    """Find the form of input for the check `call`. Raise FarmError if the function takes none."""
+    _ = subject.function.plan
+
+
+def calls(subject: Prepared) -> Calls:
+    """Return the subject of the checks whose inputs are programs."""
+    return subject.calls
 
 
 def fields(data: bytes, subject: Prepared, _execute: object) -> list[Field]:
@@ -170,22 +185,6 @@ def check(data: bytes, subject: Prepared) -> None:
         remarks.untested(NO_ARGUMENTS)
     else:
         subject.run(arguments)
-
-
-def strategy() -> SearchStrategy[DataObject]:
-    """Return a strategy that lets `check_typed` draw, because only the subject has the hints."""
-    from hypothesis import strategies
-
-    return strategies.data()
-
-
-def check_typed(data: DataObject, subject: Prepared) -> None:
-    """Call the function with arguments that are drawn from its type hints."""
-    from fuzzfarm.targets.frontends.pyfunction.typed import (
-        draw_arguments,  # Hypothesis is slow to import
-    )
-
-    subject.run(draw_arguments(data, subject.function.plan))
 
 
 def _copied(arguments: Arguments) -> Arguments:

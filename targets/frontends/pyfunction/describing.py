@@ -9,16 +9,24 @@ import sys
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
-from fuzzfarm.targets.frontends.pyfunction import METHODS, TARGET, formats, locating, names, seeds
+from fuzzfarm.targets.frontends.pyfunction import (
+    METHODS,
+    TARGET,
+    formats,
+    locating,
+    names,
+    preparation,
+    seeds,
+)
 from fuzzfarm.targets.frontends.pyfunction.definitions import Sources
 from fuzzfarm.targets.frontends.pyfunction.names import Name
 from fuzzfarm.targets.frontends.pyfunction.naming import FOLDER, PACKAGE
-from fuzzfarm.targets.frontends.pyfunction.seeds.literals import MOST_BYTES
-from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
+from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings, of_project
 from fuzzfarm.targets.support import user_code
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.toolkit import injection, vocabulary
+from fuzzfarm.targets.toolkit import injection
 from fuzzfarm.targets.toolkit.kinds import Described, Inputs, Subject
+from fuzzfarm.targets.toolkit.references import is_dotted
 
 _HERE: Final = "fuzzfarm.targets.frontends.pyfunction"
 _SINGLE: Final = ("format", "inverse", "same-as", PACKAGE, METHODS)
@@ -33,11 +41,6 @@ def describe(argument: str) -> Subject:
 def collect(subject: Subject) -> Iterator[bytes]:
     """Yield the seeds of the function's format, and those found in its package."""
     settings = FunctionSettings.of_subject(subject)
-    if settings.methods:
-        yield from (
-            vocabulary.SAMPLE + seed for seed in seeds.collect(subject) if len(seed) <= MOST_BYTES
-        )
-        return
     if name := settings.format:
         yield from formats.FORMATS[name].seed_inputs()
     yield from seeds.collect(subject)
@@ -46,7 +49,8 @@ def collect(subject: Subject) -> Iterator[bytes]:
 @functools.cache
 def _describe(argument: str, _working_directory: pathlib.Path) -> Subject:
     text, options = user_code.split_options(argument)
-    name, single = names.required(text), _single_values(text, options)
+    name = Name(text, "") if is_dotted(text) else names.required(text)
+    single = _single_values(text, options)
     search = locating.search_folders(options.get(FOLDER, ()))
     module = None if single[PACKAGE] else locating.find(name.module, search)
     own = _own_modules(name, module, search)
@@ -64,11 +68,13 @@ def _describe(argument: str, _working_directory: pathlib.Path) -> Subject:
         "same-as": single["same-as"],
         **{key: options.get(key, []) for key in ("allow", "only-allow", "root")},
         **({METHODS: True} if single[METHODS] else {}),
+        **preparation.needs(),
+        **of_project(),
     }
     described = Described(
         project=names.canonical(name.module.partition(".")[0]),
         settings=settings,
-        limits=injection.limits_of(options),
+        limits=injection.limits_of(options if name.qualname else {"no-detect": [injection.ALL]}),
         folders=tuple(dict.fromkeys(it.folder for it in local if it and it.folder)),
         files=tuple(str(it.file) for it in local[1:] if it and it.folder and it.file),
         identity=name.unpinned,
@@ -79,7 +85,7 @@ def _describe(argument: str, _working_directory: pathlib.Path) -> Subject:
     is_released = module is None or "site-packages" in str(module.file)
     return dataclasses.replace(
         TARGET.subjects["name"],
-        summary=f"the function {name.unpinned}",
+        summary=f"the {'function' if name.qualname else 'package'} {name.unpinned}",
         package=package,
         instrument=own,
         requires=(package,) if package and is_released else (),
@@ -107,9 +113,24 @@ def _own_modules(
         return locating.with_neighbours(module)
     own = [locating.package_of(name.module, search)]
     # A package may only export what another one defines, as `attrs` does.
-    found = module and Sources(search).lookup(module, name.qualname.partition(".")[0])
-    if found:
-        own.append(locating.package_of(found.module.name, search))
+    sources, first = Sources(search), name.qualname.partition(".")[0]
+    if module is None:
+        return tuple(own)
+    if first:
+        found = sources.lookup(module, first)
+        return tuple(
+            dict.fromkeys(
+                (*own, *([locating.package_of(found.module.name, search)] if found else []))
+            )
+        )
+    exported = filter(
+        None, (sources.lookup(module, it) for it in sorted(sources.names(module) or ()))
+    )
+    homes = {locating.package_of(it.module.name, search) for it in exported}
+    distribution = user_code.distribution_of(name.module.partition(".")[0])
+    own += sorted(
+        it for it in homes if distribution and user_code.distribution_of(it) == distribution
+    )
     return tuple(dict.fromkeys(own))
 
 

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import dataclasses
+import re
+import sys
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from fuzzfarm.targets.frontends.pyfunction.callee import Arguments, Callee
 from fuzzfarm.targets.frontends.pyfunction.calling import Prepared
@@ -12,37 +14,36 @@ from fuzzfarm.targets.frontends.pyfunction.contents import Content
 from fuzzfarm.targets.frontends.pyfunction.oracles.agreement import Agreement
 from fuzzfarm.targets.frontends.pyfunction.oracles.round_trip import RoundTrip
 from fuzzfarm.targets.frontends.pyfunction.oracles.scaling import HARMFUL_S
+from fuzzfarm.targets.frontends.pyfunction.programs.program import loads
+from fuzzfarm.targets.frontends.pyfunction.programs.source import source_of
 from fuzzfarm.targets.frontends.pyfunction.rejections import Rejections
 from fuzzfarm.targets.frontends.pyfunction.source_code import Code, Writer
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit.doubts import HEAD
 from fuzzfarm.targets.toolkit.large_growth import STEPS
 
 if TYPE_CHECKING:
-    from fuzzfarm.targets.frontends.pyfunction.methods import Method
+    from fuzzfarm.targets.frontends.pyfunction.old_inputs.methods import Method
 
 _OUTCOME: Final = '''\
 REJECTED = "the input was rejected"
 
 
 def outcome(call):
-    """Return the result of a call, or REJECTED if it rejects its input on purpose."""
+    """Return the result of a call, or REJECTED if it rejects its input."""
     try:
         return call()
-    except (Exception, SystemExit) as error:
-{rules}
-        raise'''
-_ALLOWED: Final = """\
-        if isinstance(error, ({classes},)):
-            return REJECTED"""
-_USUAL: Final = """\
-        packages = {packages!r}
-        if f"{{type(error).__module__}}.".startswith(packages):
-            return REJECTED
-        *_, (frame, _) = {walk}(error.__traceback__)
-        statement = {extract}(error.__traceback__)[-1].line or ""
-        is_own = f"{{frame.f_globals['__name__']}}.".startswith(packages)
-        if is_own and statement.startswith("raise ") and not isinstance(error, AssertionError):
-            return REJECTED"""
+{handler}
+        return REJECTED'''
+_COMMENT: Final = "  # rejecting the input is a fix, too"
+_CONSTANT_PART: Final = re.compile(r"[^\d\n]{4,50}")
+
+
+class Failed(NamedTuple):
+    """The class and the message of the error that the test must not accept."""
+
+    type: str = ""
+    message: str = ""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -55,19 +56,20 @@ class Script:
     body: tuple[str, ...]
     """The statements of the test, one on each line and not indented."""
 
-    def text(self) -> str:
-        """Return a program that runs the statements."""
-        return "\n\n\n".join(("\n".join(self.imports), self.helpers, "\n".join(self.body))) + "\n"
 
-
-def script_of(run: Callable[[bytes, Any], object], data: bytes, subject: Prepared) -> Script:
+def script_of(
+    run: Callable[[bytes, Any], object], data: bytes, subject: Prepared, failed: Failed
+) -> Script:
     """Return the script for a stored input, without calling the function on that input.
 
     `run` and `subject` are the loaded check and the adapter's result, so this needs a worker. Raise
     FarmError if the input encodes no call.
     """
+    has_oracle = subject.agreement is not None or subject.round_trip is not None
+    if data.startswith(HEAD) and not has_oracle:
+        return _of_program(data, subject, failed)
     if subject.is_class:
-        return _of_sequence(run, data, subject)
+        return _of_sequence(run, data, subject, failed)
     calls: list[tuple[Arguments, bool]] = []
     subject.intercept = lambda arguments, is_timed: calls.append((arguments, is_timed))
     try:
@@ -78,9 +80,10 @@ def script_of(run: Callable[[bytes, Any], object], data: bytes, subject: Prepare
         raise FarmError(f"the input encodes no arguments for {subject.function.callee.name}")
     arguments, is_timed = calls[-1]
     writer, function = Writer(), subject.function
-    call = writer.call(function.callee, arguments)
+    call, rules = writer.call(function.callee, arguments), [function.rejections]
+    if not (is_timed or has_oracle):
+        return _script(writer, _tolerant(writer, [call], rules, failed))
     body = [f"result = outcome(lambda: {call})"]
-    packages = list(function.rejections.packages)
     if is_timed and len(calls) > 1:
         body = _comparison(writer, function.callee, [arguments for arguments, _ in calls])
     elif is_timed:
@@ -88,12 +91,68 @@ def script_of(run: Callable[[bytes, Any], object], data: bytes, subject: Prepare
         body = [f"started = {clock}()", *body, f"assert {clock}() - started < {HARMFUL_S}"]
     if subject.agreement is not None and not is_timed:
         body += _agreement(writer, subject.agreement, arguments)
-        packages.append(subject.agreement.name.module.partition(".")[0])
+        other = subject.agreement.counterpart
+        rules += [other.function.rejections] if other else []
     if subject.round_trip is not None and not is_timed:
         lines = _round_trip(writer, subject.round_trip, arguments, call)
         body += ["if result is not REJECTED:", *(f"    {line}" for line in lines)]
-    helpers = _helpers(writer, [function.rejections], packages)
-    return Script(tuple(sorted(writer.imports)), helpers, (*writer.setup, *body))
+    return _script(writer, body, _helper(writer, rules, failed))
+
+
+def _script(writer: Writer, body: list[str], helpers: str = "") -> Script:
+    imports = sorted(set(writer.imports), key=lambda it: (it.startswith("from"), it))
+    return Script(tuple(imports), helpers, (*writer.setup, *body))
+
+
+def _of_program(data: bytes, subject: Prepared, failed: Failed) -> Script:
+    program, writer = loads(data), Writer()
+    if program is None:
+        raise FarmError("the input is not a complete program")
+    *earlier, last = lines = source_of(program, writer)
+    if program.law is None:
+        rules = [subject.calls.runner.rules(program.steps[-1].name)]
+        lines = [*earlier, *_tolerant(writer, [last], rules, failed)]
+    return _script(writer, lines)
+
+
+def _accepted(
+    writer: Writer, rules: list[Rejections], failed: Failed, *, is_wide: bool
+) -> tuple[str, str]:
+    """Return the classes that count as rejections, and a statement that tells the bug from them."""
+    classes = [*dict.fromkeys(kind for it in rules for kind in it.usual_classes(is_wide=is_wide))]
+    classes = [
+        it for it in classes if not any(it is not base and issubclass(it, base) for base in classes)
+    ]
+    names = ", ".join(writer.value(it) for it in classes)
+    module, _, name = failed.type.rpartition(".")
+    kind = getattr(sys.modules.get(module or "builtins"), name, None)
+    if not (isinstance(kind, type) and issubclass(kind, tuple(classes))):
+        return names, ""
+    part = _CONSTANT_PART.match(re.split(": ['\"]", failed.message)[0])
+    is_bug = (
+        f"{part[0].strip()!r} not in str(error)" if part else f"str(error) != {failed.message!r}"
+    )
+    return names, f"assert {is_bug}"
+
+
+def _tolerant(
+    writer: Writer, lines: list[str], rules: list[Rejections], failed: Failed
+) -> list[str]:
+    """Return statements that pass if the lines either run or reject their input."""
+    names, guard = _accepted(writer, rules, failed, is_wide=False)
+    inside = [f"    {it}" for it in lines]
+    if not guard:
+        return [f"with {writer.name('contextlib', 'suppress')}({names}):{_COMMENT}", *inside]
+    caught = f"({names})" if "," in names else names
+    return ["try:", *inside, f"except {caught} as error:{_COMMENT}", f"    {guard}"]
+
+
+def _helper(writer: Writer, rules: list[Rejections], failed: Failed) -> str:
+    names, guard = _accepted(writer, rules, failed, is_wide=True)
+    handler = (
+        f"    except ({names},) as error:\n        {guard}" if guard else f"    except ({names},):"
+    )
+    return _OUTCOME.format(handler=handler)
 
 
 def _comparison(writer: Writer, callee: Callee, growing: list[Arguments]) -> list[str]:
@@ -114,8 +173,10 @@ def _comparison(writer: Writer, callee: Callee, growing: list[Arguments]) -> lis
     return lines
 
 
-def _of_sequence(run: Callable[[bytes, Any], object], data: bytes, subject: Prepared) -> Script:
-    """Return the script for a sequence of method calls."""
+def _of_sequence(
+    run: Callable[[bytes, Any], object], data: bytes, subject: Prepared, failed: Failed
+) -> Script:
+    """Return the script for a sequence of method calls that an earlier version has stored."""
     steps: list[tuple[Method, Arguments]] = []
     subject.intercept_step = lambda method, arguments: steps.append((method, arguments))
     try:
@@ -128,24 +189,8 @@ def _of_sequence(run: Callable[[bytes, Any], object], data: bytes, subject: Prep
     made, *calls = (writer.step(method.callee, arguments) for method, arguments in steps)
     body = [f"obj = outcome(lambda: {made.removeprefix('obj = ')})"]
     body += ["if obj is not REJECTED:"] * bool(calls)
-    for call, (method, _) in zip(calls, steps[1:], strict=True):
-        if usual := ", ".join(kind.__name__ for kind in method.conventional):
-            body.append(f"    with {writer.name('contextlib', 'suppress')}({usual}):")
-        body.append(f"{'    ' * (1 + bool(usual))}outcome(lambda: {call})")
-    rules = [method.rejections for method, _ in steps]
-    helpers = _helpers(writer, rules, list(rules[0].packages))
-    return Script(tuple(sorted(writer.imports)), helpers, (*writer.setup, *body))
-
-
-def _helpers(writer: Writer, of_calls: list[Rejections], packages: list[str]) -> str:
-    rejections = of_calls[-1]
-    classes = [*dict.fromkeys(writer.value(kind) for it in of_calls for kind in it.named_classes())]
-    rules = [_ALLOWED.format(classes=", ".join(classes))] if classes else []
-    if not rejections.is_exclusive:
-        prefixes = tuple(f"{name}." for name in dict.fromkeys(packages))
-        walk, extract = (writer.name("traceback", name) for name in ("walk_tb", "extract_tb"))
-        rules.append(_USUAL.format(packages=prefixes, walk=walk, extract=extract))
-    return _OUTCOME.format(rules="\n".join(rules))
+    body += [f"    outcome(lambda: {call})" for call in calls]
+    return _script(writer, body, _helper(writer, [it.rejections for it, _ in steps], failed))
 
 
 def _agreement(writer: Writer, agreement: Agreement, arguments: Arguments) -> list[str]:

@@ -33,7 +33,7 @@ class Name:
     @property
     def unpinned(self) -> str:
         """The name without a release."""
-        return f"{self.module}:{self.qualname}"
+        return f"{self.module}:{self.qualname}" if self.qualname else self.module
 
 
 def parse(text: str) -> Name | None:

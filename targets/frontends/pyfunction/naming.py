@@ -13,6 +13,7 @@ from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.frontends.pyfunction import METHODS, formats, locating, names
 from fuzzfarm.targets.frontends.pyfunction.definitions import Sources
 from fuzzfarm.targets.frontends.pyfunction.names import Name
+from fuzzfarm.targets.frontends.pyfunction.seeds import examples
 from fuzzfarm.targets.support import user_code
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import injection
@@ -39,7 +40,7 @@ def recognize(text: str, options: Options) -> list[str]:
     name = _located(name, folders)
     kept = {key: list(options.get(key, ())) for key in ("root", "no-detect")}
     injection.limits_of(kept)  # here, the caller still knows where a wrong value comes from
-    kept |= {key: _exceptions(key, options.get(key, ())) for key in ("allow", "only-allow")}
+    kept |= {key: exception_names(key, options.get(key, ())) for key in ("allow", "only-allow")}
     kept["format"] = [formats.named(it) for it in options.get("format", ())]
     for key in ("inverse", "same-as"):
         kept[key] = [str(_partner(key, it, name, folders)) for it in options.get(key, ())]
@@ -47,6 +48,11 @@ def recognize(text: str, options: Options) -> list[str]:
     search = locating.search_folders(folders)
     module = locating.find(name.module, search)
     is_typed = module is not None and Sources(search).takes_values(module, name.qualname)
+    is_typed = is_typed or (
+        module is not None
+        and not kept["format"]
+        and examples.pass_values(module, name.qualname, search)
+    )
     if is_typed and kept["format"]:
         raise FarmError(
             f"--format generates text or bytes, but the type hints of {name} ask for other "
@@ -153,7 +159,7 @@ def _partner(option: str, text: str, function: Name, folders: list[str]) -> Name
         raise FarmError(f"--{option} {text}: {error}") from None
 
 
-def _exceptions(option: str, texts: Sequence[str]) -> list[str]:
+def exception_names(option: str, texts: Sequence[str]) -> list[str]:
     """Return the class names in the values of `--allow` or `--only-allow`."""
     found = {name.strip().replace(":", ".") for text in texts for name in text.split(",")}
     for name in found:

@@ -23,6 +23,7 @@ SAMPLES: Final = (b"a", b"1", b"a = 1\n", b"[1, 2]", b"<a>b</a>", b"1.2.3", b"ab
 _OPEN: Final = (Form.TEXT, Form.BYTES, Form.BINARY_FILE, Form.TEXT_FILE)
 _BYTES_NAME: Final = re.compile(r"b|bs|buf|buffer|blob|packet|wire|octets|(\w+_)?bytes")
 _FILE_NAME: Final = re.compile(r"f|fp|fh|fd|(in|input_)?file(_?obj(ect)?)?|reader")
+_PATH_NAME: Final = re.compile(r"(?i)\w*(file|path|fname)\w*")
 _WRONG_TYPE: Final = re.compile(
     r"(?i)\b(must|should|expect\w*|need\w*|requir\w*|only|not)\b.{0,30}"
     r"\b(str|bytes|bytearray|binary mode|text mode|file-like|file object)\b"
@@ -55,6 +56,12 @@ def probed(callee: Callee, plan: Plan, *, may_take_file_name: bool) -> Plan:
     main = plan.main
     if main is None:
         return plan
+    if may_take_file_name and Form.PATH in plan.forms and _PATH_NAME.fullmatch(main.name):
+        # Next to a path, text and bytes are names of files, too.
+        named_by = (
+            Form.FILE_NAME if it is Form.TEXT else it for it in plan.forms if it is not Form.BYTES
+        )
+        plan = dataclasses.replace(plan, forms=tuple(named_by))
     trials = [_tried(callee, candidate) for candidate in _candidates(plan)]
     for index, trial in enumerate(trials):
         if may_take_file_name and 2 * trial.not_found > len(SAMPLES):
@@ -131,7 +138,7 @@ def _chain(error: BaseException) -> list[BaseException]:
 
 def _is_missing_file(error: BaseException, sample: bytes) -> bool:
     missing = (it for it in _chain(error) if isinstance(it, FileNotFoundError))
-    return any(str(it.filename) == sample.decode() for it in missing)
+    return any(it.filename in (sample, sample.decode()) for it in missing)
 
 
 def is_mistake(error: BaseException) -> bool:

@@ -16,10 +16,10 @@ import re
 import sys
 from collections.abc import Iterator, Sequence
 from types import CodeType, FrameType, TracebackType
-from typing import Any, Final, TypeGuard
+from typing import Any, Final, Protocol, TypeGuard
 
 from fuzzfarm.targets.frontends.pyfunction.callee import Callee
-from fuzzfarm.targets.frontends.pyfunction.names import did_you_mean
+from fuzzfarm.targets.frontends.pyfunction.names import Name, did_you_mean
 from fuzzfarm.targets.frontends.pyfunction.option_errors import blaming
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import remarks
@@ -35,19 +35,42 @@ _LIMITS: Final = (MemoryError, RecursionError, NameError)
 """The errors that any statement can cause, even a `raise` of something else."""
 _OF_COMPILED_CODE: Final = (ValueError, OverflowError, EOFError)
 """The errors that count as rejections in Cython code, whose statements cannot be inspected."""
+_TYPE_CHECKERS: Final = ("typeguard", "beartype", "fuzzfarm")
 _CLASS_NAME: Final = re.compile(r"\b(?:\w+\.)?(?:[A-Z]\w+|error)\b")
 _DENIAL: Final = re.compile(
     r"(?i)\b(never|not|n't)\s+(raise|throw)\w*[^.;,\n]*|instead of\s+\S+\s*\S*"
 )
 _RAISED_CLASS: Final = re.compile(r"^\s*raise\s+(?:\w+\.)*(\w+)", re.MULTILINE)
 _TOO_GENERAL: Final = frozenset(("Exception", "BaseException", "Error", "error", "object"))
+_CONVENTIONS: Final[dict[str, tuple[type[Exception], ...]]] = {
+    **dict.fromkeys(("__getitem__", "__setitem__", "__delitem__"), (LookupError,)),
+    **dict.fromkeys(("pop", "popitem", "popleft"), (LookupError,)),
+    **dict.fromkeys(("remove", "index"), (KeyError, ValueError)),
+    **dict.fromkeys(("__next__", "next"), (StopIteration,)),
+}
+
+
+class Described(Protocol):
+    """A callable with its name, and with its class if it is a method."""
+
+    @property
+    def name(self) -> Name:
+        """The name by which it is imported."""
+
+    @property
+    def function(self) -> Any:
+        """The function, class or property."""
+
+    @property
+    def owner(self) -> Any:
+        """The class, or None."""
 
 
 class Rejections:
     """The rules for one function. Verdicts are cached by the error's class and location."""
 
     def __init__(
-        self, callee: Callee, own: Sequence[str], allow: Sequence[str], only_allow: Sequence[str]
+        self, callee: Described, own: Sequence[str], allow: Sequence[str], only_allow: Sequence[str]
     ) -> None:
         """Raise FarmError if a name in `allow` or `only_allow` is not an exception class."""
         home = str(getattr(callee.function, "__module__", None) or "builtins")
@@ -64,8 +87,13 @@ class Rejections:
                     allowed.append(self._class_named(text, callee))
         self.allowed = tuple(allowed)
         self.is_exclusive = bool(only_allow)
+        is_method = callee.owner is not None and not only_allow
+        attribute = getattr(callee, "attribute", callee.name.qualname.rpartition(".")[2])
+        self.conventional = _CONVENTIONS.get(attribute, ()) if is_method else ()
+        """The errors with which methods of this name report a missing item in built-in types."""
         self.documented = _documented(callee)
         """The words in the docstrings that may be names of exception classes."""
+        self._function = callee.function
         self._verdicts: dict[object, remarks.Rejection | None] = {}
 
     def verdict(self, error: BaseException) -> remarks.Rejection | None:
@@ -78,7 +106,7 @@ class Rejections:
         # Hashing a code object is slow. A file, a line and an offset identify the statement, too.
         key: object = (type(error), frame.f_code.co_filename, entry.tb_lineno, entry.tb_lasti)
         if not self._is_own(frame):  # the verdict also depends on the callers
-            key = (key, *(it.f_code.co_qualname for it in _frames(error) if self._is_own(it)))
+            key = (key, *(it.f_code.co_qualname for it in frames_of(error) if self._is_own(it)))
         try:
             return self._verdicts[key]
         except KeyError:
@@ -86,11 +114,31 @@ class Rejections:
             found = self._verdicts[key] = rejection_of(error, rule) if rule else None
             return found
 
-    def named_classes(self) -> list[type[BaseException]]:
-        """Return the allowed classes, and the built-in classes that are documented."""
-        names = () if self.is_exclusive else sorted(self.documented)
-        documented = (getattr(builtins, name, None) for name in names)
-        return [*self.allowed, *(kind for kind in documented if _is_exception(kind))]
+    def usual_classes(self, *, is_wide: bool) -> list[type[BaseException]]:
+        """Return the classes with which the function may reject input, for an exported test.
+
+        With `is_wide`, they include all that its package defines, and all that its file raises.
+        """
+        if self.is_exclusive:
+            return [*self.allowed]
+        code = getattr(inspect.unwrap(self._function), "__code__", None)
+        raised = _raised_in(code, in_whole_file=True) if code and is_wide else frozenset()
+        named = (
+            getattr(builtins, it, None) for it in sorted((self.documented | raised) - _TOO_GENERAL)
+        )
+        modules = (
+            it for key, it in sorted(sys.modules.items()) if f"{key}.".startswith(self._prefixes)
+        )
+        things = (thing for it in modules for thing in getattr(it, "__dict__", {}).values())
+        own = [it for it in things if _is_exception(it) and self._rule_of_class(it) == OWN]
+        roots = [
+            it
+            for it in dict.fromkeys(own)
+            if it.__base__ not in own and not issubclass(it, ValueError | Warning)
+        ]
+        roots.sort(key=lambda it: -len(it.__subclasses__()))
+        kinds = (*self.conventional, *named, ValueError, *roots[: None if is_wide else 2])
+        return [*self.allowed, *(it for it in kinds if _is_exception(it) and it not in _DEFECTS)]
 
     def _rule(self, error: BaseException, entry: TracebackType) -> str:
         if isinstance(error, Violation | FarmError):
@@ -107,7 +155,7 @@ class Rejections:
             return NATIVE
         if not self._is_own(frame):
             return DEPENDENCY if self._is_passed_on(error, entry) else ""
-        if _is_raise(entry):
+        if is_raise(entry):
             return RAISED
         is_cython = frame.f_code.co_filename.endswith((".pyx", ".pxd", ".pxi"))
         return NATIVE if is_cython and isinstance(error, _OF_COMPILED_CODE) else ""
@@ -132,13 +180,15 @@ class Rejections:
         """
         top = str(entry.tb_frame.f_globals.get("__name__")).partition(".")[0]
         is_standard = top in sys.stdlib_module_names
-        if not _is_raise(entry) and (is_standard or not isinstance(error, ValueError)):
+        if _is_dependencys_own(type(error), top, is_standard=is_standard):
+            return True
+        if not is_raise(entry) and (is_standard or not isinstance(error, ValueError)):
             return False
         names = set(_names_of(type(error)))
-        callers = (frame.f_code for frame in _frames(error) if self._is_own(frame))
+        callers = (frame.f_code for frame in frames_of(error) if self._is_own(frame))
         return any(names & _raised_in(code, in_whole_file=not is_standard) for code in callers)
 
-    def _class_named(self, name: str, callee: Callee) -> type[BaseException]:
+    def _class_named(self, name: str, callee: Described) -> type[BaseException]:
         module_name, _, attribute = name.rpartition(".")
         modules: list[Any] = [builtins, sys.modules.get(callee.name.module)]
         modules += [
@@ -155,6 +205,17 @@ class Rejections:
         raise FarmError(f"there is no exception class {name!r} to allow: {hint}")
 
 
+def _is_dependencys_own(kind: type, package: str, *, is_standard: bool) -> bool:
+    """Return whether a class is the one with which another package rejects input.
+
+    The error of a run-time type checker shows a defect, and so may `re.error`.
+    """
+    is_defined_there = (
+        kind.__module__.partition(".")[0] == package and package not in _TYPE_CHECKERS
+    )
+    return is_defined_there and (issubclass(kind, ValueError) or not is_standard)
+
+
 def innermost(error: BaseException) -> TracebackType:
     """Return the traceback entry at which a caught error was first raised.
 
@@ -168,14 +229,16 @@ def innermost(error: BaseException) -> TracebackType:
     return entry
 
 
-def _frames(error: BaseException) -> Iterator[FrameType]:
+def frames_of(error: BaseException) -> Iterator[FrameType]:
+    """Yield the frames that an error has passed, outermost first."""
     entry = error.__traceback__
     while entry is not None:
         yield entry.tb_frame
         entry = entry.tb_next
 
 
-def _is_raise(entry: TracebackType) -> bool:
+def is_raise(entry: TracebackType) -> bool:
+    """Return whether a traceback entry is at a `raise` statement."""
     code, offset = entry.tb_frame.f_code, entry.tb_lasti
     if code.co_flags & inspect.CO_OPTIMIZED or offset > 0:
         return offset >= 0 and code.co_code[offset] == _RAISE
@@ -208,7 +271,7 @@ def _names_of(kind: type) -> Iterator[str]:
             yield base.__name__
 
 
-def _documented(callee: Callee) -> frozenset[str]:
+def _documented(callee: Described) -> frozenset[str]:
     function = callee.function
     things = [function, callee.owner]
     if isinstance(function, type):
@@ -237,7 +300,11 @@ def rejection_of(error: BaseException, rule: str) -> remarks.Rejection:
     module = str(entry.tb_frame.f_globals.get("__name__"))
     file = entry.tb_frame.f_code.co_filename.split("/")
     depth = module.count(".") + 1 + (file[-1] == "__init__.py")
-    location = "" if module == Callee.__module__ else f"{'/'.join(file[-depth:])}:{entry.tb_lineno}"
+    location = (
+        ""
+        if module.startswith(__package__) and ".tests." not in module
+        else f"{'/'.join(file[-depth:])}:{entry.tb_lineno}"
+    )
     try:
         message = str(error).strip().partition("\n")[0]
     except Exception:  # the package's `__str__` may raise

@@ -3,9 +3,17 @@
 from __future__ import annotations
 
 import dataclasses
+import math
+import pathlib
 from collections.abc import Sequence
+from typing import Any, Final
 
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.project import find_project
+from fuzzfarm.targets.support.settings_tables import read
 from fuzzfarm.targets.toolkit.front_ends import Settings
+
+TABLE: Final = "tool.fuzzfarm.package"
 
 
 @dataclasses.dataclass(frozen=True, slots=True, kw_only=True)
@@ -28,3 +36,37 @@ class FunctionSettings(Settings):
     root: Sequence[str] = ()
     methods: bool = False
     """Whether the subject is meant for the check `methods`."""
+    project: str = ""
+    django: str = ""
+    conftests: Sequence[str] = ()
+    """The set-up of the project's tests; see `preparation`."""
+    skip: Sequence[str] = ()
+    false_properties: Sequence[str] = ()
+    record_seconds: float = 0.0
+    """See `PackageSettings`."""
+
+    @property
+    def is_package(self) -> bool:
+        """Whether the subject is a whole package or module."""
+        return not self.qualname
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class PackageSettings:
+    """The table `[tool.fuzzfarm.package]`."""
+
+    skip: tuple[str, ...] = ()
+    """The patterns for the dotted names of callables that are never called."""
+    false_properties: tuple[str, ...] = ()
+    """The labels of the properties that need not hold."""
+    record_seconds: float = 15.0
+    """The time for which the tests may run while they are recorded. With 0, they do not run."""
+
+
+def of_project() -> dict[str, Any]:
+    """Return the project's `PackageSettings` as JSON data. Raise FarmError if they are invalid."""
+    file, table = find_project(pathlib.Path.cwd()) or ("", {})
+    given = read(PackageSettings, table.get("package", {}), f"{file}: [{TABLE}]", dashes=True)
+    if not 0 <= given.record_seconds < math.inf:
+        raise FarmError(f"{file}: [{TABLE}]: record-seconds must be 0 or more, such as 60")
+    return dataclasses.asdict(given)

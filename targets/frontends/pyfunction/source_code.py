@@ -68,8 +68,8 @@ class Writer:
         else:
             owner = self.name(name.module, name.qualname.rpartition(".")[0])
             function = f"{owner}({self._arguments(arguments, True)}).{callee.attribute}"
-        return self._completed(
-            callee, f"{function}({self._arguments(arguments, False)})", MAX_ITEMS
+        return self.completed(
+            callee.laziness, f"{function}({self._arguments(arguments, False)})", MAX_ITEMS
         )
 
     def step(self, callee: Callee, arguments: Arguments) -> str:
@@ -77,18 +77,19 @@ class Writer:
         given = "" if callee.is_property else f"({self._arguments(arguments, False)})"
         if callee.owner is None:
             return f"obj = {self.name(callee.name.module, callee.name.qualname)}{given}"
-        return self._completed(callee, f"obj.{callee.attribute}{given}", FEW_ITEMS)
+        return self.completed(callee.laziness, f"obj.{callee.attribute}{given}", FEW_ITEMS)
 
-    def _completed(self, callee: Callee, call: str, most: int) -> str:
-        if callee.laziness == ITERATED:
+    def completed(self, laziness: str, call: str, most: int) -> str:
+        """Return an expression that awaits the result of a call, or takes its first items."""
+        if laziness == ITERATED:
             return f"list({self.name('itertools', 'islice')}({call}, {most}))"
-        if callee.laziness == STREAMED:
+        if laziness == STREAMED:
             # A comprehension with `async for` is valid outside a coroutine only in a generator.
             call = f"anext([item async for item in stream] for stream in [{call}])"
             return (
                 f"{self.name('asyncio', 'run')}({self.name('asyncio', 'wait_for')}({call}, None))"
             )
-        return f"{self.name('asyncio', 'run')}({call})" if callee.laziness == AWAITED else call
+        return f"{self.name('asyncio', 'run')}({call})" if laziness == AWAITED else call
 
     def value(self, value: Any) -> str:
         """Return an expression for a value."""
@@ -143,6 +144,14 @@ class Writer:
         except Exception:  # an object can fail to be pickled in any way
             return text
 
+    def file(self, name: str, content: str | None) -> str:
+        """Return a variable with the path of a new file, given an expression for its bytes."""
+        path = f"path{len(self.setup) + 1}"
+        folder = f"{self.name('tempfile', 'mkdtemp')}()"
+        written = f"; {path}.write_bytes({content})" if content else ""
+        self.setup.append(f"{path} = {self.name('pathlib', 'Path')}({folder}, {name!r}){written}")
+        return path
+
     def _content(self, content: Content) -> str:
         data = content.data
         text = str(data) if type(data) is Code else literal(content.plain())
@@ -150,13 +159,9 @@ class Writer:
             return f"{self.name(*_WRAPPERS[content.form])}({text})"
         if content.form in (Form.TEXT, Form.BYTES):
             return text
-        path = f"path{len(self.setup) + 1}"
-        folder = f"{self.name('tempfile', 'mkdtemp')}()"
-        self.setup.append(f"{path} = {self.name('pathlib', 'Path')}({folder}, 'input')")
-        written = f"({path}.write_bytes({text}), {path})[1]"
-        if type(data) is not Code:  # otherwise the content is not known before the call
-            self.setup[-1] += f"; {path}.write_bytes({text})"
-            written = path
+        is_known = type(data) is not Code  # otherwise the content is not known before the call
+        path = self.file("input", text if is_known else None)
+        written = path if is_known else f"({path}.write_bytes({text}), {path})[1]"
         return written if content.form is Form.PATH else f"str({written})"
 
     def _arguments(self, arguments: Arguments, of_constructor: bool) -> str:

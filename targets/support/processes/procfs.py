@@ -118,6 +118,22 @@ def serves(pids: Sequence[int]) -> bool:
     return bool(sockets) and any(not sockets.isdisjoint(_files(pid)) for pid in pids)
 
 
+def sockets_at(address: int | str) -> set[str]:
+    """Return the file names of the sockets that wait for peers on a port, or at a Unix path."""
+    if isinstance(address, int):
+        rows = _sockets("/proc/net", ("tcp", "tcp6", "udp", "udp6"))
+        return {name for local, name in rows if local.endswith(f":{address:04X}")}
+    fields = (row.split(maxsplit=7) for row in os.fsdecode(_read("net", "unix")).splitlines())
+    # A connection that has not been accepted yet has the path too, but no inode.
+    wanted = [address.replace("\0", "@")]
+    return {f"socket:[{it[6]}]" for it in fields if it[7:] == wanted and it[6] != "0"}
+
+
+def open_files(pids: Iterable[int]) -> set[str]:
+    """Return the names of the files and sockets that any of the processes has open."""
+    return {name for pid in pids for name in _files(pid)}
+
+
 def _folder(pid: int, thread: int | None) -> str:
     return str(pid) if thread is None else f"{pid}/task/{thread}"
 

@@ -41,7 +41,7 @@ def collect(subject: Subject) -> Iterable[bytes]:
         seeds = _without_secrets(miner.seeds(subject.package) + miner.samples())
         own = pathlib.Path(__file__).parent.glob("*.py")
         paths = [*map(str, (*own, *locations, *found.watched, *miner.read))]
-        record = {"paths": paths, "state": _state(paths), "seeds": [it.hex() for it in seeds]}
+        record = {"paths": paths, "state": state_of(paths), "seeds": [it.hex() for it in seeds]}
         if file and locations:
             user_cache.write(file, json.dumps(record).encode())
         return seeds
@@ -52,13 +52,13 @@ def _cached(file: pathlib.Path) -> list[bytes] | None:
     """Return the seeds in a cache file, or None if it is missing, damaged or out of date."""
     try:
         record = json.loads(file.read_bytes())
-        is_current = record["state"] == _state(record["paths"])
+        is_current = record["state"] == state_of(record["paths"])
         return [bytes.fromhex(text) for text in record["seeds"]] if is_current else None
     except (OSError, ValueError, KeyError, TypeError):
         return None
 
 
-def _state(paths: list[str]) -> str:
+def state_of(paths: list[str]) -> str:
     """Return a digest of the sizes and modification times of files and folders."""
     digest = hashlib.sha256()
     for path in paths:

@@ -71,7 +71,7 @@ def of_packages(locations: Iterable[pathlib.Path]) -> Files:
     """Return the files of top-level modules, and the tests and documents of their checkouts."""
     found = Files([], [], [], [], [])
     for location in locations:
-        checkout = _checkout(location)
+        checkout = checkout_of(location)
         if checkout is None or not location.is_relative_to(checkout):
             _add(found, _walk(location, found.watched), location.parent, location)
         if checkout is not None:
@@ -136,7 +136,7 @@ def _standard_library() -> pathlib.Path:
     return pathlib.Path(sysconfig.get_path("stdlib"))
 
 
-def _checkout(location: pathlib.Path) -> pathlib.Path | None:
+def checkout_of(location: pathlib.Path) -> pathlib.Path | None:
     """Return the project that holds the tests of a top-level module, if there is one."""
     if location.parent.name.endswith("-packages") or location.is_relative_to(_standard_library()):
         root = project_root()  # the package may be an installed copy of this project

@@ -89,18 +89,28 @@ def _may_be_on(call: ast.Call, owner: str) -> bool:
 def in_prose(text: str, qualname: str) -> Found:
     """Yield the literals in the doctests and code blocks of a docstring, README or manual page."""
     examples = [re.sub(r"\n[ \t]*\.\.\. ?", "\n", it) for it in _DOCTEST.findall(text)]
-    blocks = [*_FENCED.findall(text), *(it[:2] for it in _INDENTED.findall(text))]
-    for language, indented in blocks:
-        block = textwrap.dedent(indented)
-        if language in _SHELLS or _COMMAND.match(block):
-            continue
-        if language.startswith("py") or (not language and "(" in block and parsed(block)):
+    for is_python, block in _blocks(text):
+        if is_python:
             examples.append(block)
         else:
             yield Rank.OTHER, block
     body = [node for tree in map(parsed, examples) if tree for node in tree.body]
     for rank, value in in_code(ast.Module(body, []), qualname):
         yield Rank.OTHER if rank is Rank.NEARBY else rank, value
+
+
+def code_blocks(text: str) -> list[str]:
+    """Return the blocks of Python code in a docstring, README or manual page."""
+    return [block for is_python, block in _blocks(text) if is_python]
+
+
+def _blocks(text: str) -> Iterator[tuple[bool, str]]:
+    """Yield each block that is no shell command, with whether it is Python."""
+    for language, indented in (*_FENCED.findall(text), *(it[:2] for it in _INDENTED.findall(text))):
+        block = textwrap.dedent(indented)
+        if language not in _SHELLS and not _COMMAND.match(block):
+            is_call = not language and "(" in block and parsed(block) is not None
+            yield language.startswith("py") or is_call, block
 
 
 def in_docstrings(tree: ast.Module, qualname: str) -> Found:

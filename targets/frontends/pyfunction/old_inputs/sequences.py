@@ -10,7 +10,7 @@ from hypothesis.stateful import RuleBasedStateMachine, initialize, rule
 
 from fuzzfarm.targets.frontends.pyfunction.callee import Arguments
 from fuzzfarm.targets.frontends.pyfunction.calling import Prepared
-from fuzzfarm.targets.frontends.pyfunction.methods import Method
+from fuzzfarm.targets.frontends.pyfunction.old_inputs.methods import Method
 from fuzzfarm.targets.frontends.pyfunction.source_code import Code, Writer
 from fuzzfarm.targets.toolkit import custom_coverage, notes, remarks
 

@@ -14,12 +14,13 @@ from typing import Any, Final
 
 from hypothesis import strategies as st
 
-from fuzzfarm.targets.frontends.pyfunction import guessing, probing
+from fuzzfarm.targets.frontends.pyfunction import probing
 from fuzzfarm.targets.frontends.pyfunction.callee import Arguments, Callee, Parameter
 from fuzzfarm.targets.frontends.pyfunction.definitions import is_step
 from fuzzfarm.targets.frontends.pyfunction.function import rejections_of
-from fuzzfarm.targets.frontends.pyfunction.guessing import DEFAULT, Kind
 from fuzzfarm.targets.frontends.pyfunction.names import Name
+from fuzzfarm.targets.frontends.pyfunction.old_inputs import guessing
+from fuzzfarm.targets.frontends.pyfunction.old_inputs.guessing import DEFAULT, Kind
 from fuzzfarm.targets.frontends.pyfunction.rejections import DOCUMENTED, Rejections, rejection_of
 from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
 from fuzzfarm.targets.support.errors import FarmError
@@ -29,12 +30,6 @@ MAX_TRIALS: Final = 60
 """The number of combinations of types that are tried for the parameters of one method."""
 _WAITING: Final = re.compile(r"(^|_)(wait|sleep|serve|listen|acquire|forever|mainloop)(_|$)")
 """The names of methods that are meant to block."""
-_CONVENTIONS: Final[dict[str, tuple[type[Exception], ...]]] = {
-    **dict.fromkeys(("__getitem__", "__setitem__", "__delitem__"), (LookupError,)),
-    **dict.fromkeys(("pop", "popitem", "popleft"), (LookupError,)),
-    **dict.fromkeys(("remove", "index"), (KeyError, ValueError)),
-    **dict.fromkeys(("__next__", "next"), (StopIteration,)),
-}
 
 
 @dataclasses.dataclass(frozen=True, slots=True, eq=False)
@@ -50,7 +45,7 @@ class Method:
     @property
     def conventional(self) -> tuple[type[Exception], ...]:
         """The errors with which methods of this name report a missing item in built-in types."""
-        return () if self.rejections.is_exclusive else _CONVENTIONS.get(self.callee.attribute, ())
+        return self.rejections.conventional
 
     def verdict(self, error: BaseException) -> remarks.Rejection | None:
         """Return the rejection that an error amounts to, or None if it is a bug."""

@@ -12,14 +12,24 @@ from hypothesis.errors import HypothesisException, InvalidArgument
 from fuzzfarm.targets.frontends.pyfunction import hints, strategies
 from fuzzfarm.targets.frontends.pyfunction.arguments import Plan, options_of
 from fuzzfarm.targets.frontends.pyfunction.callee import Arguments, Parameter
+from fuzzfarm.targets.frontends.pyfunction.calling import Prepared
 from fuzzfarm.targets.frontends.pyfunction.contents import Form
 from fuzzfarm.targets.frontends.pyfunction.source_code import Code
 
 _DEFAULT: Final = Code("its default")
 
 
-def draw_arguments(data: st.DataObject, plan: Plan) -> Arguments:
-    """Return arguments for the plan's parameters. Raise FarmError if a hint has no strategy."""
+def strategy() -> st.SearchStrategy[st.DataObject]:
+    """Return a strategy that lets `check` draw, because only the subject has the hints."""
+    return st.data()
+
+
+def check(data: st.DataObject, subject: Prepared) -> None:
+    """Call the function with arguments that are drawn from its type hints."""
+    subject.run(_drawn(data, subject.function.plan))
+
+
+def _drawn(data: st.DataObject, plan: Plan) -> Arguments:
     arguments: Arguments = {}
     for parameter in plan.parameters:
         form = plan.forms[0] if parameter is plan.main else plan.unhinted

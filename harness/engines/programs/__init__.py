@@ -1,0 +1,1 @@
+"""The engine for packages, classes and typed functions, whose inputs are programs."""

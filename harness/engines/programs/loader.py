@@ -1,0 +1,41 @@
+"""Loads a check whose inputs are programs, or the test cases that earlier versions stored."""
+
+from __future__ import annotations
+
+import dataclasses
+import functools
+from typing import Any, cast
+
+from fuzzfarm.harness.workers import confinement
+from fuzzfarm.harness.workers.loading import Loaded, LoadRequest
+from fuzzfarm.targets.toolkit.doubts import HEAD
+from fuzzfarm.targets.toolkit.kinds import Programs
+from fuzzfarm.targets.toolkit.references import load
+
+
+def load_programs(loaded: Loaded, request: LoadRequest) -> Loaded:
+    """Add the check. Raise FarmError if the code under test cannot be imported."""
+    check = cast("Programs", loaded.check)
+    calls = load(check.check, request.where)(loaded.adapter)
+
+    @functools.cache
+    def former() -> Loaded:
+        from fuzzfarm.harness.engines.choices.loaders import (
+            load_test,  # Hypothesis is slow to import
+        )
+
+        older = dataclasses.replace(loaded, check=check.former or check, detectors=None)
+        return load_test(older, request)
+
+    @functools.cache
+    def isolate() -> None:
+        confinement.forbid_programs()  # an import may start one, as `ctypes.util` does
+
+    def run(data: bytes, subject: Any) -> None:
+        isolate()
+        if data.startswith(HEAD) or check.former is None:
+            calls.check(data)
+        else:
+            former().run(data, subject)
+
+    return dataclasses.replace(loaded, run=run)

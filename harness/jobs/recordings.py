@@ -1,0 +1,121 @@
+"""Records the tests of the packages that jobs call, and keeps the recordings in the state."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import json
+import os
+import pathlib
+import signal
+import subprocess
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from typing import Any, Final
+
+from fuzzfarm.harness.early_start import variables
+from fuzzfarm.harness.jobs import confinement
+from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.workers.analysis import call_recorder
+from fuzzfarm.targets.frontends.pyfunction import seeds
+from fuzzfarm.targets.frontends.pyfunction.contents import text_of
+from fuzzfarm.targets.frontends.pyfunction.recording import sources, stored
+from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
+from fuzzfarm.targets.support import user_cache
+from fuzzfarm.targets.support.secrets import masking
+from fuzzfarm.targets.support.secrets.secret_detector import kind_in
+from fuzzfarm.targets.support.temporary_folders import temporary_folder
+
+FOLDER: Final = "recordings"
+LONGEST_TEXT: Final = 2000
+GRACE_S: Final = 10.0
+"""The time beyond the limit of the tests, for starting and for importing them."""
+
+
+def applied(jobs: Sequence[Job], warn: Callable[[str], object]) -> list[Job]:
+    """Return the jobs with their recordings, which are made unless the tests are unchanged."""
+    files: dict[tuple[object, ...], str] = {}
+
+    def with_recording(job: Job) -> Job:
+        if not job.engine.capabilities.learns_from_tests or job.home is None:
+            return job
+        key = (job.selected.subject.instrument, job.environment.python)
+        if key not in files:
+            files[key] = _recording(job, job.home / FOLDER, warn)
+        return dataclasses.replace(job, recording=files[key])
+
+    return [with_recording(job) for job in jobs]
+
+
+def _recording(job: Job, folder: pathlib.Path, warn: Callable[[str], object]) -> str:
+    subject = job.selected.subject
+    if (found := sources.of(subject, job.subject_version)) is None:
+        return ""
+    (digest, task), name = found, subject.instrument[0]
+    stem = f"{name}-{job.environment.version or 'current'}"
+    file = folder.absolute() / f"{stem}-{digest}.jsonl"
+    try:
+        problems = stored.parse(it for it in file.read_bytes().split(b"\n") if _is_problem(it))
+    except OSError:
+        problems = None
+    # Installing what the tests lack changes none of their files, so they get another try.
+    if problems is None or any("cannot run" in it for it in problems.problems):
+        texts = (text_of(it) for it in seeds.collect(subject) if len(it) <= LONGEST_TEXT)
+        lines = [*_without_secrets(_record(job, task)), *(stored.line(text=it) for it in texts)]
+        for old in folder.glob(f"{stem}-*.jsonl"):
+            old.unlink(missing_ok=True)
+        user_cache.write(file, b"".join(lines))
+        problems = stored.parse(filter(_is_problem, lines))
+    for problem in problems.problems:
+        warn(f"{name}: {problem}")
+    return str(file)
+
+
+def _is_problem(line: bytes) -> bool:
+    return line.startswith(b'{"problem"')
+
+
+def _record(job: Job, task: dict[str, Any]) -> list[bytes]:
+    """Return the lines that the recorder writes. Tests come first, so that the order is fixed."""
+    limit_s = FunctionSettings.of_subject(job.selected.subject).record_seconds + GRACE_S
+    with temporary_folder("fuzzfarm-recording-") as scratch:
+        spec = job.spec(scratch)
+        spec = dataclasses.replace(spec, sandbox=confinement.isolated(spec.sandbox))
+        spec.write(scratch / "spec.json")
+        (scratch / "task.json").write_text(json.dumps(task), encoding="utf-8")
+        python = str(job.environment.python)
+        command = [python, "-P", "-m", "fuzzfarm.harness.workers", call_recorder.__name__]
+        child = subprocess.Popen(
+            [*command, str(scratch / "spec.json"), str(scratch / "task.json")],
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.DEVNULL,
+            stderr=subprocess.DEVNULL,
+            env=variables(python) | spec.variables,
+            cwd=None if spec.sandbox else scratch,
+            process_group=0,
+        )
+        late = []
+        try:
+            child.wait(limit_s)
+        except subprocess.TimeoutExpired:
+            late = [stored.line(problem=f"the tests were stopped after {limit_s:g} s")]
+        finally:
+            with contextlib.suppress(OSError):  # this also ends the servers that tests have left
+                os.killpg(child.pid, signal.SIGKILL)
+            child.wait()
+            confinement.remove_folders(child.pid)
+        confinement.new_attempts()  # the recording names the callables that made them
+        file = scratch / call_recorder.RECORDING
+        lines = [it + b"\n" for it in file.read_bytes().split(b"\n")] if file.exists() else []
+    return [*sorted(lines, key=lambda it: not it.endswith(b'"tests"}\n')), *late]
+
+
+def _without_secrets(lines: Iterable[bytes]) -> Iterator[bytes]:
+    masker = masking.current()
+    for line in lines:
+        if _is_problem(line):
+            yield masking.hidden(line)
+        elif line.strip():
+            # Line breaks and quotes are escaped in JSON, and would hide a private key.
+            text = line.replace(b"\\n", b"\n").replace(b'\\"', b'"').replace(b"\\\\", b"\\")
+            if not (masker.in_input(text) or kind_in(text, wary=True)):
+                yield line

@@ -1,0 +1,1 @@
+"""The search for programs: what is known about a package, mutations, and the judge of errors."""

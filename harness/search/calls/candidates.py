@@ -1,0 +1,176 @@
+"""Proposes the properties that a class or a function may have, from its types and its names."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Sequence
+from typing import Final, NamedTuple
+
+from fuzzfarm.harness.search.calls.doubts import model_of
+from fuzzfarm.harness.search.calls.knowledge import Callable, Knowledge
+from fuzzfarm.targets.frontends.pyfunction.programs import laws
+from fuzzfarm.targets.frontends.pyfunction.programs.program import CALL, GET, METHOD, SET, Law
+
+_DATA: Final = (str, bytes, dict, list, tuple, int, bytearray)
+_WRITER: Final = re.compile(
+    r"(?i)(^|_)(str|to|as|dumps?|serial\w+|render|encode|format|pack|packb|bytes|unparse|"
+    r"isoformat|export|write|compress|escape|quote|stringify|json|hex|tostring|unsplit)(_|$|[A-Z0-9])|^b\d\dencode"
+)
+_OPPOSITES: Final = (
+    *(("encode", "decode"), ("dump", "load"), ("serialize", "deserialize"), ("pack", "unpack")),
+    *(("quote", "unquote"), ("escape", "unescape"), ("compress", "decompress"), ("to", "from")),
+    *(("format", "parse"), ("unparse", "parse"), ("write", "read"), ("encrypt", "decrypt")),
+    *(("join", "split"), ("unsplit", "split"), ("serialize", "parse"), ("dump", "parse")),
+)
+_NORMALIZER: Final = re.compile(
+    r"(?i)norm|canonical|clean|safe|sanitize|slug|simplify|uniq|dedup|sort"
+)
+_SYMMETRIC: Final = (
+    "__and__",
+    "__or__",
+    "__xor__",
+    "union",
+    "intersection",
+    "symmetric_difference",
+)
+_QUERIES: Final[dict[type, str]] = {
+    list: "__getitem__ __contains__ __add__ __mul__ count index pop copy",
+    dict: "__getitem__ __contains__ __or__ get pop setdefault copy",
+    set: "__contains__ __or__ __and__ __sub__ __xor__ __le__ __ge__ __lt__ __gt__ union "
+    "intersection difference symmetric_difference issubset issuperset isdisjoint copy",
+}
+_CHANGES: Final[dict[type, str]] = {
+    list: "__setitem__ __delitem__ __iadd__ append extend insert pop remove reverse sort clear",
+    dict: "__setitem__ __delitem__ __ior__ pop setdefault update clear",
+    set: "__ior__ __iand__ __isub__ __ixor__ add discard remove update intersection_update "
+    "difference_update symmetric_difference_update clear",
+}
+_NEEDS: Final = {"len": "__len__", "in": "__contains__", "reversed": "__reversed__"}
+
+
+class Candidate(NamedTuple):
+    """A property that may hold."""
+
+    law: Law
+    about: type | Callable
+    """The class whose objects it applies to, or the callable whose calls it applies to."""
+    is_meant: bool = True
+    """Whether names or protocols suggest it. Otherwise it may hold for the tests by chance."""
+    is_protocol: bool = False
+    """Whether Python's data model demands it, whatever the options and the state of an object."""
+
+
+def candidates(knowledge: Knowledge) -> Iterator[Candidate]:
+    """Yield the properties to try."""
+    known = [it for it in knowledge.callables() if it.returns]
+    for kind in [*knowledge.makers]:
+        if (name := knowledge.api.name_of(kind)) and not hasattr(kind, "__next__"):
+            members = knowledge.of_class(kind)
+            yield from _of_objects(kind, name, knowledge)
+            yield from _round_trips(kind, name, known, members)
+            yield from _of_methods(kind, members)
+    functions = [it for it in known if it.member.kind == CALL and _takes_one(it)]
+    for first in functions:
+        yield from _inverses(first, functions)
+    for it in known:
+        first_site = it.signature.positional[:1]
+        takes = [*first_site[0].kinds, *first_site[0].probed] if first_site else [it.member.owner]
+        is_closed = all(kind in takes and kind not in (int, bool, float) for kind in it.returns)
+        is_call = it.member.kind in (CALL, METHOD) and not isinstance(it.member.function, type)
+        if is_closed and is_call and _NORMALIZER.search(_attribute(it)):
+            yield Candidate(Law(laws.IDEMPOTENCE, it.member.name), it)
+
+
+def _attribute(known: Callable) -> str:
+    return known.member.name.rpartition(":")[2].rpartition(".")[2]
+
+
+def _takes_one(known: Callable) -> bool:
+    signature = known.signature
+    return bool(signature.positional) and set(signature.required) <= {signature.positional[0]}
+
+
+def _takes(known: Callable, kind: type) -> bool:
+    site = known.signature.positional[0]
+    return site.takes(kind, None) or (not site.kinds and kind in site.probed)
+
+
+def _of_objects(kind: type, name: str, knowledge: Knowledge) -> Iterator[Candidate]:
+    def has(method: str) -> bool:
+        return getattr(kind, method, None) not in (None, getattr(object, method, None))
+
+    found = ["copy", "deepcopy", "pickle"] if has("__eq__") else []
+    found += ["copied-text", "pickled-text"] if has("__str__") and not found else []
+    found += ["hash"] if has("__eq__") and has("__hash__") else []
+    if has("__iter__"):
+        found += [law for law, method in _NEEDS.items() if has(method)]
+        is_indexed = has("__getitem__") and has("__len__") and model_of(kind) is not dict
+        found += ["indexes"] if is_indexed else []
+    yield from (Candidate(Law(it, name), kind, is_protocol=True) for it in found)
+    for member in knowledge.of_class(kind):
+        if _attribute(member) == "__eq__":
+            pairs = (laws.EQUALITY, laws.EQUAL_HASHES)[: 1 + has("__hash__")]
+            yield from (Candidate(Law(it, name), member, is_protocol=True) for it in pairs)
+
+
+def _round_trips(
+    kind: type, name: str, known: Sequence[Callable], members: Sequence[Callable]
+) -> Iterator[Candidate]:
+    makers = [it for it in known if it.member.kind == CALL and kind in it.returns]
+    readers = [it for it in makers if _takes_one(it)]
+    functions = (
+        it for it in known if it.member.kind == CALL and _takes_one(it) and _takes(it, kind)
+    )
+    has_equality = any("__eq__" in vars(it) for it in kind.__mro__[:-1])
+    for writer in (*members, *functions):
+        attribute, member = _attribute(writer), writer.member
+        written = [it for it in writer.returns if it in _DATA] or [str] * (attribute == "__str__")
+        is_meant = bool(_WRITER.search(attribute))
+        if member.kind == SET or not (is_meant or has_equality):
+            continue
+        mark = "" if member.kind == CALL else "."
+        partner = f"{mark}{member.name}{'?' * (member.kind == GET)}"
+        for reader in (it for it in readers if any(_takes(it, data) for data in written)):
+            kinds = (laws.ROUND_TRIP, laws.REWRITE) if has_equality else (laws.REWRITE,)
+            for law in (
+                Law(it, name, (partner, reader.member.name)) for it in kinds[: 1 + is_meant]
+            ):
+                needs_arguments = member.kind == METHOD and writer.signature.required
+                yield Candidate(law, writer if needs_arguments else kind, is_meant)
+
+
+def _of_methods(kind: type, members: Sequence[Callable]) -> Iterator[Candidate]:
+    model = model_of(kind)
+    is_indexed = model is not dict and all(
+        hasattr(kind, it) for it in ("__getitem__", "__len__", "__iter__")
+    )
+    for known in (it for it in members if it.member.kind == METHOD):
+        attribute, name = _attribute(known), known.member.name
+        if attribute in (*_SYMMETRIC, "__add__", "__mul__"):
+            is_meant = attribute in _SYMMETRIC and model is not dict
+            yield Candidate(Law(laws.COMMUTATIVITY, name), known, is_meant)
+            yield Candidate(Law(laws.ASSOCIATIVITY, name), known, is_meant)
+        like = list if is_indexed and attribute in ("__getitem__", "index", "count") else model
+        for law, table in ((laws.RESULT, _QUERIES), (laws.CONTENTS, _CHANGES)):
+            if like is not None and attribute in table[like].split():
+                partner = f"builtins:{like.__name__}"
+                yield Candidate(Law(law, name, (partner,)), known, is_protocol=True)
+
+
+def _inverses(first: Callable, functions: Sequence[Callable]) -> Iterator[Candidate]:
+    """Yield the pairs of a function that writes and the function whose name is its opposite."""
+    place, _, name = first.member.name.replace(":", ".").rpartition(".")
+    opposites = {name.replace(one, other) for one, other in _OPPOSITES if one in name} - {name}
+    opposites |= {it.removesuffix("s") for it in opposites}
+    turned = re.fullmatch(r"([^\W_]\w*?)(_to_|2)(\w+)", name)
+    opposites |= {f"{turned[3]}{turned[2]}{turned[1]}"} if turned else set()
+    for second in functions:
+        there, _, other = second.member.name.replace(":", ".").rpartition(".")
+        if there == place and other in opposites and second is not first:
+            is_meant = turned is None
+            yield Candidate(
+                Law(laws.INVERSE, first.member.name, (second.member.name,)), first, is_meant
+            )
+            yield Candidate(
+                Law(laws.REREAD, second.member.name, (first.member.name,)), second, is_meant
+            )

@@ -1,0 +1,86 @@
+"""A pool that divides the time between callables, in favour of those that still reach new code."""
+
+from __future__ import annotations
+
+import dataclasses
+import random
+from collections.abc import Callable
+from typing import Final
+
+from fuzzfarm.harness.search.pool import Entry, Pool
+from fuzzfarm.targets.support.effort import clock
+
+CONTENDERS: Final = 6
+"""The number of random callables from which the one furthest behind its share is picked."""
+PATIENCE_S: Final = 0.05
+"""The effort without a new branch after which the share of a callable begins to fall."""
+
+
+@dataclasses.dataclass(slots=True, eq=False)
+class _Group:
+    """The programs that end with one callable."""
+
+    pool: Pool
+    due: float
+    branches: int = 0
+    spent_s: float = 0.0
+    found_at_s: float = 0.0
+    """The value of `spent_s` at the latest new branch."""
+
+    @property
+    def share(self) -> float:
+        # A parser rewards much more time than a getter, even when it has slowed down.
+        size: float = (self.branches.bit_count() + 4) ** 0.7
+        quiet_s = self.spent_s - self.found_at_s
+        return size * (0.12 + 1 / (1 + quiet_s / (PATIENCE_S + self.found_at_s)))
+
+
+class CallPool(Pool):
+    """The kept programs. `name_of` returns the callable with which a stored program ends."""
+
+    def __init__(self, rng: random.Random, name_of: Callable[[bytes], str]) -> None:
+        super().__init__(rng)
+        self._rng, self._name_of = rng, name_of
+        self._groups: dict[str, _Group] = {}
+        self._all: list[_Group] = []
+        self._group_of: dict[Entry, _Group] = {}
+        self._current: _Group | None = None
+        self._since_s = self._now = 0.0
+
+    def add(self, entry: Entry) -> None:
+        """Keep a program."""
+        name = self._name_of(entry.data)
+        if name not in self._groups:
+            self._groups[name] = _Group(Pool(self._rng), self._now)
+            self._all.append(self._groups[name])
+        group = self._group_of[entry] = self._groups[name]
+        group.pool.add(entry)
+        self.entries.append(entry)
+        if entry.first:
+            group.found_at_s = group.spent_s
+
+    def describe(self, entry: Entry, counters: bytes) -> None:
+        """Record all branches that an entry takes."""
+        group = self._group_of[entry]
+        group.pool.describe(entry, counters)
+        group.branches |= entry.branches
+
+    def count(self, name: str) -> int:
+        """Return the number of programs that end with a callable."""
+        return len(self._groups[name].pool.entries) if name in self._groups else 0
+
+    def charge(self) -> None:
+        """Charge the effort since the latest pick to its callable."""
+        now_s = clock.searching_s()
+        if (group := self._current) is not None:
+            group.spent_s += now_s - self._since_s
+            group.due += (now_s - self._since_s) / group.share
+        self._current, self._since_s = None, now_s
+
+    def pick(self) -> Entry:
+        """Return a program of a callable that is behind its share."""
+        self.charge()
+        contenders = self._rng.choices(self._all, k=CONTENDERS + len(self._all) // 4)
+        group = self._current = min(contenders, key=lambda it: it.due)
+        self._now = group.due
+        return group.pool.pick()

@@ -1,0 +1,135 @@
+"""Learns which of the proposed properties hold, and applies those to further programs."""
+
+from __future__ import annotations
+
+import collections
+import dataclasses
+import types
+from collections.abc import Callable as Function
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from fuzzfarm.harness.search.calls.candidates import Candidate, candidates
+from fuzzfarm.harness.search.calls.knowledge import Callable, Knowledge, Sample
+from fuzzfarm.targets.frontends.pyfunction.programs import laws
+from fuzzfarm.targets.frontends.pyfunction.programs.program import CALL, REF, Law, Program
+
+FEWEST_RECORDED, FEWEST_GENERATED, MOST_TRIED = 3, 10, 60
+"""The numbers of calls for which a property must hold, and the number on which it is tried."""
+TOLERATED: Final = 0.15
+"""The share of calls that may contradict a property, whose violations are then possible bugs."""
+
+Try = Function[[Program], bool | None]
+"""A function that returns whether a program's law holds, or None if it does not apply."""
+
+
+@dataclasses.dataclass(slots=True)
+class Property:
+    """A property that holds."""
+
+    candidate: Candidate
+    evidence: str
+    doubt: str
+    features: set[tuple[object, ...]]
+    """The callables and options of the programs for which it held."""
+
+
+class Properties:
+    """The properties that one worker has learned."""
+
+    def __init__(self, knowledge: Knowledge, is_wanted: Function[[Law], bool]) -> None:
+        self._knowledge, self._is_wanted = knowledge, is_wanted
+        self.learned: dict[str, Property] = {}
+        self._refuted: set[str] = set()
+        self._about: dict[object, list[Law]] = collections.defaultdict(list)
+        self.exceptions: list[Program] = []
+        """The programs that have contradicted a property which otherwise holds."""
+
+    def learn(self, attempt: Try, *, is_recorded: bool) -> Iterator[None]:
+        """Try each proposal that is still open, on the recorded or the generated calls."""
+        for candidate in [*candidates(self._knowledge)]:
+            law = candidate.law
+            is_weaker = (
+                law.kind == laws.REWRITE
+                and laws.label(law._replace(kind=laws.ROUND_TRIP)) in self.learned
+            )
+            is_open = laws.label(law) not in (*self.learned, *self._refuted)
+            if is_open and not is_weaker and self._is_wanted(law):
+                self._try(candidate, attempt, is_recorded=is_recorded)
+                yield
+
+    def _try(self, candidate: Candidate, attempt: Try, *, is_recorded: bool) -> None:
+        held, failed = list[Program](), list[Program]()
+        for tries, program in enumerate(self._programs(candidate, is_recorded=is_recorded)):
+            if (holds := attempt(program)) is not None:
+                (held if holds else failed).append(program)
+            if len(failed) > 1 + len(held) // 2 or tries >= (MOST_TRIED if held else 12):
+                break
+        label = laws.label(candidate.law)
+        if len(failed) > TOLERATED * (len(held) + len(failed)):
+            self._refuted.add(label)
+        elif len(held) >= (FEWEST_RECORDED if is_recorded else FEWEST_GENERATED):
+            which = "calls in your tests" if is_recorded else "generated calls"
+            count = f"{len(held)} of {len(held) + len(failed)}" if failed else f"all {len(held)}"
+            doubt = "" if candidate.is_meant else "the property may hold in the tests by chance"
+            if not is_recorded and not (
+                candidate.is_protocol
+                and candidate.law.kind
+                in (*laws.ITERATING, "hash", laws.EQUALITY, laws.EQUAL_HASHES)
+            ):
+                doubt = "no test shows the property"
+            doubt = "the tests have exceptions to the property" if failed and is_recorded else doubt
+            features = {it for program in held for it in _features(program)}
+            self.learned[label] = Property(candidate, f"held for {count} {which}", doubt, features)
+            self._about[candidate.about].append(candidate.law)
+            self.exceptions += failed
+
+    def _programs(self, candidate: Candidate, *, is_recorded: bool) -> Iterator[Program]:
+        about, law = candidate.about, candidate.law
+        everything = [about] if isinstance(about, Callable) else self._knowledge.callables()
+        makers = [it for it in everything if it is about or about in (*it.returns, it.member.owner)]
+        rows = [it.recorded if is_recorded else it.generated for it in makers]
+        # The callables take turns, so that the evidence has objects of every origin.
+        for index in range(max(map(len, rows), default=0)):
+            for sample in (row[index] for row in rows if index < len(row)):
+                for subject, is_of_result in self._subjects(sample):
+                    if subject is about:
+                        yield Program(sample.program.steps, law._replace(is_of_result=is_of_result))
+                        break
+
+    def _subjects(self, sample: Sample) -> Iterator[tuple[object, bool]]:
+        """Yield the callable, the result and the changed object, each with `Law.is_of_result`."""
+        step, result = sample.program.steps[-1], sample.kinds[len(sample.program.steps) - 1]
+        yield self._knowledge.of(step), step.kind == CALL
+        yield result, True
+        is_change = result is types.NoneType or step.attribute.startswith("pop")
+        if step.kind != CALL and is_change and step.arguments[0][0] == REF:
+            yield sample.kinds[step.arguments[0][1]], False
+
+    def of(self, sample: Sample) -> Sequence[Law]:
+        """Return the laws that apply to a program which has returned."""
+        return [
+            law._replace(is_of_result=is_of_result)
+            for subject, is_of_result in self._subjects(sample)
+            for law in self._about.get(subject, ())
+        ]
+
+    def doubt(self, program: Program, learned: Property) -> str:
+        """Return the reason for which a violation is only a possible bug, or ""."""
+        if learned.doubt or (learned.candidate.is_protocol and not _is_model(learned)):
+            return learned.doubt
+        new = [it for it in _features(program) if it not in learned.features]
+        new = [it for it in new if len(it) > 1] if learned.candidate.is_protocol else new
+        name = new and laws.short(str(new[0][0]))
+        return f"no test shows the property with this use of {name}" if new else ""
+
+
+def _is_model(learned: Property) -> bool:
+    return learned.candidate.law.kind in (laws.CONTENTS, laws.RESULT)
+
+
+def _features(program: Program) -> Iterator[tuple[object, ...]]:
+    for step in program.steps:
+        yield (step.key,)
+        for key, value in step.keywords.items():
+            yield (step.key, key, value) if type(value) is bool else (step.key, key)

@@ -1,0 +1,265 @@
+"""Runs a worker's programs, and turns their failures into small, ranked reports."""
+
+from __future__ import annotations
+
+import dataclasses
+import random
+from collections.abc import Callable
+from typing import Final
+
+from fuzzfarm.harness.failures.failure import Hang
+from fuzzfarm.harness.search.calls.doubts import REJECTED, Judge, rank
+from fuzzfarm.harness.search.calls.interruptions import Interrupted, Interruptions
+from fuzzfarm.harness.search.calls.knowledge import EFFECTS, WAITS, Knowledge, Sample
+from fuzzfarm.harness.search.calls.properties import Properties
+from fuzzfarm.harness.search.calls.sites import is_container
+from fuzzfarm.harness.search.loop import Outcome
+from fuzzfarm.targets.frontends.pyfunction import rejections
+from fuzzfarm.targets.frontends.pyfunction.programs import laws
+from fuzzfarm.targets.frontends.pyfunction.programs.program import (
+    CALL,
+    REF,
+    Law,
+    Path,
+    Program,
+    Value,
+    dumps,
+    tag_of,
+)
+from fuzzfarm.targets.frontends.pyfunction.programs.shrinking import Shrinker
+from fuzzfarm.targets.frontends.pyfunction.programs.subject import Calls
+from fuzzfarm.targets.frontends.pyfunction.programs.values import of_bytes
+from fuzzfarm.targets.support.effort import Account, clock
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit import remarks
+from fuzzfarm.targets.toolkit.doubts import HEAD
+from fuzzfarm.targets.toolkit.oracles import Violation
+
+SHRINK_S, SHRINK_SHARE, CANDIDATE_S = 0.5, 0.1, 1e-4
+"""The effort for shrinking one failure, the share for further tries, and one try's counted work."""
+MOST_POSSIBLE: Final = 40
+"""The number of possible bugs that one worker reports. Each costs replays in clean processes."""
+SAMPLED: Final = 23
+"""The number of programs that return, for each one that is kept as evidence for properties."""
+_LITERALS: Final = (str, bytes, int, float, bool, type(None))
+
+
+@dataclasses.dataclass(slots=True)
+class _Seen:
+    """The occurrences of one failure."""
+
+    count: int = 0
+    tries: int = 0
+    reported: int = rank(REJECTED)
+    """The rank of the best report."""
+
+
+class Session:
+    """The executions of one worker.
+
+    `run` executes a stored input, and `report` records an error for a stored input.
+    """
+
+    def __init__(
+        self,
+        calls: Calls,
+        rng: random.Random,
+        run: Callable[[bytes], object],
+        report: Callable[[BaseException, bytes], Outcome],
+    ) -> None:
+        self._calls, self._runner, self._run, self._report = calls, calls.runner, run, report
+        self.knowledge = knowledge = Knowledge(calls, rng)
+        self.properties = Properties(knowledge, self._is_wanted)
+        self.interruptions = Interruptions(calls.runner)
+        self._judge = Judge(knowledge, calls.runner, is_package=calls.settings.is_package)
+        self._targets = {it.member.key for it in knowledge.targets}
+        self._seen: dict[object, _Seen] = {}
+        self._shrinking = Account("shrinking", credit_s=2.0)
+        self._possible = self._returned = 0
+        self.is_learning = False
+        """Whether the programs come from the tests, so that their errors are no failures."""
+        self.error: BaseException | None = None
+        """The error of the latest program while `is_learning`."""
+
+    def _is_wanted(self, law: Law) -> bool:
+        settings, names = self._calls.settings, (law.subject, *law.partners)
+        is_own = settings.is_package or any(it.strip(".?") in self._targets for it in names)
+        return (
+            is_own
+            and self._calls.signature is None
+            and laws.label(law) not in settings.false_properties
+        )
+
+    def sample(self) -> Sample | None:
+        """Return the latest program with the types of its results."""
+        program, results = self._runner.program, self._runner.results
+        return program and Sample(program, [type(it) for it in results[: len(program.steps)]])
+
+    def blocked(self) -> None:
+        """Leave out the callable that is running, because the sandbox has blocked it."""
+        if step := self._runner.current():
+            self.knowledge.leave_out(step.name, EFFECTS)
+
+    def execute(self, data: bytes, _subject: object) -> Outcome | None:
+        """Execute an input. Only an old kind of input, or a FarmError, makes this raise."""
+        runner = self._runner
+        runner.forget()
+        self.error = None
+        if not data.startswith(HEAD):
+            self._run(data) if data.strip() else None
+            return Outcome.IGNORED
+        error = self._attempt(data)
+        if runner.program is None or isinstance(error, Interrupted):
+            return Outcome.IGNORED
+        if self.is_learning:
+            self.error = error
+        elif error is not None:
+            return self._failed(error)
+        if runner.has_finished:
+            self._returned += 1
+            if self._returned % SAMPLED == 0 and (sample := self.sample()) and not self.is_learning:
+                self.knowledge.notice(sample, is_generated=True)
+            return None
+        if runner.rejection is None or error is not None:
+            return Outcome.REJECTED
+        known = self.knowledge.of(runner.steps[len(runner.results)])
+        known.is_reached = True
+        known.rejects_with.update(runner.rejected_as)
+        if known.member.key in self._targets:
+            remarks.reject(runner.rejection)
+        return None if len(runner.results) == len(runner.steps) - 1 else Outcome.REJECTED
+
+    def _attempt(self, data: bytes) -> BaseException | None:
+        try:
+            self.interruptions.begin()
+            try:
+                self._run(data)
+            finally:
+                self.interruptions.end()
+        except FarmError:
+            raise
+        except BaseException as error:  # every other error is judged
+            if (
+                isinstance(error, Interrupted)
+                and error.is_idle
+                and (step := self._runner.current())
+            ):
+                self.knowledge.leave_out(step.name, WAITS)
+            return error
+        return None
+
+    def _key(self, error: BaseException) -> object:
+        if isinstance(error, Violation):
+            return error.oracle
+        entry = rejections.innermost(error)
+        own = [it.f_code for it in self._runner.own_frames(error)][-1:]
+        is_anywhere = isinstance(error, RecursionError | Hang | MemoryError)
+        return (
+            (type(error), *own)
+            if is_anywhere
+            else (type(error), *own, entry.tb_frame.f_code, entry.tb_lineno)
+        )
+
+    def _judged(self, error: BaseException) -> tuple[Program, str]:
+        """Return the part of the latest program that has failed, and the doubt about that."""
+        program, kinds = self.sample() or Sample(Program([]), [])
+        if len(kinds) < len(program.steps):
+            program = Program(program.steps[: len(kinds) + 1])
+            step = program.steps[-1]
+            is_target = self._calls.settings.is_package or step.key in self._targets
+            if not is_target or step.name in self.knowledge.left_out:
+                return program, REJECTED
+        doubt = self._judge.doubt(Sample(program, kinds), error)
+        if program.law is None or doubt == REJECTED:
+            return program, doubt
+        if (learned := self.properties.learned.get(laws.label(program.law))) is None:
+            return program, REJECTED
+        program = program._replace(law=program.law._replace(evidence=learned.evidence))
+        return program, doubt or self.properties.doubt(program, learned)
+
+    def _failed(self, error: BaseException) -> Outcome:
+        seen = self._seen.setdefault(key := self._key(error), _Seen())
+        seen.count += 1
+        if not seen.reported:
+            return Outcome.REPEAT
+        # Most such failures are a wrong type, and judging each would take much of the time.
+        if seen.count > 64 and seen.count % 8:
+            return Outcome.REPEAT
+        if (plain := self._with_literals()) and (again := self._attempt(dumps(plain))):
+            error = again
+        if self._runner.has_finished or isinstance(error, Interrupted) or self._key(error) != key:
+            return Outcome.IGNORED
+        program, doubt = self._judged(error)
+        lazy, is_better = dict(self._runner.lazy), rank(doubt) < seen.reported
+        is_due = seen.count >= 2**seen.tries and self._shrinking.left_s(SHRINK_SHARE) > 0
+        if isinstance(error, Hang | MemoryError):
+            self.interruptions.has_hung()
+        elif is_better or is_due:  # an unusual value may have nothing to do with the failure
+            seen.tries += 1
+            program, doubt, error = self._shrunk(program, doubt, error, key)
+        if rank(doubt) >= seen.reported or (doubt and self._possible >= MOST_POSSIBLE):
+            return Outcome.REPEAT if seen.reported < rank(REJECTED) else Outcome.REJECTED
+        seen.reported = rank(doubt)
+        self._possible += bool(doubt)
+        self.knowledge.of(program.steps[-1]).is_reached = True
+        used = {
+            name: way for name, way in lazy.items() if any(name == it.name for it in program.steps)
+        }
+        is_optional = bool(doubt) and self._calls.settings.is_package
+        return self._report(
+            error, dumps(program._replace(doubt=doubt, lazy=used, is_optional=is_optional))
+        )
+
+    def _with_literals(self) -> Program | None:
+        """Return the latest program with texts and numbers in place of the results that are such."""
+        program, results = self._runner.program or Program([]), self._runner.results
+        plain = program
+        for path, value in program.values():
+            is_known = tag_of(value) == REF and value[1] < len(results)
+            if (
+                is_known
+                and type(result := results[value[1]]) in _LITERALS
+                and not (path[1:] == (0,) and program.steps[path[0]].kind != CALL)
+            ):
+                plain = plain.with_value(
+                    path, of_bytes(result) if type(result) is bytes else result
+                )
+        return None if plain is program else plain
+
+    def _shrunk(
+        self, program: Program, doubt: str, error: BaseException, key: object
+    ) -> tuple[Program, str, BaseException]:
+        best, began_s = (program, doubt, error), clock.now_s()
+
+        def accepts(candidate: Program) -> bool:
+            nonlocal best
+            if clock.now_s() - began_s > (SHRINK_S / 10 if best[1] == REJECTED else SHRINK_S):
+                raise TimeoutError
+            clock.add(CANDIDATE_S)
+            self._runner.forget()
+            again = self._attempt(dumps(candidate))
+            if again is None or isinstance(again, Interrupted) or self._key(again) != key:
+                return False
+            part, reason = self._judged(again)
+            if rank(reason) > rank(best[1]) or len(part.steps) < len(candidate.steps):
+                return False
+            best = part, reason, again
+            return True
+
+        with self.interruptions.hurried():
+            Shrinker(program, accepts, self._usual).run()
+        self._shrinking.spent_s += clock.now_s() - began_s
+        return best
+
+    def _usual(self, program: Program, path: Path) -> list[Value]:
+        """Return the values that the tests pass at a position."""
+        known = self.knowledge.of(program.steps[path[0]])
+        if path[1] == 0 and known.offset:
+            return []
+        site = known.site(path[1])
+        for depth in range(2, len(path)):
+            container = program.at(path[:depth])
+            if not is_container(container):
+                return []
+            site = site.inner(container, path[depth])
+        return site.values

@@ -1,0 +1,296 @@
+"""The strategies that make programs, and the learning from the tests that comes before them."""
+
+from __future__ import annotations
+
+import collections
+import contextlib
+import functools
+import itertools
+from collections.abc import Callable, Iterator, Sequence
+from typing import Final
+
+from fuzzfarm.harness.instrumentation.comparing import Comparing
+from fuzzfarm.harness.search import literals
+from fuzzfarm.harness.search.calls.fields import fields_of
+from fuzzfarm.harness.search.calls.knowledge import EFFECTS, Sample
+from fuzzfarm.harness.search.calls.mutations import Mutations
+from fuzzfarm.harness.search.calls.pool import CallPool
+from fuzzfarm.harness.search.calls.scalars import Scalars
+from fuzzfarm.harness.search.calls.session import Session
+from fuzzfarm.harness.search.loop import Mutation, Search
+from fuzzfarm.harness.search.operands import Operands
+from fuzzfarm.harness.search.pool import Entry
+from fuzzfarm.harness.search.probes import Probes
+from fuzzfarm.harness.search.scheduler import Strategy
+from fuzzfarm.harness.search.strategies import Setup
+from fuzzfarm.harness.search.tokens import Recombiner
+from fuzzfarm.harness.search.words import Words
+from fuzzfarm.targets.frontends.pyfunction.contents import bytes_of
+from fuzzfarm.targets.frontends.pyfunction.programs.program import Program, dumps, loads
+from fuzzfarm.targets.frontends.pyfunction.programs.subject import Calls
+from fuzzfarm.targets.frontends.pyfunction.recording.stored import Call, Recording
+from fuzzfarm.targets.support.effort import clock
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit import drawing
+from fuzzfarm.targets.toolkit.generation import text_mutations
+from fuzzfarm.targets.toolkit.generation.fields import Field
+
+CALLS_S, PROPERTIES_S = 3.0, 2.5
+"""The most effort for running the recorded calls, and for one round of trying properties."""
+KEPT: Final = 4
+"""The number of programs for each callable that are kept even if they reach nothing new."""
+RELEARN_AT: Final = (4000, 40_000)
+"""The numbers of executions after which properties are tried on generated calls."""
+ADDED_BYTES: Final = 200
+
+
+class CallSearch:
+    """The search of one worker for programs."""
+
+    def __init__(self, search: Search, session: Session, calls: Calls) -> None:
+        self._search, self._session, self._runner = search, session, calls.runner
+        self._knowledge, self._rng = session.knowledge, search.rng
+        self._is_package = calls.settings.is_package
+        self.pool = search.pool = CallPool(search.rng, self._name_of)
+        self.scalars = Scalars(search.rng, self._knowledge.texts)
+        self._mutations = Mutations(self._knowledge, self.scalars, search.rng)
+        self._mutations.is_whole = self._is_package
+        self._samples: dict[bytes, Sample] = {}
+        self._unchecked: collections.deque[tuple[Entry, Program]] = collections.deque()
+        self._turns = itertools.cycle(self._knowledge.targets)
+        self._relearns_at = [*RELEARN_AT]
+        self._began_at = 0
+
+    def _name_of(self, data: bytes) -> str:
+        program = loads(data)
+        return program.steps[-1].key if program else ""
+
+    def split(self, data: bytes, execute: Callable[[bytes], object]) -> list[Field]:
+        """Run a kept program to learn the types of its results, and return its fields."""
+        execute(data)
+        sample, nothing = self._session.sample(), [Field(b"", lambda _: data, weight=1e-9)]
+        if sample is None or dumps(sample.program) != data:  # a failure has been shrunk since
+            sample = (program := loads(data)) and Sample(program, [])
+        if sample is None:
+            return nothing
+        self._samples[data] = sample
+        if sample.has_finished:
+            self._knowledge.of(sample.program.steps[-1]).is_reached = True
+            self._knowledge.notice(sample, is_generated=True)
+        found = fields_of(sample, self._knowledge, self._rng)
+        return found if any(it.weight for it in found) else found + nothing
+
+    def learn(self, recording: Recording) -> None:
+        """Run the recorded calls, and find the properties that they have."""
+        knowledge = self._knowledge
+        knowledge.texts += recording.texts
+        for text in recording.texts:
+            self.pool.add_text(bytes_of(text))
+        for name in recording.effects:
+            knowledge.leave_out(name, EFFECTS)
+        self._session.is_learning, until_s = True, clock.now_s() + CALLS_S
+        for call in self._in_turns(recording.calls):
+            known = knowledge.of(call.program.steps[-1])
+            if call.error:
+                known.expected.add(call.error)
+            if clock.now_s() < until_s or not known.recorded:
+                self._learn_call(call)
+        self._session.is_learning = False
+        self._learn_properties(is_recorded=True)
+        self._began_at = self._search.subject.executions()
+
+    def _in_turns(self, calls: Sequence[Call]) -> Iterator[Call]:
+        """Yield the calls under their current names, with the callables taking turns."""
+        rows = collections.defaultdict(list)
+        wanted = {it.member.key for it in self._knowledge.targets}
+        for call in calls:
+            with contextlib.suppress(LookupError):  # the package has changed since
+                program = self._knowledge.canonical(call.program)
+                rows[program.steps[-1].key].append(call._replace(program=program))
+        for key, row in rows.items():
+            self._rng.shuffle(row)
+            row.sort(key=lambda it: bool(it.error) and len(row) < 40)
+            if not (self._is_package or key in wanted):
+                del row[12:]
+        return (it for turn in itertools.zip_longest(*rows.values()) for it in turn if it)
+
+    def _learn_call(self, call: Call) -> None:
+        search, data, step = self._search, dumps(call.program), call.program.steps[-1]
+        known, kept = self._knowledge.of(step), len(self.pool.entries)
+        is_target = self._is_package or known in self._knowledge.targets
+        outcome, _ = search.take(data) if is_target else search.measure(data)
+        sample = self._session.sample()
+        if sample is None or len(sample.kinds) < len(call.program.steps) - 1:
+            return
+        if (error := self._session.error) is not None:  # it needs more of its test's set-up
+            known.expected.add(type(error).__name__)
+        elif sample.has_finished and outcome is None and not call.error:
+            self._knowledge.record(sample)
+            known.is_reached = True
+            if is_target and kept == len(self.pool.entries) and self.pool.count(step.key) < KEPT:
+                search.adopt(data)
+
+    def _learn_properties(self, *, is_recorded: bool) -> None:
+        session, until_s = self._session, clock.now_s() + PROPERTIES_S
+
+        def holds(program: Program) -> bool | None:
+            self._search.subject.execute(dumps(program))
+            has_run = self._runner.program is not None and len(self._runner.results) >= len(
+                program.steps
+            )
+            return False if session.error and has_run else self._runner.has_finished or None
+
+        session.is_learning = True
+        for _ in session.properties.learn(holds, is_recorded=is_recorded):
+            if clock.now_s() > until_s:
+                break
+        session.is_learning = False
+        self._search.resume()
+        while session.properties.exceptions:
+            self._search.attempt(dumps(session.properties.exceptions.pop()))
+
+    def begin(self) -> None:
+        """Call each target that no kept program ends with."""
+        for known in self._knowledge.targets:
+            for _ in range(3 if self._is_package else 12):
+                if not self.pool.count(known.member.key) and (
+                    made := self._mutations.new_call(known)
+                ):
+                    self._search.take(dumps(made))
+
+    def require_arguments(self) -> None:
+        """Raise FarmError if no call of the only target can be generated."""
+        known = self._knowledge.targets[0]
+        if not any(self._mutations.new_call(known) for _ in range(50)):
+            raise FarmError(
+                f"no arguments can be generated for {known.member.name}: call it in a test, or "
+                "fuzz a small function that builds its arguments from simpler ones"
+            )
+
+    def strategies(self, setup: Setup) -> list[Strategy]:
+        """Return the strategies. The first one is always ready."""
+        search, draw = self._search, drawing.from_random(self._rng)
+        words = Words(self._rng, setup.own, setup.dictionary)
+        comparing, tokens = Comparing(setup.own), Recombiner(self._rng, self.pool.texts)
+        operands = Operands(search, comparing)
+        search.preparations["operands"] = comparing.prepare
+        search.listeners.append(self._notice)
+
+        def of_text(name: str, mutation: Mutation, weight: float, depth: int) -> Strategy:
+            return Strategy(name, functools.partial(self._texts, mutation, depth), weight)
+
+        found = [
+            Strategy(
+                "arguments", functools.partial(self._programs, self._mutations.of_values), 5, 0.15
+            ),
+            Strategy("steps", functools.partial(self._programs, self._mutations.of_steps), 2, 0.05),
+            Strategy("new calls", self._new_calls, 1, 0.03),
+            Strategy("properties", self._properties, 2, 0.15, self._has_properties),
+            of_text("bytes", setup.bytewise, 2, 3),
+            of_text("tokens", tokens.change_tokens, 3, 3),
+            of_text("words", words.with_word, 2, 2),
+            Strategy(
+                "patterns",
+                functools.partial(self._texts, words.with_match, 2),
+                1,
+                is_ready=words.learn,
+            ),
+            of_text("literals", functools.partial(literals.with_literal, draw), 1, 2),
+            of_text("odd text", functools.partial(text_mutations.twisted, draw), 0.2, 1),
+            Strategy("operands", operands.step, 1, is_ready=operands.is_ready),
+        ]
+        if setup.steering is not None:
+            probes = Probes(search, setup.steering)
+            found.append(Strategy("injection", probes.step, 0.2, 0.02, probes.has_sinks))
+            found.append(
+                Strategy("planned injection", probes.step, 1, 0.04, probes.has_plans, 0.05)
+            )
+        self.scalars.numbers = words.compared
+        return found
+
+    def after_batch(self) -> None:
+        """Try the properties that no test shows, once there are enough generated calls."""
+        self.pool.charge()
+        if (
+            self._relearns_at
+            and self._search.subject.executions() - self._began_at > self._relearns_at[0]
+        ):
+            del self._relearns_at[0]
+            self._learn_properties(is_recorded=False)
+
+    def _pick(self) -> tuple[Entry, Sample | None]:
+        entry = self._search.pick()
+        sample = self._samples.get(entry.data)
+        is_left_out = sample and any(
+            it.name in self._runner.forbidden for it in sample.program.steps
+        )
+        return entry, None if is_left_out else sample
+
+    def _programs(self, mutation: Callable[[Sample], Program], budget_s: float) -> None:
+        until_s = clock.searching_s() + budget_s
+        while True:
+            entry, sample = self._pick()
+            if sample is None:
+                return self._new_calls(budget_s / 4)
+            plain = sample._replace(program=Program(sample.program.steps))
+            if self._visit(entry, functools.partial(mutation, plain)) >= until_s:
+                return None
+
+    def _visit(self, entry: Entry, make: Callable[[], Program]) -> float:
+        return self._search.visit(entry, Field(entry.data), lambda *_: dumps(make()), 1)
+
+    def _texts(self, mutation: Mutation, depth: int, budget_s: float) -> None:
+        search, until_s = self._search, clock.searching_s() + budget_s
+        while True:
+            entry, sample = self._pick()
+            field = search.field_of(entry)
+            if sample is None:
+                return self._new_calls(budget_s / 4)
+            if field.site is None:
+                ended_s = self._visit(entry, functools.partial(self._mutations.of_values, sample))
+            else:
+                ended_s = search.visit(entry, field, mutation, depth, len(field.data) + ADDED_BYTES)
+            if ended_s >= until_s:
+                return None
+
+    def _new_calls(self, budget_s: float) -> None:
+        until_s, targets = clock.searching_s() + budget_s, self._knowledge.targets
+        self._search.parent = Entry(b"", 0, 0)
+        for _ in range(64 if targets else 0):
+            known = next(self._turns)
+            for _ in range(1 if known.returns else 4):
+                if made := self._mutations.new_call(known):
+                    self._search.attempt(dumps(made))
+            if clock.searching_s() >= until_s:
+                return
+
+    def _notice(self, entry: Entry) -> None:
+        if (
+            (sample := self._samples.get(entry.data))
+            and sample.has_finished
+            and not sample.program.law
+        ):
+            steps = sample.program.steps
+            self._unchecked += (
+                (entry, Program(steps, it)) for it in self._session.properties.of(sample)
+            )
+
+    def _has_properties(self) -> bool:
+        return bool(self._session.properties.learned)
+
+    def _properties(self, budget_s: float) -> None:
+        """Check the properties of each new program once, and then those of mutants."""
+        search, rng, until_s = self._search, self._rng, clock.searching_s() + budget_s
+        for _ in range(200):
+            if self._unchecked:
+                search.parent, program = self._unchecked.popleft()
+                search.attempt(dumps(program))
+            elif (picked := self._pick())[1] is not None and picked[1].has_finished:
+                entry, sample = picked[0], picked[1]
+                if found := self._session.properties.of(sample):
+                    with_law = sample._replace(
+                        program=Program(sample.program.steps, rng.choice(found))
+                    )
+                    self._visit(entry, functools.partial(self._mutations.of_law, with_law))
+            if clock.searching_s() >= until_s:
+                return

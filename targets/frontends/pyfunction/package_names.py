@@ -1,0 +1,76 @@
+"""Recognizes a package on the command line, and finds the packages of a project."""
+
+from __future__ import annotations
+
+import os
+import pathlib
+import re
+import sys
+from typing import Final
+
+from fuzzfarm.targets.discovery.own_code import Options
+from fuzzfarm.targets.frontends.pyfunction import WHOLE, locating, names
+from fuzzfarm.targets.frontends.pyfunction.naming import FOLDER, PACKAGE, exception_names
+from fuzzfarm.targets.frontends.pyfunction.seeds.files import is_test
+from fuzzfarm.targets.frontends.pyfunction.suggesting import packages
+from fuzzfarm.targets.support import user_code
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit.references import is_dotted
+
+_RELEASE: Final = re.compile(r"(?:([\w.]+)@)?([A-Za-z0-9][\w.-]*)==([\w.!+-]+)")
+_OF_FUNCTIONS: Final = ("format", "inverse", "same-as", "root")
+
+
+def recognize(text: str, options: Options) -> list[str]:
+    """Return the selections for an import name, a distribution or a package's folder, or none."""
+    if release := _RELEASE.fullmatch(text):
+        module = release[1] or release[2].lower().replace("-", "_")
+        pinned = {PACKAGE: [names.canonical(release[2])]}
+        return [f"{_selection(module, options, pinned)}=={release[3]}"]
+    path = pathlib.Path(text)
+    is_folder = (path / "__init__.py").is_file()
+    if not (is_folder or re.fullmatch(r"[\w.-]+", text)) or path.is_file() or not text.strip("."):
+        return []
+    if is_test(pathlib.PurePath(path.name, "x")):
+        return []
+    if is_dotted(text) and text.partition(".")[0] in sys.stdlib_module_names and not path.exists():
+        return [_selection(text, options, {})]
+    try:
+        found = packages.sources_of(os.path.abspath(text) if is_folder else text)  # noqa: PTH100 - it keeps links
+    except FarmError:
+        return []
+    if path.is_dir() and not is_folder and not any(it.module == text for it in found):
+        return []  # a folder of tests or of other projects
+    return [it for source in found for it in _of_source(source, options)]
+
+
+def own_packages(options: Options | None = None) -> dict[str, str]:
+    """Return the selection for each package of the project, by the name that `fuzz run` takes."""
+    root = user_code.project_root()
+    if not any((root / it).is_file() for it in ("pyproject.toml", "setup.py", "setup.cfg")):
+        return {}
+    found = packages.sources_of(None)
+    # Next to a package, a loose file is usually a script.
+    found = [it for it in found if it.top.is_dir()] or found
+    return {it.module: text for it in found for text in _of_source(it, options or {})}
+
+
+def _of_source(source: packages.Source, options: Options) -> list[str]:
+    usual, folder = locating.search_folders(), str(source.top.parent)
+    module = locating.find(source.module, (folder, *usual))
+    if module is None:
+        return []
+    expected = locating.find(source.module, usual)
+    is_usual = expected is not None and (expected.file, expected.locations) == (
+        module.file,
+        module.locations,
+    )
+    folders = {} if is_usual else {FOLDER: [user_code.portable(source.top.parent)]}
+    return [_selection(source.module, options, folders)]
+
+
+def _selection(module: str, options: Options, more: dict[str, list[str]]) -> str:
+    if option := next((it for it in _OF_FUNCTIONS if options.get(it)), None):
+        raise FarmError(f"--{option} applies to one function: name it, as in {module}:FUNCTION")
+    kept = {key: exception_names(key, options.get(key, ())) for key in ("allow", "only-allow")}
+    return f"pyfunction:{WHOLE}@name://{user_code.with_options(module, kept | more)}"

@@ -1,0 +1,152 @@
+"""Imports the public modules of a package, and lists the callables that they offer."""
+
+from __future__ import annotations
+
+import dataclasses
+import enum
+import functools
+import importlib
+import inspect
+import pkgutil
+import re
+import sys
+import types
+from collections.abc import Iterator, Sequence
+from typing import Any, Final
+
+from fuzzfarm.targets.frontends.pyfunction.programs.operators import SPECIAL
+from fuzzfarm.targets.frontends.pyfunction.programs.program import CALL, GET, METHOD, SET
+from fuzzfarm.targets.support.errors import one_line
+from fuzzfarm.targets.toolkit.references import import_module
+
+MOST_MODULES: Final = 400
+_NO_API: Final = re.compile(
+    r"_.*|tests?|test_\w+|\w+_tests?|testing|conftest|setup|migrations|examples?|demos?|docs?|"
+    r"benchmarks?|scripts?|bin|vendor(ed)?|extern|third_?party|cli|main|cmdline|manage|[aw]sgi"
+)
+"""The names of modules that are no part of a public interface, or that act when imported."""
+_TESTS: Final = re.compile(r"(^|\.)(tests?|test_\w+|\w+_tests?|conftest|__main__)(\.|$)")
+
+
+@dataclasses.dataclass(frozen=True, slots=True, eq=False)
+class Member:
+    """A function, constructor, method or property."""
+
+    kind: str
+    """The kind of step that calls it."""
+    name: str
+    function: Any
+    owner: type | None = None
+    is_exported: bool = False
+    """Whether the package's top level or an `__all__` offers the function or its class."""
+
+    @property
+    def key(self) -> str:
+        """The same as `Step.key`."""
+        return f"{self.name}=" if self.kind == SET else self.name
+
+
+class Api:
+    """The public callables of the modules `own` at or below `root`, with their shortest names."""
+
+    def __init__(self, root: str, own: Sequence[str], *, is_whole: bool) -> None:
+        """Import the root, or raise FarmError. With `is_whole`, import its submodules, too."""
+        self._prefixes = tuple(f"{name}." for name in own)
+        self.unimportable: dict[str, str] = {}
+        """The error of each public module that cannot be imported."""
+        self.modules = [import_module(root, root)]
+        for module in self.modules if is_whole else ():
+            self.modules += self._submodules(module)
+        self._root = root
+        self.names: dict[int, str] = {}
+        """The name of each public function and class, by its `id`."""
+        self.members: dict[str, Member] = {}
+        for module in self.modules:
+            self._add_module(module)
+
+    def is_own(self, thing: object) -> bool:
+        """Return whether the code under test, apart from its tests, defines a function or class."""
+        module = getattr(thing, "__module__", None)
+        return isinstance(module, str) and self.is_own_module(module)
+
+    def is_own_module(self, name: str) -> bool:
+        """Return whether a module belongs to the code under test, and not to its tests."""
+        return _is_own(name, self._prefixes)
+
+    def name_of(self, thing: Any) -> str | None:
+        """Return a name by which a function or class can be imported, or None."""
+        if id(thing) in self.names:
+            return self.names[id(thing)]
+        qualname = getattr(thing, "__qualname__", None)
+        if not (self.is_own(thing) and isinstance(qualname, str)):
+            return None
+        found: Any = sys.modules.get(thing.__module__)
+        for part in qualname.split("."):
+            found = getattr(found, part, None)
+        return f"{thing.__module__}:{qualname}" if found is thing else None
+
+    def add(self, name: str, thing: Any, *, is_exported: bool = False) -> None:
+        """Add a function, or a class with its methods and properties, unless it is known."""
+        if id(thing) in self.names:
+            return
+        self.names[id(thing)] = name
+        is_class = isinstance(thing, type)
+        if not (is_class and (issubclass(thing, enum.Enum) or inspect.isabstract(thing))):
+            self.members[name] = Member(CALL, name, thing, None, is_exported)
+        for kind, attribute, function in self._of_class(thing) if is_class else ():
+            member = Member(kind, f"{name}.{attribute}", function, thing, is_exported)
+            self.members[member.key] = member
+
+    def _submodules(self, package: types.ModuleType) -> Iterator[types.ModuleType]:
+        for found in pkgutil.iter_modules(getattr(package, "__path__", ())):
+            name = f"{package.__name__}.{found.name}"
+            if _NO_API.fullmatch(found.name) or len(self.modules) >= MOST_MODULES:
+                continue
+            try:
+                yield importlib.import_module(name)
+            except (Exception, SystemExit) as error:  # it may need an optional package
+                self.unimportable[name] = f"{type(error).__name__}: {one_line(error)}"
+
+    def _add_module(self, module: types.ModuleType) -> None:
+        listed = getattr(module, "__all__", None)
+        listed = (
+            [it for it in listed if type(it) is str] if isinstance(listed, list | tuple) else []
+        )
+        is_listing = any(callable(getattr(module, it, None)) for it in listed)
+        for name in listed if is_listing else [it for it in vars(module) if it[:1] != "_"]:
+            thing = getattr(module, name, None)
+            is_root = module.__name__ == self._root
+            # A module that merely imports a helper from a private one does not offer it.
+            is_offered = is_root or is_listing or hasattr(module, "__path__")
+            is_offered = is_offered or getattr(thing, "__module__", None) == module.__name__
+            if is_offered and self.is_own(thing) and _is_callable(thing):
+                self.add(f"{module.__name__}:{name}", thing, is_exported=is_root or is_listing)
+
+    def _of_class(self, owner: type) -> Iterator[tuple[str, str, Any]]:
+        for attribute in dir(owner):
+            definer = next((it for it in owner.__mro__ if attribute in vars(it)), None)
+            if not self.is_own(definer) or (attribute[:1] == "_" and attribute not in SPECIAL):
+                continue
+            found = vars(definer)[attribute]
+            if isinstance(found, staticmethod | classmethod):
+                yield CALL, attribute, getattr(owner, attribute)
+            elif isinstance(found, property):
+                yield GET, attribute, found.fget
+                yield from [(SET, attribute, found.fset)] if found.fset else ()
+            elif isinstance(found, functools.cached_property):
+                yield GET, attribute, found.func
+            elif inspect.isroutine(found) and callable(found):
+                yield METHOD, attribute, found
+
+
+@functools.cache
+def _is_own(module: str, prefixes: tuple[str, ...]) -> bool:
+    prefix = next((it for it in prefixes if f"{module}.".startswith(it)), None)
+    return prefix is not None and not _TESTS.search(module[len(prefix) :])
+
+
+def _is_callable(thing: object) -> bool:
+    if isinstance(thing, type):
+        is_protocol = getattr(thing, "_is_protocol", False) or hasattr(thing, "__required_keys__")
+        return not (is_protocol or issubclass(thing, BaseException | type))
+    return inspect.isroutine(thing) and not inspect.ismethod(thing)

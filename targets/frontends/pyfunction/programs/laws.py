@@ -1,0 +1,206 @@
+"""The properties that a program can check, each as further steps and one comparison."""
+
+from __future__ import annotations
+
+import copy
+import functools
+import pickle
+from collections.abc import Callable, Sequence
+from typing import Any, Final, NamedTuple
+
+from fuzzfarm.targets.frontends.pyfunction.programs.program import (
+    CALL,
+    GET,
+    MAKE,
+    METHOD,
+    REF,
+    Law,
+    Step,
+    Value,
+)
+
+ROUND_TRIP, REWRITE, INVERSE, REREAD = "round-trip", "rewrite", "inverse", "reread"
+IDEMPOTENCE, COMMUTATIVITY, ASSOCIATIVITY = "idempotence", "commutativity", "associativity"
+CONTENTS, RESULT = "contents", "result"
+EQUALITY, EQUAL_HASHES = "equality", "equal-hashes"
+OF_OBJECTS: Final = {
+    "copy": ("copy.copy({0})", "{0}"),
+    "deepcopy": ("copy.deepcopy({0})", "{0}"),
+    "pickle": ("pickle.loads(pickle.dumps({0}))", "{0}"),
+    "copied-text": ("str(copy.deepcopy({0}))", "str({0})"),
+    "pickled-text": ("str(pickle.loads(pickle.dumps({0})))", "str({0})"),
+    "hash": ("hash(copy.deepcopy({0}))", "hash({0})"),
+    "len": ("len({0})", "len([item for item in {0}])"),
+    "in": ("[item for item in list({0}) if item not in {0}]", "[]"),
+    "reversed": ("list(reversed({0}))", "list({0})[::-1]"),
+    "indexes": ("[{0}[index] for index in range(len({0}))]", "list({0})"),
+}
+"""The two sides of each property that needs only one object."""
+ITERATING: Final = ("len", "in", "reversed", "indexes")
+MISFITS: Final = (LookupError, TypeError, ValueError)
+_OF_PAIRS: Final = {
+    EQUALITY: ("({0} == {1}, {0} != {1})", "({1} == {0}, not {0} == {1})"),
+    EQUAL_HASHES: ("{0} != {1} or hash({0}) == hash({1})", "True"),
+}
+_TITLES: Final = {
+    "copy": "a copy of {0} equals the original",
+    "deepcopy": "a deep copy of {0} equals the original",
+    "pickle": "{0} survives pickling",
+    "copied-text": "a deep copy of {0} has the same text",
+    "pickled-text": "{0} has the same text after pickling",
+    "hash": "a copy of {0} has the same hash",
+    "len": "the length of {0} is the number of its items",
+    "in": "{0} contains each of its items",
+    "reversed": "reversing {0} gives its items backwards",
+    "indexes": "indexing {0} gives its items",
+    EQUALITY: "== is symmetric, and != is its opposite, for {0}",
+    EQUAL_HASHES: "equal objects have equal hashes, for {0}",
+    ROUND_TRIP: "{2} restores a value from {1}",
+    REWRITE: "{2} reads what {1} wrote, and it is written alike",
+    INVERSE: "{1} undoes {0}",
+    REREAD: "{0} reads back its result from {1}",
+    IDEMPOTENCE: "{0} leaves its own result unchanged",
+    COMMUTATIVITY: "{0} is commutative",
+    ASSOCIATIVITY: "{0} is associative",
+    CONTENTS: "{0} changes the items as {1} does",
+    RESULT: "{0} returns what {1} returns",
+}
+_NAMES: Final = {"copy": copy, "pickle": pickle}
+
+
+class Claim(NamedTuple):
+    """All steps of a program with a law, and the two expressions that must then be equal."""
+
+    steps: Sequence[Step]
+    strict_from: int
+    """The index of the first step that must not reject its input."""
+    operands: Sequence[Value]
+    sides: tuple[str, str] = ("{0}", "{1}")
+    instance: int | None = None
+    """The step whose result must be of the law's class."""
+
+
+def title(law: Law) -> str:
+    """Return the property as a sentence without a capital letter."""
+    return _TITLES[law.kind].format(*map(short, (law.subject, *law.partners)))
+
+
+def label(law: Law) -> str:
+    """Return the name by which the settings reject a property."""
+    return " ".join((law.kind, *map(short, (law.subject, *law.partners))))
+
+
+def short(name: str) -> str:
+    """Return the name of a callable without its module, and without a mark for its kind."""
+    return name.rpartition(":")[2].removesuffix("?")
+
+
+@functools.cache
+def evaluator(sides: tuple[str, str]) -> Callable[..., tuple[Any, Any]]:
+    """Return a function of the operands that computes both sides."""
+    source = f"lambda a, b=None: ({sides[0]}, {sides[1]})".format("a", "b")
+    compute: Callable[..., tuple[Any, Any]] = eval(source, {"__name__": __name__, **_NAMES})
+    return compute
+
+
+def claim_of(steps: Sequence[Step], law: Law) -> Claim:
+    """Return the claim of a law. Raise one of `MISFITS` if it does not fit the steps."""
+    end = len(steps)
+    if law.kind in OF_OBJECTS or law.kind in (ROUND_TRIP, REWRITE):
+        index = end - 1 if law.is_of_result else int(steps[-1].arguments[0][1])
+        if law.kind in OF_OBJECTS:
+            return Claim(steps, end, [[REF, index]], OF_OBJECTS[law.kind], index)
+        return _of_writer(steps, law, index)
+    if law.kind in _OF_PAIRS:
+        return Claim(steps, end, steps[-1].arguments[:2], _OF_PAIRS[law.kind])
+    if steps[-1].name != law.subject:
+        raise LookupError(law.subject)
+    return _OF_CALLS[law.kind](steps, law)
+
+
+def _applied(name: str, value: Value, keywords: Sequence[tuple[str, Value]] = ()) -> Step:
+    """Return the step that passes a value to a partner. A name with `.` in front is a member."""
+    kind = CALL if not name.startswith(".") else GET if name.endswith("?") else METHOD
+    return Step(kind, name.strip(".?"), [value], dict(keywords))
+
+
+def _of_writer(steps: Sequence[Step], law: Law, index: int) -> Claim:
+    """Return the claim that an object survives being written and read.
+
+    If the last step is the writer, its further arguments are used.
+    """
+    writer, reader = law.partners
+    write = _applied(writer, [REF, index])
+    if steps[-1].name == write.name:
+        write, index, steps = steps[-1], steps[-1].arguments[0][1], steps[:-1]
+    end = len(steps)
+    more = [write, _applied(reader, [REF, end])]
+    if law.kind == ROUND_TRIP:
+        return Claim([*steps, *more], end + 1, [[REF, end + 1], [REF, index]], instance=index)
+    more.append(write.with_slot(0, [REF, end + 1]))
+    return Claim([*steps, *more], end + 1, [[REF, end + 2], [REF, end]], instance=index)
+
+
+def _inverse(steps: Sequence[Step], law: Law) -> Claim:
+    last, end = steps[-1], len(steps)
+    if len(last.arguments) != 1 or last.keywords:
+        raise LookupError("an option may change what the inverse has to do")
+    back = _applied(law.partners[0], [REF, end - 1])
+    if law.kind == INVERSE:
+        return Claim([*steps, back], end, [[REF, end], last.arguments[0]])
+    again = last.with_slot(0, [REF, end])
+    return Claim([*steps, back, again], end, [[REF, end + 1], [REF, end - 1]])
+
+
+def _idempotence(steps: Sequence[Step], _law: Law) -> Claim:
+    last, end = steps[-1], len(steps)
+    # A method without arguments is applied to its result, and another one to its first argument.
+    slot = int(last.kind == METHOD and len(last.arguments) > 1)
+    _ = last.arguments[slot]
+    return Claim([*steps, last.with_slot(slot, [REF, end - 1])], end, [[REF, end], [REF, end - 1]])
+
+
+def _operator(steps: Sequence[Step], law: Law) -> Claim:
+    last, end = steps[-1], len(steps)
+    left, right = last.arguments
+    if right[0] != REF:
+        raise LookupError("the operands are of different types")
+
+    def applied(*operands: Value) -> Step:
+        return last._replace(arguments=operands)
+
+    if law.kind == COMMUTATIVITY:
+        return Claim([*steps, applied(right, left)], end + 1, [[REF, end - 1], [REF, end]])
+    more = [applied([REF, end - 1], right), applied(right, right), applied(left, [REF, end + 1])]
+    return Claim([*steps, *more], end + 3, [[REF, end], [REF, end + 2]])
+
+
+def _model(steps: Sequence[Step], law: Law) -> Claim:
+    """Return the claim that a call does to an object what it does to a standard container."""
+    *earlier, last = steps
+    end, model = len(earlier), law.partners[0]
+    modelled = last.with_slot(0, [REF, end])._replace(name=f"{model}.{last.attribute}")
+    all_steps = [*earlier, Step(CALL, model, last.arguments[:1]), modelled, last]
+    plain = short(model)
+    if law.kind == CONTENTS:
+        sides = (f"{plain}({{0}})", "{1}")
+        return Claim(all_steps, end + 2, [last.arguments[0], [REF, end]], sides)
+    is_slice = any(type(it) is list and it[:2] == [MAKE, "builtins:slice"] for it in last.arguments)
+    is_container = is_slice or last.attribute in _MAKING_CONTAINERS
+    sides = (f"{plain}({{0}})" if is_container else "{0}", "{1}")
+    return Claim(all_steps, end + 2, [[REF, end + 2], [REF, end + 1]], sides)
+
+
+_MAKING_CONTAINERS: Final = frozenset((
+    "__add__", "__mul__", "__or__", "__and__", "__sub__", "__xor__", "copy", "union",
+    "intersection", "difference", "symmetric_difference",
+))  # fmt: skip
+_OF_CALLS: Final[dict[str, Callable[[Sequence[Step], Law], Claim]]] = {
+    INVERSE: _inverse,
+    REREAD: _inverse,
+    IDEMPOTENCE: _idempotence,
+    COMMUTATIVITY: _operator,
+    ASSOCIATIVITY: _operator,
+    CONTENTS: _model,
+    RESULT: _model,
+}

@@ -1,0 +1,247 @@
+"""Runs a program, and distinguishes deliberate rejections from bugs and broken properties."""
+
+from __future__ import annotations
+
+import contextlib
+import functools
+import inspect
+import itertools
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from typing import Any, Final, NamedTuple
+
+from fuzzfarm.targets.frontends.pyfunction import callee, rejections
+from fuzzfarm.targets.frontends.pyfunction.names import Name
+from fuzzfarm.targets.frontends.pyfunction.programs import laws
+from fuzzfarm.targets.frontends.pyfunction.programs.operators import OPERATORS
+from fuzzfarm.targets.frontends.pyfunction.programs.program import (
+    CALL,
+    GET,
+    METHOD,
+    Law,
+    Program,
+    Step,
+)
+from fuzzfarm.targets.frontends.pyfunction.programs.values import Builder
+from fuzzfarm.targets.frontends.pyfunction.rejections import Rejections
+from fuzzfarm.targets.frontends.pyfunction.settings import TABLE, FunctionSettings
+from fuzzfarm.targets.frontends.pyfunction.source_code import raised
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit.oracles import Violation, shown
+from fuzzfarm.targets.toolkit.remarks import Rejection
+
+MOST_ITEMS: Final = 200
+"""The number of items that are taken from an iterator, which may be endless."""
+MOST_COMPARED: Final = 2000
+"""The length above which no property of a container is checked, as it may be a huge range."""
+_CHECKERS: Final = ("typeguard", "beartype")
+_PLAIN: Final = frozenset((type(None), bool, int, float, str, bytes, tuple, list, dict))
+
+Oracle = Callable[[Sequence[Any]], None]
+"""A function that takes the arguments, makes the call itself, and applies further checks."""
+
+
+class Member(NamedTuple):
+    """The callable of a step, as far as the rules for rejections need it."""
+
+    name: Name
+    function: Any
+    owner: Any
+
+
+class Runner:
+    """A runner of programs, which keeps the facts about the latest run."""
+
+    def __init__(self, settings: FunctionSettings, oracles: Mapping[str, Oracle]) -> None:
+        """Raise FarmError if the settings allow an exception class that does not exist."""
+        self._settings, self._oracles = settings, oracles
+        self.builder = Builder((*settings.own, settings.module))
+        self._prefixes = tuple(f"{name}." for name in settings.own)
+        self.rules = functools.cache(self._rules)
+        """Return the rules for the errors of the callable with a name."""
+        self.steps: Sequence[Step] = ()
+        """The steps of the latest run, including those of its law."""
+        self.results: list[Any] = []
+        """The results of the steps that have returned."""
+        self.rejection: Rejection | None = None
+        self.has_finished = False
+        """Whether all steps have returned, and any law has held."""
+        self.missing = ""
+        """The reason why the program does not fit the code, if it uses a name that is gone."""
+        self.lazy: dict[str, str] = {}
+        self.program: Program | None = None
+        self.rejected_as: Sequence[str] = ()
+        """The names of the class and the base classes of the latest deliberate error."""
+        self.forbidden: set[str] = set()
+        """The names of the callables at which a program ends."""
+
+    def forget(self) -> None:
+        """Forget the latest program, so that it is plain whether the next input is one."""
+        self.program = None
+
+    def current(self) -> Step | None:
+        """Return the step that is running, or that has ended the latest run."""
+        return next(iter(self.steps[len(self.results) :]), None)
+
+    def run(self, program: Program) -> None:
+        """Run the steps until one is rejected. Raise the error of a bug, or a Violation."""
+        self.program, self.steps, self.results = program, program.steps, []
+        self.rejection, self.has_finished, self.missing = None, False, ""
+        try:
+            if (law := program.law) is None or laws.label(law) in self._settings.false_properties:
+                self.has_finished = self._perform(program.steps)
+            else:
+                self.has_finished = self._check(program.steps, law)
+        finally:
+            self._close()
+
+    def _perform(self, steps: Sequence[Step]) -> bool:
+        """Run the steps that have no result yet, and return whether all of them return."""
+        self.steps, results, build = steps, self.results, self.builder.build
+        for step in steps[len(results) :]:
+            if step.name in self.forbidden:
+                return False
+            try:
+                arguments = [build(it, results) for it in step.arguments]
+                keywords = {key: build(it, results) for key, it in step.keywords.items()}
+                function = self._function(step, arguments)
+            except Exception as error:  # a mutant need not be valid
+                self.missing = str(error) if type(error) is LookupError else ""
+                return False
+            if step.name in self._oracles:
+                self._oracles[step.name](arguments)
+                results.append(None)
+            else:
+                self._call(step, function, arguments, keywords)
+            if self.rejection is not None:
+                return False
+        return True
+
+    def _function(self, step: Step, arguments: list[Any]) -> Any:
+        """Return the function of a step, and adapt its arguments to that function."""
+        if step.kind == CALL:
+            return self.builder.resolve(step.name)
+        attribute = step.attribute
+        if step.kind != METHOD:
+            arguments.insert(1, attribute)
+            return getattr if step.kind == GET else setattr
+        if attribute in OPERATORS and hasattr(type(arguments[0]), attribute):
+            return OPERATORS[attribute][0]
+        return getattr(arguments.pop(0), attribute)
+
+    def _call(self, step: Step, function: Any, arguments: list[Any], keywords: Any) -> None:
+        try:
+            result = function(*arguments, **keywords)
+            if type(result) not in _PLAIN and not isinstance(function, type):
+                result = self._completed(step, result)
+        except (Exception, SystemExit) as error:  # everything else is raised again
+            self.rejection = self._verdict(step, error)
+            if self.rejection is None:
+                raise
+            self.rejected_as = _names_of(type(error))
+        else:
+            self.results.append(result)
+
+    def _completed(self, step: Step, result: Any) -> Any:
+        is_own = f"{type(result).__module__}.".startswith(self._prefixes)
+        if is_own and step.attribute != "__iter__" and not inspect.isawaitable(result):
+            return result  # a stream or a parser has methods for further steps
+        laziness, result = callee.completed(result, MOST_ITEMS)
+        if laziness:
+            self.lazy[step.name] = laziness
+        return result
+
+    def _verdict(self, step: Step, error: BaseException) -> Rejection | None:
+        if isinstance(error, FarmError):
+            return None
+        if not any(self.own_frames(error)) and not isinstance(error, SystemError):
+            return rejections.rejection_of(error, rejections.NATIVE)
+        if type(error).__module__.startswith(_CHECKERS) and len({*self.own_frames(error)}) < 2:
+            return rejections.rejection_of(error, rejections.DEPENDENCY)  # of the caller's argument
+        rules = self.rules(step.name)
+        found = rules.verdict(error)
+        if found is None and isinstance(error, rules.conventional):
+            return rejections.rejection_of(error, rejections.DOCUMENTED)
+        return found
+
+    def own_frames(self, error: BaseException) -> Iterator[Any]:
+        """Yield the frames of the code under test that an error has passed, outermost first."""
+        frames = rejections.frames_of(error)
+        return (
+            it for it in frames if f"{it.f_globals.get('__name__')}.".startswith(self._prefixes)
+        )
+
+    def _rules(self, name: str) -> Rejections:
+        module, _, qualname = name.partition(":")
+        function = owner = None
+        with contextlib.suppress(LookupError):  # an attribute may exist only in instances
+            if "." in qualname:
+                owner = self.builder.resolve(name.rpartition(".")[0])
+            function = self.builder.resolve(name)
+        member = Member(Name(module, qualname), function, owner)
+        settings = self._settings
+        return Rejections(member, settings.own, settings.allow, settings.only_allow)
+
+    def _check(self, steps: Sequence[Step], law: Law) -> bool:
+        """Return whether a law applies and holds. Raise Violation if it applies and does not."""
+        if not self._perform(steps[:-1]):
+            return False
+        try:
+            claim = laws.claim_of(steps, law)
+        except laws.MISFITS:
+            return False
+        if not self._perform(claim.steps[: claim.strict_from]) or not self._fits(claim, law):
+            return False
+        if not self._perform(claim.steps):
+            if self.rejection is None or self.rejection.rule == rejections.ALLOWED:
+                return False
+            key = f"rejects with {self.rejection.exception.rpartition('.')[2]}"
+            raise _violation(law, key, actual=raised(self.rejection))
+        try:
+            operands = [self.builder.build(it, self.results) for it in claim.operands]
+            actual, expected = laws.evaluator(claim.sides)(*operands)
+            is_equal = bool(actual == expected) or _is_alike(actual, expected)
+        except Exception as error:
+            if any(self.own_frames(error)) and not self._verdict(steps[-1], error):
+                raise
+            outcome = raised(rejections.rejection_of(error, rejections.RAISED))
+            raise _violation(law, f"raises {type(error).__name__}", actual=outcome) from None
+        if not is_equal:
+            raise _violation(law, "differs", expected=expected, actual=actual)
+        return True
+
+    def _fits(self, claim: laws.Claim, law: Law) -> bool:
+        if claim.instance is None:
+            return True
+        thing = self.results[claim.instance]
+        try:
+            is_huge = hasattr(thing, "__len__") and len(thing) > MOST_COMPARED
+            if not is_huge and law.kind in laws.ITERATING:
+                is_huge = len(list(itertools.islice(thing, MOST_COMPARED + 1))) > MOST_COMPARED
+            return type(thing) is self.builder.resolve(law.subject) and not is_huge
+        except Exception:  # a program without the law reports such an error, if it is a bug
+            return False
+
+    def _close(self) -> None:
+        """Leave the context managers, whose constructors may have changed global state."""
+        for result in self.results[::-1]:
+            if type(result) not in _PLAIN and hasattr(type(result), "__exit__"):
+                with contextlib.suppress(Exception):
+                    result.__exit__(None, None, None)
+
+
+def _names_of(kind: type) -> list[str]:
+    return [it.__name__ for it in kind.__mro__]
+
+
+def _is_alike(actual: object, expected: object) -> bool:
+    """Return whether two unequal values differ only because NaN does not equal itself."""
+    text = shown(actual)
+    return "nan" in text.lower() and text == shown(expected)
+
+
+def _violation(law: Law, how: str, **values: Any) -> Violation:
+    label = laws.label(law)
+    error = Violation(f"it is not true that {laws.title(law)}", key=f"{label} {how}", **values)
+    advice = f'if it need not hold, set false-properties = ["{label}"] under [{TABLE}]'
+    error.args = (f"{error}\n  the property {law.evidence}\n  {advice}",)
+    return error

@@ -1,0 +1,164 @@
+"""Makes a failing program short, and moves its values back to those that the tests pass."""
+
+from __future__ import annotations
+
+import contextlib
+import math
+from collections.abc import Callable, Iterator, Sequence
+from typing import Any, Final
+
+from fuzzfarm.targets.frontends.pyfunction.programs.program import (
+    BYTES,
+    CALL,
+    DICT,
+    FILE,
+    MAKE,
+    REF,
+    SEQUENCES,
+    Path,
+    Program,
+    Step,
+    Value,
+    dumps,
+    encoded,
+    references,
+    tag_of,
+)
+
+READABLE: Final = 20
+"""The size in bytes up to which a value of the tests is better than a shorter one."""
+ROUNDS: Final = 4
+
+
+class Shrinker:
+    """A reduction. `accepts` tries a program, and `usual` gives a position's recorded values."""
+
+    def __init__(
+        self,
+        program: Program,
+        accepts: Callable[[Program], bool],
+        usual: Callable[[Program, Path], Sequence[Value]],
+    ) -> None:
+        self.best, self._accepts, self._usual = program, accepts, usual
+        self._tried: set[bytes] = set()
+
+    def run(self) -> None:
+        """Reduce the program until nothing changes. An error of `accepts` ends this early."""
+        for _ in range(ROUNDS):
+            before = self.best
+            self._steps()
+            self._options()
+            self._values()
+            if self.best is before:
+                return
+
+    def _try(self, program: Program) -> bool:
+        program = self.best._replace(steps=program.steps)
+        if (data := dumps(program)) in self._tried:
+            return False
+        self._tried.add(data)
+        is_accepted = self._accepts(program)
+        self.best = program if is_accepted else self.best
+        return is_accepted
+
+    def _steps(self) -> None:
+        for index in reversed(range(len(self.best.steps))):
+            steps = self.best.steps
+            if index >= len(steps) or len(steps) == 1:
+                continue
+            others = [it for it in range(len(steps)) if it != index]
+            # The users of a result may do as well with the object that it came from.
+            for source in (index, *references(steps[index])[:1]):
+                moved = [_redirected(it, index, source) for it in steps]
+                with contextlib.suppress(KeyError):
+                    if self._try(Program(moved).only(others)):
+                        break
+
+    def _options(self) -> None:
+        for index in range(len(self.best.steps)):
+            for slot in reversed([slot for slot, _ in self.best.steps[index].slots()]):
+                step = self.best.steps[index]
+                if slot != 0 or step.kind == CALL:
+                    self._try(self.best.with_step(index, step.without_slot(slot)))
+
+    def _values(self) -> None:
+        waiting: list[Path] = [
+            (at, slot) for at, it in enumerate(self.best.steps) for slot, _ in it.slots()
+        ]
+        for path in waiting:
+            if tag_of(self.best.at(path)) == REF or self._is_usual(path):
+                continue
+            self._reduce(path)
+            value = self.best.at(path)
+            first = (
+                2 if tag_of(value) == MAKE else 1 if tag_of(value) in (*SEQUENCES, DICT) else None
+            )
+            waiting += [(*path, at) for at in range(first, len(value))] if first else []
+
+    def _put(self, path: Path, value: Value) -> bool:
+        return self._try(self.best.with_value(path, value))
+
+    def _is_usual(self, path: Path) -> bool:
+        """Return whether a value is a short one of the tests, after trying to make it one."""
+        value = encoded(self.best.at(path))
+        usual = sorted(
+            ((encoded(it), it) for it in self._usual(self.best, path)), key=lambda it: len(it[0])
+        )
+        short = [it for it in usual if len(it[0]) <= READABLE]
+        if any(text == value for text, _ in short):
+            return True
+        telling = sorted(short, key=lambda it: not it[1] or len(it[0]) < 3)
+        return any(self._put(path, it) for _, it in telling[:2])
+
+    def _reduce(self, path: Path) -> None:
+        value = self.best.at(path)
+        tag = tag_of(value)
+        if type(value) in (int, float):
+            while any(self._put(path, it) for it in _simpler(self.best.at(path))):
+                pass
+        elif type(value) is str:
+            self._text(value, lambda it: self._put(path, it))
+        elif tag in (BYTES, FILE) and value[-1]:
+            self._text(value[-1], lambda it: self._put(path, [*value[:-1], it]))
+        elif tag in (*SEQUENCES, DICT):
+            width = 1 + (tag == DICT)
+            items = [value[at : at + width] for at in range(1, len(value), width)]
+            _without_parts(
+                items, lambda kept: self._put(path, [tag, *(it for item in kept for it in item)])
+            )
+
+    def _text(self, text: str, put: Callable[[str], bool]) -> None:
+        lines = _without_parts(text.splitlines(keepends=True), lambda it: put("".join(it)))
+        text = "".join(_without_parts([*"".join(lines)], lambda it: put("".join(it))))
+        for odd in sorted({it for it in text if not (it.isascii() and it.isprintable())})[:8]:
+            plain = (text.replace(odd, it) for it in "a1 ")
+            text = next((it for it in plain if put(it)), text)
+
+
+def _redirected(step: Step, old: int, new: int) -> Step:
+    return step.renumbered(lambda index: new if index == old else index)
+
+
+def _without_parts(items: list[Any], accepts: Callable[[list[Any]], bool]) -> list[Any]:
+    """Return the items that remain after deleting runs of them, the long ones first."""
+    size = len(items)
+    while size:
+        at = len(items) - size
+        while at > -size and items:
+            kept = items[: max(at, 0)] + items[at + size :]
+            items = kept if len(kept) < len(items) and accepts(kept) else items
+            at -= size if size > 3 else 1
+        size = size // 2 if size > 4 else size - 1
+    return items
+
+
+def _simpler(number: float) -> Iterator[float]:
+    kind = type(number)
+    if kind is float and not math.isfinite(number):
+        yield from (1.0, 0.0, -1.0)
+        return
+    smaller = (1, 0, 2, -1, abs(number), round(number), number // 1000, number // 10, number // 2)
+    order = (abs(number), number < 0)
+    for it in map(kind, smaller):
+        if (abs(it), it < 0) < order or (it == 1 and number % 1):
+            yield it

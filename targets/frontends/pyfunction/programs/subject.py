@@ -1,0 +1,104 @@
+"""The code under test of a check whose inputs are programs."""
+
+from __future__ import annotations
+
+import inspect
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Any, Final
+
+from fuzzfarm.targets.frontends.pyfunction import names
+from fuzzfarm.targets.frontends.pyfunction.contents import Content, Form
+from fuzzfarm.targets.frontends.pyfunction.programs import source
+from fuzzfarm.targets.frontends.pyfunction.programs.api import Api, Member
+from fuzzfarm.targets.frontends.pyfunction.programs.program import CALL, METHOD, loads
+from fuzzfarm.targets.frontends.pyfunction.programs.running import Runner
+from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
+from fuzzfarm.targets.frontends.pyfunction.source_code import Code
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit import notes, remarks
+
+if TYPE_CHECKING:
+    from fuzzfarm.targets.frontends.pyfunction.calling import Prepared
+
+DAMAGED: Final = "the input is not a complete program"
+_FORMS: Final[dict[type, Form]] = {str: Form.TEXT, bytes: Form.BYTES}
+
+
+class Calls:
+    """A package, a class or a function, with the callables whose failures count."""
+
+    def __init__(self, settings: FunctionSettings, prepared: Prepared) -> None:
+        """Import the code. Raise FarmError if that fails, or if it has nothing to call."""
+        self.settings, self._prepared = settings, prepared
+        self.api = Api(settings.module, settings.own, is_whole=settings.is_package)
+        self.is_single = not (settings.is_package or settings.methods)
+        self.patterns_to_skip = [it for text in settings.skip for it in (text, f"{text}.*")]
+        self.targets: Sequence[Member] = self._targets()
+        self.signature: Any = None
+        """For a function with an oracle, a stand-in with the parameters that the oracle takes."""
+        oracles = {}
+        if settings.inverse or settings.same_as:
+            self.targets = [Member(CALL, prepared.name.unpinned, prepared.function.callee.function)]
+            self.signature, oracles = self._flattened(), {self.targets[0].name: self._with_oracle}
+        self.runner = Runner(settings, oracles)
+        if not settings.is_package:
+            self.runner.rules(self.targets[0].name)  # a misspelled --allow is reported at once
+
+    def _targets(self) -> list[Member]:
+        settings, api = self.settings, self.api
+        if settings.is_package:
+            if not api.members:
+                raise FarmError(
+                    f"{settings.module} has no public function or class: name one as MODULE:NAME"
+                )
+            return [*api.members.values()]
+        owner, thing = names.resolve(self._prepared.name)
+        is_member = isinstance(owner, type) and not isinstance(thing, type)
+        path, _, attribute = settings.qualname.rpartition(".")
+        top = owner if is_member else thing
+        api.add(f"{settings.module}:{path if is_member else settings.qualname}", top)
+        name = api.names[id(top)]
+        if settings.methods:
+            if not isinstance(thing, type):
+                raise FarmError(f"{name} is not a class: fuzz it with `fuzz run {name}`")
+            return [it for it in api.members.values() if top in (it.owner, it.function)]
+        if not is_member:
+            return [api.members.get(name) or Member(CALL, name, thing)]
+        is_bound = inspect.ismethod(thing) or isinstance(
+            inspect.getattr_static(owner, attribute), staticmethod
+        )
+        key = f"{name}.{attribute}"
+        member = api.members.setdefault(
+            key, Member(CALL if is_bound else METHOD, key, thing, owner)
+        )
+        return [member, *([api.members[name]] if name in api.members and not is_bound else [])]
+
+    def _flattened(self) -> Any:
+        def stand_in() -> None: ...
+
+        plan, kind = self._prepared.function.plan, inspect.Parameter.POSITIONAL_ONLY
+        declared = [
+            inspect.Parameter(f"{it.name}{at}", kind, annotation=it.hint)
+            for at, it in enumerate(plan.parameters)
+        ]
+        vars(stand_in)["__signature__"] = inspect.Signature(declared)
+        return stand_in
+
+    def _with_oracle(self, arguments: Sequence[Any]) -> None:
+        parameters = self._prepared.function.plan.parameters
+        if len(arguments) == len(parameters):
+            values = (
+                Content(_FORMS[type(it)], it) if type(it) in _FORMS else it for it in arguments
+            )
+            self._prepared.run(dict(zip(parameters, values, strict=True)))
+
+    def check(self, data: bytes) -> None:
+        """Run a stored program. Raise the error of a bug, or a Violation."""
+        program = loads(data)
+        if notes.is_recording() and self.signature is None:
+            for line in source.lines_of(data):
+                notes.note("call", Code(line))
+        if program is not None:
+            self.runner.run(program)
+        if notes.is_recording() and (program is None or self.runner.missing):
+            remarks.untested(self.runner.missing if program else DAMAGED)

@@ -1,0 +1,112 @@
+"""Builds the objects that the values of a program stand for.
+
+A value is None, a boolean, a number, a string, or one of these lists:
+
+- `["list", ITEM, ...]`, and likewise `tuple`, `set` and `frozenset`;
+- `["dict", KEY, VALUE, ...]`;
+- `["bytes", TEXT]`, with one character for each byte;
+- `["file", NAME, TEXT]`, the path of a scratch file, which does not exist if the text is null;
+- `["ref", INDEX]`, the result of an earlier step;
+- `["name", "MODULE:QUALNAME"]`, a class, function or constant;
+- `["make", "MODULE:QUALNAME", ARGUMENT, ...]`, an object of the standard library.
+"""
+
+from __future__ import annotations
+
+import functools
+import importlib
+import os
+import pathlib
+import tempfile
+from collections.abc import Sequence
+from typing import Any, Final
+
+from fuzzfarm.targets.frontends.pyfunction.programs.program import (
+    BYTES,
+    DICT,
+    FILE,
+    MAKE,
+    NAME,
+    REF,
+    Value,
+)
+
+_STANDARD: Final = {
+    "builtins": "bool bytearray bytes complex dict float frozenset int iter len list memoryview "
+    "object range repr set slice str tuple abs max min sorted sum Ellipsis str.lower str.upper "
+    "str.strip ValueError TypeError KeyError RuntimeError Exception",
+    "collections": "Counter OrderedDict defaultdict deque",
+    "datetime": "date datetime time timedelta timezone timezone.utc",
+    "decimal": "Decimal",
+    "fractions": "Fraction",
+    "io": "BytesIO StringIO BufferedReader",
+    "ipaddress": "ip_address ip_network",
+    "pathlib": "Path PurePosixPath PureWindowsPath",
+    "re": "compile",
+    "uuid": "UUID",
+    "zoneinfo": "ZoneInfo",
+}
+STANDARD: Final = frozenset(f"{key}:{it}" for key in _STANDARD for it in _STANDARD[key].split())
+"""The names outside the package that a program may use. A corpus may come from anywhere."""
+_CONTAINERS: Final[dict[str, Any]] = {it.__name__: it for it in (list, tuple, set, frozenset)}
+
+
+class Builder:
+    """A maker of arguments for programs that call the modules `own`."""
+
+    def __init__(self, own: Sequence[str]) -> None:
+        self._prefixes = tuple(f"{name}." for name in own)
+        self.resolve = functools.cache(self._resolve)
+        """Return the object with a name. Raise LookupError if it is absent or not allowed."""
+
+    def _resolve(self, name: str) -> Any:
+        module, _, qualname = name.partition(":")
+        is_own = f"{module}.".startswith(self._prefixes)
+        if not (is_own or name in STANDARD):
+            raise LookupError(f"{name} is not part of the code under test")
+        try:
+            found: Any = importlib.import_module(module)
+            for part in qualname.split("."):
+                found = getattr(found, part)
+        except (ImportError, AttributeError):
+            raise LookupError(f"{name} does not exist") from None
+        return found
+
+    def build(self, value: Value, results: Sequence[Any]) -> Any:
+        """Return a new object for a value. Raise any error if the value is not valid."""
+        if type(value) is not list:
+            return value
+        tag = value[0]
+        if tag == REF:
+            return results[value[1]]
+        if tag == BYTES:
+            return value[1].encode("latin-1")
+        if tag == NAME:
+            return self.resolve(value[1])
+        if tag == FILE:
+            return _scratch_file(*value[1:])
+        items = [it if type(it) is not list else self.build(it, results) for it in value[1:]]
+        if tag == MAKE:
+            return self.resolve(items[0])(*items[1:])
+        if tag == DICT:
+            return dict(zip(items[::2], items[1::2], strict=True))
+        return _CONTAINERS[tag](items)
+
+
+def of_bytes(data: bytes) -> Value:
+    """Return the value for bytes."""
+    return [BYTES, data.decode("latin-1")]
+
+
+@functools.cache
+def _folder(_process: int) -> pathlib.Path:
+    return pathlib.Path(tempfile.mkdtemp(prefix="fuzzfarm-input-"))
+
+
+def _scratch_file(name: str, content: str | None) -> str:
+    path = _folder(os.getpid()) / (pathlib.PurePath(name).name or "input")
+    if content is None:
+        path.unlink(missing_ok=True)
+    else:
+        path.write_bytes(content.encode("latin-1"))
+    return str(path)

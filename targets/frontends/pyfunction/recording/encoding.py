@@ -1,0 +1,151 @@
+"""Turns the objects that a test passes into the values of a program."""
+
+from __future__ import annotations
+
+import collections
+import datetime as dt
+import enum
+import functools
+import io
+import os
+import pathlib
+import re
+import tempfile
+from collections.abc import Callable, Mapping
+from typing import Any, Final
+
+from fuzzfarm.targets.frontends.pyfunction.programs.program import (
+    DICT,
+    FILE,
+    MAKE,
+    NAME,
+    SEQUENCES,
+    Value,
+)
+from fuzzfarm.targets.frontends.pyfunction.programs.values import STANDARD, of_bytes
+from fuzzfarm.targets.support.secrets.secret_detector import is_secret_file, is_secret_identifier
+
+MOST_BYTES: Final = 1 << 16
+"""The length of the longest text. A longer file is cut off."""
+MOST_ITEMS, MOST_DEPTH, LARGEST_BITS = 300, 12, 4000
+PLACEHOLDER: Final = "placeholder-0123"
+"""The text that replaces a value whose name suggests a secret."""
+
+
+class UnrecordableError(Exception):
+    """A value cannot be made again, such as a mock or a function of the test."""
+
+
+def _moment(value: dt.datetime | dt.time) -> list[Any]:
+    day = [value.year, value.month, value.day] if isinstance(value, dt.datetime) else []
+    parts = [*day, value.hour, value.minute, value.second, value.microsecond, value.tzinfo]
+    return parts if value.tzinfo else parts[: -1 if value.microsecond else -2]
+
+
+_PARTS: Final[dict[str, Callable[[Any], list[Any]]]] = {
+    "builtins:bytearray": lambda it: [bytes(it)],
+    "builtins:memoryview": lambda it: [bytes(it)],
+    "builtins:complex": lambda it: [it.real, it.imag],
+    "builtins:object": lambda _: [],
+    "builtins:range": lambda it: [it.start, it.stop, it.step],
+    "builtins:slice": lambda it: [it.start, it.stop, it.step],
+    "collections:Counter": lambda it: [dict(it)],
+    "collections:OrderedDict": lambda it: [dict(it)],
+    "collections:defaultdict": lambda it: [it.default_factory, dict(it)],
+    "collections:deque": lambda it: [list(it)],
+    "datetime:date": lambda it: [it.year, it.month, it.day],
+    "datetime:datetime": _moment,
+    "datetime:time": _moment,
+    "datetime:timedelta": lambda it: [it.days, it.seconds, it.microseconds],
+    "datetime:timezone": lambda it: [it.utcoffset(None)],
+    "decimal:Decimal": lambda it: [str(it)],
+    "fractions:Fraction": lambda it: [it.numerator, it.denominator],
+    "io:BytesIO": lambda it: [it.getvalue()],
+    "io:StringIO": lambda it: [it.getvalue()],
+    "uuid:UUID": lambda it: [str(it)],
+    "zoneinfo:ZoneInfo": lambda it: [it.key],
+}
+"""The arguments from which each class of the standard library makes an equal object."""
+
+
+def encode(thing: Any, of_package: Callable[[Any], Value | None], depth: int = 0) -> Value:
+    """Return the value for an object. Raise UnrecordableError if there is none.
+
+    `of_package` returns the value for an object of the package, and None for any other.
+    """
+    kind = type(thing)
+    if (
+        thing is None
+        or kind in (bool, float)
+        or (kind is int and thing.bit_length() < LARGEST_BITS)
+    ):
+        return thing
+    if kind in (str, bytes) and len(thing) <= MOST_BYTES:
+        return of_bytes(thing) if kind is bytes else _file(thing) or thing
+    if (own := of_package(thing)) is not None:
+        return own
+    inner = functools.partial(encode, of_package=of_package, depth=depth + 1)
+    name = f"{kind.__module__.lstrip('_').partition('.')[0]}:{kind.__qualname__}"
+    if depth > MOST_DEPTH:
+        raise UnrecordableError(name)
+    if kind is dict and len(thing) <= MOST_ITEMS:
+        return [DICT, *(inner(it) for pair in without_secrets(thing).items() for it in pair)]
+    if name.removeprefix("builtins:") in SEQUENCES and len(thing) <= MOST_ITEMS:
+        items = [inner(it) for it in thing]
+        return [kind.__name__, *(items if kind in (list, tuple) else sorted(items, key=repr))]
+    if name in _PARTS:
+        return [MAKE, name, *map(inner, _PARTS[name](thing))]
+    return _other(thing, inner)
+
+
+def without_secrets(named: Mapping[Any, Any]) -> dict[Any, Any]:
+    """Return the mapping with a placeholder for each text whose key suggests a secret."""
+    found = dict(named)
+    for key, value in named.items():
+        if type(key) is str and type(value) in (str, bytes) and value and _is_secret(key):
+            found[key] = PLACEHOLDER if type(value) is str else PLACEHOLDER.encode()
+    return found
+
+
+_is_secret: Final = functools.lru_cache(4096)(is_secret_identifier)
+
+
+def _other(thing: Any, inner: Callable[[Any], Value]) -> Value:
+    kind = type(thing)
+    if isinstance(thing, pathlib.Path):
+        return [MAKE, "pathlib:Path", inner(str(thing))]
+    if isinstance(thing, re.Pattern):
+        return [MAKE, "re:compile", inner(thing.pattern), int(thing.flags)]
+    if kind in (io.BufferedReader, io.TextIOWrapper) and thing.readable():
+        if (file := _file(str(getattr(thing, "name", "")))) and file[2] is not None:
+            data = file[2].encode("latin-1")
+            if kind is io.BufferedReader:
+                return [MAKE, "io:BytesIO", of_bytes(data)]
+            return [MAKE, "io:StringIO", data.decode(errors="replace")]
+    elif kind.__module__ == "ipaddress":
+        maker = "ip_network" if "Network" in kind.__name__ else "ip_address"
+        return [MAKE, f"ipaddress:{maker}", str(thing)]
+    elif isinstance(thing, enum.IntEnum | enum.IntFlag):
+        return int(thing)
+    elif isinstance(thing, collections.UserList | collections.UserDict):
+        return inner(thing.data)
+    name = f"{getattr(thing, '__module__', 'builtins')}:{getattr(thing, '__qualname__', '')}"
+    if name in STANDARD:
+        return [NAME, name]
+    raise UnrecordableError(kind.__qualname__)
+
+
+def _file(text: str) -> Value | None:
+    """Return the value for a path that names a file of the tests, or else None."""
+    if not 2 < len(text) < 300 or "\n" in text or not ("/" in text or "." in text):
+        return None
+    path = pathlib.Path(text)
+    is_temporary = text.startswith(f"{tempfile.gettempdir()}/")
+    if not os.path.isfile(text):  # noqa: PTH113 - pathlib raises for some names
+        return [FILE, path.name, None] if is_temporary and not os.path.isdir(text) else None  # noqa: PTH112
+    if text.startswith(("/etc/", "/proc/", "/sys/", "/dev/", "/bin/", "/usr/bin/")):
+        return None  # such a path is an example of a name
+    if is_secret_file(text, wary=True):
+        raise UnrecordableError("a file with secrets")
+    with path.open("rb") as file:
+        return [FILE, path.name, file.read(MOST_BYTES).decode("latin-1")]

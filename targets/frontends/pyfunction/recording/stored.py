@@ -1,0 +1,63 @@
+"""A recording and its file, which has one JSON object on each line."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import json
+from collections.abc import Iterable
+from typing import Final, NamedTuple
+
+from fuzzfarm.targets.frontends.pyfunction.programs.program import Program, Step, encoded
+
+FORMAT: Final = 1
+TESTS, EXAMPLES = "tests", "examples"
+
+
+class Call(NamedTuple):
+    """A recorded call, as the last step of a program that also makes its arguments."""
+
+    program: Program
+    error: str
+    """The class of the error that the test expected, or "" if the call returned."""
+    origin: str
+
+    def line(self) -> bytes:
+        """Return the line of the file."""
+        return line(steps=self.program.steps, error=self.error, origin=self.origin)
+
+
+@dataclasses.dataclass(slots=True)
+class Recording:
+    """The contents of the file."""
+
+    calls: list[Call] = dataclasses.field(default_factory=list)
+    effects: set[str] = dataclasses.field(default_factory=set)
+    """The callables that attempted something which the sandbox blocked."""
+    texts: list[str] = dataclasses.field(default_factory=list)
+    """The literals in the tests and documents, for code whose tests cannot run."""
+    problems: list[str] = dataclasses.field(default_factory=list)
+    """Sentences about the tests that could not be recorded."""
+
+
+def line(**fields: object) -> bytes:
+    """Return a line with these fields."""
+    return encoded(fields) + b"\n"
+
+
+def parse(lines: Iterable[bytes]) -> Recording:
+    """Return the recording in some lines. Damaged ones are skipped, as a test may end a process."""
+    found = Recording()
+    for text in lines:
+        with contextlib.suppress(ValueError, KeyError, TypeError):
+            record = json.loads(text.decode(errors="surrogatepass"))
+            if "effect" in record:
+                found.effects.add(record["effect"])
+            elif "text" in record:
+                found.texts.append(record["text"])
+            elif "problem" in record:
+                found.problems.append(record["problem"])
+            else:
+                steps = [Step(*it) for it in record["steps"]]
+                found.calls.append(Call(Program(steps), record["error"], record["origin"]))
+    return found
