@@ -168,7 +168,7 @@ class Crash:
     @property
     def doubt(self) -> doubts.Doubt:
         """The reason why the crash is only a possible bug, if its input records one."""
-        return doubts.of(self.example.data)
+        return doubts.of(self.example.data, is_flaky=self.example.failed < self.example.tries)
 
     @property
     def count(self) -> int:

@@ -107,7 +107,7 @@ class Pool:
             # A pick of a fast entry runs more mutations, and one of a slow entry takes longer.
             fast: float = min(speed, 4.0) ** _SPEED if speed > 0.25 else 4 * speed * 0.25**_SPEED
             fresh = 1 + 4 * _FRESH / (_FRESH + entry.picks)
-            useful = 1 - 0.9 * entry.repeats / (entry.children + 4)
+            useful = 1 - 0.9 * min(entry.repeats / (entry.children + 4), 1)
             return (
                 (1 + math.sqrt(rarity))
                 * fast

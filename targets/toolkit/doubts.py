@@ -8,6 +8,8 @@ from __future__ import annotations
 import json
 from typing import Final, NamedTuple
 
+from fuzzfarm.targets.toolkit import input_sequences
+
 HEAD: Final = b'{"program":1,'
 """The beginning of every stored program, with the version of the format."""
 _PENALTY: Final = 1 << 24
@@ -20,15 +22,19 @@ class Doubt(NamedTuple):
     is_optional: bool = False
 
 
-def of(data: bytes) -> Doubt:
+def of(data: bytes, *, is_flaky: bool = False) -> Doubt:
     """Return the doubt about a failing input. Its reason is empty for a likely bug."""
-    if not data.startswith(HEAD) or b',"doubt":' not in data:
+    *earlier, last = input_sequences.split(data)
+    if not last.startswith(HEAD):
         return Doubt()
     try:
-        record = json.loads(data.decode(errors="surrogatepass"))
+        record = json.loads(last.decode(errors="surrogatepass"))
     except ValueError:
         return Doubt()
-    return Doubt(str(record.get("doubt", "")), "is_optional" in record)
+    reason = str(record.get("doubt", ""))
+    if not reason and (earlier or is_flaky):
+        reason = "it depends on earlier calls, or on chance"
+    return Doubt(reason, bool(reason) and "of_package" in record)
 
 
 def size(data: bytes) -> int:

@@ -3,14 +3,19 @@
 from __future__ import annotations
 
 import dataclasses
+import os
 import pathlib
 import random
 import sys
+import traceback
 from collections.abc import Callable
 from typing import Any
 
 from fuzzfarm.harness.engines.atheris.worker import AtherisWorker, probe
+from fuzzfarm.harness.failures.failure import Hang
 from fuzzfarm.harness.instrumentation import branch_counts
+from fuzzfarm.harness.protocol.messages import InternalError
+from fuzzfarm.harness.search.calls.interruptions import Interrupted
 from fuzzfarm.harness.search.calls.session import Session
 from fuzzfarm.harness.search.calls.strategies import CallSearch
 from fuzzfarm.harness.search.loop import Outcome, Subject
@@ -18,6 +23,8 @@ from fuzzfarm.harness.search.scheduler import Strategy
 from fuzzfarm.harness.workers import confinement, lifecycle
 from fuzzfarm.harness.workers.context import WorkerContext
 from fuzzfarm.targets.frontends.pyfunction.recording import stored
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit.doubts import HEAD
 from fuzzfarm.targets.toolkit.generation.fields import Field
 
 
@@ -34,11 +41,24 @@ class ProgramsWorker(AtherisWorker):
             self._failed,
         )
         # Some code keeps what it is given, and a program's arguments are new objects each time.
-        judged = dataclasses.replace(loaded, run=session.execute)
+        judged = dataclasses.replace(loaded, run=self._execute)
         super().__init__(dataclasses.replace(context, loaded=judged, leaks=None))
         self._programs = CallSearch(self._search, session, self._calls)
         self._public = {it.name for it in self._calls.targets}
         confinement.also_on_block(session.blocked)
+
+    def _execute(self, data: bytes, _subject: object) -> Outcome | None:
+        try:
+            return self._session.execute(data)
+        except (Hang, MemoryError, Interrupted):  # it has hit the search itself
+            if not data.startswith(HEAD):
+                raise
+            return Outcome.IGNORED
+        except Exception as error:
+            if isinstance(error, FarmError) or not data.startswith(HEAD):
+                raise
+            self._channel.send(InternalError(traceback.format_exc()))
+            os._exit(lifecycle.INTERNAL_ERROR)
 
     def _failed(self, error: BaseException, data: bytes) -> Outcome:
         self._executor.recent.clear()  # a failure that needs earlier programs is not worth a report
@@ -46,7 +66,11 @@ class ProgramsWorker(AtherisWorker):
 
     def _subject(self) -> Subject:
         subject = super()._subject()
-        return dataclasses.replace(subject, split=self._split)
+
+        def execute(data: bytes) -> Outcome | None:
+            return subject.execute(data) if len(data) <= subject.max_size else Outcome.IGNORED
+
+        return dataclasses.replace(subject, execute=execute, split=self._split)
 
     def _split(self, data: bytes, execute: Callable[[bytes], object]) -> list[Field]:
         return self._programs.split(data, execute)

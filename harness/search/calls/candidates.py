@@ -11,6 +11,8 @@ from fuzzfarm.harness.search.calls.knowledge import Callable, Knowledge
 from fuzzfarm.targets.frontends.pyfunction.programs import laws
 from fuzzfarm.targets.frontends.pyfunction.programs.program import CALL, GET, METHOD, SET, Law
 
+MANY: Final = 12
+"""The number of recorded calls from which on any function is tried for idempotence."""
 _DATA: Final = (str, bytes, dict, list, tuple, int, bytearray)
 _WRITER: Final = re.compile(
     r"(?i)(^|_)(str|to|as|dumps?|serial\w+|render|encode|format|pack|packb|bytes|unparse|"
@@ -64,7 +66,11 @@ def candidates(knowledge: Knowledge) -> Iterator[Candidate]:
     """Yield the properties to try."""
     known = [it for it in knowledge.callables() if it.returns]
     for kind in [*knowledge.makers]:
-        if (name := knowledge.api.name_of(kind)) and not hasattr(kind, "__next__"):
+        if (
+            (name := knowledge.api.name_of(kind))
+            and not hasattr(kind, "__next__")
+            and _has_code(kind)
+        ):
             members = knowledge.of_class(kind)
             yield from _of_objects(kind, name, knowledge)
             yield from _round_trips(kind, name, known, members)
@@ -77,8 +83,14 @@ def candidates(knowledge: Knowledge) -> Iterator[Candidate]:
         takes = [*first_site[0].kinds, *first_site[0].probed] if first_site else [it.member.owner]
         is_closed = all(kind in takes and kind not in (int, bool, float) for kind in it.returns)
         is_call = it.member.kind in (CALL, METHOD) and not isinstance(it.member.function, type)
-        if is_closed and is_call and _NORMALIZER.search(_attribute(it)):
-            yield Candidate(Law(laws.IDEMPOTENCE, it.member.name), it)
+        is_meant = bool(_NORMALIZER.search(_attribute(it)))
+        if is_closed and is_call and (is_meant or len(it.recorded) >= MANY):
+            yield Candidate(Law(laws.IDEMPOTENCE, it.member.name), it, is_meant)
+
+
+def _has_code(kind: type) -> bool:
+    """Return whether a class is more than a plain named tuple."""
+    return not hasattr(kind, "_fields") or "_fields" not in vars(kind) or "__str__" in vars(kind)
 
 
 def _attribute(known: Callable) -> str:
@@ -126,17 +138,34 @@ def _round_trips(
         attribute, member = _attribute(writer), writer.member
         written = [it for it in writer.returns if it in _DATA] or [str] * (attribute == "__str__")
         is_meant = bool(_WRITER.search(attribute))
-        if member.kind == SET or not (is_meant or has_equality):
+        if (
+            member.kind == SET
+            or attribute == "__iter__"
+            or not (is_meant or (has_equality and member.kind != CALL))
+        ):
             continue
         mark = "" if member.kind == CALL else "."
         partner = f"{mark}{member.name}{'?' * (member.kind == GET)}"
         for reader in (it for it in readers if any(_takes(it, data) for data in written)):
-            kinds = (laws.ROUND_TRIP, laws.REWRITE) if has_equality else (laws.REWRITE,)
-            for law in (
-                Law(it, name, (partner, reader.member.name)) for it in kinds[: 1 + is_meant]
-            ):
-                needs_arguments = member.kind == METHOD and writer.signature.required
-                yield Candidate(law, writer if needs_arguments else kind, is_meant)
+            kinds = laws.OF_WRITERS[not has_equality : None if is_meant else 1]
+            needs_arguments = member.kind == METHOD and writer.signature.required
+            pair, about = (partner, reader.member.name), writer if needs_arguments else kind
+            yield from (Candidate(Law(it, name, pair), about, is_meant) for it in kinds)
+            if shared := _shared(writer, reader):
+                yield from (
+                    Candidate(Law(it, name, (*pair, *shared)), writer, is_meant) for it in kinds
+                )
+
+
+def _shared(first: Callable, second: Callable) -> tuple[str, ...]:
+    """Return the options that two callables have in common, as `laws` expects them."""
+    named = second.signature.named.keys() - {second.signature.positional[0].name}
+    sites = first.signature.positional
+    return tuple(
+        f"{name}={sites.index(site) + first.offset if site in sites else -1}"
+        for name, site in first.signature.named.items()
+        if name in named and (first.offset or not site.is_main)
+    )
 
 
 def _of_methods(kind: type, members: Sequence[Callable]) -> Iterator[Candidate]:
@@ -165,12 +194,8 @@ def _inverses(first: Callable, functions: Sequence[Callable]) -> Iterator[Candid
     turned = re.fullmatch(r"([^\W_]\w*?)(_to_|2)(\w+)", name)
     opposites |= {f"{turned[3]}{turned[2]}{turned[1]}"} if turned else set()
     for second in functions:
-        there, _, other = second.member.name.replace(":", ".").rpartition(".")
-        if there == place and other in opposites and second is not first:
-            is_meant = turned is None
-            yield Candidate(
-                Law(laws.INVERSE, first.member.name, (second.member.name,)), first, is_meant
-            )
-            yield Candidate(
-                Law(laws.REREAD, second.member.name, (first.member.name,)), second, is_meant
-            )
+        there, _, opposite = second.member.name.replace(":", ".").rpartition(".")
+        if there == place and opposite in opposites and second is not first:
+            for kind, one, other in ((laws.INVERSE, first, second), (laws.REREAD, second, first)):
+                law = Law(kind, one.member.name, (other.member.name, *_shared(one, other)))
+                yield Candidate(law, one, is_meant=turned is None)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import abc
 import collections.abc
 import enum
 import random
@@ -118,7 +119,7 @@ class Draft:
         """Return a value for a site: one that a test passes, or one that fits what is known."""
         self._depth += 1
         try:
-            return self._value(site)
+            return site.limited(self._value(site))
         finally:
             self._depth -= 1
 
@@ -128,7 +129,11 @@ class Draft:
             raise NoValueError(site.name)
         if (listed := site.values + site.words) and (way < 0.45 or (site.is_option and way < 0.9)):
             return rng.choice(listed)
-        if site.takes_file and way < 0.9 and (site.takes(str, "") or site.is_unknown):
+        if (
+            site.takes_file
+            and (way < 0.9 or {*site.kinds} == {File})
+            and (site.takes(str, "") or site.is_unknown)
+        ):
             return self._of_hint(File, site)
         if site.kinds and way < 0.8:
             return self._of_hint(rng.choice([*site.kinds]), site)
@@ -181,7 +186,7 @@ class Draft:
         if sites.has_own_test(base):
             # A marker class, a protocol or an abstract class may stand for built-in types.
             plain = [it for it in ("a", 1, 1.5) if site.takes(type(it), it)]
-            if plain and base not in self._knowledge.makers:
+            if plain and not (isinstance(base, abc.ABCMeta) and base in self._knowledge.makers):
                 return self._of_hint(type(rng.choice(plain)), site)
         if base in (collections.abc.Callable, type, types.BuiltinFunctionType):
             return [NAME, f"builtins:{rng.choice(_FUNCTIONS)}"]

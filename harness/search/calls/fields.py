@@ -63,6 +63,16 @@ def fields_of(sample: Sample, knowledge: Knowledge, rng: random.Random) -> list[
     return found[:MOST_FIELDS]
 
 
+def excerpt(data: bytes, rng: random.Random) -> bytes:
+    """Return a few hundred bytes of a long text or file: its beginning, and some later lines."""
+    separator = b"\n\n" if data.count(b"\n\n") > 3 else b"\n"
+    parts = data.split(separator)
+    if len(parts) < 4 or b"\0" in data:
+        return data[: rng.choice((128, 256, 512, 1000))]
+    at = rng.randrange(len(parts))
+    return separator.join((*parts[: rng.choice((0, 1, 1, 3))], *parts[at : at + 3], b""))[:1500]
+
+
 def _content(value: Value) -> bytes | None:
     if type(value) in (str, int):
         return bytes_of(str(value))

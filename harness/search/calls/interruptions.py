@@ -12,16 +12,25 @@ from typing import Final
 
 from fuzzfarm.harness.instrumentation import preloaded
 from fuzzfarm.harness.search.calls.doubts import is_large
+from fuzzfarm.targets.frontends.pyfunction.programs.program import (
+    BYTES,
+    CALL,
+    FILE,
+    Step,
+    references,
+    tag_of,
+    within,
+)
 from fuzzfarm.targets.frontends.pyfunction.programs.running import Runner
 from fuzzfarm.targets.support.effort import Account
 
-TICK_S: Final = 0.05
-SLOW_S, SUSPECT_S = 0.1, 0.6
+TICK_S: Final = 0.02
+SLOW_S, SUSPECT_S = 0.06, 0.5
 """The CPU time after which a program with large numbers is ended, and one that may be a hang."""
-IDLE_TICKS: Final = 10
-"""The number of ticks in a row at which a program that waits has been asleep."""
-HANG_SHARE, HANG_CREDIT_S = 0.1, 6.0
-"""The effort for programs that run until the watchdog decides whether they hang."""
+IDLE_TICKS, IDLE_WITHIN_S = 5, 2.0
+"""The number of ticks at which a callable that waits has been asleep, and the time for them."""
+HANG_SHARE, TEXT_CREDIT_S, CREDIT_S = 0.03, 4.0, 0.7
+"""The effort for waiting until the watchdog decides, for calls with a text and for others."""
 
 
 class Interrupted(BaseException):
@@ -35,12 +44,17 @@ class Interrupted(BaseException):
 class Interruptions:
     """A wall-clock timer that looks at the program that is running."""
 
-    def __init__(self, runner: Runner) -> None:
-        self._runner = runner
-        self._number = self._seen = self._idle = self._switches = 0
+    def __init__(self, runner: Runner, *, may_wait: bool) -> None:
+        """With `may_wait`, the watchdog judges the programs that sleep."""
+        self._runner, self._may_wait = runner, may_wait
+        self._number = self._seen = self._switches = 0
+        self._asleep: dict[str, list[float]] = {}
+        self._slow: set[str] = set()
+        """The callables that have been waited for."""
+        self._waited_for = 0
         self._is_running = self._is_hurried = False
-        self._began_s = self._ticked_s = 0.0
-        self._hangs = Account("hangs", HANG_CREDIT_S)
+        self._began_s = self._ticked_s = self._patience_s = 0.0
+        self._of_texts, self._of_others = Account("", TEXT_CREDIT_S), Account("", CREDIT_S)
 
     def start(self) -> None:
         """Start the timer."""
@@ -56,38 +70,59 @@ class Interruptions:
         """Note that the program has ended."""
         self._is_running = False
 
-    def has_hung(self) -> None:
-        """Note that waiting for a program was worth its time."""
-        self._hangs.credit_s += 1.0
-
     @contextlib.contextmanager
-    def hurried(self) -> Iterator[None]:
-        """End every slow program in the block. A TimeoutError ends the block."""
-        self._is_hurried = True
+    def hurried(self, patience_s: float = SLOW_S) -> Iterator[None]:
+        """End every program in the block that takes longer. A TimeoutError ends the block."""
+        self._patience_s = patience_s
+        before, self._is_hurried = self._is_hurried, True
         try:
             with contextlib.suppress(TimeoutError):
                 yield
         finally:
-            self._is_hurried = False
+            self._is_hurried = before
 
     def _tick(self, _number: int, frame: FrameType | None) -> None:
         now_s, switches = time.process_time(), resource.getrusage(resource.RUSAGE_SELF).ru_nvcsw
         used_s, self._ticked_s = now_s - self._ticked_s, now_s
         # On a busy machine, a process also gets little CPU time, but it does not give it up.
         has_slept, self._switches = switches > self._switches and used_s < TICK_S / 5, switches
-        if not self._is_running or self._seen != self._number:
-            self._seen, self._began_s, self._idle = self._number, now_s, 0
+        step, program = self._runner.current(), self._runner.program
+        if not self._is_running or program is None or _is_importing(frame):
+            self._seen = 0
             return
-        self._idle = self._idle + 1 if has_slept else 0
-        if self._idle >= IDLE_TICKS and not _is_importing(frame):
+        name = step.name if step else ""
+        if has_slept and not self._may_wait and self._is_idle(name):
             raise Interrupted(is_idle=True)
-        program, running_s = self._runner.program, now_s - self._began_s
-        if running_s < SLOW_S or program is None or _is_importing(frame):
+        if self._seen != self._number:
+            self._seen, self._began_s = self._number, now_s - used_s / 2
+        if (running_s := now_s - self._began_s) < SLOW_S:
             return
-        self._hangs.spent_s += used_s
-        is_hopeless = self._is_hurried or is_large(program)
-        if is_hopeless or (running_s < SUSPECT_S and self._hangs.left_s(HANG_SHARE) < 0):
+        if self._is_hurried and running_s < self._patience_s:
+            return
+        if self._is_hurried or step is None or is_large(program) or _takes_object(step):
             raise Interrupted(is_idle=False)
+        values = (it for _, value in step.slots() for _, it in within(value))
+        has_text = any(type(it) is str or tag_of(it) in (BYTES, FILE) for it in values)
+        account = self._of_texts if has_text else self._of_others
+        account.spent_s += used_s
+        if self._waited_for != self._number:
+            # A callable that has been waited for once may need the whole share.
+            if account.left_s(HANG_SHARE) < account.credit_s * (name in self._slow):
+                raise Interrupted(is_idle=False)
+            if running_s > SUSPECT_S:
+                self._waited_for = self._number
+                self._slow.add(name)
+
+    def _is_idle(self, name: str) -> bool:
+        now_s = time.monotonic()
+        recent = [it for it in self._asleep.get(name, ()) if now_s - it < IDLE_WITHIN_S]
+        self._asleep[name] = [*recent, now_s]
+        return len(recent) >= IDLE_TICKS
+
+
+def _takes_object(step: Step) -> bool:
+    """Return whether a call has an object as its argument, which may be endless or huge."""
+    return len(references(step)) > (step.kind != CALL)
 
 
 def _is_importing(frame: FrameType | None) -> bool:

@@ -16,7 +16,7 @@ from collections.abc import Iterator, Sequence
 from typing import Any, Final, NamedTuple
 
 from fuzzfarm.harness.search.calls.signatures import Signature
-from fuzzfarm.harness.search.calls.sites import File, Site, is_container
+from fuzzfarm.harness.search.calls.sites import File, Site, is_container, is_wrapper
 from fuzzfarm.targets.frontends.pyfunction.programs.api import Member
 from fuzzfarm.targets.frontends.pyfunction.programs.program import (
     BYTES,
@@ -35,6 +35,8 @@ from fuzzfarm.targets.frontends.pyfunction.programs.subject import Calls
 
 EFFECTS: Final = "attempted to reach a server, a process or a file outside the sandbox"
 WAITS, GLOBAL, SKIPPED = "waits or sleeps", "changes global state", "skipped by the settings"
+COMMAND: Final = "belongs to a command-line interface"
+_COMMAND: Final = re.compile(r"\.(cli|cmdline|__main__)\.|\.main$")
 MOST_SAMPLES, MOST_MAKERS, LONGEST_MAKER = 60, 120, 14
 _WAITING: Final = re.compile(r"(^|_)(wait|sleep|serve|listen|acquire|forever|mainloop)(_|$)")
 _SETTING: Final = re.compile(
@@ -90,6 +92,8 @@ class Callable:
     """The names of the exception classes that the tests expect."""
     rejects_with: set[str] = dataclasses.field(default_factory=set)
     """The names of the exception classes with which it has rejected input on purpose."""
+    stalls: int = 0
+    """The number of calls that were too slow."""
     is_reached: bool = False
     """Whether a call has returned, has rejected its input, or has shown a bug."""
 
@@ -121,20 +125,22 @@ class Knowledge:
         self.recorded = 0
         """The number of recorded calls that have returned here, too."""
         self.texts: list[str] = []
+        self.documented: set[str] = set()
+        """The words and the modules that the README and the manual name."""
         self.left_out: dict[str, str] = {}
         """The reason for each callable that is not called, by name."""
         self.targets = [self.of_member(it) for it in calls.targets]
-        for target in self.targets:
-            self._screen(target.member)
         if calls.signature is not None:
             self.targets[0].signature = Signature(calls.signature, 0)
 
     def _screen(self, member: Member) -> None:
         dotted, attribute = member.name.replace(":", "."), member.name.rpartition(":")[2]
-        if self._calls.is_single:
+        if self._calls.is_single or member.function is None:
             return
         if any(fnmatch.fnmatchcase(dotted, it) for it in self._calls.patterns_to_skip):
             self.leave_out(member.name, SKIPPED)
+        elif self._calls.settings.is_package and _COMMAND.search(dotted):
+            self.leave_out(member.name, COMMAND)
         elif _WAITING.search(attribute.rpartition(".")[2]):
             self.leave_out(member.name, WAITS)
         elif member.kind == CALL and _changes_globals(member):
@@ -142,8 +148,11 @@ class Knowledge:
 
     def leave_out(self, name: str, reason: str) -> None:
         """Never call a callable again."""
-        self.left_out.setdefault(name, reason)
-        self._calls.runner.forbidden.add(name)
+        function = getattr(self.api.members.get(name), "function", None)
+        heirs = [it.name for it in self.api.members.values() if it.function is function]
+        for each in (name, *(heirs if reason in (EFFECTS, WAITS) else ())):
+            self.left_out.setdefault(each, reason)
+            self._calls.runner.forbidden.add(each)
 
     def of_member(self, member: Member) -> Callable:
         """Return the record of a callable."""
@@ -154,6 +163,7 @@ class Knowledge:
                 declared = (lambda: None) if member.kind == GET else function
                 self._signatures[id(shared)] = shared, Signature(declared, int(member.kind != CALL))
             self._callables[member.key] = Callable(member, self._signatures[id(shared)][1])
+            self._screen(member)
         return self._callables[member.key]
 
     def of(self, step: Step) -> Callable:
@@ -170,8 +180,6 @@ class Knowledge:
                 self.api.add(name, kind)
             members = (it for it in self.api.members.values() if it.owner is kind)
             self._of_class[kind] = [self.of_member(it) for it in members if it.kind != CALL]
-            for it in self._of_class[kind]:
-                self._screen(it.member)
         return self._of_class[kind]
 
     def canonical(self, program: Program) -> Program:
@@ -213,10 +221,12 @@ class Knowledge:
             found = [((index, slot), value, known.site(slot)) for slot, value in given]
             for path, value, site in found:
                 yield Place(path, value, self.kind_of(value, sample.kinds), site)
+                if is_wrapper(value):
+                    path, value = (*path, len(value) - 1), value[-1]  # noqa: PLW2901 - its items count
                 for at in range(1, len(value)) if is_container(value) else ():
                     found.append(((*path, at), value[at], site.inner(value, at)))
 
-    def record(self, sample: Sample) -> None:
+    def record(self, sample: Sample, *, is_slow: bool) -> None:
         """Learn from a call that has returned both in a test and here."""
         step = sample.program.steps[-1]
         known = self.of(step)
@@ -226,11 +236,14 @@ class Knowledge:
                 self.by_name[site.name] += [] if site.kinds else [site]
                 self._record_value(site, value, sample.kinds)
         self.recorded += 1
-        self._keep(known.recorded, sample, MOST_SAMPLES)
-        self.notice(sample)
+        known.signature.is_tested = True
+        if not is_slow:
+            self._keep(known.recorded, sample, MOST_SAMPLES)
+            self.notice(sample)
 
     def _record_value(self, site: Site, value: Value, kinds: Sequence[type]) -> None:
         site.record(self.kind_of(value, kinds), value)
+        value = value[-1] if is_wrapper(value) else value
         for index, inner in site.inner_sites(value[:41] if is_container(value) else None):
             self._record_value(inner, value[index], kinds)
 

@@ -9,7 +9,7 @@ from typing import Final
 from fuzzfarm.harness.search.calls.drafts import MOST_STEPS, Draft, NoValueError
 from fuzzfarm.harness.search.calls.knowledge import Callable, Knowledge, Sample
 from fuzzfarm.harness.search.calls.scalars import Scalars
-from fuzzfarm.harness.search.calls.sites import EMPTY, ITEM, KEY, Site, is_container
+from fuzzfarm.harness.search.calls.sites import EMPTY, ITEM, KEY, Site, is_container, is_wrapper
 from fuzzfarm.targets.frontends.pyfunction.programs.program import (
     BYTES,
     DICT,
@@ -98,13 +98,17 @@ class Mutations:
         path: Path = (index, slot)
         value = sample.program.at(path)
         while tag_of(value) and rng.random() < 0.7:
+            if is_wrapper(value):
+                path, value = (*path, len(value) - 1), value[-1]
             first = 1 if is_container(value) else 2 if value[0] == MAKE else len(value)
             if first >= len(value):
                 break
             at = rng.randrange(first, len(value))
             site = site.inner(value, at) if first == 1 else _PART
             path, value = (*path, at), value[at]
-        return _joined(sample, index, draft, path, self._changed(value, site, draft, sample))
+        return _joined(
+            sample, index, draft, path, site.limited(self._changed(value, site, draft, sample))
+        )
 
     def _changed(self, value: Value, site: Site, draft: Draft, sample: Sample) -> Value:
         rng, scalars, kind, tag = self._rng, self._scalars, type(value), tag_of(value)

@@ -80,7 +80,7 @@ class CallPool(Pool):
     def pick(self) -> Entry:
         """Return a program of a callable that is behind its share."""
         self.charge()
-        contenders = self._rng.choices(self._all, k=CONTENDERS + len(self._all) // 4)
+        contenders = self._rng.choices(self._all, k=CONTENDERS + min(len(self._all) // 4, 20))
         group = self._current = min(contenders, key=lambda it: it.due)
         self._now = group.due
         return group.pool.pick()

@@ -13,11 +13,16 @@ from fuzzfarm.harness.search.calls.candidates import Candidate, candidates
 from fuzzfarm.harness.search.calls.knowledge import Callable, Knowledge, Sample
 from fuzzfarm.targets.frontends.pyfunction.programs import laws
 from fuzzfarm.targets.frontends.pyfunction.programs.program import CALL, REF, Law, Program
+from fuzzfarm.targets.support.effort import clock
 
 FEWEST_RECORDED, FEWEST_GENERATED, MOST_TRIED = 3, 10, 60
 """The numbers of calls for which a property must hold, and the number on which it is tried."""
+CANDIDATE_S: Final = 0.03
+"""The effort after which no further calls are tried, if there are enough."""
 TOLERATED: Final = 0.15
 """The share of calls that may contradict a property, whose violations are then possible bugs."""
+_DEMANDED: Final = (*laws.ITERATING, "hash", laws.EQUALITY, laws.EQUAL_HASHES)
+"""The properties that Python's data model demands of every class."""
 
 Try = Function[[Program], bool | None]
 """A function that returns whether a program's law holds, or None if it does not apply."""
@@ -41,6 +46,8 @@ class Properties:
         self._knowledge, self._is_wanted = knowledge, is_wanted
         self.learned: dict[str, Property] = {}
         self._refuted: set[str] = set()
+        self._supported: set[str] = set()
+        """The properties that have held for too few recorded calls."""
         self._about: dict[object, list[Law]] = collections.defaultdict(list)
         self.exceptions: list[Program] = []
         """The programs that have contradicted a property which otherwise holds."""
@@ -49,9 +56,14 @@ class Properties:
         """Try each proposal that is still open, on the recorded or the generated calls."""
         for candidate in [*candidates(self._knowledge)]:
             law = candidate.law
-            is_weaker = (
-                law.kind == laws.REWRITE
-                and laws.label(law._replace(kind=laws.ROUND_TRIP)) in self.learned
+            stronger = (
+                laws.OF_WRITERS[: laws.OF_WRITERS.index(law.kind)]
+                if law.kind in laws.OF_WRITERS
+                else ()
+            )
+            is_weaker = any(
+                (found := self.learned.get(laws.label(law._replace(kind=it)))) and not found.doubt
+                for it in stronger
             )
             is_open = laws.label(law) not in (*self.learned, *self._refuted)
             if is_open and not is_weaker and self._is_wanted(law):
@@ -59,24 +71,24 @@ class Properties:
                 yield
 
     def _try(self, candidate: Candidate, attempt: Try, *, is_recorded: bool) -> None:
-        held, failed = list[Program](), list[Program]()
+        held, failed, until_s = list[Program](), list[Program](), clock.now_s() + CANDIDATE_S
         for tries, program in enumerate(self._programs(candidate, is_recorded=is_recorded)):
             if (holds := attempt(program)) is not None:
                 (held if holds else failed).append(program)
             if len(failed) > 1 + len(held) // 2 or tries >= (MOST_TRIED if held else 12):
                 break
+            if clock.now_s() > until_s and (len(held) >= FEWEST_GENERATED or not held):
+                break
         label = laws.label(candidate.law)
         if len(failed) > TOLERATED * (len(held) + len(failed)):
             self._refuted.add(label)
+        elif is_recorded and len(held) < FEWEST_RECORDED:
+            self._supported.update([label] if held else [])
         elif len(held) >= (FEWEST_RECORDED if is_recorded else FEWEST_GENERATED):
             which = "calls in your tests" if is_recorded else "generated calls"
             count = f"{len(held)} of {len(held) + len(failed)}" if failed else f"all {len(held)}"
             doubt = "" if candidate.is_meant else "the property may hold in the tests by chance"
-            if not is_recorded and not (
-                candidate.is_protocol
-                and candidate.law.kind
-                in (*laws.ITERATING, "hash", laws.EQUALITY, laws.EQUAL_HASHES)
-            ):
+            if not (is_recorded or label in self._supported or candidate.law.kind in _DEMANDED):
                 doubt = "no test shows the property"
             doubt = "the tests have exceptions to the property" if failed and is_recorded else doubt
             features = {it for program in held for it in _features(program)}

@@ -90,7 +90,11 @@ class Scalars:
         rng, number = self._rng, self.integer
         return {
             "builtins:complex": lambda: [self.real(), self.real()],
-            "builtins:range": lambda: [0, rng.choice((0, 1, 2, 5, 10, 10, 100, 1500, 40_000)), 1],
+            "builtins:range": lambda: [
+                0,
+                rng.choice((0, 1, 2, 3, 5, 5, 10, 10, 10, 20, 30, 100, 100, 1500, 25_000)),
+                1,
+            ],
             "builtins:slice": lambda: [
                 self._bound(),
                 self._bound(),

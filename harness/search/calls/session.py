@@ -2,13 +2,21 @@
 
 from __future__ import annotations
 
+import collections
 import dataclasses
 import random
 from collections.abc import Callable
 from typing import Final
 
 from fuzzfarm.harness.failures.failure import Hang
-from fuzzfarm.harness.search.calls.doubts import REJECTED, Judge, rank
+from fuzzfarm.harness.search.calls.doubts import (
+    FAILS,
+    GUESSES,
+    REJECTED,
+    Judge,
+    is_large_number,
+    rank,
+)
 from fuzzfarm.harness.search.calls.interruptions import Interrupted, Interruptions
 from fuzzfarm.harness.search.calls.knowledge import EFFECTS, WAITS, Knowledge, Sample
 from fuzzfarm.harness.search.calls.properties import Properties
@@ -17,18 +25,15 @@ from fuzzfarm.harness.search.loop import Outcome
 from fuzzfarm.targets.frontends.pyfunction import rejections
 from fuzzfarm.targets.frontends.pyfunction.programs import laws
 from fuzzfarm.targets.frontends.pyfunction.programs.program import (
-    CALL,
-    REF,
     Law,
     Path,
     Program,
     Value,
     dumps,
-    tag_of,
 )
 from fuzzfarm.targets.frontends.pyfunction.programs.shrinking import Shrinker
 from fuzzfarm.targets.frontends.pyfunction.programs.subject import Calls
-from fuzzfarm.targets.frontends.pyfunction.programs.values import of_bytes
+from fuzzfarm.targets.frontends.pyfunction.recording.encoding import with_literals
 from fuzzfarm.targets.support.effort import Account, clock
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import remarks
@@ -37,11 +42,15 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 
 SHRINK_S, SHRINK_SHARE, CANDIDATE_S = 0.5, 0.1, 1e-4
 """The effort for shrinking one failure, the share for further tries, and one try's counted work."""
-MOST_POSSIBLE: Final = 40
-"""The number of possible bugs that one worker reports. Each costs replays in clean processes."""
+FREE_TRIES: Final = 2
+"""The number of times that a failure is shrunk even if that exceeds the share."""
+MOST_POSSIBLE, MOST_GUESSED = 50, 12
+"""The numbers of possible bugs that one worker reports, each of which costs replays.
+
+The second is for calls of which nothing shows how they are meant to be made.
+"""
 SAMPLED: Final = 23
 """The number of programs that return, for each one that is kept as evidence for properties."""
-_LITERALS: Final = (str, bytes, int, float, bool, type(None))
 
 
 @dataclasses.dataclass(slots=True)
@@ -70,12 +79,13 @@ class Session:
         self._calls, self._runner, self._run, self._report = calls, calls.runner, run, report
         self.knowledge = knowledge = Knowledge(calls, rng)
         self.properties = Properties(knowledge, self._is_wanted)
-        self.interruptions = Interruptions(calls.runner)
+        self.interruptions = Interruptions(calls.runner, may_wait=calls.is_single)
         self._judge = Judge(knowledge, calls.runner, is_package=calls.settings.is_package)
         self._targets = {it.member.key for it in knowledge.targets}
         self._seen: dict[object, _Seen] = {}
         self._shrinking = Account("shrinking", credit_s=2.0)
-        self._possible = self._returned = 0
+        self._possible: collections.Counter[bool] = collections.Counter()
+        self._returned = 0
         self.is_learning = False
         """Whether the programs come from the tests, so that their errors are no failures."""
         self.error: BaseException | None = None
@@ -100,7 +110,7 @@ class Session:
         if step := self._runner.current():
             self.knowledge.leave_out(step.name, EFFECTS)
 
-    def execute(self, data: bytes, _subject: object) -> Outcome | None:
+    def execute(self, data: bytes) -> Outcome | None:
         """Execute an input. Only an old kind of input, or a FarmError, makes this raise."""
         runner = self._runner
         runner.forget()
@@ -109,6 +119,10 @@ class Session:
             self._run(data) if data.strip() else None
             return Outcome.IGNORED
         error = self._attempt(data)
+        if isinstance(error, Interrupted | Hang | MemoryError) and (sample := self.sample()):
+            self.knowledge.of(runner.current() or sample.program.steps[-1]).stalls += 1
+            for place in self.knowledge.places(sample):
+                place.site.is_size |= is_large_number(place.value)
         if runner.program is None or isinstance(error, Interrupted):
             return Outcome.IGNORED
         if self.is_learning:
@@ -150,7 +164,8 @@ class Session:
 
     def _key(self, error: BaseException) -> object:
         if isinstance(error, Violation):
-            return error.oracle
+            law = self._runner.program and self._runner.program.law
+            return laws.family(law) if law else error.oracle
         entry = rejections.innermost(error)
         own = [it.f_code for it in self._runner.own_frames(error)][-1:]
         is_anywhere = isinstance(error, RecursionError | Hang | MemoryError)
@@ -185,46 +200,55 @@ class Session:
         # Most such failures are a wrong type, and judging each would take much of the time.
         if seen.count > 64 and seen.count % 8:
             return Outcome.REPEAT
-        if (plain := self._with_literals()) and (again := self._attempt(dumps(plain))):
-            error = again
+        error = self._with_literals(error, key)
         if self._runner.has_finished or isinstance(error, Interrupted) or self._key(error) != key:
             return Outcome.IGNORED
         program, doubt = self._judged(error)
         lazy, is_better = dict(self._runner.lazy), rank(doubt) < seen.reported
+        is_better &= seen.tries < FREE_TRIES or self._shrinking.left_s(SHRINK_SHARE) > 0
+        if not doubt and not is_better:
+            return Outcome.REPEAT
         is_due = seen.count >= 2**seen.tries and self._shrinking.left_s(SHRINK_SHARE) > 0
-        if isinstance(error, Hang | MemoryError):
-            self.interruptions.has_hung()
-        elif is_better or is_due:  # an unusual value may have nothing to do with the failure
+        if (is_better or is_due) and not isinstance(error, Hang | MemoryError):
+            # An unusual value may have nothing to do with the failure.
             seen.tries += 1
             program, doubt, error = self._shrunk(program, doubt, error, key)
-        if rank(doubt) >= seen.reported or (doubt and self._possible >= MOST_POSSIBLE):
+        if not (doubt or program.law or isinstance(error, Hang | MemoryError)):
+            doubt = self._judge.of_text(program, error, self._answer)
+        if rank(doubt) >= seen.reported or not self._has_room(doubt):
             return Outcome.REPEAT if seen.reported < rank(REJECTED) else Outcome.REJECTED
         seen.reported = rank(doubt)
-        self._possible += bool(doubt)
         self.knowledge.of(program.steps[-1]).is_reached = True
         used = {
             name: way for name, way in lazy.items() if any(name == it.name for it in program.steps)
         }
-        is_optional = bool(doubt) and self._calls.settings.is_package
-        return self._report(
-            error, dumps(program._replace(doubt=doubt, lazy=used, is_optional=is_optional))
+        stamped = Program(program.steps, program.law, doubt, used, self._calls.settings.is_package)
+        return self._report(error, dumps(stamped))
+
+    def _has_room(self, doubt: str) -> bool:
+        is_guess = doubt.startswith(GUESSES)
+        self._possible[is_guess] += bool(doubt)
+        return not doubt or self._possible[is_guess] <= (
+            MOST_GUESSED if is_guess else MOST_POSSIBLE
         )
 
-    def _with_literals(self) -> Program | None:
-        """Return the latest program with texts and numbers in place of the results that are such."""
-        program, results = self._runner.program or Program([]), self._runner.results
-        plain = program
-        for path, value in program.values():
-            is_known = tag_of(value) == REF and value[1] < len(results)
-            if (
-                is_known
-                and type(result := results[value[1]]) in _LITERALS
-                and not (path[1:] == (0,) and program.steps[path[0]].kind != CALL)
-            ):
-                plain = plain.with_value(
-                    path, of_bytes(result) if type(result) is bytes else result
-                )
-        return None if plain is program else plain
+    def _answer(self, program: Program) -> str:
+        """Run a program, and return the rule of its rejection, "" if it returns, or `FAILS`."""
+        with self.interruptions.hurried():
+            error = self._attempt(dumps(program))
+        rejection = self._runner.rejection
+        return FAILS if error else rejection.rule if rejection else ""
+
+    def _with_literals(self, error: BaseException, key: object) -> BaseException:
+        """Run the latest program with literals in place of plain results, which can be judged."""
+        program = self._runner.program or Program([])
+        plain = with_literals(program, self._runner.results)
+        if plain is program or isinstance(error, Hang | MemoryError):
+            return error
+        again = self._attempt(dumps(plain))
+        return (
+            again if again and self._key(again) == key else self._attempt(dumps(program)) or error
+        )
 
     def _shrunk(
         self, program: Program, doubt: str, error: BaseException, key: object
@@ -233,7 +257,7 @@ class Session:
 
         def accepts(candidate: Program) -> bool:
             nonlocal best
-            if clock.now_s() - began_s > (SHRINK_S / 10 if best[1] == REJECTED else SHRINK_S):
+            if clock.now_s() - began_s > SHRINK_S / 6 ** rank(best[1]):
                 raise TimeoutError
             clock.add(CANDIDATE_S)
             self._runner.forget()

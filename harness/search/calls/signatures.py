@@ -28,6 +28,7 @@ class Signature:
         self.rest: Site | None = None
         """The site of `*args`."""
         self.required: list[Site] = []
+        self.is_tested = False
         self.is_hidden = False
         """Whether the function does not show its parameters."""
         try:
@@ -87,7 +88,7 @@ def _site(
     hint = (
         EMPTY if declared.annotation is EMPTY else hints.evaluated(declared.annotation, namespace)
     )
-    if hint is EMPTY:
+    if hint is EMPTY and declared.kind is not declared.VAR_POSITIONAL:
         typed = (it[2] or it[3] or (it[4] if re.search("type | : ", it[0]) else "") for it in found)
         kinds = tuple(getattr(builtins, it) for it in _TYPES.findall(" ".join(typed))[:1])
         hint = typing.Union[kinds] if kinds else EMPTY  # noqa: UP007 - it takes a tuple

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import abc
 import collections
 import collections.abc
 import dataclasses
@@ -20,6 +21,7 @@ from fuzzfarm.targets.frontends.pyfunction.contents import Form
 from fuzzfarm.targets.frontends.pyfunction.programs.program import (
     BYTES,
     DICT,
+    MAKE,
     REF,
     SEQUENCES,
     Value,
@@ -30,6 +32,8 @@ from fuzzfarm.targets.frontends.pyfunction.programs.program import (
 EMPTY: Final = inspect.Parameter.empty
 ITEM, KEY, VALUE = "item", "key", "value"
 MOST_VALUES: Final = 48
+LARGE: Final = 10_000
+"""The number from which on a size may exhaust the time or the memory."""
 USUAL: Final = 3
 """The number of recorded values from which on a key or a position has a meaning of its own."""
 ODD: Final = re.compile(r"[\x00-\x08\x0b\x0e-\x1f\x7f-\x9f\u2028\u2029\ud800-\udfff\ufffe\uffff]")
@@ -79,8 +83,8 @@ class Site:
     has_prose: bool = False
     """Whether a recorded text was more than one word."""
     takes_file: bool = False
-    knows_results: bool = False
-    """Whether a recorded value was the result of an earlier step."""
+    is_size: bool = False
+    """Whether a large number here has exhausted the time or the memory."""
     members: list[Any] = dataclasses.field(default_factory=list)
     """The alternatives of the hint."""
     _children: dict[object, Site] = dataclasses.field(default_factory=dict)
@@ -120,6 +124,11 @@ class Site:
         if _OPTION.fullmatch(self.name) or self.words:
             return True
         return isinstance(self.default, str | bytes) and bool(self.default) and not self.has_prose
+
+    def limited(self, value: Value) -> Value:
+        """Return a value, or a smaller one if it is a number that would be slow here."""
+        is_slow = self.is_size and type(value) in (int, float) and not abs(value) < LARGE
+        return (value % 1000 if type(value) is int else 999.5) if is_slow else value
 
     def knows(self, value: Value) -> bool:
         """Return whether the tests, the documentation or the signature contain a value."""
@@ -164,7 +173,6 @@ class Site:
         """Learn from a value that a test has passed."""
         self.kinds[kind] += 1
         self.takes_file |= kind is File
-        self.knows_results |= tag_of(value) == REF
         if tag_of(value) == DICT:
             self.keys.update(it for it in value[1::2] if type(it) is str)
         if type(value) in (int, float):
@@ -190,6 +198,11 @@ def _family(kind: type) -> type:
 def is_container(value: Value) -> bool:
     """Return whether a value is a list, a tuple, a set or a dictionary."""
     return type(value) is list and (value[0] == DICT or value[0] in SEQUENCES)
+
+
+def is_wrapper(value: Value) -> bool:
+    """Return whether a value is an object that is made from a container, its last element."""
+    return tag_of(value) == MAKE and is_container(value[-1])
 
 
 def length(value: Value) -> int | None:
@@ -258,6 +271,8 @@ def _allows(hint: Any, kind: type, value: Value) -> bool:
     try:
         if has_own_test(base) and not tag_of(value):
             return isinstance(value, base)
+        if has_own_test(base) and not isinstance(base, abc.ABCMeta):
+            return False  # a marker class stands for other types
         return hint is not Any and issubclass(kind, base) and (kind, base) != (bool, int)
     except Exception:  # a hint can be any object
         return False

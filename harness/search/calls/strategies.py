@@ -11,7 +11,7 @@ from typing import Final
 
 from fuzzfarm.harness.instrumentation.comparing import Comparing
 from fuzzfarm.harness.search import literals
-from fuzzfarm.harness.search.calls.fields import fields_of
+from fuzzfarm.harness.search.calls.fields import excerpt, fields_of
 from fuzzfarm.harness.search.calls.knowledge import EFFECTS, Sample
 from fuzzfarm.harness.search.calls.mutations import Mutations
 from fuzzfarm.harness.search.calls.pool import CallPool
@@ -26,6 +26,7 @@ from fuzzfarm.harness.search.strategies import Setup
 from fuzzfarm.harness.search.tokens import Recombiner
 from fuzzfarm.harness.search.words import Words
 from fuzzfarm.targets.frontends.pyfunction.contents import bytes_of
+from fuzzfarm.targets.frontends.pyfunction.programs import laws
 from fuzzfarm.targets.frontends.pyfunction.programs.program import Program, dumps, loads
 from fuzzfarm.targets.frontends.pyfunction.programs.subject import Calls
 from fuzzfarm.targets.frontends.pyfunction.recording.stored import Call, Recording
@@ -35,8 +36,14 @@ from fuzzfarm.targets.toolkit import drawing
 from fuzzfarm.targets.toolkit.generation import text_mutations
 from fuzzfarm.targets.toolkit.generation.fields import Field
 
-CALLS_S, PROPERTIES_S = 3.0, 2.5
-"""The most effort for running the recorded calls, and for one round of trying properties."""
+CALLS_S, PROPERTIES_S = 2.5, 0.7
+"""The effort for the recorded calls, and for trying properties before the search begins."""
+LONG_BYTES, EXCERPTS = 1000, 8
+"""The size of a recorded text from which on excerpts of it are tried, and their number."""
+FIRST_CALL_S: Final = 1.0
+"""The time for the first recorded call of a callable, which may fill its caches."""
+SLOW_S: Final = 0.01
+"""The effort for a recorded call from which on it is not used to make objects or as evidence."""
 KEPT: Final = 4
 """The number of programs for each callable that are kept even if they reach nothing new."""
 RELEARN_AT: Final = (4000, 40_000)
@@ -60,6 +67,8 @@ class CallSearch:
         self._turns = itertools.cycle(self._knowledge.targets)
         self._relearns_at = [*RELEARN_AT]
         self._began_at = 0
+        self._of_text: list[Mutation] = []
+        self._learning: Iterator[None] | None = None
 
     def _name_of(self, data: bytes) -> str:
         program = loads(data)
@@ -84,6 +93,7 @@ class CallSearch:
         """Run the recorded calls, and find the properties that they have."""
         knowledge = self._knowledge
         knowledge.texts += recording.texts
+        knowledge.documented = recording.documented
         for text in recording.texts:
             self.pool.add_text(bytes_of(text))
         for name in recording.effects:
@@ -94,9 +104,11 @@ class CallSearch:
             if call.error:
                 known.expected.add(call.error)
             if clock.now_s() < until_s or not known.recorded:
-                self._learn_call(call)
+                with self._session.interruptions.hurried(0.1 if known.recorded else FIRST_CALL_S):
+                    self._learn_call(call)
         self._session.is_learning = False
-        self._learn_properties(is_recorded=True)
+        self._learning = self._lessons(is_recorded=True)
+        self._learn_properties(PROPERTIES_S)
         self._began_at = self._search.subject.executions()
 
     def _in_turns(self, calls: Sequence[Call]) -> Iterator[Call]:
@@ -109,7 +121,7 @@ class CallSearch:
                 rows[program.steps[-1].key].append(call._replace(program=program))
         for key, row in rows.items():
             self._rng.shuffle(row)
-            row.sort(key=lambda it: bool(it.error) and len(row) < 40)
+            row.sort(key=lambda it: (len(dumps(it.program)) // LONG_BYTES).bit_length())
             if not (self._is_package or key in wanted):
                 del row[12:]
         return (it for turn in itertools.zip_longest(*rows.values()) for it in turn if it)
@@ -118,6 +130,7 @@ class CallSearch:
         search, data, step = self._search, dumps(call.program), call.program.steps[-1]
         known, kept = self._knowledge.of(step), len(self.pool.entries)
         is_target = self._is_package or known in self._knowledge.targets
+        began_s = clock.searching_s()
         outcome, _ = search.take(data) if is_target else search.measure(data)
         sample = self._session.sample()
         if sample is None or len(sample.kinds) < len(call.program.steps) - 1:
@@ -125,25 +138,39 @@ class CallSearch:
         if (error := self._session.error) is not None:  # it needs more of its test's set-up
             known.expected.add(type(error).__name__)
         elif sample.has_finished and outcome is None and not call.error:
-            self._knowledge.record(sample)
+            is_slow = bool(known.recorded) and clock.searching_s() - began_s > SLOW_S
+            self._knowledge.record(sample, is_slow=is_slow)
             known.is_reached = True
             if is_target and kept == len(self.pool.entries) and self.pool.count(step.key) < KEPT:
                 search.adopt(data)
+            if is_target and len(data) > LONG_BYTES and len(known.recorded) < 2 * EXCERPTS:
+                self._try_excerpts(sample)
 
-    def _learn_properties(self, *, is_recorded: bool) -> None:
-        session, until_s = self._session, clock.now_s() + PROPERTIES_S
+    def _try_excerpts(self, sample: Sample) -> None:
+        """Keep a call with a part of its long text, whose mutations are much faster."""
+        fields = fields_of(sample, self._knowledge, self._rng)
+        field = max(fields, key=lambda it: len(it.data), default=Field(b""))
+        for _ in range(EXCERPTS if len(field.data) > LONG_BYTES else 0):
+            kept, data = len(self.pool.entries), field.put(excerpt(field.data, self._rng))
+            self._search.take(data)
+            if self._runner.has_finished:
+                self._search.adopt(data) if kept == len(self.pool.entries) else None
+                return
 
+    def _lessons(self, *, is_recorded: bool) -> Iterator[None]:
         def holds(program: Program) -> bool | None:
             self._search.subject.execute(dumps(program))
-            has_run = self._runner.program is not None and len(self._runner.results) >= len(
-                program.steps
-            )
-            return False if session.error and has_run else self._runner.has_finished or None
+            has_run = self._runner.program and len(self._runner.results) >= len(program.steps)
+            return False if self._session.error and has_run else self._runner.has_finished or None
 
+        return self._session.properties.learn(holds, is_recorded=is_recorded)
+
+    def _learn_properties(self, budget_s: float) -> None:
+        session, until_s = self._session, clock.searching_s() + budget_s
         session.is_learning = True
-        for _ in session.properties.learn(holds, is_recorded=is_recorded):
-            if clock.now_s() > until_s:
-                break
+        with session.interruptions.hurried():
+            if all(clock.searching_s() < until_s for _ in self._learning or ()):
+                self._learning = None
         session.is_learning = False
         self._search.resume()
         while session.properties.exceptions:
@@ -156,7 +183,8 @@ class CallSearch:
                 if not self.pool.count(known.member.key) and (
                     made := self._mutations.new_call(known)
                 ):
-                    self._search.take(dumps(made))
+                    with self._session.interruptions.hurried():
+                        self._search.take(dumps(made))
 
     def require_arguments(self) -> None:
         """Raise FarmError if no call of the only target can be generated."""
@@ -177,6 +205,7 @@ class CallSearch:
         search.listeners.append(self._notice)
 
         def of_text(name: str, mutation: Mutation, weight: float, depth: int) -> Strategy:
+            self._of_text += [mutation] * round(weight)
             return Strategy(name, functools.partial(self._texts, mutation, depth), weight)
 
         found = [
@@ -184,6 +213,7 @@ class CallSearch:
                 "arguments", functools.partial(self._programs, self._mutations.of_values), 5, 0.15
             ),
             Strategy("steps", functools.partial(self._programs, self._mutations.of_steps), 2, 0.05),
+            Strategy("learning", self._learn_properties, 1, 0.2, lambda: self._learning),
             Strategy("new calls", self._new_calls, 1, 0.03),
             Strategy("properties", self._properties, 2, 0.15, self._has_properties),
             of_text("bytes", setup.bytewise, 2, 3),
@@ -211,12 +241,10 @@ class CallSearch:
     def after_batch(self) -> None:
         """Try the properties that no test shows, once there are enough generated calls."""
         self.pool.charge()
-        if (
-            self._relearns_at
-            and self._search.subject.executions() - self._began_at > self._relearns_at[0]
-        ):
+        executions = self._search.subject.executions() - self._began_at
+        if self._learning is None and self._relearns_at and executions > self._relearns_at[0]:
             del self._relearns_at[0]
-            self._learn_properties(is_recorded=False)
+            self._learning = self._lessons(is_recorded=False)
 
     def _pick(self) -> tuple[Entry, Sample | None]:
         entry = self._search.pick()
@@ -259,7 +287,8 @@ class CallSearch:
         for _ in range(64 if targets else 0):
             known = next(self._turns)
             for _ in range(1 if known.returns else 4):
-                if made := self._mutations.new_call(known):
+                is_due = self._rng.random() * (1 + known.stalls) ** 3 < 1
+                if made := is_due and self._mutations.new_call(known):
                     self._search.attempt(dumps(made))
             if clock.searching_s() >= until_s:
                 return
@@ -288,9 +317,23 @@ class CallSearch:
             elif (picked := self._pick())[1] is not None and picked[1].has_finished:
                 entry, sample = picked[0], picked[1]
                 if found := self._session.properties.of(sample):
-                    with_law = sample._replace(
-                        program=Program(sample.program.steps, rng.choice(found))
+                    # A copy rarely depends on the values in an object, but its text does.
+                    (law,) = rng.choices(
+                        found, [1 if it.kind in laws.OF_OBJECTS else 6 for it in found]
                     )
-                    self._visit(entry, functools.partial(self._mutations.of_law, with_law))
+                    self._with_law(
+                        entry, sample._replace(program=Program(sample.program.steps, law))
+                    )
             if clock.searching_s() >= until_s:
                 return
+
+    def _with_law(self, entry: Entry, sample: Sample) -> None:
+        rng = self._rng
+        fields = fields_of(sample, self._knowledge, rng) if rng.random() < 0.5 else []
+        if weights := [it.weight for it in fields if any(it.weight for it in fields)]:
+            (field,) = rng.choices(fields, weights)
+            self._search.visit(
+                entry, field, rng.choice(self._of_text), 2, len(field.data) + ADDED_BYTES
+            )
+        else:
+            self._visit(entry, functools.partial(self._mutations.of_law, sample))

@@ -20,6 +20,9 @@ from fuzzfarm.targets.frontends.pyfunction.programs.program import (
 )
 
 ROUND_TRIP, REWRITE, INVERSE, REREAD = "round-trip", "rewrite", "inverse", "reread"
+READABLE: Final = "readable"
+OF_WRITERS: Final = (ROUND_TRIP, REWRITE, READABLE)
+"""The properties of a writer and a reader, from the strongest to the weakest."""
 IDEMPOTENCE, COMMUTATIVITY, ASSOCIATIVITY = "idempotence", "commutativity", "associativity"
 CONTENTS, RESULT = "contents", "result"
 EQUALITY, EQUAL_HASHES = "equality", "equal-hashes"
@@ -57,6 +60,7 @@ _TITLES: Final = {
     EQUAL_HASHES: "equal objects have equal hashes, for {0}",
     ROUND_TRIP: "{2} restores a value from {1}",
     REWRITE: "{2} reads what {1} wrote, and it is written alike",
+    READABLE: "{2} accepts what {1} writes",
     INVERSE: "{1} undoes {0}",
     REREAD: "{0} reads back its result from {1}",
     IDEMPOTENCE: "{0} leaves its own result unchanged",
@@ -90,6 +94,15 @@ def label(law: Law) -> str:
     return " ".join((law.kind, *map(short, (law.subject, *law.partners))))
 
 
+def family(law: Law) -> tuple[str, ...]:
+    """Return a key that is equal for the properties which one bug usually breaks together."""
+    if law.kind in OF_OBJECTS:
+        return law.subject, ITERATING[0] if law.kind in ITERATING else "copy"
+    if law.kind in OF_WRITERS:
+        return law.subject, law.partners[1], str(law.kind == READABLE)
+    return law.kind, law.subject
+
+
 def short(name: str) -> str:
     """Return the name of a callable without its module, and without a mark for its kind."""
     return name.rpartition(":")[2].removesuffix("?")
@@ -106,7 +119,7 @@ def evaluator(sides: tuple[str, str]) -> Callable[..., tuple[Any, Any]]:
 def claim_of(steps: Sequence[Step], law: Law) -> Claim:
     """Return the claim of a law. Raise one of `MISFITS` if it does not fit the steps."""
     end = len(steps)
-    if law.kind in OF_OBJECTS or law.kind in (ROUND_TRIP, REWRITE):
+    if law.kind in OF_OBJECTS or law.kind in OF_WRITERS:
         index = end - 1 if law.is_of_result else int(steps[-1].arguments[0][1])
         if law.kind in OF_OBJECTS:
             return Claim(steps, end, [[REF, index]], OF_OBJECTS[law.kind], index)
@@ -124,17 +137,26 @@ def _applied(name: str, value: Value, keywords: Sequence[tuple[str, Value]] = ()
     return Step(kind, name.strip(".?"), [value], dict(keywords))
 
 
+def _passed_on(step: Step, shared: Sequence[str]) -> list[tuple[str, Value]]:
+    """Return the options of a step that its partner takes, too. Each is given as `NAME=INDEX`."""
+    slots = dict(step.slots())
+    pairs = [(name, int(index)) for name, _, index in (it.partition("=") for it in shared)]
+    return [(name, slots[slot]) for name, index in pairs for slot in (name, index) if slot in slots]
+
+
 def _of_writer(steps: Sequence[Step], law: Law, index: int) -> Claim:
     """Return the claim that an object survives being written and read.
 
     If the last step is the writer, its further arguments are used.
     """
-    writer, reader = law.partners
+    writer, reader, *shared = law.partners
     write = _applied(writer, [REF, index])
     if steps[-1].name == write.name:
         write, index, steps = steps[-1], steps[-1].arguments[0][1], steps[:-1]
     end = len(steps)
-    more = [write, _applied(reader, [REF, end])]
+    more = [write, _applied(reader, [REF, end], _passed_on(write, shared))]
+    if law.kind == READABLE:
+        return Claim([*steps, *more], end + 1, [[REF, end + 1]], ("{0} is not None", "True"), index)
     if law.kind == ROUND_TRIP:
         return Claim([*steps, *more], end + 1, [[REF, end + 1], [REF, index]], instance=index)
     more.append(write.with_slot(0, [REF, end + 1]))
@@ -143,9 +165,10 @@ def _of_writer(steps: Sequence[Step], law: Law, index: int) -> Claim:
 
 def _inverse(steps: Sequence[Step], law: Law) -> Claim:
     last, end = steps[-1], len(steps)
-    if len(last.arguments) != 1 or last.keywords:
+    options = _passed_on(last, law.partners[1:])
+    if len(last.arguments) + len(last.keywords) != 1 + len(options):
         raise LookupError("an option may change what the inverse has to do")
-    back = _applied(law.partners[0], [REF, end - 1])
+    back = _applied(law.partners[0], [REF, end - 1], options)
     if law.kind == INVERSE:
         return Claim([*steps, back], end, [[REF, end], last.arguments[0]])
     again = last.with_slot(0, [REF, end])

@@ -6,6 +6,7 @@ import contextlib
 import functools
 import inspect
 import itertools
+import operator
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
@@ -121,6 +122,8 @@ class Runner:
         if step.kind == CALL:
             return self.builder.resolve(step.name)
         attribute = step.attribute
+        if arguments[0] is None:
+            raise ValueError("an earlier step has returned no object")
         if step.kind != METHOD:
             arguments.insert(1, attribute)
             return getattr if step.kind == GET else setattr
@@ -201,8 +204,11 @@ class Runner:
             actual, expected = laws.evaluator(claim.sides)(*operands)
             is_equal = bool(actual == expected) or _is_alike(actual, expected)
         except Exception as error:
-            if any(self.own_frames(error)) and not self._verdict(steps[-1], error):
-                raise
+            if any(self.own_frames(error)):
+                if (rejection := self._verdict(steps[-1], error)) is None:
+                    raise
+                if law.kind in laws.ITERATING or rejection.rule == rejections.ALLOWED:
+                    return False
             outcome = raised(rejections.rejection_of(error, rejections.RAISED))
             raise _violation(law, f"raises {type(error).__name__}", actual=outcome) from None
         if not is_equal:
@@ -217,6 +223,9 @@ class Runner:
             is_huge = hasattr(thing, "__len__") and len(thing) > MOST_COMPARED
             if not is_huge and law.kind in laws.ITERATING:
                 is_huge = len(list(itertools.islice(thing, MOST_COMPARED + 1))) > MOST_COMPARED
+            # An object that cannot be compared or printed at all says nothing about its copies.
+            if law.kind in laws.OF_OBJECTS and law.kind not in laws.ITERATING and not is_huge:
+                _ = str(thing) if law.kind.endswith("text") else operator.eq(thing, thing)
             return type(thing) is self.builder.resolve(law.subject) and not is_huge
         except Exception:  # a program without the law reports such an error, if it is a bug
             return False

@@ -73,9 +73,11 @@ def _variables(steps: Sequence[Step], used: Iterable[int]) -> dict[int, str]:
     names = {}
     for index in sorted(used):
         step = steps[index]
-        first = step.name.partition(":")[2].partition(".")[0]
+        users = (it for it in steps if it.kind != CALL and it.arguments[0] == [REF, index])
+        owner = next(users, step if step.kind == CALL else None)
+        first = owner.name.partition(":")[2].partition(".")[0] if owner else ""
         stem = _WORD_START.sub("_", first).lower().strip("_")
-        stem = stem if step.kind == CALL and first[:1].isupper() else "value"
+        stem = stem if first[:1].isupper() else "value" if owner in (None, step) else "instance"
         stem = "model" if step.kind == CALL and step.name.startswith("builtins:") else stem
         name, number = stem, 1
         while name in taken or keyword.iskeyword(name):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import collections
+import contextlib
 import datetime as dt
 import enum
 import functools
@@ -11,16 +12,20 @@ import os
 import pathlib
 import re
 import tempfile
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Final
 
 from fuzzfarm.targets.frontends.pyfunction.programs.program import (
+    CALL,
     DICT,
     FILE,
     MAKE,
     NAME,
+    REF,
     SEQUENCES,
+    Program,
     Value,
+    tag_of,
 )
 from fuzzfarm.targets.frontends.pyfunction.programs.values import STANDARD, of_bytes
 from fuzzfarm.targets.support.secrets.secret_detector import is_secret_file, is_secret_identifier
@@ -96,6 +101,17 @@ def encode(thing: Any, of_package: Callable[[Any], Value | None], depth: int = 0
     if name in _PARTS:
         return [MAKE, name, *map(inner, _PARTS[name](thing))]
     return _other(thing, inner)
+
+
+def with_literals(program: Program, results: Sequence[Any]) -> Program:
+    """Return a program with values in place of the references to results that are plain data."""
+    plain = program
+    for path, value in program.values():
+        is_receiver = path[1:] == (0,) and program.steps[path[0]].kind != CALL
+        if tag_of(value) == REF and value[1] < len(results) and not is_receiver:
+            with contextlib.suppress(Exception):  # an object may be in any state
+                plain = plain.with_value(path, encode(results[value[1]], lambda _: None))
+    return plain
 
 
 def without_secrets(named: Mapping[Any, Any]) -> dict[Any, Any]:

@@ -5,9 +5,10 @@ from __future__ import annotations
 import ast
 import contextlib
 import doctest
+import re
 import sys
 import time
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
 from fuzzfarm.targets.frontends.pyfunction.programs.api import Api
@@ -20,11 +21,12 @@ STATEMENT_S: Final = 0.5
 """The time after which one statement is interrupted."""
 
 
-def run(recorder: Recorder, api: Api, documents: Iterable[str], until_s: float) -> None:
+def run(recorder: Recorder, api: Api, documents: Sequence[str], until_s: float) -> None:
     """Run each statement by itself. Their results are not compared, as many are only sketches."""
     package = api.modules[0]
     top = package.__name__.partition(".")[0]
     public = {key: it for key, it in vars(package).items() if key[:1] != "_"}
+    recorder.write(stored.line(documented=_documented(api, "\n".join(documents))))
     texts = [*_docstrings(api), *((it, public) for it in documents)]
     for text, names in texts:
         namespace = {top: sys.modules[top], **names, "__name__": "example"}
@@ -36,6 +38,16 @@ def run(recorder: Recorder, api: Api, documents: Iterable[str], until_s: float) 
                 exec(compile(source, "<example>", "single"), namespace)
             recorder.is_paused = True
             recorder.end_test(stored.EXAMPLES, has_passed=expects_error)
+
+
+def _documented(api: Api, text: str) -> list[str]:
+    """Return the public names that the documents contain, and the modules that they list whole."""
+    words, names = (
+        set(re.findall(r"\w+", text)),
+        (it for name in api.members for it in name.partition(":")[2].split(".")),
+    )
+    modules = re.findall(r"(?:automodule::|:::)\s+([\w.]+)", text)
+    return sorted({*modules, *(it for it in names if it in words)})
 
 
 def _docstrings(api: Api) -> Iterator[tuple[str, dict[str, Any]]]:

@@ -36,6 +36,8 @@ class Recording:
     """The callables that attempted something which the sandbox blocked."""
     texts: list[str] = dataclasses.field(default_factory=list)
     """The literals in the tests and documents, for code whose tests cannot run."""
+    documented: set[str] = dataclasses.field(default_factory=set)
+    """The public functions, classes and modules that the README or the manual names."""
     problems: list[str] = dataclasses.field(default_factory=list)
     """Sentences about the tests that could not be recorded."""
 
@@ -53,6 +55,8 @@ def parse(lines: Iterable[bytes]) -> Recording:
             record = json.loads(text.decode(errors="surrogatepass"))
             if "effect" in record:
                 found.effects.add(record["effect"])
+            elif "documented" in record:
+                found.documented.update(record["documented"])
             elif "text" in record:
                 found.texts.append(record["text"])
             elif "problem" in record:

@@ -47,6 +47,7 @@ class Suite:
         files = [it for it in files if it.name != "conftest.py" and _HAS_TESTS.search(text_in(it))]
         if not files:
             return
+        sys.argv = [str(files[0])]  # some test files find their data through it
         problem = self._with_pytest(files, root)
         if problem is not None:
             self._install()
@@ -76,7 +77,10 @@ class Suite:
         modes = re.findall(r"--import-mode\W+(importlib|append)", configuration)[:1]
         options = [*_OPTIONS, *(f"--import-mode={it}" for it in modes), f"--rootdir={root}"]
         with contextlib.redirect_stderr(errors := io.StringIO()):
-            code = pytest.main([*options, *map(str, files)], plugins=[self._plugin(pytest)])
+            try:
+                code = pytest.main([*options, *map(str, files)], plugins=[self._plugin(pytest)])
+            except Exception as error:  # a plugin may not fit this version of pytest
+                return f"{type(error).__name__}: {one_line(error)}"[:160]
         if self._ran or code in (0, 1, 2, 5):
             return None
         return _cause(errors.getvalue())
