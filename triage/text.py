@@ -42,7 +42,7 @@ def line(crash: Crash, home: pathlib.Path | None, *, accepted: bool = False) -> 
     command.
     """
     state = "accepted" if accepted else crash.state
-    doubt = "possible: " if crash.doubt.reason else ""
+    doubt = "possible: " if crash.doubt else ""
     return (
         f"{crash.id}  {state:<9}  {safe(crash.kind):<9}  {crash.count:>6}×  "
         f"{crash.example.size_bytes:>6} B  {moment(crash.last_s)}  "

@@ -44,7 +44,7 @@ def command(package: str | None, limit: int, write: bool, as_json: bool) -> None
     PACKAGE is an import name, a distribution name or a path. The default is the packages of your
     project. Their source code is read, but never imported or called.
 
-    Functions that use the network, prompt the user, start processes or take a file name are listed
+    Functions that use the network, prompt the user, start processes or change files are listed
     separately, without a command.
     """
     from fuzzfarm.targets.frontends.pyfunction.suggesting import packages, ranking
@@ -59,6 +59,7 @@ def command(package: str | None, limit: int, write: bool, as_json: bool) -> None
     safe, unsafe = ranking.best(ranking.rank(sources), limit)
     record = {
         "packages": [source.module for source in sources],
+        "whole": [_command([packages.name_for_run(it.module, it.top)]) for it in sources],
         "suggestions": [_suggestion(it) for it in safe],
         "unsafe": [{"name": it.entry.name, "reason": it.unsafe} for it in unsafe],
         "harnesses": harnesses,
@@ -112,7 +113,11 @@ def _write(found: Sequence[Suggestion]) -> list[str]:
 
 def _text(record: dict[str, Any], *, hint: bool) -> str:
     names = ", ".join(record["packages"])
-    sections = []
+    sections = (
+        [["The whole public API:", *(f"  {it}" for it in record["whole"])]]
+        if record["whole"]
+        else []
+    )
     if record["suggestions"]:
         lines = [f"Functions of {names}, best first:"]
         for it in record["suggestions"]:

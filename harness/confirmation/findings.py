@@ -364,7 +364,7 @@ class Findings:
         self._jobs.setdefault(crash.id, job)
         before = self.found.get(crash.id)
         doubt = crash.doubt
-        replaces |= before is not None and bool(before.doubt) and not doubt.reason
+        replaces |= before is not None and bool(before.doubt) and not doubt
         if before is not None and not replaces and not (verdict.failed and not before.failed_again):
             return None
         if not verdict.tries and crash.example.failed and crash.state != "fixed":
@@ -382,8 +382,8 @@ class Findings:
             replay=crash.replay + self._suffix,
             accepted=accepted.reason if accepted else "",
             regressed=accepted is None and crash.state == "regressed",
-            doubt=doubt.reason,
-            is_optional=doubt.is_optional,
+            doubt=doubt,
+            is_optional=crash.is_optional,
         )
         self.found[crash.id] = event
         return event

@@ -22,7 +22,6 @@ from fuzzfarm.harness.failures.failure import Failure, plain, to_record
 from fuzzfarm.harness.failures.masked import Scope, exact_line, ids_of, line_of, masked, with_part
 from fuzzfarm.harness.failures.unnamed import is_unnamed
 from fuzzfarm.targets.support.secrets.masking import mask
-from fuzzfarm.targets.toolkit import doubts
 
 __all__ = ["FORMAT", "STATES", "Bisection", "Example", "Issue", "Seen", "Trial"]
 
@@ -166,9 +165,14 @@ class Crash:
         return self.example.data
 
     @property
-    def doubt(self) -> doubts.Doubt:
-        """The reason why the crash is only a possible bug, if its input records one."""
-        return doubts.of(self.example.data, is_flaky=self.example.failed < self.example.tries)
+    def doubt(self) -> str:
+        """The reason why the crash is only a possible bug, or "" for a likely one."""
+        return self.example.doubt
+
+    @property
+    def is_optional(self) -> bool:
+        """Whether it is a possible bug in a whole package, which fails a run only on request."""
+        return bool(self.doubt) and self.example.is_of_package
 
     @property
     def count(self) -> int:
@@ -396,7 +400,7 @@ def _preference(crash: Crash) -> tuple[object, ...]:
     return (
         example.failed == 0,
         example.failed < example.tries,
-        bool(crash.doubt.reason),
+        bool(crash.doubt),
         example.size_bytes,
         example.data,
         example.original_bytes is None,
@@ -454,7 +458,7 @@ def to_json(crash: Crash) -> dict[str, Any]:
         "fingerprint_version": crash.fingerprint_version,
         "kind": crash.kind,
         "title": crash.title,
-        **({"doubt": crash.doubt.reason} if crash.doubt.reason else {}),
+        **({"doubt": crash.doubt} if crash.doubt else {}),
         "subjects": crash.subjects,
         "checks": crash.checks,
         "state": crash.state,

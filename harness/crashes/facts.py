@@ -7,6 +7,7 @@ import hashlib
 
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.targets.support.secrets.masking import blanked
+from fuzzfarm.targets.toolkit import doubts, front_ends
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -63,6 +64,21 @@ class Example:
     """The size of the input before it was minimized, or None if it was not minimized."""
     source: str = ""
     """The digest of the code on which the input failed, if that code came from a local folder."""
+
+    @property
+    def is_of_package(self) -> bool:
+        """Whether the run of a whole package has found it."""
+        check = self.selection.partition(":")[2].partition("@")[0]
+        return check == front_ends.of(self.selection).package_check
+
+    @property
+    def doubt(self) -> str:
+        """The reason why it shows only a possible bug, or "" for a likely one."""
+        if (reason := doubts.of(self.data)) or not self.is_of_package:
+            return reason
+        if self.failure.kind == "hang" and "CPU time" not in self.failure.message:
+            return doubts.STOPPED
+        return doubts.UNSTEADY if self.failed < self.tries else ""
 
     @property
     def sha256(self) -> str:

@@ -162,11 +162,7 @@ def is_discovered(item: Selected) -> bool:
     """Return whether a default selection is a harness that the settings do not name."""
     if item.subject.described is None or CommonSettings.of_subject(item.subject).build:
         return False  # a manifest or the settings name whatever has a build
-    if (
-        item.subject.described.identity
-        and not item.subject.described.definition
-        and front_ends.named(item.found.name).generates_calls
-    ):
+    if item.check_name == front_ends.named(item.found.name).package_check:
         return False  # a package runs only if nothing else does
     project = find_project(pathlib.Path.cwd())
     functions = names_in(text for own in own_functions() for text in own.selections) or ()

@@ -114,6 +114,8 @@ class FrontEnd:
     """The options of `fuzz run` that become part of its selections, without their dashes."""
     methods_check: ClassVar[str | None] = None
     """The name of the check that calls all methods of a class, if there is one."""
+    package_check: ClassVar[str | None] = None
+    """The name of the check that calls a whole package, if there is one."""
     command_label: ClassVar[str] = "directly"
     """The label of the result of `reproduce_command` in `triage show`."""
 

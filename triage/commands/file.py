@@ -283,8 +283,8 @@ def _candidates(request: Request, home: Home, registry: Registry) -> Iterator[Ca
             yield Candidate(
                 crash, leave="caused by an injected bug; give the crash ID to file it anyway"
             )
-        elif crash.doubt.reason and not crash.issues:
-            reason = f"only a possible bug, because {crash.doubt.reason}"
+        elif crash.doubt and not crash.issues:
+            reason = f"only a possible bug, because {crash.doubt}"
             yield Candidate(crash, leave=f"{reason}; give the crash ID to file it anyway")
         elif crash.state in ("new", "flaky"):
             yield Candidate(

@@ -75,8 +75,8 @@ class CrashEvents:
             replay=crash.replay + self.suffix,
             accepted=accepted.reason if accepted else "",
             regressed=accepted is None and crash.state == "regressed",
-            doubt=printable(crash.doubt.reason),
-            is_optional=crash.doubt.is_optional,
+            doubt=printable(crash.doubt),
+            is_optional=crash.is_optional,
         )
         if before is None:
             for warning in corpus_secrets.warnings(crash, self._home.crash(crash.id)):

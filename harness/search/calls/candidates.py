@@ -18,6 +18,7 @@ _WRITER: Final = re.compile(
     r"(?i)(^|_)(str|to|as|dumps?|serial\w+|render|encode|format|pack|packb|bytes|unparse|"
     r"isoformat|export|write|compress|escape|quote|stringify|json|hex|tostring|unsplit)(_|$|[A-Z0-9])|^b\d\dencode"
 )
+_READER: Final = re.compile(r"(?i)pars|from|load|read|decode|unpack|deserial|file|string|text")
 _OPPOSITES: Final = (
     *(("encode", "decode"), ("dump", "load"), ("serialize", "deserialize"), ("pack", "unpack")),
     *(("quote", "unquote"), ("escape", "unescape"), ("compress", "decompress"), ("to", "from")),
@@ -148,6 +149,8 @@ def _round_trips(
         partner = f"{mark}{member.name}{'?' * (member.kind == GET)}"
         for reader in (it for it in readers if any(_takes(it, data) for data in written)):
             kinds = laws.OF_WRITERS[not has_equality : None if is_meant else 1]
+            if not (isinstance(reader.member.function, type) or _READER.search(_attribute(reader))):
+                kinds = kinds[:has_equality]
             needs_arguments = member.kind == METHOD and writer.signature.required
             pair, about = (partner, reader.member.name), writer if needs_arguments else kind
             yield from (Candidate(Law(it, name, pair), about, is_meant) for it in kinds)

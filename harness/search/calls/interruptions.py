@@ -11,7 +11,7 @@ from types import FrameType
 from typing import Final
 
 from fuzzfarm.harness.instrumentation import preloaded
-from fuzzfarm.harness.search.calls.doubts import is_large
+from fuzzfarm.harness.search.calls.value_doubts import is_large
 from fuzzfarm.targets.frontends.pyfunction.programs.program import (
     BYTES,
     CALL,

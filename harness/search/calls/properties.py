@@ -21,7 +21,7 @@ CANDIDATE_S: Final = 0.03
 """The effort after which no further calls are tried, if there are enough."""
 TOLERATED: Final = 0.15
 """The share of calls that may contradict a property, whose violations are then possible bugs."""
-_DEMANDED: Final = (*laws.ITERATING, "hash", laws.EQUALITY, laws.EQUAL_HASHES)
+_DEMANDED: Final = ("len", "reversed", "hash", laws.EQUALITY, laws.EQUAL_HASHES)
 """The properties that Python's data model demands of every class."""
 
 Try = Function[[Program], bool | None]

@@ -9,18 +9,13 @@ from collections.abc import Callable
 from typing import Final
 
 from fuzzfarm.harness.failures.failure import Hang
-from fuzzfarm.harness.search.calls.doubts import (
-    FAILS,
-    GUESSES,
-    REJECTED,
-    Judge,
-    is_large_number,
-    rank,
-)
+from fuzzfarm.harness.search.calls.doubts import FAILS, Judge
 from fuzzfarm.harness.search.calls.interruptions import Interrupted, Interruptions
 from fuzzfarm.harness.search.calls.knowledge import EFFECTS, WAITS, Knowledge, Sample
 from fuzzfarm.harness.search.calls.properties import Properties
+from fuzzfarm.harness.search.calls.ranks import GUESSES, REJECTED, rank
 from fuzzfarm.harness.search.calls.sites import is_container
+from fuzzfarm.harness.search.calls.value_doubts import is_large_number
 from fuzzfarm.harness.search.loop import Outcome
 from fuzzfarm.targets.frontends.pyfunction import rejections
 from fuzzfarm.targets.frontends.pyfunction.programs import laws
@@ -222,7 +217,7 @@ class Session:
         used = {
             name: way for name, way in lazy.items() if any(name == it.name for it in program.steps)
         }
-        stamped = Program(program.steps, program.law, doubt, used, self._calls.settings.is_package)
+        stamped = Program(program.steps, program.law, doubt, used)
         return self._report(error, dumps(stamped))
 
     def _has_room(self, doubt: str) -> bool:

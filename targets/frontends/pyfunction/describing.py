@@ -111,7 +111,7 @@ def _own_modules(
     """Return the prefixes of the modules that are the code under test."""
     if module is not None and module.folder and "." not in name.module and not module.locations:
         return locating.with_neighbours(module)
-    own = [locating.package_of(name.module, search)]
+    own = [locating.package_of(name.module, search, is_narrow=not name.qualname)]
     # A package may only export what another one defines, as `attrs` does.
     sources, first = Sources(search), name.qualname.partition(".")[0]
     if module is None:

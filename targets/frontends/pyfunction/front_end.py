@@ -1,6 +1,6 @@
 """The `FrontEnd` of Python functions and classes."""
 
-from fuzzfarm.targets.frontends.pyfunction import METHODS
+from fuzzfarm.targets.frontends.pyfunction import METHODS, WHOLE
 from fuzzfarm.targets.toolkit.doubts import HEAD
 from fuzzfarm.targets.toolkit.front_ends import FrontEnd
 
@@ -11,6 +11,7 @@ class Functions(FrontEnd):
     generates_calls = True
     options = ("allow", "only-allow", "inverse", "same-as", "format", "root", "no-detect")
     methods_check = METHODS
+    package_check = WHOLE
 
     def show_input(self, data: bytes, /) -> str | None:
         """Return a program as one line of Python."""

@@ -52,12 +52,15 @@ def find(name: str, folders: Sequence[str]) -> Module | None:
     return module
 
 
-def package_of(name: str, folders: Sequence[str]) -> str:
-    """Return the outermost package of a module that is not a namespace, such as `ruamel.yaml`."""
+def package_of(name: str, folders: Sequence[str], *, is_narrow: bool = False) -> str:
+    """Return the outermost package of a module that is not a namespace, such as `ruamel.yaml`.
+
+    A local folder without `__init__.py` counts as a package, unless the result `is_narrow`.
+    """
     parts = name.split(".")
     for length in range(1, len(parts)):
         module = find(prefix := ".".join(parts[:length]), folders)
-        if module is None or module.folder or not module.is_namespace:
+        if module is None or (module.folder and not is_narrow) or not module.is_namespace:
             return prefix
     return name
 

@@ -49,10 +49,24 @@ def own_packages(options: Options | None = None) -> dict[str, str]:
     root = user_code.project_root()
     if not any((root / it).is_file() for it in ("pyproject.toml", "setup.py", "setup.cfg")):
         return {}
-    found = packages.sources_of(None)
+    found = packages.sources_of(None) or _namespaces(root)
     # Next to a package, a loose file is usually a script.
     found = [it for it in found if it.top.is_dir()] or found
-    return {it.module: text for it in found for text in _of_source(it, options or {})}
+    inner = [it for source in found for it in _below_namespace(source)]
+    return {it.module: text for it in inner for text in _of_source(it, options or {})}
+
+
+def _namespaces(root: pathlib.Path) -> list[packages.Source]:
+    tops = sorted({it.parent.parent for it in root.glob("*/*/__init__.py")})
+    return [packages.Source(it.name, it) for it in tops if packages.is_library(it)]
+
+
+def _below_namespace(source: packages.Source) -> list[packages.Source]:
+    """Return the packages inside a namespace, which other distributions share, or else itself."""
+    if not source.top.is_dir() or any(source.top.glob("*.py")):
+        return [source]
+    inner = sorted(it.parent.name for it in source.top.glob("*/__init__.py"))
+    return [packages.Source(f"{source.module}.{it}", source.top) for it in inner] or [source]
 
 
 def _of_source(source: packages.Source, options: Options) -> list[str]:

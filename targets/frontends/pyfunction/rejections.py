@@ -35,7 +35,7 @@ _LIMITS: Final = (MemoryError, RecursionError, NameError)
 """The errors that any statement can cause, even a `raise` of something else."""
 _OF_COMPILED_CODE: Final = (ValueError, OverflowError, EOFError)
 """The errors that count as rejections in Cython code, whose statements cannot be inspected."""
-_TYPE_CHECKERS: Final = ("typeguard", "beartype", "fuzzfarm")
+TYPE_CHECKERS: Final = ("typeguard", "beartype")
 _CLASS_NAME: Final = re.compile(r"\b(?:\w+\.)?(?:[A-Z]\w+|error)\b")
 _DENIAL: Final = re.compile(
     r"(?i)\b(never|not|n't)\s+(raise|throw)\w*[^.;,\n]*|instead of\s+\S+\s*\S*"
@@ -210,9 +210,7 @@ def _is_dependencys_own(kind: type, package: str, *, is_standard: bool) -> bool:
 
     The error of a run-time type checker shows a defect, and so may `re.error`.
     """
-    is_defined_there = (
-        kind.__module__.partition(".")[0] == package and package not in _TYPE_CHECKERS
-    )
+    is_defined_there = kind.__module__.partition(".")[0] == package and package not in TYPE_CHECKERS
     return is_defined_there and (issubclass(kind, ValueError) or not is_standard)
 
 

@@ -59,7 +59,7 @@ class PackageSettings:
     """The patterns for the dotted names of callables that are never called."""
     false_properties: tuple[str, ...] = ()
     """The labels of the properties that need not hold."""
-    record_seconds: float = 15.0
+    record_seconds: float = 10.0
     """The time for which the tests may run while they are recorded. With 0, they do not run."""
 
 

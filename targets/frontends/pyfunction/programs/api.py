@@ -54,15 +54,16 @@ class Api:
         self._prefixes = tuple(f"{name}." for name in own)
         self.unimportable: dict[str, str] = {}
         """The error of each public module that cannot be imported."""
-        self.modules = [import_module(root, root)]
-        for module in self.modules if is_whole else ():
-            self.modules += self._submodules(module)
+        self.modules = [(root, import_module(root, root))]
+        """The modules with their names, which some of them overwrite in `__name__`."""
+        for name, module in self.modules if is_whole else ():
+            self.modules += self._submodules(name, module)
         self._root = root
         self.names: dict[int, str] = {}
         """The name of each public function and class, by its `id`."""
         self.members: dict[str, Member] = {}
-        for module in self.modules:
-            self._add_module(module)
+        for name, module in self.modules:
+            self._add_module(name, module)
 
     def is_own(self, thing: object) -> bool:
         """Return whether the code under test, apart from its tests, defines a function or class."""
@@ -97,17 +98,21 @@ class Api:
             member = Member(kind, f"{name}.{attribute}", function, thing, is_exported)
             self.members[member.key] = member
 
-    def _submodules(self, package: types.ModuleType) -> Iterator[types.ModuleType]:
+    def _submodules(self, parent: str, package: object) -> Iterator[tuple[str, types.ModuleType]]:
         for found in pkgutil.iter_modules(getattr(package, "__path__", ())):
-            name = f"{package.__name__}.{found.name}"
-            if _NO_API.fullmatch(found.name) or len(self.modules) >= MOST_MODULES:
+            name = f"{parent}.{found.name}"
+            if (
+                _NO_API.fullmatch(found.name)
+                or not found.name.isidentifier()
+                or len(self.modules) >= MOST_MODULES
+            ):
                 continue
             try:
-                yield importlib.import_module(name)
+                yield name, importlib.import_module(name)
             except (Exception, SystemExit) as error:  # it may need an optional package
                 self.unimportable[name] = f"{type(error).__name__}: {one_line(error)}"
 
-    def _add_module(self, module: types.ModuleType) -> None:
+    def _add_module(self, home: str, module: types.ModuleType) -> None:
         listed = getattr(module, "__all__", None)
         listed = (
             [it for it in listed if type(it) is str] if isinstance(listed, list | tuple) else []
@@ -115,12 +120,12 @@ class Api:
         is_listing = any(callable(getattr(module, it, None)) for it in listed)
         for name in listed if is_listing else [it for it in vars(module) if it[:1] != "_"]:
             thing = getattr(module, name, None)
-            is_root = module.__name__ == self._root
+            is_root = home == self._root
             # A module that merely imports a helper from a private one does not offer it.
             is_offered = is_root or is_listing or hasattr(module, "__path__")
-            is_offered = is_offered or getattr(thing, "__module__", None) == module.__name__
+            is_offered = is_offered or getattr(thing, "__module__", None) == home
             if is_offered and self.is_own(thing) and _is_callable(thing):
-                self.add(f"{module.__name__}:{name}", thing, is_exported=is_root or is_listing)
+                self.add(f"{home}:{name}", thing, is_exported=is_root or is_listing)
 
     def _of_class(self, owner: type) -> Iterator[tuple[str, str, Any]]:
         for attribute in dir(owner):

@@ -99,7 +99,7 @@ def family(law: Law) -> tuple[str, ...]:
     if law.kind in OF_OBJECTS:
         return law.subject, ITERATING[0] if law.kind in ITERATING else "copy"
     if law.kind in OF_WRITERS:
-        return law.subject, law.partners[1], str(law.kind == READABLE)
+        return law.subject, READABLE if law.kind == READABLE else ROUND_TRIP, str(len(law.partners))
     return law.kind, law.subject
 
 

@@ -88,8 +88,6 @@ class Program(NamedTuple):
     """The reason why a failure is only a possible bug, or "" for a likely one."""
     lazy: Mapping[str, str] = {}
     """The way in which the result of each callable was completed, if it had to be."""
-    of_package: bool = False
-    """Whether the run of a whole package has found it, which a possible bug does not fail."""
 
     def at(self, path: Path) -> Value:
         """Return the value at a position."""
@@ -188,7 +186,7 @@ def encoded(value: object) -> bytes:
 def dumps(program: Program) -> bytes:
     """Return the stored form of a program."""
     record: dict[str, object] = {"program": 1, "steps": program.steps}
-    if program.law or program.doubt or program.lazy or program.of_package:
+    if program.law or program.doubt or program.lazy:
         record |= {name: it for name, it in zip(program._fields, program, strict=True) if it}
     return encoded(record)
 
@@ -204,6 +202,6 @@ def loads(data: bytes) -> Program | None:
             return Program(steps) if steps else None
         law = Law(*record["law"]) if "law" in record else None
         doubt, lazy = str(record.get("doubt", "")), dict(record.get("lazy", {}))
-        return Program(steps, law, doubt, lazy, "of_package" in record) if steps else None
+        return Program(steps, law, doubt, lazy) if steps else None
     except (ValueError, TypeError, KeyError, RecursionError):
         return None

@@ -34,7 +34,6 @@ MOST_ITEMS: Final = 200
 """The number of items that are taken from an iterator, which may be endless."""
 MOST_COMPARED: Final = 2000
 """The length above which no property of a container is checked, as it may be a huge range."""
-_CHECKERS: Final = ("typeguard", "beartype")
 _PLAIN: Final = frozenset((type(None), bool, int, float, str, bytes, tuple, list, dict))
 
 Oracle = Callable[[Sequence[Any]], None]
@@ -158,7 +157,10 @@ class Runner:
             return None
         if not any(self.own_frames(error)) and not isinstance(error, SystemError):
             return rejections.rejection_of(error, rejections.NATIVE)
-        if type(error).__module__.startswith(_CHECKERS) and len({*self.own_frames(error)}) < 2:
+        if (
+            type(error).__module__.startswith(rejections.TYPE_CHECKERS)
+            and len({*self.own_frames(error)}) < 2
+        ):
             return rejections.rejection_of(error, rejections.DEPENDENCY)  # of the caller's argument
         rules = self.rules(step.name)
         found = rules.verdict(error)

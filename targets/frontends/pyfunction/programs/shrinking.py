@@ -28,6 +28,8 @@ from fuzzfarm.targets.frontends.pyfunction.programs.program import (
 READABLE: Final = 20
 """The size in bytes up to which a value of the tests is better than a shorter one."""
 ROUNDS: Final = 4
+USUAL_YEAR: Final = 2020
+_WITH_YEAR: Final = ([MAKE, "datetime:date"], [MAKE, "datetime:datetime"])
 
 
 class Shrinker:
@@ -113,7 +115,9 @@ class Shrinker:
     def _reduce(self, path: Path) -> None:
         value = self.best.at(path)
         tag = tag_of(value)
-        if type(value) in (int, float):
+        if path[2:][-1:] == (2,) and self.best.at(path[:-1])[:2] in _WITH_YEAR:
+            _ = value == USUAL_YEAR or self._put(path, USUAL_YEAR)
+        elif type(value) in (int, float):
             while any(self._put(path, it) for it in _simpler(self.best.at(path))):
                 pass
         elif type(value) is str:

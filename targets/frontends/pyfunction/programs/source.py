@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import builtins
 import keyword
 import re
 from collections.abc import Iterable, Mapping, Sequence
@@ -31,9 +32,7 @@ from fuzzfarm.targets.frontends.pyfunction.programs.running import MOST_ITEMS
 from fuzzfarm.targets.frontends.pyfunction.source_code import Writer, literal
 
 _WORD_START: Final = re.compile(r"(?<=[a-z0-9])(?=[A-Z])|(?<=[A-Z])(?=[A-Z][a-z])")
-_RESERVED: Final = frozenset(
-    ("copy", "pickle", "item", "index", "error", "list", "set", "dict", "str", "range", "slice")
-)
+_RESERVED: Final = ("copy", "pickle", "item", "index", "error")
 
 
 def source_of(program: Program, writer: Writer) -> list[str]:
@@ -80,7 +79,7 @@ def _variables(steps: Sequence[Step], used: Iterable[int]) -> dict[int, str]:
         stem = stem if first[:1].isupper() else "value" if owner in (None, step) else "instance"
         stem = "model" if step.kind == CALL and step.name.startswith("builtins:") else stem
         name, number = stem, 1
-        while name in taken or keyword.iskeyword(name):
+        while name in taken or keyword.iskeyword(name) or hasattr(builtins, name):
             number += 1
             name = f"{stem}{number}"
         taken.add(name)

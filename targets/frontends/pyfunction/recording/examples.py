@@ -23,8 +23,8 @@ STATEMENT_S: Final = 0.5
 
 def run(recorder: Recorder, api: Api, documents: Sequence[str], until_s: float) -> None:
     """Run each statement by itself. Their results are not compared, as many are only sketches."""
-    package = api.modules[0]
-    top = package.__name__.partition(".")[0]
+    name, package = api.modules[0]
+    top = name.partition(".")[0]
     public = {key: it for key, it in vars(package).items() if key[:1] != "_"}
     recorder.write(stored.line(documented=_documented(api, "\n".join(documents))))
     texts = [*_docstrings(api), *((it, public) for it in documents)]
@@ -52,7 +52,10 @@ def _documented(api: Api, text: str) -> list[str]:
 
 def _docstrings(api: Api) -> Iterator[tuple[str, dict[str, Any]]]:
     seen = set()
-    things = [*api.modules, *(member.function for member in api.members.values())]
+    things: list[Any] = [
+        *(it for _, it in api.modules),
+        *(member.function for member in api.members.values()),
+    ]
     things += [vars(it).get("__init__") for it in things if isinstance(it, type)]
     for thing in things:
         text = getattr(thing, "__doc__", None)

@@ -50,8 +50,8 @@ class Histories:
         self._recent: collections.deque[tuple[Any, int]] = collections.deque(maxlen=12)
         self._used: set[int] = set()
         self._constants = {
-            id(thing): f"{module.__name__}:{name}"
-            for module in api.modules[::-1]
+            id(thing): f"{home}:{name}"
+            for home, module in api.modules[::-1]
             for name, thing in vars(module).items()
             if api.is_own(type(thing)) and name[:1] != "_"
         }

@@ -27,6 +27,7 @@ MOST_BYTES, MOST_PROGRAM_BYTES = 12 << 20, 1 << 18
 LOOP: Final = 40
 """The number of calls of one callable in a test from which on they are sampled, as a loop."""
 _CONSTRUCTORS: Final = ("__init__", "__new__")
+_INTROSPECTION: Final = frozenset(("_getframe", "currentframe", "f_back"))
 _CLASS, _FUNCTION = "class", "function"
 
 
@@ -110,6 +111,11 @@ class Recorder:
         return self._wrapped(found, METHOD, name) if inspect.isfunction(found) else None
 
     def _wrapped(self, function: Any, kind: str, name: str) -> Any:
+        if _INTROSPECTION.intersection(
+            getattr(getattr(function, "__code__", None), "co_names", ())
+        ):
+            return function  # it would take the wrapper for its caller
+
         @functools.wraps(function)
         def wrapper(*arguments: Any, **keywords: Any) -> Any:
             if self.is_paused or not self._is_from_outside():

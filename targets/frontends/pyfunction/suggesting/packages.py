@@ -62,6 +62,13 @@ def name_for_run(module: str, file: pathlib.Path) -> str:
     return os.path.relpath(file)
 
 
+def is_library(path: pathlib.Path) -> bool:
+    """Return whether the name of a file or folder may be that of a project's own package."""
+    inner = pathlib.PurePath(path.name, "x" if path.is_dir() else "")
+    is_other = _NO_LIBRARY.fullmatch(path.name) or is_test(inner)
+    return not is_other and path.name.removesuffix(".py").isidentifier()
+
+
 def _imported(top: str) -> pathlib.Path | None:
     root = project_root()
     return locate(top, tuple(map(str, (pathlib.Path.cwd(), root, root / "src"))))
@@ -90,9 +97,7 @@ def _in_project(root: pathlib.Path) -> list[Source]:
             is_code = path.suffix == ".py" or (path / "__init__.py").is_file()
             if folder != root and path.is_dir():  # it may be a namespace package
                 is_code = any(path.rglob("*.py"))
-            inner = pathlib.PurePath(path.name, "x" if path.is_dir() else "")
-            is_other = _NO_LIBRARY.fullmatch(path.name) or is_test(inner)
-            if is_code and not is_other and path.name.removesuffix(".py").isidentifier():
+            if is_code and is_library(path):
                 found.append(Source(path.stem, path))
     return found
 

@@ -106,7 +106,9 @@ def _suggestion(
     is_compiled = body is None or body.scope.file.suffix == ".pyi"
     clues = [*clues, Clue(2.0) if is_compiled or not body else scores.of_reach(graph.reach(body))]
     caution = None
-    if scores.takes_file_name(candidate):
+    if hazard and hazard.effect == FILE_NAME and scores.reads_file(candidate):
+        hazard = None  # a run passes the path of a scratch file
+    elif scores.takes_file_name(candidate):
         hazard = hazard or Hazard(FILE_NAME)
     elif hazard and hazard.effect == FILE_NAME and scores.takes_content(candidate):
         caution, hazard = f"it may take text for a file name ({hazard.call})", None

@@ -89,6 +89,13 @@ def takes_file_name(candidate: Candidate) -> bool:
     return is_path or bool(is_named)
 
 
+def reads_file(candidate: Candidate) -> bool:
+    """Return whether the names of a function and its main parameter say that it reads a file."""
+    main = main_parameter(candidate)
+    is_file = takes_file_name(candidate) or bool(main and re.search("path|file", main.arg))
+    return is_file and not {"load", "read", "parse", "from"}.isdisjoint(words_of(candidate.last))
+
+
 def takes_content(candidate: Candidate) -> bool:
     """Return whether the type hint of the main parameter allows bytes or a file object."""
     main = main_parameter(candidate)
