@@ -28,7 +28,9 @@ def prepare(name, **options):
     module, _, qualname = name.rpartition(":")
     chosen = {key.replace("_", "-"): value for key, value in options.items()}
     module = module or HERE
-    return calling.prepare({"module": module, "qualname": qualname, "own": [module], **chosen})
+    subject = calling.prepare({"module": module, "qualname": qualname, "own": [module], **chosen})
+    calling.probe(subject)
+    return subject
 
 
 def result(name, data):
@@ -36,8 +38,10 @@ def result(name, data):
     return function.outcome(function.plan.decode(data)).value
 
 
-def run_script(data, subject):
-    exec(exporting.script_of(calling.check, data, subject).text(), {})
+def run_script(data, subject, error=None):
+    failed = exporting.Failed(qualified(type(error)), str(error)) if error else exporting.Failed()
+    script = exporting.script_of(calling.check, data, subject, failed)
+    exec("\n".join((*script.imports, script.helpers, *script.body)), {})
 
 
 @pytest.fixture

@@ -1,4 +1,4 @@
-"""Sequences of method calls on a user's class, and combinations of a function's options."""
+"""Sequences of method calls in their former format, and combinations of a function's options."""
 
 import itertools
 import random
@@ -20,7 +20,7 @@ HERE = named_classes.__name__
 
 def search(name, limit):
     subject = calling.prepare({"module": HERE, "qualname": name, "own": [HERE], "methods": True})
-    case, failures = cases.case_of(TARGET.checks["methods"], subject, name), []
+    case, failures = cases.case_of(TARGET.checks["methods"].former, subject, name), []
 
     def keep(error, data):
         failures.append((type(error), cases.stored(data)))
@@ -46,7 +46,8 @@ def test_a_failing_sequence_is_shown_and_exported_as_source(name, expected):
     with pytest.raises(expected):
         exec("\n".join(line.removeprefix("call: ") for line in lines), {})
     with pytest.raises(expected):
-        exec(exporting.script_of(case.run, data, subject).text(), {})
+        script = exporting.script_of(case.run, data, subject, exporting.Failed(expected.__name__))
+        exec("\n".join((*script.imports, script.helpers, *script.body)), {})
 
 
 def test_a_correct_class_passes_without_the_methods_that_cannot_be_called():
