@@ -81,6 +81,11 @@ class Home:
         return self.root / "seeds"
 
     @property
+    def recordings(self) -> pathlib.Path:
+        """The folder with the recorded calls of the project's tests."""
+        return self.root / "recordings"
+
+    @property
     def set_aside(self) -> pathlib.Path:
         """The folder that keeps damaged inputs and damaged crash folders for manual inspection."""
         return self.root / "set-aside"

@@ -50,7 +50,8 @@ def environments(home: Home, older_than_s: float) -> Iterator[pathlib.Path]:
 
 
 def seeds(home: Home, older_than_s: float) -> Iterator[pathlib.Path]:
-    """Yield the folders of collected seeds that no command has used for long enough."""
+    """Yield the folders of seeds that no command has used for long enough, and old recordings."""
+    yield from (it for it in sorted(home.recordings.glob("*.jsonl")) if _age_s(it) > older_than_s)
     for target in _folders(home.seeds):
         for path in (path for corpus in _folders(target) for path in _folders(corpus)):
             if _SEEDS.fullmatch(path.name):

@@ -49,6 +49,8 @@ def command(selections: tuple[str, ...], as_json: bool) -> None:
     if any(front_ends.named(name).collects_tests for name in bare):
         tests += _tests((), broken)
     servers, clusters = _servers(known, broken), _clusters(known, broken)
+    if not (selections or code or tests or servers or clusters or broken):
+        code = _packages(known)
     if selections:
         servers, clusters = (_of_targets(it, bare, others) for it in (servers, clusters))
     if as_json:
@@ -59,7 +61,8 @@ def command(selections: tuple[str, ...], as_json: bool) -> None:
     own = [
         "\n".join([heading, *(f"  {it['kind']:8}  {it['command']}" for it in records)])
         for heading, records in (
-            ("your harnesses and functions", code),
+            ("your packages", [it for it in code if it["kind"] == "package"]),
+            ("your harnesses and functions", [it for it in code if it["kind"] != "package"]),
             ("your Hypothesis tests", tests),
             ("your servers", servers),
             ("your clusters", clusters),
@@ -69,6 +72,15 @@ def command(selections: tuple[str, ...], as_json: bool) -> None:
     click.echo("\n\n".join([*map(_text, targets), *own]))
     for item in broken:
         click.echo(f"broken: {item['name']}: {item['error']}", err=True)
+
+
+def _packages(known: Registry) -> list[dict[str, Any]]:
+    """Return the records of the project's packages, unless it has targets that run instead."""
+    from fuzzfarm.targets.discovery.project_code import own_packages
+    from fuzzfarm.targets.discovery.project_targets import own_targets
+
+    found = [] if own_targets(known) else own_packages()
+    return [_entry(it.name, it.kind, it.selections[0], it.name) for it in found]
 
 
 def _of_targets(

@@ -43,9 +43,15 @@ def engine_of(check: Check) -> Engine:
     return engine_named(check.engine)
 
 
+def name_for(asked: str | None, check: Check) -> str:
+    """Return the engine for `--engine`. The engine that a check once had stands for its own."""
+    former = getattr(check, "former", None)
+    return check.engine if asked in (None, former and former.engine) else asked or ""
+
+
 def require_usable(name: str, selected: Selected) -> None:
     """Raise FarmError unless the engine with this name can fuzz the selected check."""
-    asked, usual = engine_named(name), engine_of(selected.check)
+    asked, usual = engine_named(name_for(name, selected.check)), engine_of(selected.check)
     if asked is usual:
         return
     if usual.inputs.name in ("choices", "programs"):

@@ -8,7 +8,7 @@ import sys
 from collections.abc import Sequence
 
 from fuzzfarm.harness.engines.interface import Engine, Forking, Setting
-from fuzzfarm.harness.engines.registry import engine_named, engine_of, require_usable
+from fuzzfarm.harness.engines.registry import engine_named, engine_of, name_for, require_usable
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import confinement, extensions
 from fuzzfarm.harness.jobs.interpreter import Environment
@@ -50,7 +50,7 @@ class Job:
     @property
     def engine(self) -> Engine:
         """The engine that fuzzes the check."""
-        return engine_named(self.asked_engine or self.selected.check.engine)
+        return engine_named(name_for(self.asked_engine, self.selected.check))
 
     @property
     def usual_engine(self) -> Engine:

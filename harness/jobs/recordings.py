@@ -13,6 +13,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any, Final
 
 from fuzzfarm.harness.early_start import variables
+from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import confinement
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.workers.analysis import call_recorder
@@ -25,7 +26,6 @@ from fuzzfarm.targets.support.secrets import masking
 from fuzzfarm.targets.support.secrets.secret_detector import kind_in
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 
-FOLDER: Final = "recordings"
 LONGEST_TEXT: Final = 2000
 GRACE_S: Final = 10.0
 """The time beyond the limit of the tests, for starting and for importing them."""
@@ -40,7 +40,7 @@ def applied(jobs: Sequence[Job], warn: Callable[[str], object]) -> list[Job]:
             return job
         key = (job.selected.subject.instrument, job.environment.python)
         if key not in files:
-            files[key] = _recording(job, job.home / FOLDER, warn)
+            files[key] = _recording(job, Home(job.home).recordings, warn)
         return dataclasses.replace(job, recording=files[key])
 
     return [with_recording(job) for job in jobs]

@@ -49,10 +49,10 @@ def test_a_run_finds_the_bug_and_lists_the_rejections(farm, tmp_path):
     assert (rejection["exception"], rejection["rule"]) == ("pairs.Refused", "allowed")
 
 
-def test_other_types_run_on_the_choices_engine(farm):
+def test_other_types_run_as_programs(farm):
     done = farm.fuzz("run", "pairs:ratio", "--jobs", "1", "--seed", "1", "--executions", "200")
     assert done.code == 1
-    assert "call: from pairs import ratio; ratio([], exact=True)" in done.stdout
+    assert "call: from pairs import ratio\n  call: ratio([], exact=True)" in done.stdout
 
 
 def test_an_option_of_functions_needs_a_function(farm):

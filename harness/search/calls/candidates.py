@@ -80,6 +80,10 @@ def candidates(knowledge: Knowledge) -> Iterator[Candidate]:
     for first in functions:
         yield from _inverses(first, functions)
     for it in known:
+        if it.recorded and any(
+            {list, dict, set} & site.kinds.keys() for site in it.signature.named.values()
+        ):
+            yield Candidate(Law(laws.ARGUMENTS, it.member.name), it)
         first_site = it.signature.positional[:1]
         takes = [*first_site[0].kinds, *first_site[0].probed] if first_site else [it.member.owner]
         is_closed = all(kind in takes and kind not in (int, bool, float) for kind in it.returns)
@@ -114,6 +118,7 @@ def _of_objects(kind: type, name: str, knowledge: Knowledge) -> Iterator[Candida
 
     found = ["copy", "deepcopy", "pickle"] if has("__eq__") else []
     found += ["copied-text", "pickled-text"] if has("__str__") and not found else []
+    found += ["copy-method"] if has("__eq__") and has("copy") else []
     found += ["hash"] if has("__eq__") and has("__hash__") else []
     if has("__iter__"):
         found += [law for law, method in _NEEDS.items() if has(method)]
@@ -124,6 +129,8 @@ def _of_objects(kind: type, name: str, knowledge: Knowledge) -> Iterator[Candida
         if _attribute(member) == "__eq__":
             pairs = (laws.EQUALITY, laws.EQUAL_HASHES)[: 1 + has("__hash__")]
             yield from (Candidate(Law(it, name), member, is_protocol=True) for it in pairs)
+        elif _attribute(member) == "__lt__" and all(map(has, ("__eq__", "__le__", "__gt__"))):
+            yield Candidate(Law(laws.ORDER, name), member, is_protocol=True)
 
 
 def _round_trips(

@@ -5,6 +5,7 @@ from __future__ import annotations
 import abc
 import collections.abc
 import enum
+import itertools
 import random
 import re
 import types
@@ -27,6 +28,7 @@ from fuzzfarm.targets.frontends.pyfunction.programs.program import (
     Step,
     Value,
     shifted,
+    within,
 )
 from fuzzfarm.targets.frontends.pyfunction.programs.values import STANDARD, of_bytes
 
@@ -62,6 +64,8 @@ class Draft:
         self._knowledge, self._scalars, self._rng = knowledge, scalars, rng
         self.steps: list[Step] = [*start.program.steps] if start else []
         self.kinds: list[type] = [*start.kinds[: len(self.steps)]] if start else []
+        self.others: Sequence[Step] = ()
+        """The steps of the program that is being changed, whose values new calls may repeat."""
         self._depth = 0
 
     def call(self, known: Callable, given: dict[int | str, Value] | None = None) -> Value:
@@ -127,6 +131,8 @@ class Draft:
         rng, way = self._rng, self._rng.random()
         if self._depth > 2 * MOST_DEPTH:
             raise NoValueError(site.name)
+        if self.others and rng.random() < 0.3 and (present := self._present(site)):
+            return rng.choice(present)
         if (listed := site.values + site.words) and (way < 0.45 or (site.is_option and way < 0.9)):
             return rng.choice(listed)
         if (
@@ -144,6 +150,15 @@ class Draft:
         if site.kinds:
             return self._of_hint(rng.choice([*site.kinds]), site)
         return self._guess(site)
+
+    def _present(self, site: Site) -> list[Value]:
+        """Return texts and numbers from the program, such as a key that an object has received."""
+        values = (
+            it for _, value in self._rng.choice(self.others).slots() for _, it in within(value)
+        )
+        found = [it for it in itertools.islice(values, 30) if type(it) in (str, int)]
+        is_free = site.is_open or site.is_unknown
+        return [] if site.is_option else [it for it in found if is_free or site.takes(type(it), it)]
 
     def _guess(self, site: Site) -> Value:
         """Return a value for a site of which neither the tests nor a hint say anything."""

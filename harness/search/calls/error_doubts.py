@@ -19,10 +19,10 @@ _ENVIRONMENT: Final = (OSError, EOFError, ImportError, SystemExit)
 _MISCALLED: Final = re.compile(r"required \S+ argument|expected at most|takes .* argument")
 _MIXED: Final = re.compile(r"not supported between|unsupported operand|can only concatenate")
 _POSITION: Final = re.compile(r"[in]|(\w+_)?(index|idx|pos|position|offset)")
+_OF_NUMBER: Final = re.compile(r"(day|year \S+) is out of range|must be (in|either)|negative shift")
 _COMPLAINT: Final = re.compile(
-    r"offset-naive|unhashable type|date value out of range|year \S+ is out of range|must be in|"
-    r"must be either|day is out of range|empty (sequence|iterable)|sequence element|zip\(\)|"
-    r"Indices for islice|negative shift|not deep enough"
+    r"offset-naive|unhashable type|date value out of range|empty (sequence|iterable)|zip\(\)|"
+    r"sequence element|Indices for islice|not deep enough"
 )
 """The messages with which Python itself points out an unsuitable argument."""
 
@@ -47,6 +47,9 @@ def of_error(failed: Failed) -> Iterator[str]:
         yield REJECTED
     if isinstance(error, BaseExceptionGroup) and rejections.is_raise(rejections.innermost(error)):
         yield REJECTED
+    has_number = any(it.kind is int and not it.site.knows(it.value) for it in places)
+    if has_number and _OF_NUMBER.search(message):
+        yield "an argument is out of range"
     if _COMPLAINT.search(message) or isinstance(error, UnicodeError | SyntaxError | re.error):
         yield f"{kind} may be the expected answer to such an argument"
     if _is_raised_outside(error):

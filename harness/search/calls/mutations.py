@@ -41,7 +41,9 @@ class Mutations:
 
     def _draft(self, sample: Sample | None = None, end: int = 0) -> Draft:
         start = sample and Sample(Program(sample.program.steps[:end]), sample.kinds)
-        return Draft(self._knowledge, self._scalars, self._rng, start)
+        draft = Draft(self._knowledge, self._scalars, self._rng, start)
+        draft.others = sample.program.steps if sample else ()
+        return draft
 
     def new_call(self, known: Callable) -> Program | None:
         """Return a program that ends with a call, or None if its arguments cannot be made."""
@@ -70,8 +72,19 @@ class Mutations:
     def of_law(self, sample: Sample) -> Program:
         """Return a mutant that ends with the same callable, and has the same law."""
         law, last = sample.program.law, sample.program.steps[-1]
-        made = self.of_values(sample) if self._rng.random() < 0.8 else self.of_steps(sample)
+        has_state = len(sample.program.steps) > 1 and self._rng.random() < 0.5
+        made = self._with_history(sample) if has_state else self.of_values(sample)
         return Program(made.steps, law if made.steps[-1].key == last.key else None)
+
+    def _with_history(self, sample: Sample) -> Program:
+        """Return the program with other calls before its last one."""
+        for _ in range(self._rng.choice((1, 1, 2, 3))):
+            with contextlib.suppress(NoValueError):
+                is_added = self._rng.random() < 0.75
+                sample = (
+                    self._with_call(sample, is_last=False) if is_added else self._rearranged(sample)
+                )
+        return self.of_values(sample) if self._rng.random() < 0.4 else sample.program
 
     def _with_argument(self, sample: Sample) -> Sample:
         rng, steps = self._rng, sample.program.steps
@@ -173,23 +186,19 @@ class Mutations:
             return draft.value(site)
         return [tag, *(it for item in items for it in item)]
 
-    def _with_call(self, sample: Sample) -> Sample:
+    def _with_call(self, sample: Sample, *, is_last: bool = True) -> Sample:
         """Add a call that takes one of the results, at the end or before a later step."""
         rng, knowledge, steps = self._rng, self._knowledge, sample.program.steps
         end = min(len(steps), len(sample.kinds))
-        own = [at for at in range(end) if knowledge.of_class(sample.kinds[at])]
-        if not end or len(steps) > MOST_STEPS:
+        own = [at for at in range(end - (not is_last)) if knowledge.of_class(sample.kinds[at])]
+        if not (end and (is_last or own)) or len(steps) > MOST_STEPS:
             return sample
-        index = rng.choice(own) if own and rng.random() < 0.85 else end - 1
+        index = rng.choice(own) if own and (not is_last or rng.random() < 0.85) else end - 1
         kind = sample.kinds[index]
         methods, takers = knowledge.of_class(kind), knowledge.takers.get(kind, {})
-        at = (
-            rng.randint(index + 1, len(steps) - 1)
-            if index + 1 < end and rng.random() < 0.45
-            else end
-        )
-        at = min(at, end)
-        if methods and (not takers or rng.random() < 0.8):
+        is_inside = index + 1 < end and (not is_last or rng.random() < 0.45)
+        at = rng.choice((end - 1, rng.randint(index + 1, end - 1))) if is_inside else end
+        if methods and (is_inside or not takers or rng.random() < 0.8):
             if at < len(steps):  # only a call that changes the object matters to the later steps
                 methods = [it for it in methods if _may_change(it)] or methods
             known, slot = rng.choice(methods), 0

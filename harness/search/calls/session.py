@@ -89,10 +89,12 @@ class Session:
     def _is_wanted(self, law: Law) -> bool:
         settings, names = self._calls.settings, (law.subject, *law.partners)
         is_own = settings.is_package or any(it.strip(".?") in self._targets for it in names)
+        kinds = laws.OF_WRITERS if law.kind in laws.OF_WRITERS else (law.kind,)
+        labels = {laws.label(law._replace(kind=it)) for it in kinds}
         return (
             is_own
             and self._calls.signature is None
-            and laws.label(law) not in settings.false_properties
+            and labels.isdisjoint(settings.false_properties)
         )
 
     def sample(self) -> Sample | None:

@@ -319,7 +319,8 @@ class CallSearch:
                 if found := self._session.properties.of(sample):
                     # A copy rarely depends on the values in an object, but its text does.
                     (law,) = rng.choices(
-                        found, [1 if it.kind in laws.OF_OBJECTS else 6 for it in found]
+                        found,
+                        [1 if it.kind in (*laws.OF_OBJECTS, laws.ARGUMENTS) else 6 for it in found],
                     )
                     self._with_law(
                         entry, sample._replace(program=Program(sample.program.steps, law))

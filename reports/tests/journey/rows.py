@@ -86,6 +86,13 @@ import pairs
 def test_the_value_is_part_of_the_text(text):
     assert pairs.value_of(text) in text
 """
+EXAMPLES = """\
+import pairs
+
+
+def test_text_without_a_pair_has_no_value():
+    assert pairs.value_of("#key:value") == pairs.value_of("key") == ""
+"""
 TARGET = '''\
 """The parser of pairs."""
 
@@ -265,6 +272,9 @@ ROWS = {
         "Table",
         executions=500,
         minimal_bytes=200,
+    ),
+    "package": _python(
+        {"tests/test_pairs.py": EXAMPLES}, "pairs", "fuzz run pairs", minimal_bytes=70
     ),
     "harness": _python({"fuzz/fuzz_pairs.py": HARNESS}, "fuzz/fuzz_pairs.py", "fuzz_pairs.py"),
     "hypothesis": _python(

@@ -10,6 +10,8 @@ from typing import Any, Final, NamedTuple
 
 from fuzzfarm.targets.frontends.pyfunction.programs.program import (
     CALL,
+    DICT,
+    FILE,
     GET,
     MAKE,
     METHOD,
@@ -17,6 +19,8 @@ from fuzzfarm.targets.frontends.pyfunction.programs.program import (
     Law,
     Step,
     Value,
+    tag_of,
+    within,
 )
 
 ROUND_TRIP, REWRITE, INVERSE, REREAD = "round-trip", "rewrite", "inverse", "reread"
@@ -25,9 +29,11 @@ OF_WRITERS: Final = (ROUND_TRIP, REWRITE, READABLE)
 """The properties of a writer and a reader, from the strongest to the weakest."""
 IDEMPOTENCE, COMMUTATIVITY, ASSOCIATIVITY = "idempotence", "commutativity", "associativity"
 CONTENTS, RESULT = "contents", "result"
-EQUALITY, EQUAL_HASHES = "equality", "equal-hashes"
+EQUALITY, EQUAL_HASHES, ORDER = "equality", "equal-hashes", "order"
+ARGUMENTS: Final = "arguments"
 OF_OBJECTS: Final = {
     "copy": ("copy.copy({0})", "{0}"),
+    "copy-method": ("{0}.copy()", "{0}"),
     "deepcopy": ("copy.deepcopy({0})", "{0}"),
     "pickle": ("pickle.loads(pickle.dumps({0}))", "{0}"),
     "copied-text": ("str(copy.deepcopy({0}))", "str({0})"),
@@ -44,9 +50,11 @@ MISFITS: Final = (LookupError, TypeError, ValueError)
 _OF_PAIRS: Final = {
     EQUALITY: ("({0} == {1}, {0} != {1})", "({1} == {0}, not {0} == {1})"),
     EQUAL_HASHES: ("{0} != {1} or hash({0}) == hash({1})", "True"),
+    ORDER: ("({0} < {1}, {0} <= {1})", "({1} > {0}, {0} < {1} or {0} == {1})"),
 }
 _TITLES: Final = {
     "copy": "a copy of {0} equals the original",
+    "copy-method": "{0}.copy() equals the original",
     "deepcopy": "a deep copy of {0} equals the original",
     "pickle": "{0} survives pickling",
     "copied-text": "a deep copy of {0} has the same text",
@@ -58,6 +66,8 @@ _TITLES: Final = {
     "indexes": "indexing {0} gives its items",
     EQUALITY: "== is symmetric, and != is its opposite, for {0}",
     EQUAL_HASHES: "equal objects have equal hashes, for {0}",
+    ORDER: "<, <=, > and == agree with each other, for {0}",
+    ARGUMENTS: "{0} leaves its arguments unchanged",
     ROUND_TRIP: "{2} restores a value from {1}",
     REWRITE: "{2} reads what {1} wrote, and it is written alike",
     READABLE: "{2} accepts what {1} writes",
@@ -183,6 +193,18 @@ def _idempotence(steps: Sequence[Step], _law: Law) -> Claim:
     return Claim([*steps, last.with_slot(slot, [REF, end - 1])], end, [[REF, end], [REF, end - 1]])
 
 
+def _arguments(steps: Sequence[Step], _law: Law) -> Claim:
+    """Return the claim that a call does not change the first container that it takes."""
+    *earlier, last = steps
+    containers = [it for it in last.slots() if tag_of(it[1]) in ("list", "set", DICT)]
+    slot, value = containers[0]
+    if any(tag_of(it) in (REF, MAKE, FILE) for _, it in within(value)):
+        raise LookupError("such items need not equal their copies")
+    end = len(earlier)
+    made = Step(CALL, f"builtins:{value[0]}", [value])
+    return Claim([*earlier, made, last.with_slot(slot, [REF, end])], end + 2, [[REF, end], value])
+
+
 def _operator(steps: Sequence[Step], law: Law) -> Claim:
     last, end = steps[-1], len(steps)
     left, right = last.arguments
@@ -219,6 +241,7 @@ _MAKING_CONTAINERS: Final = frozenset((
     "intersection", "difference", "symmetric_difference",
 ))  # fmt: skip
 _OF_CALLS: Final[dict[str, Callable[[Sequence[Step], Law], Claim]]] = {
+    ARGUMENTS: _arguments,
     INVERSE: _inverse,
     REREAD: _inverse,
     IDEMPOTENCE: _idempotence,

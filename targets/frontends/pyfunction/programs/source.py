@@ -77,7 +77,7 @@ def _variables(steps: Sequence[Step], used: Iterable[int]) -> dict[int, str]:
         first = owner.name.partition(":")[2].partition(".")[0] if owner else ""
         stem = _WORD_START.sub("_", first).lower().strip("_")
         stem = stem if first[:1].isupper() else "value" if owner in (None, step) else "instance"
-        stem = "model" if step.kind == CALL and step.name.startswith("builtins:") else stem
+        stem = "items" if step.kind == CALL and step.name.startswith("builtins:") else stem
         name, number = stem, 1
         while name in taken or keyword.iskeyword(name) or hasattr(builtins, name):
             number += 1
@@ -107,6 +107,8 @@ class _Printer:
             else f"**{{{key!r}: {self.value(it)}}}"
             for key, it in step.keywords.items()
         ]
+        if step.arguments and step.name == f"builtins:{tag_of(step.arguments[0])}":
+            return given[0]
         if step.kind == CALL:
             return f"{self._name(step.name)}({', '.join((*given, *named))})"
         if step.kind in (GET, SET):

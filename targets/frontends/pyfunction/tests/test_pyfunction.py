@@ -8,6 +8,7 @@ import sys
 import pytest
 from hypothesis import Phase, given, settings
 
+from fuzzfarm.harness.failures.failure import qualified
 from fuzzfarm.targets.discovery.own_code import selections_of
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.discovery.selection import select

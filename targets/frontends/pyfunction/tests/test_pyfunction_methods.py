@@ -45,8 +45,8 @@ def test_a_failing_sequence_is_shown_and_exported_as_source(name, expected):
         notes.record_with(None)
     with pytest.raises(expected):
         exec("\n".join(line.removeprefix("call: ") for line in lines), {})
+    script = exporting.script_of(case.run, data, subject, exporting.Failed(expected.__name__))
     with pytest.raises(expected):
-        script = exporting.script_of(case.run, data, subject, exporting.Failed(expected.__name__))
         exec("\n".join((*script.imports, script.helpers, *script.body)), {})
 
 
