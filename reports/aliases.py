@@ -142,6 +142,7 @@ def _finished(ended: RunFinished, renamed: dict[str, str]) -> RunFinished:
     known = current(ended.known_crashes, new)
     return ended._replace(
         new_crashes=new,
+        possible_crashes=current(ended.possible_crashes),
         known_crashes=known,
         flaky_crashes=current(ended.flaky_crashes, new, known),
         regressed_crashes=current(ended.regressed_crashes, new),

@@ -205,6 +205,8 @@ def _crash(
         f"{inline(found.kind)}, {found.size_bytes} bytes, "
         f"in {', '.join(map(code, jobs.get(found.crash, []))) or '–'}  "
     )
+    if found.doubt:
+        yield f"  It is only a possible bug, because {inline(found.doubt)}.  "
     if found.crash in former:
         yield f"  This run reported it as {', '.join(map(code, former[found.crash]))}.  "
     if now is None:

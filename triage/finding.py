@@ -40,6 +40,8 @@ def verdict(crash: Crash) -> str:
             f"a disagreement between {subject} and the check's oracle; either may be wrong"
         )
     event = _EVENTS.get(crash.kind, "the check failed")
+    if crash.doubt:
+        return f"a possible bug: {event}, but {crash.doubt}"
     if not name:
         return event
     return f"{'a bug of' if crash.kind in ('exception', 'death') else 'found in'} {name}: {event}"

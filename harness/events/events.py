@@ -390,6 +390,14 @@ class RunFinished(NamedTuple):
     """The known crashes that had been fixed and occurred again."""
     fixed_crashes: tuple[str, ...] = ()
     """The stored crashes whose inputs pass on the code that this run tested."""
+    possible_crashes: tuple[str, ...] = ()
+    """The crashes that are only possible bugs of a package, and fail the run only on request."""
+
+    @property
+    def urgent_crashes(self) -> tuple[str, ...]:
+        """The new and the regressed crashes, without the possible bugs of packages."""
+        found = (*self.new_crashes, *self.regressed_crashes)
+        return tuple(it for it in found if it not in self.possible_crashes)
 
 
 Event = (

@@ -83,7 +83,9 @@ def _compared(compared: Compared) -> str:
 
 def _verdict(run: RunFinished) -> str:
     new, regressed = len(run.new_crashes), len(run.regressed_crashes)
-    counts = f"{counted(new, 'new crash', 'es')}, {len(run.known_crashes)} known"
+    possible = len({*run.new_crashes} & {*run.possible_crashes})
+    only = f" ({possible} only possible)" if possible else ""
+    counts = f"{counted(new, 'new crash', 'es')}{only}, {len(run.known_crashes)} known"
     counts += f", {regressed} of them regressed" if regressed else ""
     if run.exit_code == 1:
         return f"failed: {counts}"

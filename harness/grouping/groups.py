@@ -66,7 +66,16 @@ def groups_of(home: Home, crashes: Sequence[Crash]) -> list[Group]:
         is_security = severity_of(crash) == SEVERITIES[0]
         parts[is_fixed, is_accepted, is_security, crash.target, crash.package, alone].append(crash)
     ranked = [
-        ((key[:2], SEVERITIES.index(it.severity), -len(it.members), it.simplest.id), it)
+        (
+            (
+                key[:2],
+                bool(it.simplest.doubt),
+                SEVERITIES.index(it.severity),
+                -len(it.members),
+                it.simplest.id,
+            ),
+            it,
+        )
         for key, part in parts.items()
         for it in _groups(home, part)
     ]
@@ -83,10 +92,16 @@ def _decisions(crashes: Sequence[Crash]) -> dict[str, Rulings]:
     return decided
 
 
-def _simplicity(crash: Crash) -> tuple[bool, bool, int, str]:
-    """Return a sort key that puts reliable inputs first, and then short ones."""
+def _simplicity(crash: Crash) -> tuple[bool, bool, bool, int, str]:
+    """Return a sort key that puts reliable inputs first, then ordinary and then short ones."""
     example = crash.example
-    return not example.failed, example.failed < example.tries, len(crash.data), crash.id
+    return (
+        not example.failed,
+        example.failed < example.tries,
+        bool(crash.doubt),
+        len(crash.data),
+        crash.id,
+    )
 
 
 def _groups(home: Home, crashes: Sequence[Crash]) -> Iterator[Group]:

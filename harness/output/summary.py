@@ -125,9 +125,7 @@ def summary(
     guided = (record.full_names.get(job, job) for job, end in record.finished.items() if end.edges)
     if any(map(_is_coverable, guided)):
         yield "`fuzz coverage` with the same selection shows where the search is stuck"
-    yield _last(
-        run, sum(record.found[it].is_optional for it in run.new_crashes if it in record.found)
-    )
+    yield _last(run)
 
 
 def _lane(record: RunRecord, job: str, lanes: list[str]) -> Iterator[str]:
@@ -359,7 +357,8 @@ def _job(job: str, end: JobFinished, deaths: int, *, alone: bool) -> Iterator[st
     )
 
 
-def _last(run: RunFinished, possible: int) -> str:
+def _last(run: RunFinished) -> str:
+    possible = len({*run.new_crashes} & {*run.possible_crashes})
     parts = [
         counted(len(run.new_crashes), "new crash", "es")
         + f" ({possible} only possible)" * bool(possible),

@@ -71,6 +71,7 @@ class SortedCrashes(NamedTuple):
             wall_s=round(wall_s, 3),
             regressed_crashes=self.regressed,
             fixed_crashes=tuple(fixed),
+            possible_crashes=self.optional,
         )
 
 

@@ -38,9 +38,9 @@ def outputs(inputs: ActionInputs, outcome: Outcome) -> dict[str, str]:
 
 
 def new_crashes(outcome: Outcome) -> tuple[str, ...]:
-    """Return the IDs of the run's new and regressed crashes."""
+    """Return the IDs of the run's new and regressed crashes, without merely possible bugs."""
     ended = outcome.finished
-    return (*ended.new_crashes, *ended.regressed_crashes) if ended else ()
+    return ended.urgent_crashes if ended else ()
 
 
 def page(inputs: ActionInputs, outcome: Outcome) -> str:

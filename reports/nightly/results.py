@@ -46,7 +46,7 @@ def result(job: Job, run: Run | None) -> Result:
         return Result(job, MISSING, "the job was killed", run.wall_s, tuple(_rows(job, run)))
     ended = run.finished
     rows = tuple(_rows(job, run))
-    crashes = (*ended.new_crashes, *ended.regressed_crashes)
+    crashes = ended.urgent_crashes or ended.new_crashes
     if ended.exit_code == 0:
         return Result(job, PASSED, "", ended.wall_s, rows)
     if ended.exit_code == 1:
@@ -68,7 +68,7 @@ def _rows(job: Job, run: Run) -> Iterator[Row]:
     if job.minutes is None or run.finished is None:  # a suite has only the rows of its scenarios
         return
     executions = sum(item.totals.executions for item in run.jobs.values() if item.totals)
-    new = len(run.finished.new_crashes) + len(run.finished.regressed_crashes)
+    new = len(run.finished.urgent_crashes)
     known = len(run.finished.known_crashes)
     measured = f"{counted(new, 'new crash', 'es')}, {known} known, {executions:,} executions"
     yield Row(job.text, "no new crash", measured)

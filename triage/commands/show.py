@@ -103,7 +103,7 @@ def _lines(
     facts = {
         "kind": crash.kind,
         "state": f"{crash.state}{tried}",
-        "possible": crash.doubt and f"it may be no bug, because {crash.doubt}",
+        "doubt": crash.doubt,
         "accepted": f"{accepted.reason} {accepted.upstream}".strip() if accepted else "",
         "aliases": ", ".join(crash.aliases),
         "fuzzed": short_form(example.selection) if named_in(example.selection)[0] else "",

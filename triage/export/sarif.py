@@ -145,7 +145,7 @@ def _result(
         "ruleId": entry.rule,
         "ruleIndex": rule,
         "kind": "pass" if fixed else "fail",
-        "level": _LEVEL.get(crash.state, "error"),
+        "level": _LEVEL.get(crash.state, "warning" if crash.doubt else "error"),
         "message": {"text": _message(entry, root, home)},
         "locations": [_location(entry, at, root)],
         "partialFingerprints": {

@@ -196,6 +196,21 @@ class Knowledge:
             steps.append(step._replace(name=f"{self.api.names[id(thing)]}{dot}{rest}"))
         return Program(steps)
 
+    def with_base_classes(self, program: Program) -> Iterator[Program]:
+        """Yield the program with a public base class in place of a class that it constructs."""
+        for step in program.steps if program.law is None else ():
+            kind = self.of(step).member.function
+            for base in kind.__mro__[:0:-1] if isinstance(kind, type) else ():
+                if (name := self.api.names.get(id(base))) and self.of(
+                    step._replace(name=name)
+                ).recorded:
+                    renamed = (
+                        re.sub(rf"^{re.escape(step.name)}(?=\.|$)", name, it.name)
+                        for it in program.steps
+                    )
+                    steps = zip(program.steps, renamed, strict=True)
+                    yield Program([it._replace(name=new) for it, new in steps])
+
     def kind_of(self, value: Value, kinds: Sequence[type]) -> type:
         """Return the type of a value, given those of the earlier results."""
         if type(value) is not list:

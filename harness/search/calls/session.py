@@ -128,6 +128,7 @@ class Session:
             return self._failed(error)
         if runner.has_finished:
             self._returned += 1
+            self.knowledge.of(runner.program.steps[-1]).is_reached = True
             if self._returned % SAMPLED == 0 and (sample := self.sample()) and not self.is_learning:
                 self.knowledge.notice(sample, is_generated=True)
             return None
@@ -238,8 +239,10 @@ class Session:
 
     def _with_literals(self, error: BaseException, key: object) -> BaseException:
         """Run the latest program with literals in place of plain results, which can be judged."""
-        program = self._runner.program or Program([])
-        plain = with_literals(program, self._runner.results)
+        runner, program = self._runner, self._runner.program or Program([])
+        is_before_law = program.law and not runner.has_obligation and runner.current()
+        part = Program(runner.steps[: len(runner.results) + 1]) if is_before_law else program
+        plain = with_literals(part, runner.results)
         if plain is program or isinstance(error, Hang | MemoryError):
             return error
         again = self._attempt(dumps(plain))
@@ -268,7 +271,8 @@ class Session:
             return True
 
         with self.interruptions.hurried():
-            Shrinker(program, accepts, self._usual).run()
+            any(map(accepts, self.knowledge.with_base_classes(program)))
+            Shrinker(best[0], accepts, self._usual).run()
         self._shrinking.spent_s += clock.now_s() - began_s
         return best
 

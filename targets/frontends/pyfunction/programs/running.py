@@ -71,6 +71,8 @@ class Runner:
         self.program: Program | None = None
         self.rejected_as: Sequence[str] = ()
         """The names of the class and the base classes of the latest deliberate error."""
+        self.has_obligation = False
+        """Whether the latest run has come to the steps that its law requires to succeed."""
         self.forbidden: set[str] = set()
         """The names of the callables at which a program ends."""
 
@@ -85,7 +87,8 @@ class Runner:
     def run(self, program: Program) -> None:
         """Run the steps until one is rejected. Raise the error of a bug, or a Violation."""
         self.program, self.steps, self.results = program, program.steps, []
-        self.rejection, self.has_finished, self.missing = None, False, ""
+        self.rejection, self.missing = None, ""
+        self.has_finished = self.has_obligation = False
         try:
             if (law := program.law) is None or laws.label(law) in self._settings.false_properties:
                 self.has_finished = self._perform(program.steps)
@@ -196,6 +199,7 @@ class Runner:
             return False
         if not self._perform(claim.steps[: claim.strict_from]) or not self._fits(claim, law):
             return False
+        self.has_obligation = True
         if not self._perform(claim.steps):
             if self.rejection is None or self.rejection.rule == rejections.ALLOWED:
                 return False
