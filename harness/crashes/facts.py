@@ -68,8 +68,7 @@ class Example:
     @property
     def is_of_package(self) -> bool:
         """Whether the run of a whole package has found it."""
-        check = self.selection.partition(":")[2].partition("@")[0]
-        return check == front_ends.of(self.selection).package_check
+        return front_ends.is_of_package(self.selection)
 
     @property
     def doubt(self) -> str:

@@ -312,7 +312,7 @@ class ApiTotals(TypedDict):
     left_out: tuple[LeftOutCallable, ...]
     reached: int
     branches: int
-    """The number of branches in the code under test, or 0 if it is not known."""
+    """The number of branches in the package, or 0 for a class and without atheris."""
     recorded: int
     """The number of calls from tests and examples that the job has learned from."""
     properties: tuple[str, ...]

@@ -42,6 +42,7 @@ def to_json(job: Job) -> str:
         "home": None if job.home is None else str(job.home),
         "uninstrumented": job.uninstrumented,
         "users_package": job.users_package,
+        "recording": job.recording,
     }
     return json.dumps(record, default=str)
 
@@ -71,6 +72,7 @@ def from_json(text: str) -> Job:
             home=None if record["home"] is None else pathlib.Path(record["home"]),
             uninstrumented=tuple(record["uninstrumented"]),
             users_package=record.get("users_package", ""),
+            recording=record.get("recording", ""),
         )
     except (ValueError, KeyError, TypeError, AttributeError) as error:
         cause = f"{type(error).__name__}: {one_line(error)}"

@@ -21,7 +21,7 @@ def possible_bugs(found: Sequence[CrashFound]) -> Iterator[str]:
     for it in found[:MOST_POSSIBLE]:
         title = it.title if len(it.title) <= _WIDTH else f"{it.title[: _WIDTH - 1]}…"
         yield f"  {it.crash}  {title}"
-    option = found[0].replay.partition(found[0].crash)[2]
+    option = found[0].replay.removeprefix(f"fuzz replay {found[0].crash}")
     yield f"  `triage list{option}` lists them all; --fail-on possible makes them fail the run"
     yield ""
 

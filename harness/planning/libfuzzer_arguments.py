@@ -59,7 +59,8 @@ def _is_one_target(text: str) -> bool:
 
 def _is_other(text: str) -> bool:
     """Return whether a path is neither a fuzz target nor a folder of fuzz targets."""
-    return selections_of(text) in ((text,), (suite_of(text),))
+    first = selections_of(text)[0]
+    return first in (text, suite_of(text)) or front_ends.is_of_package(first)
 
 
 def _has_tests(path: pathlib.Path) -> bool:

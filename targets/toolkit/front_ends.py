@@ -161,6 +161,11 @@ def of(selection: str) -> FrontEnd:
     return named(target if colon else "")
 
 
+def is_of_package(selection: str) -> bool:
+    """Return whether a selection calls the whole API of a package."""
+    return selection.partition(":")[2].partition("@")[0] == of(selection).package_check
+
+
 def compiler_of(selection: str) -> str:
     """Return the program with which every machine builds a selection itself, or else ""."""
     return of(selection).compiler(selection.partition("@")[2].partition(":")[0])

@@ -92,7 +92,7 @@ def test_which_crashes_fail_a_run_can_be_chosen(rows: Farm) -> None:
     assert run(rows, "--fail-on", "nothing") == 0
     done = rows.fuzz("run", "rows", "--executions", "30", "--fail-on", "old")
     assert done.code == 2
-    assert "new, regressed, known, or the word 'nothing'" in done.line
+    assert "new, regressed, known, possible, or the word 'nothing'" in done.line
 
 
 def test_only_code_without_an_index_has_a_digest(tmp_path: pathlib.Path) -> None:

@@ -106,7 +106,7 @@ class ProgramsWorker(AtherisWorker):
             "unreached": sorted(self._public - reached - left_out.keys()),
             "left_out": [{"name": it, "reason": left_out[it]} for it in sorted(left_out)],
             "reached": len(reached - left_out.keys()),
-            "branches": branch_counts.total(),
+            "branches": branch_counts.total() if self._calls.settings.is_package else 0,
             "recorded": knowledge.recorded,
             "properties": sorted(self._session.properties.learned),
         }

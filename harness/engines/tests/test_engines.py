@@ -35,7 +35,7 @@ TARGET = Target(
 )
 """
 KINDS = (kinds.Fuzz, kinds.Property, kinds.Machine, kinds.Wire, kinds.Suite, kinds.Tests)
-KINDS += (kinds.GoFuzz, kinds.Generated, kinds.Schedules, Binary)
+KINDS += (kinds.GoFuzz, kinds.Generated, kinds.Programs, kinds.Schedules, Binary)
 
 
 def toy_farm(folder, bug="panic", program=(sys.executable, "-I", "-S", fuzzer.__file__)):

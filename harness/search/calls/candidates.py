@@ -16,7 +16,8 @@ MANY: Final = 12
 _DATA: Final = (str, bytes, dict, list, tuple, int, bytearray)
 _WRITER: Final = re.compile(
     r"(?i)(^|_)(str|to|as|dumps?|serial\w+|render|encode|format|pack|packb|bytes|unparse|"
-    r"isoformat|export|write|compress|escape|quote|stringify|json|hex|tostring|unsplit)(_|$|[A-Z0-9])|^b\d\dencode"
+    r"isoformat|export|write|compress|escape|quote|stringify|json|hex|tostring|unsplit)"
+    r"(_|$|[A-Z0-9])|^b\d\dencode"
 )
 _READER: Final = re.compile(r"(?i)pars|from|load|read|decode|unpack|deserial|file|string|text")
 _OPPOSITES: Final = (

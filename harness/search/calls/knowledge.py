@@ -236,10 +236,11 @@ class Knowledge:
             found = [((index, slot), value, known.site(slot)) for slot, value in given]
             for path, value, site in found:
                 yield Place(path, value, self.kind_of(value, sample.kinds), site)
-                if is_wrapper(value):
-                    path, value = (*path, len(value) - 1), value[-1]  # noqa: PLW2901 - its items count
-                for at in range(1, len(value)) if is_container(value) else ():
-                    found.append(((*path, at), value[at], site.inner(value, at)))
+                base, items = (
+                    ((*path, len(value) - 1), value[-1]) if is_wrapper(value) else (path, value)
+                )
+                for at in range(1, len(items)) if is_container(items) else ():
+                    found.append(((*base, at), items[at], site.inner(items, at)))
 
     def record(self, sample: Sample, *, is_slow: bool) -> None:
         """Learn from a call that has returned both in a test and here."""

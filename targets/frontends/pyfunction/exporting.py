@@ -118,7 +118,7 @@ def _of_program(data: bytes, subject: Prepared, failed: Failed) -> Script:
 def _accepted(
     writer: Writer, rules: list[Rejections], failed: Failed, *, is_wide: bool
 ) -> tuple[str, str]:
-    """Return the classes that count as rejections, and a statement that tells the bug from them."""
+    """Return the classes that count as rejections, and an `if` that tells the bug from them."""
     classes = [*dict.fromkeys(kind for it in rules for kind in it.usual_classes(is_wide=is_wide))]
     classes = [
         it for it in classes if not any(it is not base and issubclass(it, base) for base in classes)
@@ -129,10 +129,8 @@ def _accepted(
     if not (isinstance(kind, type) and issubclass(kind, tuple(classes))):
         return names, ""
     part = _CONSTANT_PART.match(re.split(": ['\"]", failed.message)[0])
-    is_bug = (
-        f"{part[0].strip()!r} not in str(error)" if part else f"str(error) != {failed.message!r}"
-    )
-    return names, f"assert {is_bug}"
+    is_bug = f"{part[0].strip()!r} in str(error)" if part else f"str(error) == {failed.message!r}"
+    return names, f"if {is_bug}:"
 
 
 def _tolerant(
@@ -144,13 +142,21 @@ def _tolerant(
     if not guard:
         return [f"with {writer.name('contextlib', 'suppress')}({names}):{_COMMENT}", *inside]
     caught = f"({names})" if "," in names else names
-    return ["try:", *inside, f"except {caught} as error:{_COMMENT}", f"    {guard}"]
+    return [
+        "try:",
+        *inside,
+        f"except {caught} as error:{_COMMENT}",
+        f"    {guard}",
+        "        raise",
+    ]
 
 
 def _helper(writer: Writer, rules: list[Rejections], failed: Failed) -> str:
     names, guard = _accepted(writer, rules, failed, is_wide=True)
     handler = (
-        f"    except ({names},) as error:\n        {guard}" if guard else f"    except ({names},):"
+        f"    except ({names},) as error:\n        {guard}\n            raise"
+        if guard
+        else f"    except ({names},):"
     )
     return _OUTCOME.format(handler=handler)
 

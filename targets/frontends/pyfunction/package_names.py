@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import pathlib
 import re
 import sys
@@ -31,12 +30,12 @@ def recognize(text: str, options: Options) -> list[str]:
     is_folder = (path / "__init__.py").is_file()
     if not (is_folder or re.fullmatch(r"[\w.-]+", text)) or path.is_file() or not text.strip("."):
         return []
-    if is_test(pathlib.PurePath(path.name, "x")):
+    if is_test(pathlib.PurePath(path.name, "x")) or (path.is_dir() and not any(path.rglob("*.py"))):
         return []
     if is_dotted(text) and text.partition(".")[0] in sys.stdlib_module_names and not path.exists():
         return [_selection(text, options, {})]
     try:
-        found = packages.sources_of(os.path.abspath(text) if is_folder else text)  # noqa: PTH100 - it keeps links
+        found = packages.sources_of(str(path.absolute()) if is_folder else text)
     except FarmError:
         return []
     if path.is_dir() and not is_folder and not any(it.module == text for it in found):

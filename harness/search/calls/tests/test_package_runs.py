@@ -136,15 +136,16 @@ def stop():
     os.kill({pid}, signal.SIGTERM)
 
 def deploy():
-    subprocess.run([sys.executable, "-c", "import socket; socket.create_connection(('127.0.0.1', {port}))"])
+    code = "import socket; socket.create_connection(('127.0.0.1', {port}))"
+    subprocess.run([sys.executable, "-c", code])
 
-def serve_itself():
+def echo():
     with socket.create_server(("127.0.0.1", 0)) as server:
         socket.create_connection(server.getsockname()).close()
 
 def name(text: str):
     return text.upper()
-"""  # noqa: E501
+"""
 
 
 def test_neither_the_tests_nor_the_programs_reach_another_server_or_process(tmp_path_factory):
@@ -157,7 +158,7 @@ def test_neither_the_tests_nor_the_programs_reach_another_server_or_process(tmp_
     ):
         source = ADMIN.format(port=server.getsockname()[1], path=path, pid=process.pid)
         tests = "import admin\ndef test_a(): admin.flush()\ndef test_b(): admin.stop()\n"
-        files = {"pyproject.toml": "", "admin.py": source.replace("serve_itself", "echo")}
+        files = {"pyproject.toml": "", "admin.py": source}
         farm = farm_with(folder, files | {"tests/test_admin.py": tests})
         done = farm.fuzz("run", "admin", "--json", *BRIEFLY, "300")
         assert process.poll() is None
@@ -191,3 +192,34 @@ def test_a_class_is_fuzzed_with_programs(tmp_path):
     assert done.code == 1
     assert "call: cart = Cart()\n" in done.stdout
     assert "Cart.count returns what list returns" in done.stdout
+
+
+LEDGER = """
+def ratio(values: list[int], *, exact: bool = False):
+    return sum(values) / len(values) if exact else 0
+
+class Stack:
+    def __init__(self) -> None:
+        self.items: list[int] = []
+
+    def push(self, item: int) -> None:
+        self.items.append(item)
+
+    def spread(self) -> float:
+        return 1 / (len(self.items) - 1)
+"""
+
+
+@pytest.mark.parametrize(
+    ("name", "data", "call"),
+    [
+        ("ratio", b"\0A\1", "ratio([], exact=True)"),
+        ("Stack", b"\0\0A\0A\0\0A\0A\0\0A\1\0", "obj.spread()"),
+    ],
+    ids=["typed", "methods"],
+)
+def test_a_test_case_that_an_earlier_version_stored_still_replays(tmp_path, name, data, call):
+    farm = farm_with(tmp_path, {"ledger.py": LEDGER})
+    (tmp_path / "input").write_bytes(data)
+    done = farm.fuzz("replay", str(tmp_path / "input"), f"ledger:{name}")
+    assert (done.code, call in done.stdout) == (1, True)

@@ -158,7 +158,8 @@ def _file(text: str) -> Value | None:
     path = pathlib.Path(text)
     is_temporary = text.startswith(f"{tempfile.gettempdir()}/")
     if not os.path.isfile(text):  # noqa: PTH113 - pathlib raises for some names
-        return [FILE, path.name, None] if is_temporary and not os.path.isdir(text) else None  # noqa: PTH112
+        is_new = is_temporary and not os.path.lexists(text)
+        return [FILE, path.name, None] if is_new else None
     if text.startswith(("/etc/", "/proc/", "/sys/", "/dev/", "/bin/", "/usr/bin/")):
         return None  # such a path is an example of a name
     if is_secret_file(text, wary=True):

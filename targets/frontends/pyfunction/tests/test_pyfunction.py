@@ -15,6 +15,7 @@ from fuzzfarm.targets.discovery.selection import select
 from fuzzfarm.targets.frontends.pyfunction import calling, exporting, formats
 from fuzzfarm.targets.frontends.pyfunction.callee import MAX_ITEMS
 from fuzzfarm.targets.frontends.pyfunction.layout import FIELD
+from fuzzfarm.targets.frontends.pyfunction.old_inputs import typed
 from fuzzfarm.targets.frontends.pyfunction.tests import named_functions
 from fuzzfarm.targets.frontends.pyfunction.tests.named_functions import Mode, Span
 from fuzzfarm.targets.support.errors import FarmError
@@ -180,13 +181,13 @@ def test_a_function_that_cannot_be_fuzzed_gets_one_line(name, options, message):
         prepare(name, **options)
 
 
-def test_the_typed_check_draws_from_the_hints():
+def test_the_former_typed_check_draws_from_the_hints():
     subject = prepare("spans")
 
     @settings(database=None, deadline=None, phases=[Phase.generate])
-    @given(calling.strategy())
+    @given(typed.strategy())
     def check(data):
-        calling.check_typed(data, subject)
+        typed.check(data, subject)
 
     with pytest.raises(ZeroDivisionError):
         check()
@@ -226,10 +227,10 @@ def test_a_deliberate_error_is_a_rejection(name, data, options, rule):
 )
 def test_any_other_error_is_a_crash_in_the_check_and_in_its_script(name, data, options, error):
     subject = prepare(name, **options)
-    with pytest.raises(error):
+    with pytest.raises(error) as raised:
         calling.check(data, subject)
     with pytest.raises(error):
-        run_script(data, subject)
+        run_script(data, subject, raised.value)
 
 
 @pytest.mark.parametrize(
