@@ -19,7 +19,13 @@ from fuzzfarm.harness.search.calls.knowledge import Callable, Knowledge, Sample
 from fuzzfarm.harness.search.calls.ranks import REJECTED
 from fuzzfarm.harness.search.calls.value_doubts import is_large, is_new_text, of_value
 from fuzzfarm.targets.frontends.pyfunction import rejections
-from fuzzfarm.targets.frontends.pyfunction.programs.program import METHOD, SET, Program, tag_of
+from fuzzfarm.targets.frontends.pyfunction.programs.program import (
+    CALL,
+    METHOD,
+    SET,
+    Program,
+    tag_of,
+)
 from fuzzfarm.targets.frontends.pyfunction.programs.running import Runner
 
 FAILS: Final = "fails"
@@ -65,7 +71,12 @@ class Judge:
             reasons.append("it needs a huge number")
         if self._is_package:
             reasons += (it for step in steps for it in self._of_callable(self._knowledge.of(step)))
-            if len(steps) == 1 and not places:
+            given = [
+                it
+                for it in places
+                if it.path[0] == len(steps) - 1 and it.value is not it.site.default
+            ]
+            if not (given or sample.has_finished) and steps[-1].kind == CALL:
                 reasons.append("the call has no arguments, and may need some, or another system")
         return REJECTED if REJECTED in reasons else next(filter(None, reasons), "")
 

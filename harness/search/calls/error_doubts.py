@@ -17,12 +17,13 @@ DEEP: Final = 3
 """The number of the package's functions on the stack from which on a failure is deep."""
 _ENVIRONMENT: Final = (OSError, EOFError, ImportError, SystemExit)
 _MISCALLED: Final = re.compile(r"required \S+ argument|expected at most|takes .* argument")
+_KEYWORD: Final = re.compile(r"multiple values|given by name|unexpected keyword argument '(\w*)'")
 _MIXED: Final = re.compile(r"not supported between|unsupported operand|can only concatenate")
 _POSITION: Final = re.compile(r"[in]|(\w+_)?(index|idx|pos|position|offset)")
 _OF_NUMBER: Final = re.compile(r"(day|year \S+) is out of range|must be (in|either)|negative shift")
 _COMPLAINT: Final = re.compile(
     r"offset-naive|unhashable type|date value out of range|empty (sequence|iterable)|zip\(\)|"
-    r"sequence element|Indices for islice|not deep enough"
+    r"sequence element|for islice|not deep enough"
 )
 """The messages with which Python itself points out an unsuitable argument."""
 
@@ -50,7 +51,11 @@ def of_error(failed: Failed) -> Iterator[str]:
     has_number = any(it.kind is int and not it.site.knows(it.value) for it in places)
     if has_number and _OF_NUMBER.search(message):
         yield "an argument is out of range"
-    if _COMPLAINT.search(message) or isinstance(error, UnicodeError | SyntaxError | re.error):
+    if (
+        _COMPLAINT.search(message)
+        or message == "empty separator"
+        or isinstance(error, UnicodeError | SyntaxError | re.error)
+    ):
         yield f"{kind} may be the expected answer to such an argument"
     if _is_raised_outside(error):
         yield f"another package rejects the input with {kind}"
@@ -60,7 +65,8 @@ def of_error(failed: Failed) -> Iterator[str]:
 
 
 def _is_function(place: Place) -> bool:
-    return place.kind.__name__.endswith(("function", "method", "method_descriptor"))
+    is_builtin: bool = place.value[1].startswith("builtins:")
+    return is_builtin or place.kind.__name__.endswith(("function", "method"))
 
 
 def _of_kind(failed: Failed) -> Iterator[str]:
@@ -113,6 +119,8 @@ def _of_mistake(failed: Failed) -> Iterator[str]:
     message, signature = message_of(error), known.signature
     named = [it for it in places if re.search(rf"\b{it.kind.__name__}\b", message)]
     if _MISCALLED.search(message) and (signature.rest or not signature.is_tested or depth < DEEP):
+        yield "the call passes its arguments on, and may need others"
+    if (found := _KEYWORD.search(message)) and found[1] in (None, *(it.value for it in places)):
         yield "the call passes its arguments on, and may need others"
     if (
         _MIXED.search(message)

@@ -11,6 +11,7 @@ from typing import Final
 
 from fuzzfarm.harness.instrumentation.comparing import Comparing
 from fuzzfarm.harness.search import literals
+from fuzzfarm.harness.search.calls.edges import edges_of
 from fuzzfarm.harness.search.calls.fields import excerpt, fields_of
 from fuzzfarm.harness.search.calls.knowledge import EFFECTS, Sample
 from fuzzfarm.harness.search.calls.mutations import Mutations
@@ -64,6 +65,7 @@ class CallSearch:
         self._mutations.is_whole = self._is_package
         self._samples: dict[bytes, Sample] = {}
         self._unchecked: collections.deque[tuple[Entry, Program]] = collections.deque()
+        self._unswept: collections.deque[tuple[Entry, Iterator[Program]]] = collections.deque()
         self._turns = itertools.cycle(self._knowledge.targets)
         self._relearns_at = [*RELEARN_AT]
         self._began_at = 0
@@ -131,7 +133,7 @@ class CallSearch:
         known, kept = self._knowledge.of(step), len(self.pool.entries)
         is_target = self._is_package or known in self._knowledge.targets
         began_s = clock.searching_s()
-        outcome, _ = search.take(data) if is_target else search.measure(data)
+        outcome = search.attempt(data, counts=True) if is_target else search.measure(data)[0]
         sample = self._session.sample()
         if sample is None or len(sample.kinds) < len(call.program.steps) - 1:
             return
@@ -152,7 +154,7 @@ class CallSearch:
         field = max(fields, key=lambda it: len(it.data), default=Field(b""))
         for _ in range(EXCERPTS if len(field.data) > LONG_BYTES else 0):
             kept, data = len(self.pool.entries), field.put(excerpt(field.data, self._rng))
-            self._search.take(data)
+            self._search.attempt(data, counts=True)
             if self._runner.has_finished:
                 self._search.adopt(data) if kept == len(self.pool.entries) else None
                 return
@@ -184,7 +186,7 @@ class CallSearch:
                     made := self._mutations.new_call(known)
                 ):
                     with self._session.interruptions.hurried():
-                        self._search.take(dumps(made))
+                        self._search.attempt(dumps(made), counts=True)
 
     def require_arguments(self) -> None:
         """Raise FarmError if no call of the only target can be generated."""
@@ -214,6 +216,7 @@ class CallSearch:
             ),
             Strategy("steps", functools.partial(self._programs, self._mutations.of_steps), 2, 0.05),
             Strategy("learning", self._learn_properties, 1, 0.2, lambda: self._learning),
+            Strategy("edges", self._edges, 2, 0.12, lambda: self._unswept),
             Strategy("new calls", self._new_calls, 1, 0.03),
             Strategy("properties", self._properties, 2, 0.15, self._has_properties),
             of_text("bytes", setup.bytewise, 2, 3),
@@ -300,9 +303,19 @@ class CallSearch:
             and not sample.program.law
         ):
             steps = sample.program.steps
+            if entry.first or not entry.unique:
+                self._unswept.append((entry, edges_of(sample, self._knowledge)))
             self._unchecked += (
                 (entry, Program(steps, it)) for it in self._session.properties.of(sample)
             )
+
+    def _edges(self, budget_s: float) -> None:
+        until_s = clock.searching_s() + budget_s
+        while self._unswept and clock.searching_s() < until_s:
+            self._search.parent, programs = waiting = self._unswept.popleft()
+            if (program := next(programs, None)) is not None:
+                self._unswept.append(waiting)
+                self._search.attempt(dumps(program))
 
     def _has_properties(self) -> bool:
         return bool(self._session.properties.learned)

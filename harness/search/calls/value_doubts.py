@@ -56,7 +56,10 @@ def _of_type(place: Place, error: BaseException) -> str:
     if site.takes(kind, value) or _is_related(place):
         return ""
     if site.is_open:
-        return "" if kind in _PLAIN else f"no test passes a {kind.__name__} in {name}"
+        is_guess = not site.root.kinds and isinstance(error, (ValueError, *MISTAKES))
+        return (
+            "" if kind in _PLAIN and not is_guess else f"no test passes a {kind.__name__} in {name}"
+        )
     if not site.is_unknown:
         is_wrong = isinstance(error, MISTAKES) or any(it is not Any for it in site.members)
         return REJECTED if is_wrong else f"no test passes a {kind.__name__} in {name}"
@@ -96,6 +99,13 @@ def _of_content(place: Place, error: BaseException) -> str:
         return f"no test passes the result of another call in {name}"
     if tag_of(value) == MAKE and not site.knows(value):
         return _of_object(place)
+    if (
+        kind is type(site.default) is tuple
+        and site.default
+        and length(value) not in (None, len(site.default))
+        and not site.knows(value)
+    ):
+        return f"the default of {name} has another length"
     if is_container(value) and site.kinds:
         return _of_container(place, error)
     usual = (*site.kinds, *site.members, type(site.default))

@@ -1,0 +1,54 @@
+"""Tries the simplest boundaries of a call one by one, which chance would take long to combine."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final
+
+from fuzzfarm.harness.search.calls.knowledge import Knowledge, Place, Sample
+from fuzzfarm.harness.search.calls.sites import Site, is_container
+from fuzzfarm.targets.frontends.pyfunction import hints
+from fuzzfarm.targets.frontends.pyfunction.programs.program import (
+    BYTES,
+    DICT,
+    FILE,
+    Program,
+    Value,
+    tag_of,
+)
+
+MOST_PLACES, MOST_OPTIONS = 12, 24
+"""The numbers of values and of optional parameters that are changed for one program."""
+_OF_OPTION: Final = 3
+
+
+def edges_of(sample: Sample, knowledge: Knowledge) -> Iterator[Program]:
+    """Yield the program with one value empty, zero or cut short, or with one more option."""
+    program = Program(sample.program.steps)
+    places = sorted(knowledge.places(sample), key=lambda it: (len(it.path), -it.path[0]))
+    for place in places[:MOST_PLACES]:
+        yield from (program.with_value(place.path, it) for it in _edges(place) if it != place.value)
+    last, step = len(program.steps) - 1, program.steps[-1]
+    known = knowledge.of(step)
+    for site in known.signature.options(len(step.arguments) - known.offset)[:MOST_OPTIONS]:
+        for value in _settings(site) if site.name not in step.keywords else ():
+            yield program.with_step(last, step.with_slot(site.name, value))
+
+
+def _edges(place: Place) -> list[Value]:
+    value, tag = place.value, tag_of(place.value)
+    if type(value) in (int, float):
+        return [type(value)(0), type(value)(1), -value or type(value)(-1)]
+    if type(value) is str and not place.site.is_option:
+        return ["", value[:1], value[:-1], value.rstrip().rpartition("\n")[0] or " "]
+    if tag in (BYTES, FILE) and value[-1]:
+        return [[*value[:-1], value[-1][:size]] for size in (0, len(value[-1]) // 2, -1)]
+    if is_container(value):
+        return [[tag], value[: 3 if tag == DICT else 2], [*value, *value[1:] * (tag != DICT)]]
+    return [not value] if type(value) is bool else []
+
+
+def _settings(site: Site) -> list[Value]:
+    choices = [not site.default] if type(site.default) is bool else hints.choices(site.hint)
+    plain = [it for it in choices if type(it) in (bool, int, str) and it != site.default]
+    return (plain or site.values or site.words)[:_OF_OPTION]
