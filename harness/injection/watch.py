@@ -6,6 +6,7 @@ here, and replaces the result of the execution when that ends.
 
 from __future__ import annotations
 
+import functools
 import sys
 import threading
 from collections.abc import Callable, Iterable
@@ -76,11 +77,19 @@ class Watch:
         """The threads that are inside the hook, whose own events are ignored."""
         audit.listen(self._events, self._on_event)
 
-    def around(self, run: Callable[[bytes, Any], object]) -> Callable[[bytes, Any], object]:
-        """Return a function that runs a check of bytes under the detectors."""
+    def around(
+        self,
+        run: Callable[[bytes, Any], object],
+        values_of: Callable[[bytes], Values] | None = None,
+    ) -> Callable[[bytes, Any], object]:
+        """Return a function that runs a check of bytes under the detectors.
+
+        `values_of` returns the values in an input, if the code does not receive its bytes.
+        """
 
         def watched(data: bytes, subject: Any) -> object:
-            self._input, self._outcome = data, None
+            self._input = data if values_of is None else functools.partial(values_of, data)
+            self._outcome = None
             try:
                 result = run(data, subject)
             except BaseException:  # the code may turn a stopped call into any error

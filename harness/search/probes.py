@@ -2,23 +2,32 @@
 
 from __future__ import annotations
 
+import operator
+from collections.abc import Callable
 from typing import TYPE_CHECKING, Final
 
 from fuzzfarm.harness.search.loop import Search
 from fuzzfarm.targets.support.effort import clock
 
 if TYPE_CHECKING:
-    from fuzzfarm.harness.injection.steering import Steering
+    from fuzzfarm.harness.injection.steering import Steering, Values
 
 MOST: Final = 32
 """The number of probes in one batch."""
 
 
 class Probes:
-    """The probes of one worker."""
+    """The probes of one worker. `split` and `join` convert an input to its values and back."""
 
-    def __init__(self, search: Search, steering: Steering) -> None:
+    def __init__(
+        self,
+        search: Search,
+        steering: Steering,
+        split: Callable[[bytes], Values] = lambda data: (data,),
+        join: Callable[[Values], bytes] = operator.itemgetter(0),
+    ) -> None:
         self._search, self._steering = search, steering
+        self._split, self._join = split, join
 
     def has_plans(self) -> bool:
         """Return whether an input has reached a sink, and its probes have yet to run."""
@@ -32,9 +41,10 @@ class Probes:
         """Execute the planned probes, or else random ones."""
         search, steering, until_s = self._search, self._steering, clock.searching_s() + budget_s
         for _ in range(MOST):
-            probe = steering.next_probe(lambda: (search.pick().data,), search.rng.getrandbits(32))
-            if probe is not None and len(probe[0]) <= search.subject.max_size:
+            seed = search.rng.getrandbits(32)
+            probe = steering.next_probe(lambda: self._split(search.pick().data), seed)
+            if probe is not None and len(data := self._join(probe)) <= search.subject.max_size:
                 with steering.probing():
-                    search.attempt(probe[0])
+                    search.attempt(data)
             if clock.searching_s() >= until_s:
                 return

@@ -70,6 +70,8 @@ class Loaded:
     """A function that returns whether a harness has called its package, if that is known."""
     detectors: Detectors | None = None
     """The injection detectors. A `case` applies them itself, and otherwise `run` does."""
+    values_of: Callable[[bytes], tuple[Any, ...]] | None = None
+    """A function that returns the values in an input for the detectors, unless it is one value."""
 
     @property
     def own(self) -> tuple[str, ...]:
@@ -145,7 +147,7 @@ def load_job(
     forks.remember_handlers()
     if watching is None or loaded.case is not None:
         return loaded
-    return dataclasses.replace(loaded, run=watching.around(loaded.run))
+    return dataclasses.replace(loaded, run=watching.around(loaded.run, loaded.values_of))
 
 
 def send_limits(loaded: Loaded, channel: Channel) -> None:

@@ -8,6 +8,7 @@ from typing import Any, cast
 
 from fuzzfarm.harness.workers import confinement
 from fuzzfarm.harness.workers.loading import Loaded, LoadRequest
+from fuzzfarm.targets.frontends.pyfunction.programs import texts
 from fuzzfarm.targets.toolkit.doubts import HEAD
 from fuzzfarm.targets.toolkit.kinds import Programs
 from fuzzfarm.targets.toolkit.references import load
@@ -38,4 +39,4 @@ def load_programs(loaded: Loaded, request: LoadRequest) -> Loaded:
         else:
             former().run(data, subject)
 
-    return dataclasses.replace(loaded, run=run)
+    return dataclasses.replace(loaded, run=run, values_of=texts.values_of)

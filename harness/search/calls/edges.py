@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import itertools
+import re
 from collections.abc import Iterator
 from typing import Final
 
@@ -19,11 +21,12 @@ from fuzzfarm.targets.frontends.pyfunction.programs.program import (
 
 MOST_PLACES, MOST_OPTIONS = 12, 24
 """The numbers of values and of optional parameters that are changed for one program."""
-_OF_OPTION: Final = 3
+MOST_NUMBERS, _OF_OPTION = 4, 3
+_NUMBER: Final = re.compile(r"(?<![A-Za-z])[0-9]+")
 
 
 def edges_of(sample: Sample, knowledge: Knowledge) -> Iterator[Program]:
-    """Yield the program with one value empty, zero or cut short, or with one more option."""
+    """Yield the program with one value empty, zero, cut short or no number, or with an option."""
     program = Program(sample.program.steps)
     places = sorted(knowledge.places(sample), key=lambda it: (len(it.path), -it.path[0]))
     for place in places[:MOST_PLACES]:
@@ -40,7 +43,9 @@ def _edges(place: Place) -> list[Value]:
     if type(value) in (int, float):
         return [type(value)(0), type(value)(1), -value or type(value)(-1)]
     if type(value) is str and not place.site.is_option:
-        return ["", value[:1], value[:-1], value.rstrip().rpartition("\n")[0] or " "]
+        numbers = itertools.islice(_NUMBER.finditer(value), MOST_NUMBERS)
+        others = (value[: it.start()] + new + value[it.end() :] for it in numbers for new in "x0")
+        return ["", value[:1], value[:-1], value.rstrip().rpartition("\n")[0] or " ", *others]
     if tag in (BYTES, FILE) and value[-1]:
         return [[*value[:-1], value[-1][:size]] for size in (0, len(value[-1]) // 2, -1)]
     if is_container(value):

@@ -28,6 +28,8 @@ from fuzzfarm.targets.frontends.pyfunction.programs.program import (
 MOST_ITEMS: Final = 400
 _PART: Final = Site("part", is_main=True)
 """The site of the arguments from which an object of the standard library is made."""
+_SIZE: Final = Site("part", is_main=True, is_size=True)
+_SIZED: Final = ("builtins:range", "builtins:bytearray")
 
 
 class Mutations:
@@ -117,7 +119,7 @@ class Mutations:
             if first >= len(value):
                 break
             at = rng.randrange(first, len(value))
-            site = site.inner(value, at) if first == 1 else _PART
+            site = site.inner(value, at) if first == 1 else _SIZE if value[1] in _SIZED else _PART
             path, value = (*path, at), value[at]
         return _joined(
             sample, index, draft, path, site.limited(self._changed(value, site, draft, sample))
@@ -125,10 +127,10 @@ class Mutations:
 
     def _changed(self, value: Value, site: Site, draft: Draft, sample: Sample) -> Value:
         rng, scalars, kind, tag = self._rng, self._scalars, type(value), tag_of(value)
-        way = rng.random()
-        if site is not _PART and (way < 0.2 or (site.is_option and kind is str and way < 0.95)):
+        way, is_part = rng.random(), site in (_PART, _SIZE)
+        if not is_part and (way < 0.2 or (site.is_option and kind is str and way < 0.95)):
             return draft.value(site)
-        if site is not _PART and way < 0.33 and (alike := self._alike(value, site, sample)):
+        if not is_part and way < 0.33 and (alike := self._alike(value, site, sample)):
             return rng.choice(alike)
         if kind in (bool, int, float):
             return (
@@ -148,7 +150,7 @@ class Mutations:
         if is_container(value) and len(value) < MOST_ITEMS:
             return self._container(value, site, draft)
         other = scalars.standard(value[1]) if tag == MAKE else None
-        return other or (value if site is _PART else draft.value(site))
+        return other or (value if is_part else draft.value(site))
 
     def _alike(self, value: Value, site: Site, sample: Sample) -> list[Value]:
         """Return other values of the program, because arguments often have to match."""

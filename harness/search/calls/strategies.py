@@ -27,7 +27,7 @@ from fuzzfarm.harness.search.strategies import Setup
 from fuzzfarm.harness.search.tokens import Recombiner
 from fuzzfarm.harness.search.words import Words
 from fuzzfarm.targets.frontends.pyfunction.contents import bytes_of
-from fuzzfarm.targets.frontends.pyfunction.programs import laws
+from fuzzfarm.targets.frontends.pyfunction.programs import laws, texts
 from fuzzfarm.targets.frontends.pyfunction.programs.program import Program, dumps, loads
 from fuzzfarm.targets.frontends.pyfunction.programs.subject import Calls
 from fuzzfarm.targets.frontends.pyfunction.recording.stored import Call, Recording
@@ -233,7 +233,7 @@ class CallSearch:
             Strategy("operands", operands.step, 1, is_ready=operands.is_ready),
         ]
         if setup.steering is not None:
-            probes = Probes(search, setup.steering)
+            probes = Probes(search, setup.steering, texts.values_of, texts.joined)
             found.append(Strategy("injection", probes.step, 0.2, 0.02, probes.has_sinks))
             found.append(
                 Strategy("planned injection", probes.step, 1, 0.04, probes.has_plans, 0.05)

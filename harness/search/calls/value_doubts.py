@@ -99,12 +99,8 @@ def _of_content(place: Place, error: BaseException) -> str:
         return f"no test passes the result of another call in {name}"
     if tag_of(value) == MAKE and not site.knows(value):
         return _of_object(place)
-    if (
-        kind is type(site.default) is tuple
-        and site.default
-        and length(value) not in (None, len(site.default))
-        and not site.knows(value)
-    ):
+    default = site.default if isinstance(site.default, tuple) and kind is tuple else ()
+    if default and length(value) not in (None, len(default)) and not site.knows(value):
         return f"the default of {name} has another length"
     if is_container(value) and site.kinds:
         return _of_container(place, error)

@@ -223,3 +223,12 @@ def test_a_test_case_that_an_earlier_version_stored_still_replays(tmp_path, name
     (tmp_path / "input").write_bytes(data)
     done = farm.fuzz("replay", str(tmp_path / "input"), f"ledger:{name}")
     assert (done.code, call in done.stdout) == (1, True)
+
+
+def test_the_detectors_watch_the_texts_in_a_program(tmp_path):
+    code = (
+        "def total(rows: list[str], base: int):\n    return [eval(f'{base}+{it}') for it in rows]\n"
+    )
+    farm = farm_with(tmp_path, {"sums.py": code})
+    farm.fuzz("run", "sums:total", "--allow", "Exception", *BRIEFLY, "1000")
+    assert "injection" in titled(farm, "")["title"]

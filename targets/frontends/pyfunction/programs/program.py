@@ -17,6 +17,12 @@ REF, NAME, MAKE, BYTES, FILE, DICT = "ref", "name", "make", "bytes", "file", "di
 SEQUENCES: Final = ("list", "tuple", "set", "frozenset")
 FIRST_ITEM: Final = {**dict.fromkeys((*SEQUENCES, DICT), 1), MAKE: 2}
 """For each tag of a value that contains other values, the index of the first one."""
+_FORMS: Final[dict[str, tuple[list[type], ...]]] = {
+    REF: ([int],),
+    NAME: ([str],),
+    BYTES: ([str],),
+    FILE: ([str, str], [str, type(None)]),
+}
 
 Value = Any
 """None, a boolean, a number or a string, or a list that begins with a tag; see `values`."""
@@ -191,6 +197,24 @@ def dumps(program: Program) -> bytes:
     return encoded(record)
 
 
+def _is_step(step: Step) -> bool:
+    """Return whether a step has the right form. A corpus may have been edited or damaged."""
+    kinds = (type(step.name), type(step.arguments), type(step.keywords))
+    if kinds != (str, list, dict) or not (step.kind == CALL or step.arguments):
+        return False
+    given = (*step.arguments, *step.keywords.values())
+    return all(_is_value(it) for it in given if type(it) in (list, dict))
+
+
+def _is_value(value: Value) -> bool:
+    if type(value) is not list or not value:
+        return False
+    if (first := FIRST_ITEM.get(value[0])) is not None:
+        inner = (it for it in value[first:] if type(it) in (list, dict))
+        return all(type(it) is str for it in value[:first]) and all(map(_is_value, inner))
+    return [*map(type, value[1:])] in _FORMS.get(value[0], ())
+
+
 def loads(data: bytes) -> Program | None:
     """Return the program in a stored input, or None if it holds none."""
     if not data.startswith(HEAD):
@@ -198,6 +222,8 @@ def loads(data: bytes) -> Program | None:
     try:
         record = _decode(data.decode(errors="surrogatepass"))
         steps = [Step(*it) for it in record["steps"]]
+        if not all(map(_is_step, steps)):
+            return None
         if len(record) == 2:
             return Program(steps) if steps else None
         law = Law(*record["law"]) if "law" in record else None

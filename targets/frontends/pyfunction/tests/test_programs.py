@@ -40,7 +40,9 @@ def test_format_1_runs_and_prints_as_python():
     ]
 
 
-@pytest.mark.parametrize("data", [STORED[:-9], b'{"program":1,"steps":[]}', b"", b"{}"])
+@pytest.mark.parametrize(
+    "data", [STORED[:-9], STORED.replace(b'"ref",0', b""), b'{"program":1,"steps":[]}', b"", b"{}"]
+)
 def test_a_damaged_program_is_none(data):
     assert (loads(data), source.lines_of(data), doubts.of(data)) == (None, [], "")
 
