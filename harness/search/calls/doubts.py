@@ -27,6 +27,7 @@ from fuzzfarm.targets.frontends.pyfunction.programs.program import (
     tag_of,
 )
 from fuzzfarm.targets.frontends.pyfunction.programs.running import Runner
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 FAILS: Final = "fails"
 WELL_TESTED: Final = 50
@@ -61,6 +62,10 @@ class Judge:
         if isinstance(error, Hang | MemoryError | OverflowError) and is_large(sample.program):
             return REJECTED
         reasons = [of_value(it, error) for it in places]
+        if (
+            isinstance(error, Violation) and sample.program.law is None
+        ):  # an injection, or --inverse
+            return REJECTED if REJECTED in reasons else ""
         if not sample.has_finished:
             known = self._knowledge.of(steps[len(sample.kinds)])
             depth = len({it.f_code for it in self._runner.own_frames(error)})

@@ -14,6 +14,7 @@ from fuzzfarm.targets.frontends.pyfunction.programs.program import (
     BYTES,
     DICT,
     FILE,
+    METHOD,
     Program,
     Value,
     tag_of,
@@ -26,12 +27,14 @@ _NUMBER: Final = re.compile(r"(?<![A-Za-z])[0-9]+")
 
 
 def edges_of(sample: Sample, knowledge: Knowledge) -> Iterator[Program]:
-    """Yield the program with one value empty, zero, cut short or no number, or with an option."""
+    """Yield the program with one value at an edge, one call repeated, or one more option."""
     program = Program(sample.program.steps)
     places = sorted(knowledge.places(sample), key=lambda it: (len(it.path), -it.path[0]))
     for place in places[:MOST_PLACES]:
         yield from (program.with_value(place.path, it) for it in _edges(place) if it != place.value)
     last, step = len(program.steps) - 1, program.steps[-1]
+    for index in [at for at in range(last) if program.steps[at].kind == METHOD][-_OF_OPTION:]:
+        yield program.inserted(last, [program.steps[index]])
     known = knowledge.of(step)
     for site in known.signature.options(len(step.arguments) - known.offset)[:MOST_OPTIONS]:
         for value in _settings(site) if site.name not in step.keywords else ():

@@ -211,7 +211,7 @@ class Session:
             # An unusual value may have nothing to do with the failure.
             seen.tries += 1
             program, doubt, error = self._shrunk(program, doubt, error, key)
-        if not (doubt or program.law or isinstance(error, Hang | MemoryError)):
+        if not (doubt or program.law or isinstance(error, Hang | MemoryError | Violation)):
             doubt = self._judge.of_text(program, error, self._answer)
         if rank(doubt) >= seen.reported or not self._has_room(doubt):
             return Outcome.REPEAT if seen.reported < rank(REJECTED) else Outcome.REJECTED

@@ -28,7 +28,7 @@ from fuzzfarm.harness.search.tokens import Recombiner
 from fuzzfarm.harness.search.words import Words
 from fuzzfarm.targets.frontends.pyfunction.contents import bytes_of
 from fuzzfarm.targets.frontends.pyfunction.programs import laws, texts
-from fuzzfarm.targets.frontends.pyfunction.programs.program import Program, dumps, loads
+from fuzzfarm.targets.frontends.pyfunction.programs.program import Law, Program, dumps, loads
 from fuzzfarm.targets.frontends.pyfunction.programs.subject import Calls
 from fuzzfarm.targets.frontends.pyfunction.recording.stored import Call, Recording
 from fuzzfarm.targets.support.effort import clock
@@ -304,10 +304,20 @@ class CallSearch:
         ):
             steps = sample.program.steps
             if entry.first or not entry.unique:
-                self._unswept.append((entry, edges_of(sample, self._knowledge)))
+                self._unswept.append((entry, self._edges_of(sample)))
             self._unchecked += (
                 (entry, Program(steps, it)) for it in self._session.properties.of(sample)
             )
+
+    def _edges_of(self, sample: Sample) -> Iterator[Program]:
+        for program in edges_of(sample, self._knowledge):
+            found = self._session.properties.of(sample)
+            yield program._replace(law=self._one_of(found)) if found else program
+
+    def _one_of(self, found: Sequence[Law]) -> Law:
+        # A copy rarely depends on the values in an object, but its text does.
+        weights = [1 if it.kind in (*laws.OF_OBJECTS, laws.ARGUMENTS) else 6 for it in found]
+        return self._rng.choices(found, weights)[0]
 
     def _edges(self, budget_s: float) -> None:
         until_s = clock.searching_s() + budget_s
@@ -330,14 +340,8 @@ class CallSearch:
             elif (picked := self._pick())[1] is not None and picked[1].has_finished:
                 entry, sample = picked[0], picked[1]
                 if found := self._session.properties.of(sample):
-                    # A copy rarely depends on the values in an object, but its text does.
-                    (law,) = rng.choices(
-                        found,
-                        [1 if it.kind in (*laws.OF_OBJECTS, laws.ARGUMENTS) else 6 for it in found],
-                    )
-                    self._with_law(
-                        entry, sample._replace(program=Program(sample.program.steps, law))
-                    )
+                    program = Program(sample.program.steps, self._one_of(found))
+                    self._with_law(entry, sample._replace(program=program))
             if clock.searching_s() >= until_s:
                 return
 
