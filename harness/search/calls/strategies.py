@@ -332,7 +332,7 @@ class CallSearch:
 
     def _properties(self, budget_s: float) -> None:
         """Check the properties of each new program once, and then those of mutants."""
-        search, rng, until_s = self._search, self._rng, clock.searching_s() + budget_s
+        search, until_s = self._search, clock.searching_s() + budget_s
         for _ in range(200):
             if self._unchecked:
                 search.parent, program = self._unchecked.popleft()
