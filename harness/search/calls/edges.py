@@ -2,19 +2,24 @@
 
 from __future__ import annotations
 
+import collections
 import itertools
+import random
 import re
+import string
 from collections.abc import Iterator
 from typing import Final
 
 from fuzzfarm.harness.search.calls.knowledge import Knowledge, Place, Sample
 from fuzzfarm.harness.search.calls.sites import Site, is_container
 from fuzzfarm.targets.frontends.pyfunction import hints
+from fuzzfarm.targets.frontends.pyfunction.programs import laws
 from fuzzfarm.targets.frontends.pyfunction.programs.program import (
     BYTES,
     DICT,
     FILE,
     METHOD,
+    Law,
     Program,
     Value,
     tag_of,
@@ -23,6 +28,9 @@ from fuzzfarm.targets.frontends.pyfunction.programs.program import (
 MOST_PLACES, MOST_OPTIONS = 12, 24
 """The numbers of values and of optional parameters that are changed for one program."""
 MOST_NUMBERS, _OF_OPTION = 4, 3
+SWEEPS: Final = 4
+"""The number of programs in which one parameter gets all special characters."""
+_SPECIALS: Final = (*string.punctuation, *string.whitespace, "é", "😀", "%20")
 _NUMBER: Final = re.compile(r"(?<![A-Za-z])[0-9]+")
 
 
@@ -39,6 +47,25 @@ def edges_of(sample: Sample, knowledge: Knowledge) -> Iterator[Program]:
     for site in known.signature.options(len(step.arguments) - known.offset)[:MOST_OPTIONS]:
         for value in _settings(site) if site.name not in step.keywords else ():
             yield program.with_step(last, step.with_slot(site.name, value))
+
+
+class Specials:
+    """Puts each character that often needs an escape into each text that is written or read."""
+
+    def __init__(self, knowledge: Knowledge, rng: random.Random) -> None:
+        self._knowledge, self._rng = knowledge, rng
+        self._sweeps: collections.Counter[tuple[object, ...]] = collections.Counter()
+
+    def of(self, sample: Sample, law: Law) -> Iterator[Program]:
+        """Yield the program with the law and one more character, unless that was done enough."""
+        program = Program(sample.program.steps, law)
+        places = (it for it in self._knowledge.places(sample) if type(it.value) is str)
+        for path, text, _, site in itertools.islice(places, MOST_PLACES):
+            key = (laws.family(law), site)
+            self._sweeps[key] += 1
+            for special in _SPECIALS if self._sweeps[key] <= SWEEPS and not site.is_option else ():
+                at = self._rng.randint(min(len(text), 1), max(len(text) - 1, min(len(text), 1)))
+                yield program.with_value(path, f"{text[:at]}{special}{text[at:] or 'a'}")
 
 
 def _edges(place: Place) -> list[Value]:

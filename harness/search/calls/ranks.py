@@ -6,7 +6,7 @@ from typing import Final
 
 REJECTED: Final = "rejected"
 """The doubt about a failure that is not reported."""
-GUESSES: Final = ("the package ", "neither tests nor hints", "no call with")
+GUESSES: Final = ("the package ", "neither tests nor hints", "no call with", "no test calls")
 """The beginnings of the reasons which say that the right use of a callable is unknown."""
 MISTAKES: Final = (TypeError, AttributeError)
 """The errors that an argument of the wrong type causes."""

@@ -9,6 +9,13 @@ from collections.abc import Callable
 from typing import Final
 
 from fuzzfarm.harness.failures.failure import Hang
+from fuzzfarm.harness.search.calls.causes import (
+    MOST_CAUSES,
+    OTHER_CAUSE,
+    Cause,
+    cause_of,
+    described,
+)
 from fuzzfarm.harness.search.calls.doubts import FAILS, Judge
 from fuzzfarm.harness.search.calls.interruptions import Interrupted, Interruptions
 from fuzzfarm.harness.search.calls.knowledge import EFFECTS, WAITS, Knowledge, Sample
@@ -56,6 +63,10 @@ class _Seen:
     tries: int = 0
     reported: int = rank(REJECTED)
     """The rank of the best report."""
+    causes: list[Cause] = dataclasses.field(default_factory=list)
+    """For a property, the causes of the violations that have been looked at."""
+    others: int = 0
+    """The number of reports for further causes."""
 
 
 class Session:
@@ -187,12 +198,14 @@ class Session:
             return program, doubt
         if (learned := self.properties.learned.get(laws.label(program.law))) is None:
             return program, REJECTED
-        program = program._replace(law=program.law._replace(evidence=learned.evidence))
+        program = program._replace(law=program.law._replace(evidence=learned.evidence, cause=""))
         return program, doubt or self.properties.doubt(program, learned)
 
     def _failed(self, error: BaseException) -> Outcome:
         seen = self._seen.setdefault(key := self._key(error), _Seen())
         seen.count += 1
+        if seen.causes and (outcome := self._of_other_cause(seen, error, key)):
+            return outcome
         if not seen.reported:
             return Outcome.REPEAT
         # Most such failures are a wrong type, and judging each would take much of the time.
@@ -202,7 +215,7 @@ class Session:
         if self._runner.has_finished or isinstance(error, Interrupted) or self._key(error) != key:
             return Outcome.IGNORED
         program, doubt = self._judged(error)
-        lazy, is_better = dict(self._runner.lazy), rank(doubt) < seen.reported
+        is_better = rank(doubt) < seen.reported
         is_better &= seen.tries < FREE_TRIES or self._shrinking.left_s(SHRINK_SHARE) > 0
         if not doubt and not is_better:
             return Outcome.REPEAT
@@ -216,12 +229,41 @@ class Session:
         if rank(doubt) >= seen.reported or not self._has_room(doubt):
             return Outcome.REPEAT if seen.reported < rank(REJECTED) else Outcome.REJECTED
         seen.reported = rank(doubt)
+        if program.law and program.law.kind not in laws.OF_OBJECTS and isinstance(error, Violation):
+            seen.causes.append(cause_of(Sample(program, []), self.knowledge))
+        return self._reported(program._replace(doubt=doubt), error)
+
+    def _of_other_cause(self, seen: _Seen, error: BaseException, key: object) -> Outcome | None:
+        """Report a violation that is unlike the earlier ones. Return None if it outranks them."""
+        program, doubt = self._judged(error)
+        if rank(doubt) < seen.reported:
+            return None
+
+        def is_known(program: Program) -> bool:
+            cause = cause_of(Sample(program, []), self.knowledge)
+            return any(it <= cause if it else not cause for it in seen.causes)
+
+        has_room = seen.others < MOST_CAUSES and self._shrinking.left_s(SHRINK_SHARE) > 0
+        if doubt.startswith((REJECTED, *GUESSES)) or not has_room or is_known(program):
+            return Outcome.REPEAT
+        program, doubt, error = self._shrunk(program, doubt, error, key)
+        if rank(doubt) < seen.reported:
+            self._attempt(dumps(program))
+            return None
+        if is_known(program) or program.law is None:
+            return Outcome.REPEAT
+        seen.causes.append(cause := cause_of(Sample(program, []), self.knowledge))
+        seen.others += 1
+        law = program.law._replace(cause=described(cause) or "other values")
+        program = program._replace(law=law, doubt=doubt or OTHER_CAUSE)
+        again = self._attempt(dumps(program))
+        return self._reported(program, again) if isinstance(again, Violation) else Outcome.REPEAT
+
+    def _reported(self, program: Program, error: BaseException) -> Outcome:
         self.knowledge.of(program.steps[-1]).is_reached = True
-        used = {
-            name: way for name, way in lazy.items() if any(name == it.name for it in program.steps)
-        }
-        stamped = Program(program.steps, program.law, doubt, used)
-        return self._report(error, dumps(stamped))
+        names = {it.name for it in program.steps}
+        lazy = {name: way for name, way in self._runner.lazy.items() if name in names}
+        return self._report(error, dumps(program._replace(lazy=lazy)))
 
     def _has_room(self, doubt: str) -> bool:
         is_guess = doubt.startswith(GUESSES)

@@ -11,7 +11,7 @@ from typing import Final
 
 from fuzzfarm.harness.instrumentation.comparing import Comparing
 from fuzzfarm.harness.search import literals
-from fuzzfarm.harness.search.calls.edges import edges_of
+from fuzzfarm.harness.search.calls.edges import Specials, edges_of
 from fuzzfarm.harness.search.calls.fields import excerpt, fields_of
 from fuzzfarm.harness.search.calls.knowledge import EFFECTS, Sample
 from fuzzfarm.harness.search.calls.mutations import Mutations
@@ -66,6 +66,7 @@ class CallSearch:
         self._samples: dict[bytes, Sample] = {}
         self._unchecked: collections.deque[tuple[Entry, Program]] = collections.deque()
         self._unswept: collections.deque[tuple[Entry, Iterator[Program]]] = collections.deque()
+        self._specials = Specials(self._knowledge, search.rng)
         self._turns = itertools.cycle(self._knowledge.targets)
         self._relearns_at = [*RELEARN_AT]
         self._began_at = 0
@@ -313,6 +314,9 @@ class CallSearch:
         for program in edges_of(sample, self._knowledge):
             found = self._session.properties.of(sample)
             yield program._replace(law=self._one_of(found)) if found else program
+        for law in self._session.properties.of(sample):
+            if law.kind in (*laws.OF_WRITERS, laws.INVERSE, laws.REREAD, laws.IDEMPOTENCE):
+                yield from self._specials.of(sample, law)
 
     def _one_of(self, found: Sequence[Law]) -> Law:
         # A copy rarely depends on the values in an object, but its text does.

@@ -28,7 +28,9 @@ def crashes(farm):
 
 
 def titled(farm, words):
-    (found,) = (it for title, it in crashes(farm).items() if words in title)
+    (found,) = (
+        it for title, it in crashes(farm).items() if words in title and ", with" not in title
+    )
     return found
 
 
@@ -118,7 +120,8 @@ false-properties = ["round-trip Price Price.__str__ parse"]
     assert {it["is_optional"] for it in events(done, "CrashFound")} == {True}
     left_out = events(done, "JobFinished")[0]["api"]["left_out"]
     assert {"name": "shop:Cart.add", "reason": "skipped by the settings"} in left_out
-    assert farm.fuzz("run", "shop", "--fail-on", "known,possible", *BRIEFLY, "3000").code == 1
+    again = Farm(tmp_path / "other-home", farm.project)
+    assert again.fuzz("run", "shop", "--fail-on", "new,possible", *BRIEFLY, "3000").code == 1
 
 
 ADMIN = """
@@ -232,3 +235,21 @@ def test_the_detectors_watch_the_texts_in_a_program(tmp_path):
     farm = farm_with(tmp_path, {"sums.py": code})
     farm.fuzz("run", "sums:total", "--allow", "Exception", *BRIEFLY, "1000")
     assert "injection" in titled(farm, "")["title"]
+
+
+def test_one_broken_round_trip_does_not_hide_another_cause(tmp_path):
+    code = '''
+def escape(text):
+    """
+    >>> escape("a b"), escape("one two"), escape("x y z"), unescape("a+b")
+    """
+    return text.replace(" ", "+")
+
+def unescape(text):
+    return text.replace("+", " ").replace(";", "")
+'''
+    farm = farm_with(tmp_path, {"codes.py": code})
+    farm.fuzz("run", "codes", *BRIEFLY, "3000")
+    first = titled(farm, "unescape undoes escape")
+    (other,) = (it for title, it in crashes(farm).items() if "undoes escape, with" in title)
+    assert ("doubt" in first, "doubt" in other) == (False, True)

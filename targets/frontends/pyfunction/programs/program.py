@@ -83,6 +83,8 @@ class Law(NamedTuple):
     is_of_result: bool = True
     """Whether that object is the last result, instead of the receiver of the last call."""
     evidence: str = ""
+    cause: str = ""
+    """What sets this violation apart from an earlier one of the same property, if there is one."""
 
 
 class Program(NamedTuple):

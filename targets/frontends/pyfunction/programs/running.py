@@ -256,7 +256,9 @@ def _is_alike(actual: object, expected: object) -> bool:
 
 def _violation(law: Law, how: str, **values: Any) -> Violation:
     label = laws.label(law)
-    error = Violation(f"it is not true that {laws.title(law)}", key=f"{label} {how}", **values)
+    text, key = f"it is not true that {laws.title(law)}", f"{label} {how}"
+    suffix = f", with {law.cause}" if law.cause else ""
+    error = Violation(text + suffix, key=key + suffix, **values)
     advice = f'if it need not hold, set false-properties = ["{label}"] under [{TABLE}]'
     error.args = (f"{error}\n  the property {law.evidence}\n  {advice}",)
     return error
