@@ -19,6 +19,8 @@ _WRITER: Final = re.compile(
     r"isoformat|export|write|compress|escape|quote|stringify|json|hex|tostring|unsplit)"
     r"(_|$|[A-Z0-9])|^b\d\dencode"
 )
+_CHANGER: Final = re.compile(r"set|add|update|apply|merge|remove|pop|insert|sort|fill|patch")
+_RENDERER: Final = re.compile(r"render|serialize|format|write|export")
 _READER: Final = re.compile(r"(?i)pars|from|load|read|decode|unpack|deserial|file|string|text")
 _OPPOSITES: Final = (
     *(("encode", "decode"), ("dump", "load"), ("serialize", "deserialize"), ("pack", "unpack")),
@@ -84,7 +86,11 @@ def candidates(knowledge: Knowledge) -> Iterator[Candidate]:
         if it.recorded and any(
             {list, dict, set} & site.kinds.keys() for site in it.signature.named.values()
         ):
-            yield Candidate(Law(laws.ARGUMENTS, it.member.name), it)
+            yield Candidate(
+                Law(laws.ARGUMENTS, it.member.name),
+                it,
+                len(it.recorded) >= MANY and not _CHANGER.search(_attribute(it)),
+            )
         first_site = it.signature.positional[:1]
         takes = [*first_site[0].kinds, *first_site[0].probed] if first_site else [it.member.owner]
         is_closed = all(kind in takes and kind not in (int, bool, float) for kind in it.returns)
@@ -157,7 +163,13 @@ def _round_trips(
         partner = f"{mark}{member.name}{'?' * (member.kind == GET)}"
         for reader in (it for it in readers if any(_takes(it, data) for data in written)):
             kinds = laws.OF_WRITERS[not has_equality : None if is_meant else 1]
-            if not (isinstance(reader.member.function, type) or _READER.search(_attribute(reader))):
+            is_constructor = isinstance(reader.member.function, type)
+            is_reader = (
+                not _RENDERER.search(attribute)
+                if is_constructor
+                else _READER.search(_attribute(reader))
+            )
+            if not is_reader:
                 kinds = kinds[:has_equality]
             needs_arguments = member.kind == METHOD and writer.signature.required
             pair, about = (partner, reader.member.name), writer if needs_arguments else kind

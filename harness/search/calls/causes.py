@@ -12,6 +12,7 @@ from fuzzfarm.targets.frontends.pyfunction.programs.program import (
     CALL,
     FILE,
     MAKE,
+    Program,
     Value,
     tag_of,
 )
@@ -32,6 +33,14 @@ def cause_of(sample: Sample, knowledge: Knowledge) -> Cause:
             parts = value[2:] if tag_of(value) == MAKE else [value]
             found.update(f"{it} in {site.root.name}" for part in parts for it in _traits(part))
     return frozenset(found)
+
+
+def features_of(program: Program) -> Iterator[tuple[object, ...]]:
+    """Yield the callables of a program, alone and with each keyword and flag."""
+    for step in program.steps:
+        yield (step.key,)
+        for key, value in step.keywords.items():
+            yield (step.key, key, value) if type(value) is bool else (step.key, key)
 
 
 def described(cause: Cause) -> str:

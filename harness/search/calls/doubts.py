@@ -14,16 +14,20 @@ from collections.abc import Iterator
 from typing import Any, Final
 
 from fuzzfarm.harness.failures.failure import Hang
+from fuzzfarm.harness.search.calls.causes import features_of
 from fuzzfarm.harness.search.calls.error_doubts import Failed, of_error
-from fuzzfarm.harness.search.calls.knowledge import Callable, Knowledge, Sample
-from fuzzfarm.harness.search.calls.ranks import REJECTED
+from fuzzfarm.harness.search.calls.knowledge import Callable, Knowledge, Place, Sample
+from fuzzfarm.harness.search.calls.ranks import MISTAKES, REJECTED
+from fuzzfarm.harness.search.calls.sites import EMPTY, is_container
 from fuzzfarm.harness.search.calls.value_doubts import is_large, is_new_text, of_value
 from fuzzfarm.targets.frontends.pyfunction import rejections
 from fuzzfarm.targets.frontends.pyfunction.programs.program import (
     CALL,
     METHOD,
+    REF,
     SET,
     Program,
+    Step,
     tag_of,
 )
 from fuzzfarm.targets.frontends.pyfunction.programs.running import Runner
@@ -32,6 +36,8 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 FAILS: Final = "fails"
 WELL_TESTED: Final = 50
 """The number of recorded calls from which on it means something that a callable has none."""
+SMALL: Final = 10
+"""The number up to which any positive value of an option is ordinary."""
 JUNK: Final = "some other text"
 _DIGITS: Final = re.compile(r"\d{5}|\d[eE]\+?\d\d")
 _EVERYWHERE: Final = ("__repr__", "__str__", "__eq__", "__ne__", "__len__", "__iter__", "__bool__")
@@ -71,11 +77,14 @@ class Judge:
             depth = len({it.f_code for it in self._runner.own_frames(error)})
             reasons += of_error(Failed(known, error, places, depth))
             reasons += [REJECTED] if self._is_shared(error) else []
+            reasons += _of_history(sample.program, known) if isinstance(error, MISTAKES) else ()
         texts = (it.value for it in places if type(it.value) is str)
         if isinstance(error, Hang | MemoryError) and any(map(_DIGITS.search, texts)):
             reasons.append("it needs a huge number")
         if self._is_package:
             reasons += (it for step in steps for it in self._of_callable(self._knowledge.of(step)))
+            reasons += filter(None, map(self._of_bare_call, steps[:-1]))
+            reasons += (self._of_novelty(it, sample.program) for it in places)
             given = [
                 it
                 for it in places
@@ -84,6 +93,33 @@ class Judge:
             if not (given or sample.has_finished) and steps[-1].kind == CALL:
                 reasons.append("the call has no arguments, and may need some, or another system")
         return REJECTED if REJECTED in reasons else next(filter(None, reasons), "")
+
+    def _of_novelty(self, place: Place, program: Program) -> str:
+        """Return a doubt about a new value that configures a call, instead of being its data."""
+        (index, *_), value, kind, site = place
+        step, root = program.steps[index], site.root
+        known = self._knowledge.of(step)
+        if site.knows(value) or tag_of(value) == REF or kind is bool or not known.recorded:
+            return ""
+        is_constructor = isinstance(known.member.function, type)
+        if program.law is not None:
+            is_read = step.name in (program.law.subject, *program.law.partners)
+            is_part = kind is str and not (site.has_prose and value.strip())
+            is_unchecked = is_part and not known.rejects_with and (is_constructor or not is_read)
+            return f"{step.attribute} does not check {root.name}" if is_unchecked else ""
+        if is_constructor and index < len(program.steps) - 1 and is_container(value):
+            return f"no test constructs {step.attribute} with such a {kind.__name__}"
+        is_small = kind in (int, float) and (
+            0 < value <= SMALL or site.lowest <= value <= site.highest
+        )
+        is_setting = root.default is not EMPTY and not root.is_main and not is_small
+        return f"no test has this value for {root.name}" if is_setting else ""
+
+    def _of_bare_call(self, step: Step) -> str:
+        recorded = [it.program.steps[-1] for it in self._knowledge.of(step).recorded]
+        is_bare = step.kind == CALL and not (step.arguments or step.keywords)
+        is_new = is_bare and recorded and all(it.arguments or it.keywords for it in recorded)
+        return f"every test passes arguments to {step.attribute}" if is_new else ""
 
     def _of_callable(self, known: Callable) -> Iterator[str]:
         """Yield the reasons for which users may not be meant to make a call."""
@@ -109,7 +145,7 @@ class Judge:
         if (
             not is_tested
             and self._knowledge.recorded >= WELL_TESTED
-            and (is_bare or not has_docstring)
+            and (is_bare or not (has_docstring and member.is_exported))
         ):
             yield f"no test calls {qualname}"
 
@@ -161,3 +197,12 @@ class Judge:
                 except type(error):
                     return True
         return False
+
+
+def _of_history(program: Program, known: Callable) -> Iterator[str]:
+    """Yield a doubt if the tests make a call, but never on an object with these options."""
+    tested = {it for sample in known.recorded for it in features_of(sample.program)}
+    earlier = features_of(Program(program.steps[:-1])) if known.recorded else ()
+    for name, *option in (it for it in earlier if it not in tested):
+        if option:
+            yield f"no test makes this call after {str(name).rpartition(':')[2]} with {option[0]}"

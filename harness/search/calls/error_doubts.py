@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 import sys
 from collections.abc import Iterator, Sequence
-from typing import Any, Final, NamedTuple
+from typing import Final, NamedTuple
 
 from fuzzfarm.harness.search.calls.knowledge import Callable, Place
 from fuzzfarm.harness.search.calls.ranks import MISTAKES, REJECTED, message_of
@@ -23,7 +23,8 @@ _POSITION: Final = re.compile(r"[in]|(\w+_)?(index|idx|pos|position|offset)")
 _OF_NUMBER: Final = re.compile(r"(day|year \S+) is out of range|must be (in|either)|negative shift")
 _COMPLAINT: Final = re.compile(
     r"offset-naive|unhashable type|date value out of range|empty (sequence|iterable)|zip\(\)|"
-    r"sequence element|for islice|not deep enough"
+    r"sequence element|for islice|not deep enough|embedded null|"
+    r"abstract class|cannot use a \w+ pattern"
 )
 """The messages with which Python itself points out an unsuitable argument."""
 
@@ -48,7 +49,7 @@ def of_error(failed: Failed) -> Iterator[str]:
         yield REJECTED
     if isinstance(error, BaseExceptionGroup) and rejections.is_raise(rejections.innermost(error)):
         yield REJECTED
-    has_number = any(it.kind is int and not it.site.knows(it.value) for it in places)
+    has_number = any(it.kind is int for it in places)
     if has_number and _OF_NUMBER.search(message):
         yield "an argument is out of range"
     if (
@@ -57,7 +58,8 @@ def of_error(failed: Failed) -> Iterator[str]:
         or isinstance(error, UnicodeError | SyntaxError | re.error)
     ):
         yield f"{kind} may be the expected answer to such an argument"
-    if _is_raised_outside(error):
+    home = type(error).__module__.partition(".")[0]
+    if _is_raised_outside(error) or home not in ("builtins", "fuzzfarm", *rejections.TYPE_CHECKERS):
         yield f"another package rejects the input with {kind}"
     if any(tag_of(it.value) == NAME and _is_function(it) for it in places):
         yield "it passes a function, which may not suit the other arguments"
@@ -75,7 +77,7 @@ def _of_kind(failed: Failed) -> Iterator[str]:
     numbers = [it for it in places if it.kind is int and not tag_of(it.value)]
     if isinstance(error, RecursionError):
         yield "it needs deep nesting, or an object that contains itself"
-    elif isinstance(error, AssertionError) and (depth <= 1 or (message and depth < DEEP)):
+    elif isinstance(error, AssertionError) and (depth <= 1 or message):
         yield "an assertion checks the arguments"
     elif isinstance(error, StopIteration) or type(error) is LookupError:
         yield f"{kind} may be the expected answer to such an argument"
@@ -131,7 +133,8 @@ def _of_mistake(failed: Failed) -> Iterator[str]:
     for _, value, kind, site in named:
         is_document = site.is_open and site.parent is not None and depth >= DEEP
         is_varied = kind not in site.kinds if is_document else site.is_open or len(site.kinds) > 1
-        is_hinted = kind in site.members and Any not in site.members
+        is_hinted = site.members == [kind] or (kind in (str, bytes) and kind in site.members)
+        is_varied |= len(site.members) > 1 and value is not None
         if (is_varied and not is_hinted) or (value is None and site.default is not None):
             yield f"{site.root.name} may not take a value of type {kind.__name__} here"
     if any(it.site.is_unknown for it in places):

@@ -10,6 +10,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from fuzzfarm.harness.search.calls.candidates import Candidate, candidates
+from fuzzfarm.harness.search.calls.causes import features_of
 from fuzzfarm.harness.search.calls.knowledge import Callable, Knowledge, Sample
 from fuzzfarm.targets.frontends.pyfunction.programs import laws
 from fuzzfarm.targets.frontends.pyfunction.programs.program import CALL, REF, Law, Program
@@ -91,7 +92,7 @@ class Properties:
             if not (is_recorded or label in self._supported or candidate.law.kind in _DEMANDED):
                 doubt = "no test shows the property"
             doubt = "the tests have exceptions to the property" if failed and is_recorded else doubt
-            features = {it for program in held for it in _features(program)}
+            features = {it for program in held for it in features_of(program)}
             self.learned[label] = Property(candidate, f"held for {count} {which}", doubt, features)
             self._about[candidate.about].append(candidate.law)
             self.exceptions += failed
@@ -128,20 +129,17 @@ class Properties:
 
     def doubt(self, program: Program, learned: Property) -> str:
         """Return the reason for which a violation is only a possible bug, or ""."""
-        if learned.doubt or (learned.candidate.is_protocol and not _is_model(learned)):
+        if learned.doubt:
             return learned.doubt
-        new = [it for it in _features(program) if it not in learned.features]
-        new = [it for it in new if len(it) > 1] if learned.candidate.is_protocol else new
+        new = [it for it in features_of(program) if it not in learned.features]
+        if _is_model(learned):  # an option may change the rules of a container
+            new = [it for it in new if len(it) > 1]
+        elif learned.candidate.is_protocol:
+            made = {it.key for it in program.steps if it.kind == CALL}
+            new = [it for it in new if len(it) == 1 and it[0] in made]
         name = new and laws.short(str(new[0][0]))
         return f"no test shows the property with this use of {name}" if new else ""
 
 
 def _is_model(learned: Property) -> bool:
     return learned.candidate.law.kind in (laws.CONTENTS, laws.RESULT)
-
-
-def _features(program: Program) -> Iterator[tuple[object, ...]]:
-    for step in program.steps:
-        yield (step.key,)
-        for key, value in step.keywords.items():
-            yield (step.key, key, value) if type(value) is bool else (step.key, key)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import enum
 import math
 import re
 import types
@@ -23,6 +24,7 @@ from fuzzfarm.targets.frontends.pyfunction.programs.program import (
 HUGE, LONG = 2**31, 2000
 """The numbers that are absurd, and the length of a text that is."""
 _PLAIN: Final = (str, int, float, bool, types.NoneType, list, dict)
+_GENERAL: Final = ("builtins", "collections.abc", "typing")
 _INDEX: Final = re.compile(r"i|(\w+_)?(index|idx|pos|key|item|value|other|start|stop|end|offset)")
 _NOT_FINITE: Final = re.compile(r"(?i)[-+]?(s?nan|inf(inity)?)")
 
@@ -53,10 +55,15 @@ def _of_type(place: Place, error: BaseException) -> str:
     name = site.root.name
     if tag_of(value) == NAME and value[1].startswith("builtins:") and not site.knows(value):
         return REJECTED  # few functions fit the purpose of a callback
+    if _is_stranger(place):
+        return f"no test passes this {kind.__name__} in {name}"
     if site.takes(kind, value) or _is_related(place):
         return ""
     if site.is_open:
-        is_guess = not site.root.kinds and isinstance(error, (ValueError, *MISTAKES))
+        # A hint also becomes `Any` if its type is imported only for type checkers.
+        is_hinted = Any in site.root.members and site.parent is None
+        is_suspect = isinstance(error, (ValueError, KeyError, AssertionError, *MISTAKES))
+        is_guess = is_hinted if site.root.kinds else is_suspect
         return (
             "" if kind in _PLAIN and not is_guess else f"no test passes a {kind.__name__} in {name}"
         )
@@ -72,6 +79,17 @@ def _of_type(place: Place, error: BaseException) -> str:
     if site.is_main and site.probed[0] is kind and kind in (str, bytes, File):
         return ""
     return f"neither tests nor hints show what {name} takes"
+
+
+def _is_stranger(place: Place) -> bool:
+    """Return whether a class or an object fits only by a protocol, such as being iterable."""
+    _, value, kind, site = place
+    if tag_of(value) == NAME:
+        return not (site.knows(value) or issubclass(kind, enum.Enum))
+    if tag_of(value) != REF or site.is_unknown or not site.takes(kind, value):
+        return False
+    shown = (it for it in (*site.kinds, *site.members) if isinstance(it, type))
+    return not any(it in kind.__mro__[:-1] and it.__module__ not in _GENERAL for it in shown)
 
 
 def _is_related(place: Place) -> bool:
@@ -94,7 +112,11 @@ def _of_content(place: Place, error: BaseException) -> str:
     if kind in (int, float) and not tag_of(value):
         return _of_number(place, error)
     if type(value) is str:
-        return _of_text(place)
+        is_setting = site.root.default is not EMPTY and not site.root.is_main
+        is_suspect = (
+            is_setting and not site.knows(value) and isinstance(error, ValueError | KeyError)
+        )
+        return _of_text(place) or f"no test has such a text in {name}" * is_suspect
     if tag_of(value) == REF and kind.__module__ == "builtins":
         return f"no test passes the result of another call in {name}"
     if tag_of(value) == MAKE and not site.knows(value):
@@ -173,6 +195,8 @@ def _of_object(place: Place) -> str:
     (_, maker, *parts), name = place.value, place.site.root.name
     if maker in ("datetime:date", "datetime:datetime") and parts[0] not in range(1000, 9000):
         return f"it needs an extreme year in {name}"
+    if any(type(it) is str and ODD.search(it) for it in parts):
+        return f"it needs a control character in {name}"
     if maker == "builtins:slice" and parts[2:] == [0]:
         return REJECTED
     if maker == "decimal:Decimal" and parts and _NOT_FINITE.fullmatch(str(parts[0])):
