@@ -39,6 +39,8 @@ COMMAND: Final = "belongs to a command-line interface"
 _COMMAND: Final = re.compile(r"\.(cli|cmdline|__main__)\.|\.main$")
 MOST_SAMPLES, MOST_MAKERS, LONGEST_MAKER = 60, 120, 14
 _WAITING: Final = re.compile(r"(^|_)(wait|sleep|serve|listen|acquire|forever|mainloop)(_|$)")
+# Methods called on a shared object would change the results of all later programs.
+_SHARED: Final = re.compile(r"(get_)?((default|global|shared)_)?(instance|singleton)$")
 _SETTING: Final = re.compile(
     r"(set|(de)?activate|(un|de)?register|(un)?install|enable|disable|configure|reset|clear|"
     r"(monkey_?|un)?patch|init|setup|use|add|remove|seed)(_|$)"
@@ -297,8 +299,9 @@ def _changes_globals(member: Member) -> bool:
     code = getattr(inspect.unwrap(member.function), "__code__", None)
     if code is None or isinstance(member.function, type):
         return False
-    if not _SETTING.match(member.name.rpartition(":")[2].rpartition(".")[2]):
-        return False
+    name = member.name.rpartition(":")[2].rpartition(".")[2]
+    if not _SETTING.match(name):
+        return bool(_SHARED.match(name))
     steps = [*dis.get_instructions(code)]
     results = [it for it, after in itertools.pairwise(steps) if after.opname == "RETURN_VALUE"]
     returns_nothing = all(it.opname == "LOAD_CONST" and it.argval is None for it in results)

@@ -124,6 +124,35 @@ false-properties = ["round-trip Price Price.__str__ parse"]
     assert again.fuzz("run", "shop", "--fail-on", "new,possible", *BRIEFLY, "3000").code == 1
 
 
+SINGLETON = """
+class Lexer:
+    def __init__(self):
+        self.rules = ["word"]
+
+    @classmethod
+    def get_default_instance(cls):
+        return _DEFAULT
+
+    def clear(self):
+        self.rules = []
+
+_DEFAULT = Lexer()
+
+def split(text: str):
+    return [_DEFAULT.rules[0], text]
+"""
+
+
+def test_programs_leave_a_shared_instance_alone(tmp_path):
+    farm = farm_with(tmp_path, {"lexing/__init__.py": SINGLETON})
+    done = farm.fuzz("run", "lexing", "--json", *BRIEFLY, "1000")
+    left_out = events(done, "JobFinished")[0]["api"]["left_out"]
+    assert {it["name"]: it["reason"] for it in left_out} == {
+        "lexing:Lexer.get_default_instance": "changes global state"
+    }
+    assert crashes(farm) == {}
+
+
 ADMIN = """
 import os, signal, socket, subprocess, sys
 

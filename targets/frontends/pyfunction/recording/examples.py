@@ -59,7 +59,8 @@ def _docstrings(api: Api) -> Iterator[tuple[str, dict[str, Any]]]:
     things += [vars(it).get("__init__") for it in things if isinstance(it, type)]
     for thing in things:
         text = getattr(thing, "__doc__", None)
-        home = sys.modules.get(getattr(thing, "__module__", None) or getattr(thing, "__name__", ""))
+        module = getattr(thing, "__module__", None) or getattr(thing, "__name__", "")
+        home = sys.modules.get(str(module))
         if isinstance(text, str) and home is not None and text not in seen:
             seen.add(text)
             yield text, vars(home)
