@@ -7,7 +7,7 @@ import sys
 from fuzzfarm.harness import signals
 from fuzzfarm.harness.project_python import entry
 
-SUMMARIZED = ("run", "gate", "nightly")
+SUMMARIZED = ("run", "diff", "gate", "nightly")
 """Commands that print a summary no matter how early they are interrupted."""
 
 

@@ -7,7 +7,7 @@ import click
 from fuzzfarm.harness.subcommands import Verbs, python_option
 
 VERBS = (
-    *("list", "suggest", "record", "run", "gate", "replay", "new", "instrument"),
+    *("list", "suggest", "record", "run", "diff", "gate", "replay", "new", "instrument"),
     *("coverage", "corpus", "clean", "distributed", "doctor"),
 )
 ALIASES = {"cluster": "distributed"}

@@ -43,7 +43,7 @@ def _summarize(sinks: Sinks, given: dict[str, Any], wall_s: float) -> None:
     """Report a run without jobs. It has done nothing, so it gets no event log."""
     command = shlex.join(["fuzz", *sys.argv[1:]])
     started, finished = interrupted_events(given["selections"], command, wall_s)
-    listeners = Listeners((make() for make in sinks(given["as_json"], given["junit"])), Stop())
+    listeners = Listeners((make() for make in sinks(given["as_json"], given.get("junit"))), Stop())
     if given["as_json"]:  # programs rely on the first event of a run
         listeners.receive(started)
     listeners.receive(finished)

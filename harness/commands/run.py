@@ -53,8 +53,8 @@ ALLOW = "Treat this exception class as a function's deliberate rejection, too. C
 ONLY_ALLOW = "Treat only this exception class as a function's rejection. Can be repeated."
 INVERSE = "Check that a round trip through the function and this one preserves the value."
 SAME_AS = (
-    "Check that the function agrees with this one, which may be of another release: "
-    "MODULE:FUNCTION[@PACKAGE==VERSION]."
+    "Check that the function agrees with this one, which may be of another version: "
+    "MODULE:FUNCTION, followed by @PACKAGE==VERSION or by @REVISION of Git."
 )
 FORMAT = "Generate a function's input with a built-in grammar, such as json, toml, sql or cron."
 ROOT = "Report input that makes a function or harness open a path outside DIR. Can be repeated."

@@ -364,6 +364,64 @@ class JobFinished(NamedTuple):
     api: ApiTotals | None = None
 
 
+class Example(TypedDict):
+    """A program with its outcome on the base and now, each also as the end of a test."""
+
+    code: tuple[str, ...]
+    before: str
+    after: str
+    test_before: tuple[str, ...]
+    test_after: tuple[str, ...]
+
+
+class DifferenceFound(NamedTuple):
+    """A group of programs that behave differently on the base; see docs/diff.md."""
+
+    difference: str
+    direction: str
+    message: str
+    title: str
+    status: str
+    """`new`, `intended` (an edited test expects it) or `accepted`."""
+    location: str
+    """The changed code that most likely causes it, or "" if no changed line was seen to run."""
+    hunks: tuple[str, ...]
+    """The digests of the changed code that all of its programs execute."""
+    examples: tuple[Example, ...]
+    doubt: str = ""
+    """The reason why no caller may run such programs, or ""."""
+    is_crash: bool = False
+    """Whether it counts as a new crash or hang."""
+    crash: str = ""
+    """The ID under which that crash is stored, or ""."""
+    is_private: bool = False
+    """Whether it may be a security bug, so that it must not be published."""
+
+
+class DiffFinished(NamedTuple):
+    """The extent of the comparison that `fuzz diff` has made."""
+
+    base: str
+    hunks: int
+    statements: int
+    """The number of changed statements in functions."""
+    reached: int = 0
+    unreached: tuple[str, ...] = ()
+    """The changed code that no compared program has executed, as `FILE:LINES`."""
+    callables: tuple[str, ...] = ()
+    """The public callables that were seen to execute changed code."""
+    removed: tuple[str, ...] = ()
+    """The exported callables that only the base has."""
+    compared: int = 0
+    reworded: int = 0
+    unstable: int = 0
+    invalid: int = 0
+    """The numbers of programs, of those whose error has other words, of those that did not
+    repeat, and of those that differ but have arguments of the wrong type."""
+    unconfirmed: int = 0
+    """The number of groups that were left out, because there were too many to repeat."""
+
+
 class RunFinished(NamedTuple):
     """The end of a run. `reason` is one of:
 
@@ -422,6 +480,8 @@ Event = (
     | JobNotTested
     | SuiteTestFinished
     | JobFinished
+    | DifferenceFound
+    | DiffFinished
     | RunFinished
 )
 

@@ -12,7 +12,7 @@ from fuzzfarm.harness.engines.registry import engine_named, engine_of, name_for,
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import confinement, extensions
 from fuzzfarm.harness.jobs.interpreter import Environment
-from fuzzfarm.harness.jobs.other_release import with_other_release
+from fuzzfarm.harness.jobs.other_versions import with_other_release
 from fuzzfarm.harness.protocol import subjects
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.targets.discovery import server_subjects
@@ -46,6 +46,9 @@ class Job:
     """On a node, the job's `package` on the user's machine, where other packages are installed."""
     recording: str = ""
     """The file with the recorded calls of the project's tests, if the job learns from them."""
+    focus: str = ""
+    comparison: str = ""
+    """See `Spec`."""
 
     @property
     def engine(self) -> Engine:
@@ -188,6 +191,8 @@ class Job:
             uninstrumented=self.uninstrumented,
             loader=forking.loader,
             recording=self.recording,
+            focus=self.focus,
+            comparison=self.comparison,
             waits_for_server=forking.waits_for_server,
             memory_limit="resident" if variables else engine.capabilities.memory_limit,
             extensions=self.extensions if variables else (),

@@ -31,27 +31,37 @@ GRACE_S: Final = 10.0
 """The time beyond the limit of the tests, for starting and for importing them."""
 
 
-def applied(jobs: Sequence[Job], warn: Callable[[str], object]) -> list[Job]:
-    """Return the jobs with their recordings, which are made unless the tests are unchanged."""
+def applied(
+    jobs: Sequence[Job], warn: Callable[[str], object], edited: Sequence[str] = ()
+) -> list[Job]:
+    """Return the jobs with their recordings, which are made unless the tests are unchanged.
+
+    `edited` names the tests whose calls are marked if they pass; see `Suite`.
+    """
     files: dict[tuple[object, ...], str] = {}
 
     def with_recording(job: Job) -> Job:
-        if not job.engine.capabilities.learns_from_tests or job.home is None:
+        if not job.engine.capabilities.learns_from_tests or job.home is None or job.recording:
             return job
         key = (job.selected.subject.instrument, job.environment.python)
         if key not in files:
-            files[key] = _recording(job, Home(job.home).recordings, warn)
+            files[key] = _recording(job, Home(job.home).recordings, warn, edited)
         return dataclasses.replace(job, recording=files[key])
 
     return [with_recording(job) for job in jobs]
 
 
-def _recording(job: Job, folder: pathlib.Path, warn: Callable[[str], object]) -> str:
+def _recording(
+    job: Job, folder: pathlib.Path, warn: Callable[[str], object], edited: Sequence[str]
+) -> str:
     subject = job.selected.subject
     if (found := sources.of(subject, job.subject_version)) is None:
         return ""
     (digest, task), name = found, subject.instrument[0]
     stem = f"{name}-{job.environment.version or 'current'}"
+    task["edited"] = edited
+    if edited:  # whether a test passes depends on the code, too
+        stem, digest = f"edited-{stem}", os.urandom(8).hex()
     file = folder.absolute() / f"{stem}-{digest}.jsonl"
     try:
         problems = stored.parse(it for it in file.read_bytes().split(b"\n") if _is_problem(it))
@@ -106,7 +116,7 @@ def _record(job: Job, task: dict[str, Any]) -> list[bytes]:
         confinement.new_attempts()  # the recording names the callables that made them
         file = scratch / call_recorder.RECORDING
         lines = [it + b"\n" for it in file.read_bytes().split(b"\n")] if file.exists() else []
-    return [*sorted(lines, key=lambda it: not it.endswith(b'"tests"}\n')), *late]
+    return [*sorted(lines, key=lambda it: not it.endswith(b'tests"}\n')), *late]
 
 
 def _without_secrets(lines: Iterable[bytes]) -> Iterator[bytes]:

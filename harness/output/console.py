@@ -46,8 +46,8 @@ _TERMINAL_VARIABLES: Final = ("FORCE_COLOR", "TTY_COMPATIBLE")
 class Console:
     """The event sink that writes to the console. It closes the live table at `RunFinished`."""
 
-    def __init__(self, *, every_crash: bool = False) -> None:
-        self._every_crash = every_crash
+    def __init__(self, *, every_crash: bool = False, summarizes: bool = True) -> None:
+        self._every_crash, self._summarizes = every_crash, summarizes
         self._screen: Screen | None = None
         self._record = RunRecord()
         self._progress: dict[str, Progress] = {}
@@ -91,7 +91,7 @@ class Console:
                     self._line(f"{name}: cannot run: {message}")
             case RunFinished() as finished_run:
                 self._close()
-                self._summary(finished_run)
+                self._summary(finished_run) if self._summarizes else None
             case _:
                 pass
 

@@ -9,7 +9,7 @@ import os
 import pathlib
 import secrets
 import sys
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from fuzzfarm.harness.corpora.corpora import is_traced
@@ -39,7 +39,7 @@ from fuzzfarm.targets.support.project_folders import MIRROR
 from fuzzfarm.targets.toolkit.servers.settings import TABLE
 
 if TYPE_CHECKING:
-    from fuzzfarm.harness.events.events import Event
+    from fuzzfarm.harness.events.events import Envelope, Event
 
 DEFAULT_S: Final = 60.0
 MakeJobs = Callable[..., tuple[list[Job], list[str]]]
@@ -58,6 +58,8 @@ class Plan(NamedTuple):
     """The input files that a run with 0 executions runs instead of the seeds and the corpus."""
     notes: Sequence[Event] = ()
     """The events about the parts of the project that the jobs inherit or leave out."""
+    review: Callable[[Iterable[Envelope]], Iterable[Envelope]] = iter
+    """A function that may add to the events of the run, and change its last one."""
 
 
 @contextlib.contextmanager

@@ -54,6 +54,10 @@ class Spec:
     dictionary: str = ""
     recording: str = ""
     """The file with the recorded calls of the project's tests, or empty if there is none."""
+    focus: str = ""
+    """The file that describes the changed lines towards which the search steers, or empty."""
+    comparison: str = ""
+    """The folder of a `fuzz diff`, or empty; see `comparisons`."""
     farm: tuple[str, ...] = ()
     """The farm's own interpreter, followed by the folders from which it imports the farm and the
     target.

@@ -133,7 +133,7 @@ def _publish(
     code, opening = 0, (*opening, *plan.notes)
     with Journal(plan.home.run(plan.options.run)) as journal:
         listeners = Listeners((make() for make in sinks), stop)
-        for number, envelope in enumerate(events):
+        for number, envelope in enumerate(plan.review(events)):
             first = [envelope._replace(event=event) for event in opening] if number == 0 else []
             for one in (envelope, *first):
                 journal.receive(one)

@@ -42,6 +42,8 @@ class Entry:
     """The recent effort for one execution of its mutations, or 0 until it is measured."""
     work_s: float = 0.0
     """An estimate of that effort from counts alone."""
+    nearness: float = 1.0
+    """The factor by which it is favoured, because it executes changed code or comes near it."""
     picks: int = 0
     children: int = 0
     repeats: int = 0
@@ -84,6 +86,10 @@ class Pool:
         for level, shared in enumerate(self._shared):
             self._shared[level], carried = shared | carried, shared & carried
 
+    def favour(self, entry: Entry, nearness: float) -> None:
+        """Multiply the weight of an entry."""
+        entry.nearness = nearness
+
     def pick(self) -> Entry:
         """Return a random entry by its weight. The pool must not be empty."""
         self._picks -= 1
@@ -113,6 +119,7 @@ class Pool:
                 * fast
                 * fresh
                 * useful
+                * entry.nearness
                 * (1 if entry.passes else 0.5)
                 * (1 if entry.first else _PLAIN)
             )

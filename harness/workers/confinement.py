@@ -43,8 +43,8 @@ def begin_loading(spec: Spec, *writable: str) -> None:
         if restricted and rules.loads_in_start:
             os.environ.setdefault("HYPOTHESIS_STORAGE_DIRECTORY", f"{rules.start}/.hypothesis")
         caches = _redirect_bytecode() if restricted else []
-        own = filter(None, (spec.folder, spec.corpus, *spec.writable, *writable, *caches))
-        _sandbox = Sandbox(rules, own)
+        own = (spec.folder, spec.corpus, spec.comparison, *spec.writable, *writable, *caches)
+        _sandbox = Sandbox(rules, filter(None, own))
     _announce(_sandbox, spec, None)
 
 

@@ -98,7 +98,7 @@ _GROUPS = {
         "credentials dotenv_files masking secret_detector secret_sources secret_spellings "
         "subject_environment"
     ),
-    "frontends.pyfunction.oracles": ("agreement other_release round_trip scaling values"),
+    "frontends.pyfunction.oracles": ("agreement round_trip scaling values"),
 }
 """For each subpackage, the modules that moved into it from its parent after the moves above."""
 _GROUPED = {

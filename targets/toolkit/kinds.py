@@ -103,8 +103,8 @@ class Described:
     regressions: str = ""
     """The folder for kept inputs, if the code's own test runner reads them from a fixed one."""
     other_release: str = ""
-    """A release to compare with, as `PACKAGE==VERSION`. It gets an environment of its own, whose
-    interpreter the adapter finds in the setting `OTHER_PYTHON`.
+    """A version to compare with: `PACKAGE==VERSION`, or a Git revision. The adapter finds its
+    interpreter and its folders in the settings `other-python`, `other-first` and `other-last`.
     """
     runs_in_parallel: bool = True
     """Whether several workers can run the code at once, which a fixed port would prevent."""
@@ -172,8 +172,6 @@ class Running:
         """Release the sockets and files. Workers do not call this, because they simply exit."""
 
 
-OTHER_PYTHON: Final = "other-python"
-"""The setting with the interpreter of `Described.other_release`."""
 DESCRIBE_SERVER: Final = "fuzzfarm.targets.discovery.server_subjects:described"
 """The `Subject.describe` of the subject `server://NAME`."""
 OBJECT: Final = "MODULE:APP"

@@ -18,6 +18,7 @@ import traceback
 from collections.abc import Callable
 from typing import Any, Final
 
+from fuzzfarm.harness.changes import focus
 from fuzzfarm.harness.engines.atheris import libfuzzer_host
 from fuzzfarm.harness.engines.atheris.corpus_intake import Intake, files_in
 from fuzzfarm.harness.engines.atheris.executor import Executor
@@ -41,6 +42,7 @@ from fuzzfarm.harness.protocol.messages import (
 )
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.search.loop import EXECUTION_S, Search, Subject
+from fuzzfarm.harness.search.nearness import Nearness
 from fuzzfarm.harness.search.scheduler import Scheduler, Strategy
 from fuzzfarm.harness.search.strategies import strategies_of
 from fuzzfarm.harness.workers import lifecycle, limits
@@ -80,6 +82,7 @@ class AtherisWorker:
         self._counters = coverage.counters(always_counts=context.server is not None)
         self._search = Search(self._subject(), spec.seed, executor.repeats)
         executor.execution_s = lambda: self._search.execution_s
+        self._nearness = Nearness(self._search, focus.read(spec.focus)) if spec.focus else None
         self._intake = Intake(self._backlog(), self._search) if spec.store else None
         self._scheduler: Scheduler | None = None
         self._incidence = coverage.Incidence()

@@ -19,7 +19,7 @@ from fuzzfarm.harness.search.calls.error_doubts import Failed, of_error
 from fuzzfarm.harness.search.calls.knowledge import Callable, Knowledge, Place, Sample
 from fuzzfarm.harness.search.calls.ranks import MISTAKES, REJECTED
 from fuzzfarm.harness.search.calls.sites import EMPTY, is_container
-from fuzzfarm.harness.search.calls.value_doubts import is_large, is_new_text, of_value
+from fuzzfarm.harness.search.calls.value_doubts import is_large, is_new_text, of_type, of_value
 from fuzzfarm.targets.frontends.pyfunction import rejections
 from fuzzfarm.targets.frontends.pyfunction.programs.program import (
     CALL,
@@ -92,6 +92,20 @@ class Judge:
             ]
             if not (given or sample.has_finished) and steps[-1].kind == CALL:
                 reasons.append("the call has no arguments, and may need some, or another system")
+        return REJECTED if REJECTED in reasons else next(filter(None, reasons), "")
+
+    def of_input(self, sample: Sample) -> str:
+        """Return "", `REJECTED` or a reason for which no caller may run this program."""
+        reasons = []
+        for place in self._knowledge.places(sample):
+            known = self._knowledge.of(sample.program.steps[place.path[0]])
+            # If no call returns any more, the types that have returned say nothing.
+            error = TypeError() if known.returns else ValueError()
+            is_shown = bool(place.site.kinds) and not place.site.is_open
+            doubt = of_type(place, error)
+            reasons.append(REJECTED if doubt and is_shown else of_value(place, error))
+        for step in sample.program.steps if self._is_package else ():
+            reasons += self._of_callable(self._knowledge.of(step))
         return REJECTED if REJECTED in reasons else next(filter(None, reasons), "")
 
     def _of_novelty(self, place: Place, program: Program) -> str:

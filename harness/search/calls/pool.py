@@ -26,13 +26,15 @@ class _Group:
     spent_s: float = 0.0
     found_at_s: float = 0.0
     """The value of `spent_s` at the latest new branch."""
+    nearness: float = 1.0
+    """The largest `Entry.nearness`."""
 
     @property
     def share(self) -> float:
         # A parser rewards much more time than a getter, even when it has slowed down.
         size: float = (self.branches.bit_count() + 4) ** 0.7
         quiet_s = self.spent_s - self.found_at_s
-        return size * (0.12 + 1 / (1 + quiet_s / (PATIENCE_S + self.found_at_s)))
+        return size * self.nearness * (0.12 + 1 / (1 + quiet_s / (PATIENCE_S + self.found_at_s)))
 
 
 class CallPool(Pool):
@@ -64,6 +66,11 @@ class CallPool(Pool):
         group = self._group_of[entry]
         group.pool.describe(entry, counters)
         group.branches |= entry.branches
+
+    def favour(self, entry: Entry, nearness: float) -> None:
+        """Multiply the weight of an entry, and the share of its callable."""
+        group = self._group_of[entry]
+        entry.nearness, group.nearness = nearness, max(group.nearness, nearness)
 
     def count(self, name: str) -> int:
         """Return the number of programs that end with a callable."""

@@ -29,10 +29,14 @@ class Scalars:
         self._rng, self._texts = rng, texts
         self.numbers: Sequence[int] = ()
         """The numbers with which the package compares."""
+        self.changed: Sequence[int] = ()
+        """The numbers that a change adds or removes."""
 
     def integer(self, old: int = 0) -> int:
         """Return a number near the old one or near a boundary. Large ones are slow, and rare."""
         rng, way = self._rng, self._rng.random()
+        if self.changed and way < 0.12:
+            return rng.choice(self.changed) + rng.choice((0, 0, -1, 1))
         if way < 0.3:
             return rng.choice((0, 0, 1, 1, 2, 3, -1, -2))
         if way < 0.6:

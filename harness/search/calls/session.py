@@ -86,7 +86,7 @@ class Session:
         self.knowledge = knowledge = Knowledge(calls, rng)
         self.properties = Properties(knowledge, self._is_wanted)
         self.interruptions = Interruptions(calls.runner, may_wait=calls.is_single)
-        self._judge = Judge(knowledge, calls.runner, is_package=calls.settings.is_package)
+        self.judge = Judge(knowledge, calls.runner, is_package=calls.settings.is_package)
         self._targets = {it.member.key for it in knowledge.targets}
         self._seen: dict[object, _Seen] = {}
         self._shrinking = Account("shrinking", credit_s=2.0)
@@ -147,7 +147,7 @@ class Session:
             return Outcome.REJECTED
         known = self.knowledge.of(runner.steps[len(runner.results)])
         known.is_reached = True
-        known.rejects_with.update(runner.rejected_as)
+        known.rejects_with.update(it.__name__ for it in type(runner.error).__mro__)
         if known.member.key in self._targets:
             remarks.reject(runner.rejection)
         return None if len(runner.results) == len(runner.steps) - 1 else Outcome.REJECTED
@@ -193,7 +193,7 @@ class Session:
             is_target = self._calls.settings.is_package or step.key in self._targets
             if not is_target or step.name in self.knowledge.left_out:
                 return program, REJECTED
-        doubt = self._judge.doubt(Sample(program, kinds), error)
+        doubt = self.judge.doubt(Sample(program, kinds), error)
         if program.law is None or doubt == REJECTED:
             return program, doubt
         if (learned := self.properties.learned.get(laws.label(program.law))) is None:
@@ -225,7 +225,7 @@ class Session:
             seen.tries += 1
             program, doubt, error = self._shrunk(program, doubt, error, key)
         if not (doubt or program.law or isinstance(error, Hang | MemoryError | Violation)):
-            doubt = self._judge.of_text(program, error, self._answer)
+            doubt = self.judge.of_text(program, error, self._answer)
         if rank(doubt) >= seen.reported or not self._has_room(doubt):
             return Outcome.REPEAT if seen.reported < rank(REJECTED) else Outcome.REJECTED
         seen.reported = rank(doubt)
@@ -314,11 +314,11 @@ class Session:
 
         with self.interruptions.hurried():
             any(map(accepts, self.knowledge.with_base_classes(program)))
-            Shrinker(best[0], accepts, self._usual).run()
+            Shrinker(best[0], accepts, self.usual).run()
         self._shrinking.spent_s += clock.now_s() - began_s
         return best
 
-    def _usual(self, program: Program, path: Path) -> list[Value]:
+    def usual(self, program: Program, path: Path) -> list[Value]:
         """Return the values that the tests pass at a position."""
         known = self.knowledge.of(program.steps[path[0]])
         if path[1] == 0 and known.offset:

@@ -11,6 +11,7 @@ from typing import Final
 
 from fuzzfarm.harness.instrumentation.comparing import Comparing
 from fuzzfarm.harness.search import literals
+from fuzzfarm.harness.search.calls.changed_values import ChangedValues
 from fuzzfarm.harness.search.calls.edges import Specials, edges_of
 from fuzzfarm.harness.search.calls.fields import excerpt, fields_of
 from fuzzfarm.harness.search.calls.knowledge import EFFECTS, Sample
@@ -19,6 +20,7 @@ from fuzzfarm.harness.search.calls.pool import CallPool
 from fuzzfarm.harness.search.calls.scalars import Scalars
 from fuzzfarm.harness.search.calls.session import Session
 from fuzzfarm.harness.search.loop import Mutation, Search
+from fuzzfarm.harness.search.nearness import Nearness
 from fuzzfarm.harness.search.operands import Operands
 from fuzzfarm.harness.search.pool import Entry
 from fuzzfarm.harness.search.probes import Probes
@@ -241,6 +243,16 @@ class CallSearch:
             )
         self.scalars.numbers = words.compared
         return found
+
+    def near(self, nearness: Nearness) -> list[Strategy]:
+        """Prefer the callables near changed code for new calls, and return further strategies."""
+        targets, focus = self._knowledge.targets, nearness.focus
+        close = [it for it in targets if nearness.is_near(it.member.function)]
+        turns = targets + close * (3 * len(targets) // max(len(close), 1))
+        self._rng.shuffle(turns)
+        self._turns = itertools.cycle(turns)
+        self.scalars.changed = [int(it) for it in focus.numbers if abs(it) < 1e300]
+        return ChangedValues(self._search, focus).strategies()
 
     def after_batch(self) -> None:
         """Try the properties that no test shows, once there are enough generated calls."""

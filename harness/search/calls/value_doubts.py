@@ -47,10 +47,11 @@ def is_new_text(place: Place) -> bool:
 
 def of_value(place: Place, error: BaseException) -> str:
     """Return the doubt that one value of a failing program raises."""
-    return _of_type(place, error) or _of_content(place, error)
+    return of_type(place, error) or _of_content(place, error)
 
 
-def _of_type(place: Place, error: BaseException) -> str:
+def of_type(place: Place, error: BaseException) -> str:
+    """Return the doubt that the type of a value raises."""
     _, value, kind, site = place
     name = site.root.name
     if tag_of(value) == NAME and value[1].startswith("builtins:") and not site.knows(value):

@@ -54,7 +54,8 @@ class _Task:
         return self._recorder.api or Api(settings.module, settings.own, is_whole=False)
 
     def tests(self) -> None:
-        suite = suites.Suite(self._recorder, functools.partial(self._install, []), self._until_s)
+        install = functools.partial(self._install, [])
+        suite = suites.Suite(self._recorder, install, self._until_s, self._task["edited"])
         suite.run([*map(pathlib.Path, self._task["tests"])], pathlib.Path(self._task["root"]))
 
     def examples(self) -> None:

@@ -105,17 +105,16 @@ class Prepared:
             self.intercept(arguments, False)
             return
         self._note(arguments)
-        if self.round_trip is None and self.agreement is None:
-            outcome = self.function.outcome(arguments)
-        else:
-            outcome = self.function.outcome(_copied(arguments))
+        has_oracle = self.round_trip is not None or self.agreement is not None
+        given = _copied(arguments) if has_oracle else arguments
+        outcome = self.function.outcome(given)
         if outcome.rejection is not None:
             remarks.reject(outcome.rejection)
         if self._is_compiled:  # it has no branches to count, so its outcomes guide the search
             custom_coverage.reach(*(outcome.rejection or [type(outcome.value).__name__])[:2])
         if self.agreement is not None:
             try:
-                self.agreement.check(_copied(arguments), outcome)
+                self.agreement.check(_copied(arguments), outcome, given)
             except FarmError as error:
                 other = self._settings.same_as
                 raise blamed(error, "same-as", other, self.name.qualname) from None

@@ -55,8 +55,10 @@ def _describe(argument: str, _working_directory: pathlib.Path) -> Subject:
     module = None if single[PACKAGE] else locating.find(name.module, search)
     own = _own_modules(name, module, search)
     package = single[PACKAGE] or _distribution(name, module)
-    partners = [names.required(single[key]) for key in ("inverse", "same-as") if single[key]]
+    partners = [names.counterpart(single[key]) for key in ("inverse", "same-as") if single[key]]
     local = [module, *(_local_partner(it, name, search) for it in partners)]
+    wrapped = _wrapped(module, partners, search)
+    own = tuple(dict.fromkeys((*own, *(it.name for it in wrapped))))
     format_name = single["format"] and formats.named(single["format"])
     settings: dict[str, Any] = {
         "module": name.module,
@@ -75,12 +77,12 @@ def _describe(argument: str, _working_directory: pathlib.Path) -> Subject:
         project=names.canonical(name.module.partition(".")[0]),
         settings=settings,
         limits=injection.limits_of(options if name.qualname else {"no-detect": [injection.ALL]}),
-        folders=tuple(dict.fromkeys(it.folder for it in local if it and it.folder)),
+        folders=tuple(dict.fromkeys(it.folder for it in (*local, *wrapped) if it and it.folder)),
         files=tuple(str(it.file) for it in local[1:] if it and it.folder and it.file),
         identity=name.unpinned,
         source=str(module.file) if module and module.file else "",
         definition=name.qualname.rpartition(".")[2],
-        other_release=next((f"{it.package}=={it.version}" for it in partners if it.version), ""),
+        other_release=next((it.pin for it in partners if it.pin), ""),
     )
     is_released = module is None or "site-packages" in str(module.file)
     return dataclasses.replace(
@@ -109,7 +111,7 @@ def _own_modules(
     name: Name, module: locating.Module | None, search: Sequence[str]
 ) -> tuple[str, ...]:
     """Return the prefixes of the modules that are the code under test."""
-    if module is not None and module.folder and "." not in name.module and not module.locations:
+    if module is not None and locating.is_loose(module):
         return locating.with_neighbours(module)
     own = [locating.package_of(name.module, search, is_narrow=not name.qualname)]
     # A package may only export what another one defines, as `attrs` does.
@@ -134,6 +136,28 @@ def _own_modules(
     return tuple(dict.fromkeys(own))
 
 
+def _wrapped(
+    module: locating.Module | None, partners: Sequence[Name], search: Sequence[str]
+) -> list[locating.Module]:
+    """Return the libraries behind a wrapper that is compared with itself in another version."""
+    other = next((it for it in partners if it.pin), None)
+    if module is None or other is None or not locating.is_loose(module):
+        return []
+    if other.version and not locating.is_loose(locating.find(other.module, search) or module):
+        return []
+    imported = (it for it in locating.imports_of(module) if it not in sys.stdlib_module_names)
+    root = user_code.project_root()
+
+    def is_compared(library: locating.Module) -> bool:
+        if other.version:
+            distribution = user_code.distribution_of(library.name) or library.name
+            return names.canonical(distribution) == other.package
+        file = library.file or pathlib.Path()
+        return file.is_relative_to(root) and "site-packages" not in file.parts
+
+    return [it for name in imported if (it := locating.find(name, search)) and is_compared(it)]
+
+
 def _distribution(name: Name, module: locating.Module | None) -> str | None:
     top = name.module.partition(".")[0]
     if (module is not None and module.folder) or top in sys.stdlib_module_names:
@@ -145,7 +169,8 @@ def _distribution(name: Name, module: locating.Module | None) -> str | None:
 def _local_partner(partner: Name, name: Name, search: Sequence[str]) -> locating.Module | None:
     """Return the module of `--inverse` or `--same-as`, unless it comes with something else."""
     is_same_package = partner.module.partition(".")[0] == name.module.partition(".")[0]
-    return None if partner.version or is_same_package else locating.find(partner.module, search)
+    found = None if is_same_package else locating.find(partner.module, search)
+    return found if found and (not partner.pin or locating.is_loose(found)) else None
 
 
 def _inputs(name: Name, format_name: str) -> Inputs:

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 from fuzzfarm.targets.frontends.pyfunction.callee import Arguments, Callee
 from fuzzfarm.targets.frontends.pyfunction.calling import Prepared
 from fuzzfarm.targets.frontends.pyfunction.contents import Content
-from fuzzfarm.targets.frontends.pyfunction.oracles.agreement import Agreement
+from fuzzfarm.targets.frontends.pyfunction.oracles.agreement import Agreement, mutable
 from fuzzfarm.targets.frontends.pyfunction.oracles.round_trip import RoundTrip
 from fuzzfarm.targets.frontends.pyfunction.oracles.scaling import HARMFUL_S
 from fuzzfarm.targets.frontends.pyfunction.programs.program import loads
@@ -80,7 +80,9 @@ def script_of(
         raise FarmError(f"the input encodes no arguments for {subject.function.callee.name}")
     arguments, is_timed = calls[-1]
     writer, function = Writer(), subject.function
-    call, rules = writer.call(function.callee, arguments), [function.rejections]
+    is_compared = subject.agreement is not None and not is_timed
+    passed = _named(writer, arguments, "given") if is_compared else arguments
+    call, rules = writer.call(function.callee, passed), [function.rejections]
     if not (is_timed or has_oracle):
         return _script(writer, _tolerant(writer, [call], rules, failed))
     body = [f"result = outcome(lambda: {call})"]
@@ -199,6 +201,15 @@ def _of_sequence(
     return _script(writer, body, _helper(writer, [it.rejections for it, _ in steps], failed))
 
 
+def _named(writer: Writer, arguments: Arguments, stem: str) -> Arguments:
+    """Return the arguments with variables in place of those that a call may change."""
+    parameters, named = [*arguments], dict(arguments)
+    for at, value in mutable(arguments):
+        writer.setup.append(f"{stem}{at + 1} = {writer.value(value)}")
+        named[parameters[at]] = Code(f"{stem}{at + 1}")
+    return named
+
+
 def _agreement(writer: Writer, agreement: Agreement, arguments: Arguments) -> list[str]:
     given, counterpart = list(arguments.values()), agreement.counterpart
     if counterpart is None:
@@ -206,13 +217,21 @@ def _agreement(writer: Writer, agreement: Agreement, arguments: Arguments) -> li
         if answer.failure:
             return []
         expected = "result is REJECTED" if answer.rejection else f"repr(result) == {answer.text!r}"
-        return [f"assert {expected}  # as with {agreement.name}"]
+        left = (it for it in answer.left if not answer.rejection and " at 0x" not in it[2])
+        states = (f"assert repr(given{at + 1}) == {text!r}" for at, _, text in left)
+        return [f"assert {expected}  # as with {agreement.name}", *states]
     theirs = counterpart.arguments(given)
     if theirs is None:
         return []
+    call = writer.call(counterpart.function.callee, _named(writer, theirs, "copy"))
+    comparable = (at for at, it in mutable(theirs) if " at 0x" not in repr(it))
     return [
-        f"expected = outcome(lambda: {writer.call(counterpart.function.callee, theirs)})",
+        f"expected = outcome(lambda: {call})",
         "assert result == expected or repr(result) == repr(expected)",
+        *(
+            f"assert result is REJECTED or repr(given{at + 1}) == repr(copy{at + 1})"
+            for at in comparable
+        ),
     ]
 
 

@@ -88,11 +88,21 @@ def names_near(name: str, folders: Sequence[str]) -> list[str]:
     return [f"{parent}.{module.name}" for module in modules]
 
 
+def is_loose(module: Module) -> bool:
+    """Return whether a module is a local file outside any package, such as a wrapper."""
+    return bool(module.folder) and "." not in module.name and not module.locations
+
+
+def imports_of(module: Module) -> list[str]:
+    """Return the top-level modules that a module imports."""
+    return [*dict.fromkeys(_imported(syntax_of(module)))]
+
+
 def with_neighbours(module: Module) -> tuple[str, ...]:
     """Return the name of a loose file's module, and of those that it imports from its folder."""
     found, waiting = {module.name: None}, [module]
     while waiting:
-        for name in _imported(syntax_of(waiting.pop())):
+        for name in imports_of(waiting.pop()):
             neighbour = None if name in found else _below(name, (module.folder,), module.folder)
             if neighbour is not None and not neighbour.is_namespace:
                 found[name] = None

@@ -26,9 +26,16 @@ class Name:
     qualname: str
     package: str = ""
     version: str = ""
+    revision: str = ""
+    """The Git revision from which `--same-as` takes the function."""
 
     def __str__(self) -> str:
-        return self.unpinned + (f"@{self.package}=={self.version}" if self.version else "")
+        return f"{self.unpinned}@{self.pin}" if self.pin else self.unpinned
+
+    @property
+    def pin(self) -> str:
+        """The release as `PACKAGE==VERSION`, or the revision, or "" for the current code."""
+        return f"{self.package}=={self.version}" if self.version else self.revision
 
     @property
     def unpinned(self) -> str:
@@ -51,6 +58,14 @@ def required(text: str, where: str = "") -> Name:
     if name is None:
         raise FarmError(f"{where}{text!r} is not the name of a function: write {FORM}")
     return name
+
+
+def counterpart(text: str, where: str = "") -> Name:
+    """Return the name as `required` does, but also accept `MODULE:FUNCTION@REVISION`."""
+    function, _, revision = text.partition("@")
+    if parse(text) is None and re.fullmatch(r"[^\s=-][^\s=]*", revision):
+        return dataclasses.replace(required(function, where), revision=revision)
+    return required(text, where)
 
 
 def canonical(package: str) -> str:

@@ -110,10 +110,10 @@ def _located(name: Name, folders: list[str]) -> Name:
         name, candidates = dataclasses.replace(name, module=module_name), (str(folder),)
     if name.module == "os.path":  # an alias, which has no file
         name = dataclasses.replace(name, module=os.path.__name__)
-    if name.version:
-        return name  # only the worker sees the code of that release
     usual = locating.search_folders(folders)
     module = locating.find(name.module, (*candidates, *usual))
+    if name.pin and not (module and locating.is_loose(module)):
+        return name  # only the worker sees the code of that version
     if module is None:
         raise _unknown_module(name, (*candidates, *usual))
     if module != locating.find(name.module, usual):
@@ -121,7 +121,7 @@ def _located(name: Name, folders: list[str]) -> Name:
     known = Sources((*candidates, *usual)).names(module)
     first = name.qualname.partition(".")[0]
     is_submodule = locating.find(f"{name.module}.{first}", (*candidates, *usual)) is not None
-    if known is not None and first not in known and not is_submodule:
+    if known is not None and first not in known and not (is_submodule or name.pin):
         raise names.unknown_function(name, name.module, first, known)
     return name
 
@@ -148,8 +148,8 @@ def _unknown_module(name: Name, folders: Sequence[str]) -> FarmError:
 def _partner(option: str, text: str, function: Name, folders: list[str]) -> Name:
     """Return the function that `--inverse` or `--same-as` names. The module may be left out."""
     whole = f"{function.module}:{text}" if is_dotted(text.partition("@")[0]) else text
-    name = names.required(whole, f"--{option} ")
-    if option == "inverse" and name.version:
+    name = names.counterpart(whole, f"--{option} ")
+    if option == "inverse" and name.pin:
         raise FarmError(f"--inverse {text}: it runs in the function's environment: remove the pin")
     if function.version and not name.module.endswith(".py"):
         return name  # it may exist only in the pinned environment

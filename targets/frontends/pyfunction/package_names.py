@@ -43,10 +43,10 @@ def recognize(text: str, options: Options) -> list[str]:
     return [it for source in found for it in _of_source(source, options)]
 
 
-def own_packages(options: Options | None = None) -> dict[str, str]:
+def own_packages(options: Options | None = None, *, needs_metadata: bool = True) -> dict[str, str]:
     """Return the selection for each package of the project, by the name that `fuzz run` takes."""
-    root = user_code.project_root()
-    if not any((root / it).is_file() for it in ("pyproject.toml", "setup.py", "setup.cfg")):
+    root, names = user_code.project_root(), ("pyproject.toml", "setup.py", "setup.cfg")
+    if needs_metadata and not any((root / it).is_file() for it in names):
         return {}
     found = packages.sources_of(None) or _namespaces(root)
     # Next to a package, a loose file is usually a script.

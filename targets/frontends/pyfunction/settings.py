@@ -30,7 +30,10 @@ class FunctionSettings(Settings):
     inverse: str = ""
     same_as: str = ""
     other_python: str = ""
-    """The interpreter that has the release which `same_as` names."""
+    """The interpreter for the release or the revision that `same_as` names."""
+    other_first: Sequence[str] = ()
+    other_last: Sequence[str] = ()
+    """The folders that come before and after that interpreter's own `sys.path`."""
     allow: Sequence[str] = ()
     only_allow: Sequence[str] = ()
     root: Sequence[str] = ()

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from typing import Any, NamedTuple
 
 from fuzzfarm.targets.frontends.pyfunction import names
@@ -11,11 +11,12 @@ from fuzzfarm.targets.frontends.pyfunction.contents import Content, bytes_of, te
 from fuzzfarm.targets.frontends.pyfunction.function import Function, Outcome
 from fuzzfarm.targets.frontends.pyfunction.names import Name
 from fuzzfarm.targets.frontends.pyfunction.oracles import values
+from fuzzfarm.targets.frontends.pyfunction.oracles.snapshots import snapshot
 from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
 from fuzzfarm.targets.frontends.pyfunction.source_code import Code, raised
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import remarks
-from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.oracles import Violation, shown
 
 
 class Answer(NamedTuple):
@@ -28,6 +29,8 @@ class Answer(NamedTuple):
     """The reason for which there is nothing to compare, or ""."""
     text: str | None = None
     """The `repr` of a result from another process, for which `value` is only a snapshot."""
+    left: Sequence[tuple[int, Any, str]] = ()
+    """The position, the snapshot and the `repr` of each argument after the call."""
 
 
 class Counterpart:
@@ -67,26 +70,35 @@ class Counterpart:
             return Answer(failure="inputs not compared, because the other function hit a limit")
         except (Exception, SystemExit) as error:  # it did not accept the input, by whatever means
             return Answer(rejection=f"{type(error).__name__}, which may be a bug of its own")
-        return Answer(value, f"{rejection.exception}: {rejection.message}" if rejection else "")
+        reason = f"{rejection.exception}: {rejection.message}" if rejection else ""
+        return Answer(
+            value, reason, left=[(at, snapshot(it), shown(it)) for at, it in mutable(arguments)]
+        )
+
+
+def mutable(arguments: Arguments) -> list[tuple[int, Any]]:
+    """Return the arguments that a call may change, with their positions."""
+    fixed = (Content, str, bytes, int, float, Iterator, type(None))
+    return [(at, it) for at, it in enumerate(arguments.values()) if not isinstance(it, fixed)]
 
 
 class Agreement:
-    """The comparison with another function, which may belong to another release."""
+    """The comparison with another function, which may belong to another version."""
 
     def __init__(self, settings: FunctionSettings) -> None:
         """Import the other function. Raise FarmError if that fails."""
-        self.name = names.required(settings.same_as)
-        self.counterpart = None if self.name.version else Counterpart(self.name, settings)
+        self.name = names.counterpart(settings.same_as)
+        self.counterpart = None if self.name.pin else Counterpart(self.name, settings)
         self.ask: Callable[[Sequence[Any]], Answer]
         if self.counterpart is None:
-            from fuzzfarm.targets.frontends.pyfunction.oracles.other_release import OtherRelease
+            from fuzzfarm.targets.frontends.pyfunction.oracles.remote_counterpart import Remote
 
-            self.ask = OtherRelease(self.name, settings).answer
+            self.ask = Remote(self.name, settings).answer
         else:
             self.ask = self.counterpart.answer
 
-    def check(self, arguments: Arguments, outcome: Outcome) -> None:
-        """Raise Violation if the other function disagrees with the outcome for these arguments."""
+    def check(self, arguments: Arguments, outcome: Outcome, left: Arguments) -> None:
+        """Raise Violation if the other function disagrees. `left` is the arguments' later state."""
         answer = self.ask(list(arguments.values()))
         if answer.failure:
             remarks.remark(answer.failure)
@@ -102,6 +114,11 @@ class Agreement:
         else:
             what = _difference(outcome.value, answer)
             summary = what and f"the function and {{}} return different values, {what} differs"
+            state = dict(mutable(left))
+            for at, copy, text in () if what else answer.left:
+                if at in state and values.difference(snapshot(state[at]), copy):
+                    summary = "the function and {} leave an argument in different states"
+                    theirs, ours = Code(text), state[at]
         if summary:
             key = summary.format("the other")  # a crash ID does not depend on the options
             raise Violation(summary.format(self.name), key=key, expected=theirs, actual=ours)
@@ -109,7 +126,7 @@ class Agreement:
 
 def _difference(value: Any, answer: Answer) -> str:
     if answer.text is not None:
-        return values.difference(values.snapshot(value), answer.value)
+        return values.difference(snapshot(value), answer.value)
     if values.is_equal(value, answer.value):
         return ""
-    return values.difference(values.snapshot(value), values.snapshot(answer.value))
+    return values.difference(snapshot(value), snapshot(answer.value))

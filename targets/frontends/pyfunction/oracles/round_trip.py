@@ -12,6 +12,7 @@ from fuzzfarm.targets.frontends.pyfunction.callee import Arguments, Callee
 from fuzzfarm.targets.frontends.pyfunction.contents import Content, bytes_of
 from fuzzfarm.targets.frontends.pyfunction.function import Function, rejections_of
 from fuzzfarm.targets.frontends.pyfunction.oracles import values
+from fuzzfarm.targets.frontends.pyfunction.oracles.snapshots import snapshot
 from fuzzfarm.targets.frontends.pyfunction.probing import SAMPLES
 from fuzzfarm.targets.frontends.pyfunction.rejections import ALLOWED
 from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
@@ -159,5 +160,5 @@ class RoundTrip:
 
 def _difference(one: Any, other: Any) -> str:
     with contextlib.suppress(RecursionError):
-        return values.difference(values.snapshot(one), values.snapshot(other))
+        return values.difference(snapshot(one), snapshot(other))
     return ""

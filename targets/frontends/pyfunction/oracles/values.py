@@ -1,21 +1,29 @@
-"""Compares the results of two calls, even if they contain NaN or objects without `__eq__`."""
+"""Compares the results of two calls, even if they contain NaN or objects without `__eq__`.
+
+The values are given as snapshots; see `snapshots`.
+"""
 
 from __future__ import annotations
 
-import dataclasses
-import enum
-import numbers
-import re
-from collections.abc import Mapping, Set
-from typing import Any, Final
+import os
+from collections.abc import Iterator
+from typing import Any, Final, NamedTuple
 
-MAX_DEPTH: Final = 40
-"""The depth below which the parts of a result are not compared."""
-MAX_PARTS: Final = 50_000
-"""The number of parts of a result that are compared. Shared parts can make a result huge."""
 NUMBER, TEXT, STRUCTURE, OBJECT = "a number", "a string", "the structure", "an object"
-_ADDRESS: Final = re.compile(r" at 0x[0-9a-f]+")
-_ATTRIBUTES, _ITEMS, _SHOWN = "attributes", "items", "shown"
+HOLE: Final = "\0"
+"""The position of the whole value in an expression for one of its parts."""
+CLASS, REPR, STR = f"type({HOLE}).__name__", f"repr({HOLE})", f"str({HOLE})"
+VIEWS, ITEMS, SHOWN, TUPLE, SET = "views", "items", "shown", "tuple", "set"
+"""The tags of the parts of a snapshot that are neither lists nor plain values."""
+
+
+class Mismatch(NamedTuple):
+    """The first part in which two snapshots differ."""
+
+    path: str
+    """An expression for that part, with `HOLE` in place of the whole value."""
+    one: Any
+    other: Any
 
 
 def is_equal(one: Any, other: Any) -> bool:
@@ -26,91 +34,109 @@ def is_equal(one: Any, other: Any) -> bool:
         return False
 
 
-def snapshot(value: Any) -> Any:
-    """Return a value as built-in data, which can be compared across classes and processes."""
-    return _Copier().copy(value, MAX_DEPTH)
-
-
 def difference(one: Any, other: Any) -> str:
     """Return what differs first between two snapshots, or "" if they agree.
 
     The result is one of four phrases, so that one cause gives few crash IDs.
     """
-    if isinstance(one, list) and isinstance(other, list):
-        if len(one) != len(other):
-            return STRUCTURE
-        return next(filter(None, map(difference, one, other)), "")
-    if isinstance(one, tuple) and isinstance(other, tuple) and one[0] == other[0] != _SHOWN:
-        mine, theirs = one[1], other[1]
-        # Releases and implementations differ in which attributes their objects have.
-        if one[0] == _ITEMS and mine.keys() != theirs.keys():
-            return STRUCTURE
-        shared = (key for key in mine if key in theirs)
-        return next(filter(None, (difference(mine[key], theirs[key]) for key in shared)), "")
-    if one == other:
+    if (found := next(mismatches(one, other), None)) is None:
         return ""
+    _, one, other = found
     for kinds, phrase in (((int, float), NUMBER), ((str, bytes), TEXT), (tuple, OBJECT)):
         if isinstance(one, kinds) and isinstance(other, kinds):
-            return phrase
+            return STRUCTURE if _tag(one) == _tag(other) == ITEMS else phrase
     return STRUCTURE
 
 
-class _Copier:
-    def __init__(self) -> None:
-        self._left = MAX_PARTS
-        self._inside: set[int] = set()
-
-    def copy(self, value: Any, depth: int) -> Any:
-        self._left -= 1
-        if value is None or not depth or self._left < 0 or id(value) in self._inside:
-            return None
-        if isinstance(value, enum.Enum):
-            return self.copy(value.value, depth - 1)
-        if isinstance(value, str):
-            return value if type(value) is str else "".join(str.__iter__(value))
-        if isinstance(value, bytes | bytearray | memoryview):
-            return bytes(value)
-        if isinstance(value, int):
-            return int(value)
-        if isinstance(value, float):
-            return float(value) if is_equal(value, value) else (_SHOWN, "nan")
-        self._inside.add(id(value))
-        try:
-            return self._composite(value, depth - 1)
-        finally:
-            self._inside.discard(id(value))
-
-    def _composite(self, value: Any, depth: int) -> Any:
-        if isinstance(value, Mapping):
-            items = value.items()
-            return _ITEMS, {self._key(key, depth): self.copy(it, depth) for key, it in items}
-        if isinstance(value, Set):
-            return _ITEMS, dict.fromkeys(self._key(it, depth) for it in value)
-        if isinstance(value, list | tuple):
-            return [self.copy(it, depth) for it in value]
-        if hasattr(value, "isoformat") and not isinstance(value, type):
-            return _SHOWN, value.isoformat()
-        if not isinstance(value, numbers.Number | type) and (names := _attributes(value)):
-            return _ATTRIBUTES, {it: self.copy(getattr(value, it, None), depth) for it in names}
-        is_opaque = not any(
-            {"__str__", "__repr__"} & vars(it).keys() for it in type(value).__mro__[:-1]
-        )
-        return _SHOWN, "" if is_opaque else _ADDRESS.sub("", str(value))
-
-    def _key(self, key: Any, depth: int) -> str:
-        copy = self.copy(key, depth)
-        return hex(copy) if isinstance(copy, int) else repr(copy)
+def mismatches(one: Any, other: Any, path: str = HOLE) -> Iterator[Mismatch]:
+    """Yield the parts in which two snapshots differ."""
+    if one is ... or other is ... or one == other:
+        return
+    tags = _tag(one), _tag(other)
+    if tags == (VIEWS, VIEWS):
+        # Releases and implementations differ in which attributes their objects have.
+        for view in (it for it in one[1] if it in other[1]):
+            yield from mismatches(one[1][view], other[1][view], view.replace(HOLE, path))
+    elif VIEWS in tags and (plain := (_plain(one), _plain(other))) != (one, other):
+        yield from mismatches(*plain, path)
+    elif tags == (ITEMS, ITEMS) and one[1].keys() == other[1].keys():
+        for key in one[1]:
+            yield from mismatches(one[1][key], other[1][key], f"{path}[{key}]")
+    elif type(one) is type(other) and tags[0] == tags[1] and (pairs := _pairs(one, other)):
+        for index, pair in enumerate(pairs):
+            yield from mismatches(*pair, f"{path}[{index}]")
+    else:
+        yield Mismatch(path, one, other)
 
 
-def _attributes(value: Any) -> list[str]:
-    """Return the names of an object's public attributes."""
-    if dataclasses.is_dataclass(value):
-        return [field.name for field in dataclasses.fields(value) if field.compare]
-    slots = [name for base in type(value).__mro__ for name in _slots(base)]
-    names = (*getattr(value, "__dict__", ()), *slots)
-    return [name for name in names if not name.startswith("_")]
+def is_literal(node: Any) -> bool:
+    """Return whether `written` gives an expression that equals the value of an exact snapshot."""
+    tag = _tag(node)
+    if tag == ITEMS:
+        return not any("<" in it for it in node[1]) and all(map(is_literal, node[1].values()))
+    if tag in (SET, SHOWN):
+        return not any(it in str(node[1]) for it in ("<", "nan", "inf"))
+    items = node[1] if tag == TUPLE else node if type(node) is list else ()
+    return tag != VIEWS and node is not ... and all(map(is_literal, items))
 
 
-def _slots(kind: type) -> tuple[str, ...]:
-    slots = vars(kind).get("__slots__", ())
-    return (slots,) if isinstance(slots, str) else tuple(slots)
+def written(node: Any) -> str:
+    """Return a snapshot as Python, with objects in angle brackets."""
+    tag = _tag(node)
+    if tag == VIEWS:
+        views = node[1]
+        if HOLE in views:
+            return written(views[HOLE])
+        text = views.get(REPR) or views.get(STR) or views.get(CLASS)
+        return text if str(text).startswith("<") else f"<{text}>"
+    if tag == ITEMS:
+        return "{" + ", ".join(f"{key}: {written(it)}" for key, it in node[1].items()) + "}"
+    if tag == SET:
+        return "{" + ", ".join(node[1]) + "}" if node[1] else "set()"
+    if tag == TUPLE:
+        return f"({', '.join(map(written, node[1]))}{',' * (len(node[1]) == 1)})"
+    if type(node) is list:
+        return f"[{', '.join(map(written, node))}]"
+    if tag == SHOWN or node is ...:
+        return node[1] if tag else "..."
+    return hex(node) if type(node) is int and node.bit_length() > 4000 else repr(node)
+
+
+def common_length(one: str, other: str) -> int:
+    """Return the number of characters with which two texts begin alike."""
+    return len(os.path.commonprefix((one, other)))  # noqa: RUF071 - these are no paths
+
+
+def length(node: Any) -> int | None:
+    """Return the length of a container, or None for another snapshot."""
+    node = _plain(node)
+    items = node[1] if _tag(node) in (ITEMS, SET, TUPLE) else node
+    return len(items) if type(items) in (list, dict) else None
+
+
+def keys(node: Any) -> list[str]:
+    """Return the keys of a dictionary or the items of a set as Python, or else none."""
+    return [*node[1]] if _tag(node := _plain(node)) in (ITEMS, SET) else []
+
+
+def class_name(node: Any) -> str:
+    """Return the name of the class of an object or a container, or "" if it is not known."""
+    if _tag(node) == VIEWS:
+        return str(node[1].get(CLASS, ""))
+    return {ITEMS: "dict", TUPLE: TUPLE}.get(_tag(node), "list" * (type(node) is list))
+
+
+def _tag(node: Any) -> str:
+    return node[0] if type(node) is tuple else ""
+
+
+def _plain(node: Any) -> Any:
+    """Return the items of an instance of a subclass of a built-in container."""
+    return node[1].get(HOLE, node) if _tag(node) == VIEWS else node
+
+
+def _pairs(one: Any, other: Any) -> list[tuple[Any, Any]]:
+    if _tag(one) == TUPLE:
+        one, other = one[1], other[1]
+    is_paired = type(one) is list and len(one) == len(other)
+    return list(zip(one, other, strict=True)) if is_paired else []

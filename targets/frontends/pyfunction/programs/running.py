@@ -63,18 +63,21 @@ class Runner:
         self.results: list[Any] = []
         """The results of the steps that have returned."""
         self.rejection: Rejection | None = None
+        self.error: BaseException | None = None
+        """The error with which a step has rejected its input."""
+        self.given: list[tuple[int | str, Any]] = []
+        """The arguments of the latest step, with their indexes or keywords."""
         self.has_finished = False
         """Whether all steps have returned, and any law has held."""
         self.missing = ""
         """The reason why the program does not fit the code, if it uses a name that is gone."""
         self.lazy: dict[str, str] = {}
         self.program: Program | None = None
-        self.rejected_as: Sequence[str] = ()
-        """The names of the class and the base classes of the latest deliberate error."""
         self.has_obligation = False
         """Whether the latest run has come to the steps that its law requires to succeed."""
         self.forbidden: set[str] = set()
         """The names of the callables at which a program ends."""
+        self.checks_laws = True
 
     def forget(self) -> None:
         """Forget the latest program, so that it is plain whether the next input is one."""
@@ -87,10 +90,11 @@ class Runner:
     def run(self, program: Program) -> None:
         """Run the steps until one is rejected. Raise the error of a bug, or a Violation."""
         self.program, self.steps, self.results = program, program.steps, []
-        self.rejection, self.missing = None, ""
+        self.rejection, self.error, self.missing = None, None, ""
         self.has_finished = self.has_obligation = False
         try:
-            if (law := program.law) is None or laws.label(law) in self._settings.false_properties:
+            law = program.law if self.checks_laws else None
+            if law is None or laws.label(law) in self._settings.false_properties:
                 self.has_finished = self._perform(program.steps)
             else:
                 self.has_finished = self._check(program.steps, law)
@@ -106,6 +110,7 @@ class Runner:
             try:
                 arguments = [build(it, results) for it in step.arguments]
                 keywords = {key: build(it, results) for key, it in step.keywords.items()}
+                self.given = [*enumerate(arguments), *keywords.items()]
                 function = self._function(step, arguments)
             except Exception as error:  # a mutant need not be valid
                 self.missing = str(error) if type(error) is LookupError else ""
@@ -142,7 +147,7 @@ class Runner:
             self.rejection = self._verdict(step, error)
             if self.rejection is None:
                 raise
-            self.rejected_as = _names_of(type(error))
+            self.error = error
         else:
             self.results.append(result)
 
@@ -242,10 +247,6 @@ class Runner:
             if type(result) not in _PLAIN and hasattr(type(result), "__exit__"):
                 with contextlib.suppress(Exception):
                     result.__exit__(None, None, None)
-
-
-def _names_of(kind: type) -> list[str]:
-    return [it.__name__ for it in kind.__mro__]
 
 
 def _is_alike(actual: object, expected: object) -> bool:

@@ -56,6 +56,20 @@ def source_of(program: Program, writer: Writer) -> list[str]:
     return [*lines, f"assert {comparison}"]
 
 
+def with_value(program: Program, slot: int | str | None, writer: Writer) -> list[str]:
+    """Return the statements, and an expression for the last result or for an argument after it."""
+    steps, last = program.steps, len(program.steps) - 1
+    value: Value = None if slot is None else program.at((last, slot))
+    if slot is not None and tag_of(value) != REF:  # the argument needs a name
+        is_made = tag_of(value) == MAKE
+        name, given = (value[1], value[2:]) if is_made else (f"builtins:{tag_of(value)}", [value])
+        value = [REF, last]
+        steps = [*steps[:-1], Step(CALL, name, given), steps[-1].with_slot(slot, value)]
+    printer = _Printer(writer, _variables(steps, {at for it in steps for at in references(it)}))
+    lines = [printer.statement(at, step, program.lazy) for at, step in enumerate(steps)]
+    return lines if slot is None else [*lines, printer.value(value)]
+
+
 def lines_of(data: bytes) -> list[str]:
     """Return the imports in one line and then the statements, or none for a damaged program."""
     program, writer = loads(data), Writer()

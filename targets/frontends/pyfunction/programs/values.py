@@ -18,7 +18,7 @@ import importlib
 import os
 import pathlib
 import tempfile
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from fuzzfarm.targets.frontends.pyfunction.programs.program import (
@@ -56,6 +56,8 @@ class Builder:
 
     def __init__(self, own: Sequence[str]) -> None:
         self._prefixes = tuple(f"{name}." for name in own)
+        self.aliases: Mapping[str, str] = {}
+        """For some names of functions and classes, another one to try if they do not exist."""
         self.resolve = functools.cache(self._resolve)
         """Return the object with a name. Raise LookupError if it is absent or not allowed."""
 
@@ -69,6 +71,9 @@ class Builder:
             for part in qualname.split("."):
                 found = getattr(found, part)
         except (ImportError, AttributeError):
+            first, dot, rest = qualname.partition(".")
+            if (alias := self.aliases.get(f"{module}:{first}")) and alias not in self.aliases:
+                return self._resolve(alias + dot + rest)
             raise LookupError(f"{name} does not exist") from None
         return found
 
@@ -99,12 +104,13 @@ def of_bytes(data: bytes) -> Value:
 
 
 @functools.cache
-def _folder(_process: int) -> pathlib.Path:
+def scratch_folder(_process: int) -> pathlib.Path:
+    """Return the folder for the files that the programs of a process take."""
     return pathlib.Path(tempfile.mkdtemp(prefix="fuzzfarm-input-"))
 
 
 def _scratch_file(name: str, content: str | None) -> str:
-    path = _folder(os.getpid()) / (pathlib.PurePath(name).name or "input")
+    path = scratch_folder(os.getpid()) / (pathlib.PurePath(name).name or "input")
     if content is None:
         path.unlink(missing_ok=True)
     else:

@@ -11,7 +11,8 @@ from typing import Final, NamedTuple
 from fuzzfarm.targets.frontends.pyfunction.programs.program import Program, Step, encoded
 
 FORMAT: Final = 1
-TESTS, EXAMPLES = "tests", "examples"
+TESTS, EXAMPLES, EDITED = "tests", "examples", "edited tests"
+"""The origins of calls. The last is for passing tests that a change has added or edited."""
 
 
 class Call(NamedTuple):

@@ -7,6 +7,8 @@ import contextlib
 import importlib
 import inspect
 import io
+import itertools
+import os
 import pathlib
 import re
 import sys
@@ -36,7 +38,15 @@ _OPTIONS: Final = (
 class Suite:
     """One run of the tests. `install` is called once the project's own set-up is done."""
 
-    def __init__(self, recorder: Recorder, install: Callable[[], object], until_s: float) -> None:
+    def __init__(
+        self,
+        recorder: Recorder,
+        install: Callable[[], object],
+        until_s: float,
+        edited: Sequence[str],
+    ) -> None:
+        """`edited` has the tests that a change has touched, as `FILE::FUNCTION`, or `*`."""
+        self._edited = edited
         self._recorder, self._install, self._until_s = recorder, install, until_s
         self._failures: dict[str, str] = {}
         """The error of each file that cannot be imported."""
@@ -62,6 +72,20 @@ class Suite:
             self._report(f"{which} cannot run ({cause}); install the dependencies of the tests")
         if self._late:
             self._report(f"{self._late:,} tests were left out for lack of time; see record-seconds")
+
+    def _is_edited(self, test: Any) -> bool:
+        """Return whether a change has touched an item of pytest or a case of unittest."""
+        if isinstance(test, unittest.TestCase):
+            function = getattr(test, "_testFunc", None) or getattr(test, test._testMethodName, None)
+        else:
+            function = getattr(test, "function", None)
+        code = getattr(inspect.unwrap(function), "__code__", None) if function else None
+        name = f"{os.path.realpath(code.co_filename)}::{code.co_qualname}" if code else ""
+        return name in self._edited or "*" in self._edited
+
+    def _end(self, test: Any, *, has_passed: bool) -> None:
+        origin = stored.EDITED if has_passed and self._is_edited(test) else stored.TESTS
+        self._recorder.end_test(origin, has_passed=has_passed)
 
     def _report(self, problem: str) -> None:
         self._recorder.write(stored.line(problem=problem))
@@ -113,7 +137,7 @@ class Suite:
                     self.has_passed = True
                     with contextlib.suppress(Overdue, Exception), suite._limited():
                         item.config.hook.pytest_runtest_protocol(item=item, nextitem=following)
-                    recorder.end_test(stored.TESTS, has_passed=self.has_passed)
+                    suite._end(item, has_passed=self.has_passed)
                 return True
 
         return Plugin()
@@ -133,7 +157,7 @@ class Suite:
             result = unittest.TestResult()
             with contextlib.suppress(Overdue, SystemExit), self._limited():
                 unittest.TestSuite([case]).run(result)
-            self._recorder.end_test(stored.TESTS, has_passed=result.wasSuccessful())
+            self._end(case, has_passed=result.wasSuccessful())
 
     @contextlib.contextmanager
     def _limited(self) -> Generator[None]:
@@ -142,6 +166,9 @@ class Suite:
 
     def _in_time(self, groups: Sequence[Sequence[Any]]) -> Iterator[tuple[Any, Any]]:
         """Yield tests, each with the next one or None, so that each file gets some of the time."""
+        if self._edited:  # these must not be left out, and their calls must not be sampled away
+            first = [[*filter(self._is_edited, it)] for it in groups]
+            groups = [*first, *([*itertools.filterfalse(self._is_edited, it)] for it in groups)]
         waiting = collections.deque(collections.deque(it) for it in groups if it)
         while waiting and (now_s := time.monotonic()) < self._until_s:
             until_s = now_s + (self._until_s - now_s) / len(waiting)

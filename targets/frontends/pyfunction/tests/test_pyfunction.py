@@ -266,7 +266,7 @@ def test_another_release_answers_from_its_own_process():
         with pytest.raises(Violation, match="a string differs"):
             calling.check(b'"A"', subject)
     finally:
-        subject.agreement.ask.__self__._stop()
+        subject.agreement.ask.__self__.close()
     with pytest.raises(FarmError, match="json has no 'lods'"):
         prepare("lax_loads", **other | {"same_as": "json:lods@json==1"})
 

@@ -1,0 +1,99 @@
+"""The changed lines as a worker knows them, and the tracer that finds those which an input runs."""
+
+from __future__ import annotations
+
+import collections
+import json
+import os
+import pathlib
+import sys
+from collections.abc import Callable, Sequence
+from types import FrameType
+from typing import Any, Final, NamedTuple
+
+FAR: Final = 99
+"""The distance of an execution that comes nowhere near changed code."""
+
+
+class Point(NamedTuple):
+    """A statement that is changed, or that uses a changed constant, default or data file."""
+
+    file: str
+    line: int
+    end: int
+    scope: str
+
+
+class Focus(NamedTuple):
+    """The parts of a change that steer a search."""
+
+    points: Sequence[Point]
+    near: Sequence[tuple[str, str, int]]
+    """The file and the name of functions, with the number of calls between them and a point."""
+    texts: Sequence[str]
+    numbers: Sequence[float]
+    """The constants that the change adds or removes."""
+
+    def write(self, path: pathlib.Path) -> None:
+        """Write the file for `read`."""
+        path.write_text(json.dumps(self), encoding="utf-8")
+
+
+def read(path: str) -> Focus:
+    """Read the file that `Focus.write` has written."""
+    points, *others = json.loads(pathlib.Path(path).read_bytes())
+    return Focus([Point(*it) for it in points], *others)
+
+
+class Trace(NamedTuple):
+    """The indexes of the points that an execution has run, and its least distance from any."""
+
+    points: frozenset[int]
+    distance: int
+
+
+class Tracer:
+    """A tracer of single executions. Only the functions with points report their lines."""
+
+    def __init__(self, focus: Focus) -> None:
+        self._lines: dict[str, dict[int, int]] = collections.defaultdict(dict)
+        self._near: dict[str, dict[str, int]] = collections.defaultdict(dict)
+        self._real: dict[str, str] = {}
+        for index, point in enumerate(focus.points):
+            self._lines[point.file] |= dict.fromkeys(range(point.line, point.end + 1), index)
+        for file, scope, distance in focus.near:
+            self._near[file][scope] = distance
+
+    def distance(self, code: Any) -> int:
+        """Return the number of calls between a code object and changed code, or `FAR`."""
+        if (file := self._real.get(code.co_filename)) is None:
+            file = self._real[code.co_filename] = os.path.realpath(code.co_filename)
+        near = self._near.get(file)
+        return near.get(code.co_qualname.replace(".<locals>", ""), FAR) if near else FAR
+
+    def trace(self, execute: Callable[[], object]) -> Trace:
+        """Call a function, and return what it has run."""
+        points: set[int] = set()
+        least = FAR
+
+        def called(frame: FrameType, _event: str, _argument: object) -> Any:
+            nonlocal least
+            least = min(least, distance := self.distance(frame.f_code))
+            if distance:
+                return None
+            lines = self._lines[self._real[frame.f_code.co_filename]]
+
+            def stepped(frame: FrameType, event: str, _argument: object) -> Any:
+                if event == "line" and frame.f_lineno in lines:
+                    points.add(lines[frame.f_lineno])
+                return stepped
+
+            return stepped
+
+        before = sys.gettrace()
+        sys.settrace(called)
+        try:
+            execute()
+        finally:
+            sys.settrace(before)
+        return Trace(frozenset(points), least)

@@ -1,0 +1,184 @@
+"""Finds the earlier version of each package, the files that differ, and the means to run it."""
+
+from __future__ import annotations
+
+import dataclasses
+import functools
+import importlib.metadata
+import os
+import pathlib
+import re
+import sys
+from collections.abc import Iterator, Sequence
+from typing import Final, NamedTuple
+
+from fuzzfarm.harness.gate.changes import changes
+from fuzzfarm.harness.gate.file_kinds import Kind, is_compiled, kind_of
+from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.jobs import checkouts
+from fuzzfarm.harness.jobs.other_versions import Checkout, checkout_of, release_python
+from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.protocol.comparisons import Side
+from fuzzfarm.targets.frontends.pyfunction.seeds import files
+from fuzzfarm.targets.support import git
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.user_code import project_root
+
+_RELEASE: Final = re.compile(r"([A-Za-z0-9][\w.-]*)==([\w.!+-]+)")
+
+
+class Base(NamedTuple):
+    """A release in its own environment, or a copy of a commit."""
+
+    name: str
+    python: str
+    checkout: Checkout | None = None
+
+    @property
+    def site_packages(self) -> pathlib.Path:
+        """The folder into which a release is installed."""
+        return _site_packages(self.python)
+
+    def modules(self) -> list[str]:
+        """Return the public top-level packages and modules of a release."""
+        name, path = self.name.partition("==")[0], [str(self.site_packages)]
+        found = importlib.metadata.distributions(name=name, path=path)
+        code = [it for one in found for it in one.files or () if it.suffix == ".py"]
+        packages = {it.parent.parts for it in code if it.name == "__init__.py"}
+        tops = {it for it in packages if it[:-1] not in packages}
+        tops |= {(it.stem,) for it in code if len(it.parts) == 1}
+        public = (it for it in tops if it[0].isidentifier() and not it[-1].startswith("_"))
+        return sorted(
+            ".".join(it) for it in public if not files.is_test(pathlib.PurePath(*it, "x"))
+        )
+
+
+def base_of(text: str | None, home: Home) -> Base:
+    """Return the base that the user has named, or that of the gate. Raise FarmError if none."""
+    if text and _RELEASE.fullmatch(text):
+        return Base(text, release_python(text, home.envs))
+    start = pathlib.Path.cwd()
+    named = ("rev-parse", "--symbolic-full-name", "--verify", "--quiet", "--end-of-options")
+    full = git.output_or_empty(start, *named, text) if text else ""
+    if text and not full.startswith(("refs/heads/", "refs/remotes/")):
+        checkout = checkout_of(text, start)
+        return Base(f"{text} ({checkout.commit[:12]})", sys.executable, checkout)
+    # What a branch has gained since the working tree left it is not part of this change.
+    found = changes(start, text, os.environ)
+    if not found.commit:
+        raise FarmError(
+            f"there is no base, because {found.unknown}: name one, as in fuzz diff v1.2"
+        )
+    return Base(found.base, sys.executable, checkout_of(found.commit, start))
+
+
+@dataclasses.dataclass(frozen=True)
+class Pair:
+    """The code of one job in both versions."""
+
+    job: Job
+    base: Base
+
+    @functools.cached_property
+    def locations(self) -> dict[pathlib.Path, pathlib.Path]:
+        """The folder or file of each of the job's packages, with its counterpart in the base."""
+        subject, found = self.job.selected.subject, {}
+        folders = subject.described.folders if subject.described else ()
+        if str(self.job.environment.python) != sys.executable:
+            folders = (str(_site_packages(str(self.job.environment.python))),)
+        for top, *rest in (it.split(".") for it in subject.instrument):
+            if (new := files.locate(top, folders)) is None:
+                continue
+            olds = (root / it for root in self._roots(new.parent) for it in (top, f"{top}.py"))
+            old = next((it for it in olds if it.is_file() or any(it.rglob("*.py"))), None)
+            if old is not None:
+                found[_below(new, rest)] = _below(old, rest)
+        return found
+
+    def _roots(self, new: pathlib.Path) -> list[pathlib.Path]:
+        """Return the folders from which the base may import what is now imported from `new`."""
+        if (checkout := self.base.checkout) is None:
+            return [self.base.site_packages]
+        usual = (new, *(project_root() / it for it in ("src", "", "lib")))
+        return [*filter(None, map(checkout.counterpart, usual))]
+
+    def code(self) -> list[pathlib.Path]:
+        """Return the modules of the new version."""
+        return [it for new in self.locations for it in _files(new) if it.suffix == ".py"]
+
+    def before(self) -> dict[pathlib.Path, bytes]:
+        """Return the earlier content of each file of the packages, by its current path."""
+        found: dict[pathlib.Path, bytes] = {}
+        for new, old in self.locations.items():
+            found |= dict.fromkeys(_files(new), b"")
+            for file in _files(old):
+                found[new / file.relative_to(old) if new.is_dir() else new] = file.read_bytes()
+        return found
+
+    def side(self, scratch: pathlib.Path) -> Side:
+        """Return the means to run the base. A commit shares the working tree's dependencies."""
+        spec = dataclasses.replace(self.job.spec(scratch), builds=(), comparison="")
+        spec.write(scratch / "base-spec.json")
+        side = Side(self.base.python, str(scratch / "base-spec.json"), is_base=True)
+        if (checkout := self.base.checkout) is None:
+            return side._replace(first=[str(self.base.site_packages)])
+        tops = {it.partition(".")[0] for it in self.job.selected.subject.instrument}
+        roots = [_root_of(it, tops) for it in self.locations.values()]
+        start = checkout.counterpart(pathlib.Path.cwd())
+        first = [*dict.fromkeys((*map(str, roots), *checkout.import_path(())))]
+        return side._replace(first=first, start=str(start) if start and start.is_dir() else "")
+
+    def built(self, side: Side, home: Home) -> Side:
+        """Return the side of a commit in an environment of its own, or raise MissingError."""
+        checkout = self.base.checkout
+        assert checkout is not None, "a release has its own environment from the start"
+        source = checkout.counterpart(project_root()) or checkout.folder
+        python = str(
+            checkouts.prepare(home.envs, self.job.selected, source, checkout.commit).python
+        )
+        return side._replace(python=python, first=())
+
+
+def changed_files(base: Base) -> dict[pathlib.Path, bytes]:
+    """Return the earlier content of all files of the repository that differ from a commit."""
+    if (checkout := base.checkout) is None:
+        return {}
+    root = checkout.repository
+    differ = ("diff", "--name-only", "--no-renames", "--no-ext-diff", "-z", checkout.commit, "--")
+    added = ("ls-files", "--others", "--exclude-standard", "-z")
+    names = {it for one in (differ, added) for it in git.output_or_empty(root, *one).split("\0")}
+    olds = {root / it: checkout.folder / it for it in names if it and _is_read(pathlib.Path(it))}
+    return {new: old.read_bytes() if old.is_file() else b"" for new, old in olds.items()}
+
+
+def needs_build(changed: Sequence[pathlib.Path], pair: Pair) -> bool:
+    """Return whether the base cannot share the compiled modules of the working tree."""
+    has_extension = any(it.suffix == ".so" for new in pair.locations for it in _files(new))
+    return has_extension and any(map(is_compiled, changed))
+
+
+def _root_of(location: pathlib.Path, tops: set[str]) -> pathlib.Path:
+    inside = (it for it in (location, *location.parents) if it.name.removesuffix(".py") in tops)
+    return next(inside, location).parent
+
+
+def _below(location: pathlib.Path, names: Sequence[str]) -> pathlib.Path:
+    path = location.joinpath(*names)
+    return path if path.exists() else path.with_suffix(".py")
+
+
+def _site_packages(python: str) -> pathlib.Path:
+    return next(pathlib.Path(python).parents[1].glob("lib/*/site-packages"))
+
+
+def _files(location: pathlib.Path) -> Iterator[pathlib.Path]:
+    """Yield the files of a package that a call may read."""
+    for file in sorted(location.rglob("*")) if location.is_dir() else [location]:
+        relative = file.relative_to(location if location.is_dir() else location.parent)
+        if file.is_file() and _is_read(relative) and not files.is_test(relative):
+            yield file
+
+
+def _is_read(path: pathlib.Path) -> bool:
+    is_hidden = any(it.startswith(".") or it == "__pycache__" for it in path.parts)
+    return not is_hidden and kind_of(path) is not Kind.NOTHING

@@ -1,0 +1,128 @@
+"""Groups the programs that differ by direction, message and the changed code that explains them."""
+
+from __future__ import annotations
+
+import collections
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Final, NamedTuple
+
+from fuzzfarm.harness.changes.hunks import Change, Hunk
+from fuzzfarm.harness.protocol.comparisons import Finding
+from fuzzfarm.targets.frontends.pyfunction.programs.outcomes import DIRECTIONS, RESULT, STATE
+from fuzzfarm.targets.frontends.pyfunction.programs.program import Program, loads
+
+COSMETIC: Final = "repr or class name"
+"""The message of the differences in values that show nowhere else."""
+_SPECIAL: Final = re.compile(r"[^\w\s]")
+
+
+class Group(NamedTuple):
+    """Programs that differ for what seems to be one reason."""
+
+    direction: str
+    message: str
+    cause: Hunk | None
+    members: Sequence[Finding]
+    """The programs, with the ordinary and the small ones first."""
+    shared: Sequence[Hunk]
+    """The hunks that all of them execute."""
+
+    @property
+    def is_intended(self) -> bool:
+        """Whether an edited test makes one of the calls, and passes."""
+        return any(it.is_expected for it in self.members)
+
+    @property
+    def order(self) -> tuple[object, ...]:
+        """A key that sorts first what a maintainer should read first."""
+        first = self.members[0]
+        is_minor = bool(first.doubt), self.message == COSMETIC
+        rank = DIRECTIONS.index(self.direction)
+        return self.is_intended, not first.crash, *is_minor, rank, len(program_of(first).steps)
+
+
+def program_of(finding: Finding) -> Program:
+    """Return the program of a finding."""
+    return loads(finding.program.encode(errors="surrogatepass")) or Program([])
+
+
+def groups_of(
+    findings: Sequence[Finding], agreeing: Mapping[int, int], change: Change
+) -> list[Group]:
+    """Return the groups in their order. `agreeing` counts the equal outcomes for each point."""
+    hunks_at = collections.defaultdict(list)
+    indexes = {point: index for index, point in enumerate(change.focus.points)}
+    for hunk in change.hunks:
+        for point in hunk.points:
+            hunks_at[indexes[point]].append(hunk)
+    kinds = collections.defaultdict(list)
+    for finding in sorted(findings, key=lambda it: (not it.crash, bool(it.doubt), _size(it))):
+        kinds[finding.direction, _message_of(finding)].append(finding)
+    groups = []
+    for kind, alike in kinds.items():
+        causes: dict[object, list[Finding]] = collections.defaultdict(list)
+        for index, members in _by_point(alike, agreeing):
+            point = change.focus.points[index]
+            causes[max(hunks_at[index], key=lambda it: (point in it.own, it.is_code))] += members
+        for finding in (it for it in alike if not it.points):
+            causes[program_of(finding).steps[-1].name].append(finding)
+        for cause, members in causes.items():
+            executed = ({hunk for at in it.points for hunk in hunks_at[at]} for it in members)
+            shared = sorted(set.intersection(*executed), key=lambda it: it.digest)
+            blamed = cause if isinstance(cause, Hunk) else None
+            groups.append(Group(*kind, blamed, sorted(members, key=alike.index), shared))
+    return sorted(groups, key=lambda it: it.order)
+
+
+def _size(finding: Finding) -> tuple[int, str]:
+    return len(finding.program.encode(errors="surrogatepass")), finding.program
+
+
+def _message_of(finding: Finding) -> str:
+    """Return the message, without the part of a value, because one change alters many."""
+    if finding.direction not in (RESULT, STATE):
+        return finding.message
+    return COSMETIC if finding.message.startswith(("repr(", "type(")) else ""
+
+
+def _by_point(
+    findings: Sequence[Finding], agreeing: Mapping[int, int]
+) -> Iterator[tuple[int, list[Finding]]]:
+    """Yield the line that best explains the remaining programs, by Ochiai's measure, with those."""
+    left = [it for it in findings if it.points]
+    while left:
+        counts = collections.Counter(at for it in left for at in it.points)
+        _, best = max((n * n / (n + agreeing.get(at, 0)), at) for at, n in counts.items())
+        yield best, [it for it in left if best in it.points]
+        left = [it for it in left if best not in it.points]
+
+
+def unlike(members: Sequence[Finding], count: int) -> list[Finding]:
+    """Return some small members that differ most from each other, beginning with the first."""
+    features = {it.program: _features(it) for it in members}
+    chosen, seen = [members[0]], set(features[members[0].program])
+    left = [it for it in members if it.program != members[0].program]
+
+    def merit(finding: Finding) -> float:
+        new = {kind for kind, _ in features[finding.program] - seen}
+        return sum(new) / (1 + bool(finding.doubt)) / (100 + len(finding.program))
+
+    while left and len(chosen) < count and merit(best := max(left, key=merit)):
+        chosen.append(best)
+        seen |= features[best.program]
+        left = [it for it in left if it.program != best.program]
+    return chosen
+
+
+def _features(finding: Finding) -> set[tuple[int, object]]:
+    """Return what sets a finding apart, each with the weight of its kind."""
+    program = program_of(finding)
+    texts = "".join(it for _, it in program.values() if type(it) is str)
+    return {
+        *((5, it) for it in finding.shape.split(" ")),
+        (4, finding.message),
+        *((3, it) for it in finding.points),
+        (2, program.steps[-1].name),
+        *((1, it) for it in _SPECIAL.findall(texts)),
+    }

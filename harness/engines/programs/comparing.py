@@ -1,0 +1,101 @@
+"""The worker of `fuzz diff`, which runs each of its programs on the base, too."""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import os
+import pathlib
+import random
+import time
+from typing import Final
+
+from fuzzfarm.harness.engines.programs.searching import ProgramsWorker
+from fuzzfarm.harness.protocol import comparisons
+from fuzzfarm.harness.protocol.comparisons import Log, Side
+from fuzzfarm.harness.search.differences.investigation import ComparingSession, Investigation
+from fuzzfarm.harness.search.scheduler import Strategy
+from fuzzfarm.harness.workers.analysis import observer
+from fuzzfarm.harness.workers.context import WorkerContext
+from fuzzfarm.targets.frontends.pyfunction.programs.program import dumps
+from fuzzfarm.targets.frontends.pyfunction.recording import stored
+from fuzzfarm.targets.support.errors import FarmError, MissingError
+
+MOST_EXPECTED: Final = 1000
+"""The number of calls from edited tests that are compared."""
+TRACED_EVERY: Final = 4
+"""The number of batches for each program that is traced although it has no new coverage."""
+TALLY_S: Final = 1.0
+"""The wall-clock seconds between two records of the totals."""
+
+
+class ComparingWorker(ProgramsWorker):
+    """The state of a worker that looks for differences instead of failures."""
+
+    def __init__(self, context: WorkerContext) -> None:
+        side = json.loads(pathlib.Path(context.spec.comparison, comparisons.BASE).read_bytes())
+        # The base has to start now, because the first program forbids subprocesses.
+        self._base = observer.start(observer.nested(Side(*side)), os.environ)
+        super().__init__(context)
+        assert self._nearness is not None, "a comparison has a focus"
+        self._log = Log(context.spec.comparison)
+        self._investigation = Investigation(
+            self._comparing, self._nearness, self._base, self._log, self._new_crash
+        )
+        self._batches, self._tallied_s = 0, 0.0
+        self._greet()
+
+    def _new_session(self, context: WorkerContext, rng: random.Random) -> ComparingSession:
+        loaded = context.loaded
+        self._comparing = ComparingSession(
+            self._calls, rng, lambda data: loaded.run(data, loaded.adapter)
+        )
+        return self._comparing
+
+    def _greet(self) -> None:
+        """Wait for the base, and work out which callables have moved or are gone."""
+        try:
+            exported = self._base.answer()
+        except FarmError as error:
+            raise MissingError(f"the base cannot run: {error}") from None
+        members, resolve = self._calls.api.members.values(), self._calls.runner.builder.resolve
+        for name in exported if self._calls.settings.is_package else ():
+            try:
+                resolve(name)
+            except LookupError:
+                self._investigation.tally.removed.add(name)
+        for member in (it for it in members if it.owner is None):
+            home = (getattr(member.function, it, "") for it in ("__module__", "__qualname__"))
+            if (alias := "{}:{}".format(*home)) != member.name:
+                self._investigation.tally.aliases[member.name] = alias
+
+    def _new_crash(self, error: BaseException, data: bytes) -> str:
+        self._failed(error, data)
+        return self._executor.recorder.latest or ""
+
+    def _strategies(self, seeds: list[bytes]) -> list[Strategy]:
+        looking = self._investigation
+        own = Strategy("differences", looking.step, 2, 0.3, lambda: looking.suspects, 0.5)
+        return [*super()._strategies(seeds), own]
+
+    def _learn(self, recording: stored.Recording) -> None:
+        super()._learn(recording)
+        for call in [it for it in recording.calls if it.origin == stored.EDITED][:MOST_EXPECTED]:
+            with contextlib.suppress(LookupError), self._session.interruptions.hurried():
+                data = dumps(self._session.knowledge.canonical(call.program))
+                self._investigation.trace(data, is_expected=True)
+
+    def _after_batch(self) -> None:
+        self._batches += 1
+        if self._batches % TRACED_EVERY == 0 and self._search.latest:
+            with self._session.interruptions.hurried():
+                self._investigation.trace(self._search.latest)
+        self._investigation.batches.exchange()
+        if time.monotonic() - self._tallied_s > TALLY_S:
+            self._tallied_s = time.monotonic()
+            self._log.write(self._investigation.tally)
+        super()._after_batch()
+
+    def _leave(self, number: int, frame: object) -> None:
+        self._log.write(self._investigation.tally)
+        super()._leave(number, frame)

@@ -1,0 +1,114 @@
+"""The worker for programs, which learns from the recorded tests before it searches."""
+
+from __future__ import annotations
+
+import dataclasses
+import os
+import pathlib
+import random
+import traceback
+from collections.abc import Callable
+from typing import Any
+
+from fuzzfarm.harness.engines.atheris.worker import AtherisWorker
+from fuzzfarm.harness.failures.failure import Hang
+from fuzzfarm.harness.instrumentation import branch_counts
+from fuzzfarm.harness.protocol.messages import InternalError
+from fuzzfarm.harness.search.calls.interruptions import Interrupted
+from fuzzfarm.harness.search.calls.session import Session
+from fuzzfarm.harness.search.calls.strategies import CallSearch
+from fuzzfarm.harness.search.loop import Outcome, Subject
+from fuzzfarm.harness.search.scheduler import Strategy
+from fuzzfarm.harness.workers import confinement, lifecycle
+from fuzzfarm.harness.workers.context import WorkerContext
+from fuzzfarm.targets.frontends.pyfunction.recording import stored
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit.doubts import HEAD
+from fuzzfarm.targets.toolkit.generation.fields import Field
+
+
+class ProgramsWorker(AtherisWorker):
+    """The state of a worker for a package, a class or a function with arguments of any type."""
+
+    def __init__(self, context: WorkerContext) -> None:
+        loaded = context.loaded
+        self._calls = loaded.adapter.calls
+        self._session = session = self._new_session(context, random.Random(context.spec.seed))
+        # Some code keeps what it is given, and a program's arguments are new objects each time.
+        judged = dataclasses.replace(loaded, run=self._execute)
+        super().__init__(dataclasses.replace(context, loaded=judged, leaks=None))
+        self._programs = CallSearch(self._search, session, self._calls)
+        self._public = {it.name for it in self._calls.targets}
+        confinement.also_on_block(session.blocked)
+
+    def _new_session(self, context: WorkerContext, rng: random.Random) -> Session:
+        loaded = context.loaded
+        return Session(self._calls, rng, lambda it: loaded.run(it, loaded.adapter), self._failed)
+
+    def _execute(self, data: bytes, _subject: object) -> Outcome | None:
+        try:
+            return self._session.execute(data)
+        except (Hang, MemoryError, Interrupted):  # it has hit the search itself
+            if not data.startswith(HEAD):
+                raise
+            return Outcome.IGNORED
+        except Exception as error:
+            if isinstance(error, FarmError) or not data.startswith(HEAD):
+                raise
+            self._channel.send(InternalError(traceback.format_exc()))
+            os._exit(lifecycle.INTERNAL_ERROR)
+
+    def _failed(self, error: BaseException, data: bytes) -> Outcome:
+        self._executor.recent.clear()  # a failure that needs earlier programs is not worth a report
+        return self._executor.failed(error, data)
+
+    def _subject(self) -> Subject:
+        subject = super()._subject()
+
+        def execute(data: bytes) -> Outcome | None:
+            return subject.execute(data) if len(data) <= subject.max_size else Outcome.IGNORED
+
+        return dataclasses.replace(subject, execute=execute, split=self._split)
+
+    def _split(self, data: bytes, execute: Callable[[bytes], object]) -> list[Field]:
+        return self._programs.split(data, execute)
+
+    def _strategies(self, seeds: list[bytes]) -> list[Strategy]:
+        usual = self._programs.strategies(self._settings.setup(self._search, seeds))
+        return usual + (self._programs.near(self._nearness) if self._nearness else [])
+
+    def _learn(self, recording: stored.Recording) -> None:
+        self._programs.learn(recording)
+
+    def _run_first(self, seeds: list[bytes]) -> int:
+        self._session.interruptions.start()
+        file = pathlib.Path(self._spec.recording)
+        lines = file.read_bytes().split(b"\n") if file.is_file() else ()
+        self._learn(stored.parse(lines))
+        free = self._executor.count()
+        free += super()._run_first(seeds)
+        self._programs.begin()
+        if not self._search.pool.entries and self._calls.is_single:
+            self._programs.require_arguments()
+        return free
+
+    def _after_batch(self) -> None:
+        self._programs.after_batch()
+        super()._after_batch()
+
+    def _api(self) -> dict[str, Any] | None:
+        if self._calls.is_single:
+            return None
+        knowledge = self._session.knowledge
+        reached = {it.member.name for it in knowledge.targets if it.is_reached}
+        broken = self._calls.api.unimportable
+        left_out = knowledge.left_out | {it: f"cannot be imported ({broken[it]})" for it in broken}
+        return {
+            "public": len(self._public),
+            "unreached": sorted(self._public - reached - left_out.keys()),
+            "left_out": [{"name": it, "reason": left_out[it]} for it in sorted(left_out)],
+            "reached": len(reached - left_out.keys()),
+            "branches": branch_counts.total() if self._calls.settings.is_package else 0,
+            "recorded": knowledge.recorded,
+            "properties": sorted(self._session.properties.learned),
+        }

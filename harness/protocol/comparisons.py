@@ -1,0 +1,100 @@
+"""The folder through which `fuzz diff` and its workers exchange the base and the differences.
+
+The command writes the specification of the base. Each worker appends JSON lines to a file of its
+own, so that nothing is lost when it dies.
+"""
+
+from __future__ import annotations
+
+import collections
+import contextlib
+import dataclasses
+import json
+import os
+import pathlib
+from collections.abc import Sequence
+from typing import Any, Final, NamedTuple
+
+BASE: Final = "base.json"
+"""The `Side` of the base."""
+_LOG: Final = "found-{}.jsonl"
+
+
+class Side(NamedTuple):
+    """The means to run programs on one version."""
+
+    python: str
+    spec: str
+    """The path of its job's specification."""
+    first: Sequence[str] = ()
+    """The folders that come before all others in `sys.path`."""
+    start: str = ""
+    """Its working directory, if that is not the command's."""
+    is_base: bool = False
+
+
+class Finding(NamedTuple):
+    """A program that a worker has seen to differ."""
+
+    program: str
+    direction: str
+    message: str
+    points: Sequence[int]
+    """The changed lines that it executes, as indexes of `Focus.points`."""
+    shape: str = ""
+    """The edit between the two outcomes, by which unlike examples are chosen."""
+    doubt: str = ""
+    is_expected: bool = False
+    """Whether an edited test makes this call, and passes."""
+    crash: str = ""
+    """The fingerprint under which a new crash was reported."""
+
+
+@dataclasses.dataclass(slots=True)
+class Tally:
+    """The totals of one worker, or of all."""
+
+    counts: collections.Counter[str] = dataclasses.field(default_factory=collections.Counter)
+    """The numbers of programs that were `compared`, `reworded`, `unstable` and `invalid`."""
+    agreeing: collections.Counter[int] = dataclasses.field(default_factory=collections.Counter)
+    """For each point, the number of traced programs that have run it and have not differed."""
+    reached: set[int] = dataclasses.field(default_factory=set)
+    callables: set[str] = dataclasses.field(default_factory=set)
+    """The callables with which the programs end that have run a point."""
+    removed: set[str] = dataclasses.field(default_factory=set)
+    """The exported callables of the base that are gone."""
+    aliases: dict[str, str] = dataclasses.field(default_factory=dict)
+    """For callables that the base may not export, the names of their definitions."""
+
+
+class Log:
+    """The file of one worker."""
+
+    def __init__(self, folder: str) -> None:
+        path = pathlib.Path(folder, _LOG.format(os.getpid()))
+        self._fd = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_APPEND, 0o600)
+
+    def write(self, record: Finding | Tally) -> None:
+        """Append a finding, or the totals so far."""
+        fields = record if isinstance(record, Finding) else _fields(record)
+        os.write(self._fd, f"{json.dumps(fields, default=sorted)}\n".encode())
+
+
+def _fields(tally: Tally) -> dict[str, Any]:
+    return {it.name: getattr(tally, it.name) for it in dataclasses.fields(tally)}
+
+
+def read(folder: pathlib.Path) -> tuple[list[Finding], Tally]:
+    """Return the findings and the totals of all workers."""
+    findings, total = [], Tally()
+    for file in sorted(folder.glob(_LOG.format("*"))):
+        records: list[Any] = []
+        for line in file.read_bytes().splitlines():
+            with contextlib.suppress(ValueError):  # the worker was killed while it wrote
+                records.append(json.loads(line))
+        findings += [Finding(*it) for it in records if type(it) is list]
+        for latest in [it for it in records if type(it) is dict][-1:]:
+            latest["agreeing"] = {int(key): it for key, it in latest["agreeing"].items()}
+            for name, value in latest.items():
+                getattr(total, name).update(value)
+    return findings, total

@@ -1,0 +1,94 @@
+"""Sends the executed programs to the base in batches, so that neither process waits for each."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from typing import Final, NamedTuple
+
+from fuzzfarm.targets.frontends.pyfunction.oracles.other_version import Ended, OtherVersion
+from fuzzfarm.targets.frontends.pyfunction.programs.outcomes import (
+    SLOW_FACTOR,
+    STOPPED,
+    UNFIT,
+    Outcome,
+)
+from fuzzfarm.targets.support.errors import FarmError, MissingError
+
+BATCH: Final = 64
+LEAST_S, FIRST_S = 0.03, 1.0
+"""The CPU time that the base gets for any program, and for its first call of a callable."""
+WAITING_S: Final = 2.0
+"""The wall-clock time for a request, in addition to the limits of its programs."""
+
+
+class Executed(NamedTuple):
+    """A program with its outcome in this worker."""
+
+    data: bytes
+    name: str
+    """The callable of its last step."""
+    outcome: Outcome
+    points: frozenset[int] | None = None
+    """The changed lines that it has run, if it was traced."""
+    is_expected: bool = False
+
+
+class Batches:
+    """The connection to the base. `receive` gets each program with the base's outcome."""
+
+    def __init__(
+        self,
+        base: OtherVersion,
+        receive: Callable[[Executed, Outcome], None],
+        aliases: Mapping[str, str],
+    ) -> None:
+        """`aliases` has other names for the callables that the base lacks."""
+        self._base, self._receive, self._aliases = base, receive, aliases
+        self.waiting: list[Executed] = []
+        self._sent: list[Executed] = []
+        self._called: set[str] = set()
+
+    def exchange(self, least: int = BATCH) -> None:
+        """Take the answer to the previous batch and send the next, once it has `least` programs."""
+        if len(self.waiting) >= least:
+            self.settle()
+            self._sent, self.waiting = self.waiting, []
+            self._ask(self._sent)
+
+    def settle(self) -> None:
+        """Wait for the answer to the batch that was sent."""
+        if sent := self._sent:
+            self._sent = []
+            # A batch in which the base has crashed or slept is lost, unless its programs matter.
+            answers = self._answer()
+            for index, executed in enumerate(sent):
+                if answers is not None:
+                    self._receive(executed, answers[index])
+                elif executed.points:
+                    self._receive(executed, self.outcome(executed))
+
+    def outcome(self, executed: Executed) -> Outcome:
+        """Return the base's outcome of one program at once."""
+        self.settle()
+        self._ask([executed])
+        return (self._answer() or [Outcome(UNFIT)])[0]
+
+    def _ask(self, batch: list[Executed]) -> None:
+        programs = [(it.data, self._limit_s(it)) for it in batch]
+        limit_s = WAITING_S + min(sum(it for _, it in programs), 2 * WAITING_S)
+        self._base.ask((programs, self._aliases, False), limit_s)
+
+    def _limit_s(self, executed: Executed) -> float:
+        cpu_s = executed.outcome.cpu_s
+        if executed.outcome.status == STOPPED:  # it matters only if the base is much faster
+            return max(cpu_s / SLOW_FACTOR, 1e-3)
+        is_first = executed.name not in self._called
+        self._called.add(executed.name)
+        return max(FIRST_S if is_first else LEAST_S, 3 * cpu_s)
+
+    def _answer(self) -> list[Outcome] | None:
+        try:
+            answer = self._base.answer()
+        except FarmError as error:
+            raise MissingError(f"the base cannot run: {error}") from None
+        return None if isinstance(answer, Ended) else [Outcome(*it) for it in answer]

@@ -1,0 +1,266 @@
+"""Compares a worker's programs with the base, and turns those that differ into small findings."""
+
+from __future__ import annotations
+
+import collections
+import random
+import time
+from collections.abc import Callable
+from typing import Final, NamedTuple
+
+from fuzzfarm.harness.failures.failure import Hang
+from fuzzfarm.harness.protocol.comparisons import Finding, Log, Tally
+from fuzzfarm.harness.search.calls.interruptions import SLOW_S, Interrupted
+from fuzzfarm.harness.search.calls.knowledge import Sample
+from fuzzfarm.harness.search.calls.ranks import MISTAKES, REJECTED, rank
+from fuzzfarm.harness.search.calls.session import Session
+from fuzzfarm.harness.search.differences.batches import Batches, Executed
+from fuzzfarm.harness.search.differences.suspects import Suspects, shape_of
+from fuzzfarm.harness.search.loop import Outcome as Verdict
+from fuzzfarm.harness.search.nearness import Nearness
+from fuzzfarm.targets.frontends.pyfunction.oracles.other_version import OtherVersion
+from fuzzfarm.targets.frontends.pyfunction.programs import outcomes
+from fuzzfarm.targets.frontends.pyfunction.programs.outcomes import (
+    CRASH,
+    HANG,
+    REWORDED,
+    SLOWER,
+    Difference,
+    Observer,
+    Outcome,
+)
+from fuzzfarm.targets.frontends.pyfunction.programs.program import Program, dumps, loads
+from fuzzfarm.targets.frontends.pyfunction.programs.shrinking import Shrinker
+from fuzzfarm.targets.frontends.pyfunction.programs.subject import Calls
+from fuzzfarm.targets.frontends.pyfunction.recording.encoding import with_literals
+from fuzzfarm.targets.support.effort import clock
+
+SHRINK_TRIES, SLOW_TRIES = 400, 15
+"""The number of candidates for shrinking a difference, and for one that takes long."""
+SHRINK_S: Final = 0.5
+REPEATS: Final = 2
+"""The number of further times that both versions must give the same outcomes."""
+
+
+class ComparingSession(Session):
+    """A session that checks no properties and reports no failures, which the base may share."""
+
+    def __init__(self, calls: Calls, rng: random.Random, run: Callable[[bytes], object]) -> None:
+        super().__init__(calls, rng, self._observed, lambda *_: Verdict.REJECTED)
+        self._plain, calls.runner.checks_laws = run, False
+        self._observer = Observer(calls.runner, calls.settings.own)
+        self.latest: Executed | None = None
+        self.raised: BaseException | None = None
+        """The error of the latest program, unless that was a rejection."""
+        self.queue: Callable[[Executed], object] = lambda _: None
+
+    def _observed(self, data: bytes) -> None:
+        began_s, self.latest, self.raised = time.thread_time(), None, None
+        try:
+            self._plain(data)
+        except BaseException as error:
+            self.raised = error
+            raise
+        finally:
+            if (program := self._runner.program) is not None:
+                cpu_s = time.thread_time() - began_s
+                if isinstance(self.raised, Interrupted | Hang):  # it may have been asleep
+                    cpu_s = max(cpu_s, SLOW_S)
+                outcome = self._observer.outcome(self.raised, cpu_s)
+                if outcome.status != outcomes.UNFIT:
+                    self.latest = Executed(data, program.steps[outcome.step].name, outcome)
+                    self.queue(self.latest)
+
+    def _is_wanted(self, law: object) -> bool:
+        del law
+        return False
+
+    def _failed(self, error: BaseException) -> Verdict:
+        del error
+        return Verdict.REJECTED
+
+    def plain(self) -> Program:
+        """Return the latest program with literals in place of plain results."""
+        return with_literals(self._runner.program or Program([]), self._runner.results)
+
+    def stored(self, program: Program) -> bytes:
+        """Return a program with the ways in which its results were completed."""
+        lazy, names = self._runner.lazy, {it.name for it in program.steps}
+        return dumps(Program(program.steps, lazy={it: lazy[it] for it in lazy if it in names}))
+
+
+class _Seen(NamedTuple):
+    """A program that differs, with the outcomes on the base and here."""
+
+    program: Program
+    difference: Difference
+    before: Outcome
+    after: Outcome
+    doubt: str
+
+    @property
+    def kind(self) -> tuple[str, str]:
+        return self.difference.direction, self.difference.message
+
+
+class Investigation:
+    """The comparisons of one worker. `report` stores a new crash, and returns its fingerprint."""
+
+    def __init__(
+        self,
+        session: ComparingSession,
+        nearness: Nearness,
+        base: OtherVersion,
+        log: Log,
+        report: Callable[[BaseException, bytes], str],
+    ) -> None:
+        self._session, self._nearness, self._log, self._report = session, nearness, log, report
+        self.suspects, self.tally = Suspects(), Tally()
+        self.batches = Batches(base, self._receive, self.tally.aliases)
+        self._shapes: dict[tuple[str, str], set[str]] = collections.defaultdict(set)
+        self._written: set[tuple[bytes, bool]] = set()
+        self._is_looking = False
+        session.queue = self._queue
+        nearness.on_traced = lambda _entry, trace: self._add_trace(trace.points)
+
+    def _queue(self, executed: Executed) -> None:
+        if not self._is_looking:
+            self.batches.waiting.append(executed)
+
+    def _add_trace(self, points: frozenset[int], *, is_expected: bool = False) -> None:
+        """Attach the changed lines to the program that has just run."""
+        waiting, latest = self.batches.waiting, self._session.latest
+        if latest is not None and waiting and waiting[-1] is latest:
+            waiting[-1] = latest._replace(points=points, is_expected=is_expected)
+
+    def trace(self, data: bytes, *, is_expected: bool = False) -> None:
+        """Compare a program, and note the changed lines that it runs."""
+        self._add_trace(self._nearness.trace(data).points, is_expected=is_expected)
+
+    def _receive(self, executed: Executed, before: Outcome) -> None:
+        tally, points = self.tally, executed.points or ()
+        difference = outcomes.compared(before, executed.outcome)
+        tally.counts["compared"] += before.status not in (outcomes.UNFIT, outcomes.STOPPED)
+        if points and before.status != outcomes.UNFIT:
+            tally.reached.update(points)
+            tally.callables.add(executed.name)
+        if difference is None or difference.direction == REWORDED:
+            tally.counts["reworded"] += difference is not None
+            tally.agreeing.update(points if before.status != outcomes.UNFIT else ())
+        else:
+            self.suspects.add(executed, difference)
+
+    def step(self, budget_s: float) -> None:
+        """Look at suspects for some time."""
+        until_s, self._is_looking = clock.searching_s() + budget_s, True
+        try:
+            while self.suspects and clock.searching_s() < until_s:
+                with self._session.interruptions.hurried():
+                    self._look_at(self.suspects.take())
+        finally:
+            self._is_looking = False
+
+    def _look_at(self, suspect: Executed) -> None:
+        program = loads(suspect.data) or Program([])
+        if suspect.name in self._session.knowledge.left_out:  # it has begun to wait
+            steps = Program(program.steps[: suspect.outcome.step + 1])
+            self._log.write(Finding(dumps(steps).decode(errors="surrogatepass"), HANG, "", ()))
+            return
+        if (seen := self._first_difference(program)) is None:
+            return
+        is_slow = seen.difference.direction in (HANG, SLOWER)
+        if not (is_slow or self._repeats(seen)):
+            self.tally.counts["unstable"] += 1
+            return
+        if is_slow or suspect.is_expected:  # a smaller input may be too fast to be confirmed
+            self._write(seen, is_expected=suspect.is_expected)
+        if seen.difference.direction != SLOWER:
+            self._write(self._shrunk(seen, SLOW_TRIES if is_slow else SHRINK_TRIES))
+
+    def _differing(self, program: Program) -> _Seen | None:
+        """Run a program on both versions, and return its difference if its last step has one."""
+        self._nearness.execute(dumps(program))
+        executed, sample = self._session.latest, self._session.sample()
+        if executed is None or sample is None:
+            return None
+        before = self.batches.outcome(executed)
+        difference = outcomes.compared(before, executed.outcome)
+        if difference is None or difference.direction == REWORDED:
+            return None
+        if min(before.step, executed.outcome.step) < len(program.steps) - 1:
+            return None
+        return _Seen(program, difference, before, executed.outcome, self._doubt(sample, before))
+
+    def _doubt(self, sample: Sample, before: Outcome) -> str:
+        doubt = self._session.judge.of_input(sample)
+        # The base had no answer to such input either.
+        return REJECTED if doubt and before.status == outcomes.FAILED else doubt
+
+    def _first_difference(self, program: Program) -> _Seen | None:
+        cosmetic = None
+        for end in range(1, len(program.steps) + 1):
+            if seen := self._differing(Program(program.steps[:end])):
+                if not seen.difference.is_cosmetic:
+                    return self._alone(seen)
+                cosmetic = cosmetic or seen
+        return cosmetic
+
+    def _alone(self, seen: _Seen) -> _Seen:
+        """Return the difference with only the steps that make the objects of its last one."""
+        plain = self._session.plain()
+        plain = plain.only(plain.needed_for(len(plain.steps) - 1))
+        again = self._differing(plain) if plain.steps != seen.program.steps else None
+        return again if again and again.kind == seen.kind else seen
+
+    def _repeats(self, seen: _Seen) -> bool:
+        agains = (self._differing(seen.program) for _ in range(REPEATS))
+        return all(it is not None and it.difference == seen.difference for it in agains)
+
+    def _shrunk(self, seen: _Seen, tries: int) -> _Seen:
+        """Reduce a program, without turning it into an example of a more common difference."""
+        points, known = self._points(seen), self._shapes[seen.kind]
+        telling = min(points, key=lambda it: (self.tally.agreeing[it], it), default=None)
+        is_novel = shape_of(seen.difference) not in known
+        best, until_s = seen, clock.now_s() + SHRINK_S
+
+        def accepts(candidate: Program) -> bool:
+            nonlocal best, tries
+            tries -= 1
+            if tries < 0 or clock.now_s() > until_s:
+                raise TimeoutError
+            again = self._differing(candidate)
+            if again is None or again.kind != seen.kind or rank(again.doubt) > rank(best.doubt):
+                return False
+            if is_novel and shape_of(again.difference) in known:
+                return False
+            if telling is not None and telling not in self._points(again):
+                return False
+            best = again
+            return True
+
+        with self._session.interruptions.hurried():
+            Shrinker(seen.program, accepts, self._session.usual).run()
+        return best
+
+    def _points(self, seen: _Seen) -> frozenset[int]:
+        return self._nearness.trace(dumps(seen.program)).points
+
+    def _write(self, seen: _Seen, *, is_expected: bool = False) -> None:
+        if seen.doubt == REJECTED:
+            self.tally.counts["invalid"] += 1
+            return
+        points, shape = self._points(seen), shape_of(seen.difference)
+        data, error, crash = self._session.stored(seen.program), self._session.raised, ""
+        self._shapes[seen.kind].add(shape)
+        self.tally.reached.update(points)
+        if (data, is_expected) in self._written:
+            return
+        self._written.add((data, is_expected))
+        # With odd input, a rejection or a wrong type may have become another kind of error.
+        is_excused = seen.doubt and (seen.before.errors or isinstance(error, MISTAKES))
+        if seen.difference.direction == CRASH and error and not (is_excused or is_expected):
+            crash = self._report(error, data)
+        text = data.decode(errors="surrogatepass")
+        self._log.write(
+            Finding(text, *seen.kind, sorted(points), shape, seen.doubt, is_expected, crash)
+        )

@@ -1,0 +1,56 @@
+"""Gives more time to the inputs that execute changed code, or that come near it."""
+
+from __future__ import annotations
+
+import collections
+import inspect
+from collections.abc import Callable
+from typing import Any, Final
+
+from fuzzfarm.harness.changes.focus import FAR, Focus, Trace, Tracer
+from fuzzfarm.harness.search.loop import Search
+from fuzzfarm.harness.search.pool import Entry
+
+NEAR, CHANGED, RARE = 12.0, 16.0, 32.0
+"""The weights for entering a changed function, for running a changed line, and for a rare one."""
+FEW: Final = 3
+"""The number of inputs up to which a line is rare."""
+
+
+class Nearness:
+    """A listener that traces each kept input once. It uses neither a clock nor chance."""
+
+    def __init__(self, search: Search, focus: Focus) -> None:
+        self._search, self.focus, self.tracer = search, focus, Tracer(focus)
+        self._counts: collections.Counter[int] = collections.Counter()
+        self.on_traced: Callable[[Entry, Trace], object] = lambda *_: None
+        search.listeners.append(self._weigh)
+
+    def is_near(self, function: Any) -> bool:
+        """Return whether a function or a class's constructor may call changed code."""
+        inner = (
+            inspect.getattr_static(function, "__init__") if inspect.isclass(function) else function
+        )
+        code = getattr(inspect.unwrap(inner), "__code__", None)
+        return code is not None and self.tracer.distance(code) < FAR
+
+    def execute(self, data: bytes) -> None:
+        """Execute an input outside the search."""
+        self._search.subject.execute(data)
+        self._search.resume()
+
+    def trace(self, data: bytes) -> Trace:
+        """Execute an input outside the search, and return the changed code that it has run."""
+        trace = self.tracer.trace(lambda: self._search.subject.execute(data))
+        self._search.resume()
+        return trace
+
+    def _weigh(self, entry: Entry) -> None:
+        trace = self.trace(entry.data)
+        self._counts.update(trace.points)
+        weight = 1.0 if trace.distance == FAR else NEAR / (1 + trace.distance)
+        if trace.points:
+            is_rare = any(self._counts[it] <= FEW for it in trace.points)
+            weight = (RARE if is_rare else CHANGED) + min(len(trace.points), CHANGED)
+        self._search.pool.favour(entry, weight)
+        self.on_traced(entry, trace)

@@ -1,0 +1,159 @@
+"""Runs programs on one version without coverage, and answers with what a caller sees of them.
+
+The only argument is a `Side` as JSON. A request has programs with their CPU time limits, and
+optionally other names for the callables that this version lacks.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import json
+import os
+import pathlib
+import random
+import signal
+import sys
+import tempfile
+import time
+from collections.abc import Mapping, Sequence
+from typing import Any, Final
+
+from fuzzfarm.harness.early_start import CODE
+from fuzzfarm.harness.protocol.comparisons import Side
+from fuzzfarm.harness.protocol.spec import read
+from fuzzfarm.harness.protocol.subjects import check_and_subject
+from fuzzfarm.harness.sandbox import policy
+from fuzzfarm.harness.workers import confinement, limits, startup
+from fuzzfarm.targets.frontends.pyfunction import preparation
+from fuzzfarm.targets.frontends.pyfunction.oracles import other_version
+from fuzzfarm.targets.frontends.pyfunction.oracles.other_version import OtherVersion
+from fuzzfarm.targets.frontends.pyfunction.programs.api import Api
+from fuzzfarm.targets.frontends.pyfunction.programs.outcomes import (
+    SLOW_S,
+    STOPPED,
+    UNFIT,
+    Observer,
+    Outcome,
+)
+from fuzzfarm.targets.frontends.pyfunction.programs.program import Program, loads
+from fuzzfarm.targets.frontends.pyfunction.programs.running import Runner
+from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
+from fuzzfarm.targets.support.errors import FarmError
+
+BASE_DEPTH: Final = 400
+"""The recursion limit of the base. A change that needs a few more frames must not be a crash."""
+
+
+class _Overdue(BaseException):
+    """A program has exceeded its time limit."""
+
+
+def start(side: Side, variables: Mapping[str, str], **options: Any) -> OtherVersion:
+    """Start the process of a version. Its greeting has the names of its exported callables."""
+    command = [side.python, "-P", "-c", CODE, __name__, json.dumps(side)]
+    return OtherVersion(command, other_version.variables_for(side.python, variables), **options)
+
+
+def nested(side: Side) -> Side:
+    """Return the side for a child of a worker, which inherits the kernel's rules."""
+    root, spec = (
+        pathlib.Path(tempfile.mkdtemp(prefix="base-")).resolve(),
+        read(pathlib.Path(side.spec)),
+    )
+    for name in (policy.SHARED, policy.ATTEMPTS, policy.COPIED):
+        (root / name).mkdir()
+    if spec.sandbox:
+        rules = dataclasses.replace(policy.from_json(spec.sandbox), root=str(root), kernel=False)
+        spec = dataclasses.replace(spec, sandbox=rules.to_json())
+    spec.write(root / "spec.json")
+    return side._replace(spec=str(root / "spec.json"))
+
+
+class _Version:
+    """The code of this process."""
+
+    def __init__(self, side: Side) -> None:
+        self._side, spec = side, read(pathlib.Path(side.spec))
+        if side.start:
+            os.chdir(side.start)
+        if side.start and spec.sandbox:
+            rules = dataclasses.replace(policy.from_json(spec.sandbox), start=side.start)
+            spec = dataclasses.replace(spec, sandbox=rules.to_json())
+        self._spec = spec
+        self._check, subject = check_and_subject(spec)
+        self._settings = FunctionSettings.of_subject(subject)
+        folders = subject.described.folders if subject.described else ()
+        sys.path[:] = [*(side.first or folders), *sys.path, *spec.sys_path]
+        self._runner = Runner(dataclasses.replace(self._settings, allow=(), only_allow=()), {})
+        self._litter: list[Any] = []
+
+    def load(self) -> list[str]:
+        settings = self._settings
+        confinement.begin_loading(self._spec)
+        preparation.set_up(settings.project, settings.django, settings.conftests)
+        api = Api(settings.module, settings.own, is_whole=settings.is_package)
+        file = getattr(api.modules[0][1], "__file__", None)
+        if file and self._side.first and not file.startswith((*self._side.first,)):
+            raise FarmError(f"an import hook loads {settings.module} from {file}")
+        confinement.forbid_programs()
+        startup.loaded()
+        if self._side.is_base:
+            sys.setrecursionlimit(BASE_DEPTH)
+        return sorted({it.name for it in api.members.values() if it.is_exported})
+
+    def begin(self) -> None:
+        confinement.begin_executing(self._spec, pathlib.Path(self._spec.folder))
+        limits.limit_memory(self._check.memory_mib)
+        signal.signal(signal.SIGPROF, _interrupt)
+        self._observer = Observer(self._runner, self._settings.own)
+
+    def answer(self, request: tuple[Sequence[tuple[bytes, float]], dict[str, str], bool]) -> Any:
+        programs, aliases, is_confirming = request
+        self._runner.builder.aliases = aliases
+        outcomes = []
+        for data, limit_s in programs:
+            if is_confirming:  # an order that depends on addresses must not repeat
+                sizes = (random.SystemRandom().randrange(12) for _ in range(300))
+                self._litter += [(*range(it),) if it else object() for it in sizes]
+                del self._litter[::3]
+            program = loads(data) or Program([])
+            found = self._outcome(program, limit_s) if program.steps else Outcome(UNFIT)
+            if is_confirming and found.status != STOPPED and found.cpu_s > SLOW_S:
+                # The first call may have imported a module or filled a table.
+                found = found._replace(cpu_s=self._outcome(program, limit_s).cpu_s)
+            outcomes.append(tuple(found))
+        return outcomes
+
+    def _outcome(self, program: Program, limit_s: float) -> Outcome:
+        error, blocks, began_s = None, confinement.blocks(), time.thread_time()
+        with contextlib.suppress(_Overdue):
+            signal.setitimer(signal.ITIMER_PROF, limit_s, limit_s)
+            try:
+                try:
+                    self._runner.run(Program(program.steps))
+                except BaseException as raised:  # any error is an outcome
+                    error = raised
+                outcome = self._observer.outcome(error, time.thread_time() - began_s)
+            finally:
+                signal.setitimer(signal.ITIMER_PROF, 0)
+            return outcome if confinement.blocks() == blocks else Outcome(UNFIT)
+        return Outcome(UNFIT)
+
+
+def _interrupt(_number: int, _frame: object) -> None:
+    raise _Overdue
+
+
+def main(arguments: list[str]) -> int:
+    """Serve the side in the only argument."""
+    limits.die_with_parent()
+    limits.no_core_file()
+    version = _Version(Side(*json.loads(arguments[0])))
+
+    def begin() -> None:
+        limits.die_with_parent()
+        version.begin()
+
+    other_version.serve(version.load, version.answer, begin)
+    os._exit(0)  # the package's threads must not delay the exit

@@ -1,0 +1,160 @@
+"""Connects to a child process that runs another version of the code under test.
+
+Two versions of one package cannot share a process. The child imports its version once, and answers
+requests in a fork, which it replaces after a hang or a crash. It ends when its pipe is closed.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import marshal
+import os
+import select
+import signal
+import subprocess
+import sys
+import traceback
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any, NamedTuple
+
+from fuzzfarm.targets.support.errors import FarmError, MissingError
+
+START_S, GRACE_S = 60, 10
+"""The wall-clock seconds for the child's imports, and those beyond the limit of a request."""
+_REPLY, _REFUSAL, _END = range(3)
+_CLOSED, _DONE, _BROKEN = 97, 98, 99
+"""The exit codes of a fork that the code under test has not ended."""
+
+
+class Ended(NamedTuple):
+    """The answer to a request that has ended the fork, such as `SIGSEGV` or `exit code 1`."""
+
+    cause: str
+
+    @property
+    def is_late(self) -> bool:
+        """Whether the request has exceeded its time limit."""
+        return self.cause == signal.SIGALRM.name
+
+
+class OtherVersion:
+    """The parent's end of the connection. One request at a time may wait for its answer."""
+
+    def __init__(
+        self, command: Sequence[str], variables: Mapping[str, str], **options: Any
+    ) -> None:
+        """Start the child. `answer` first returns its greeting, once it has imported the code."""
+        pipe = subprocess.PIPE
+        self._child = subprocess.Popen(
+            command, stdin=pipe, stdout=pipe, env=variables, bufsize=0, **options
+        )
+        assert self._child.stdin is not None, "it is a pipe"
+        assert self._child.stdout is not None, "it is a pipe"
+        self._requests, self._replies = self._child.stdin.fileno(), self._child.stdout.fileno()
+        self._limit_s = float(START_S)
+        self.pid = self._child.pid
+
+    def ask(self, request: Any, limit_s: float, *, is_last: bool = False) -> None:
+        """Send built-in data. With `is_last`, the next request gets a new fork."""
+        self._limit_s = limit_s
+        with contextlib.suppress(BrokenPipeError):  # `answer` reports it
+            _send(self._requests, (request, limit_s, is_last))
+
+    def answer(self) -> Any:
+        """Return the answer or `Ended`. Raise FarmError if the child cannot go on."""
+        # Counting short waits ignores the time for which this process is paused.
+        waits = range(int(self._limit_s) + GRACE_S)
+        is_ready = any(select.select([self._replies], [], [], 1)[0] for _ in waits)
+        message = _receive(self._replies) if is_ready else None
+        if message is None:
+            raise MissingError("its process has stopped answering")
+        kind, content = message
+        if kind == _REFUSAL:
+            raise (MissingError if content[1] == MissingError.exit_code else FarmError)(content[0])
+        return Ended(content) if kind == _END else content
+
+    def close(self) -> None:
+        """End the child."""
+        self._child.kill()
+        for pipe in (self._child.stdin, self._child.stdout):
+            pipe.close() if pipe else None
+        self._child.wait()
+
+
+def variables_for(python: str, inherited: Mapping[str, str]) -> dict[str, str]:
+    """Return the environment for a child. It keeps the hash seed, so that sets have one order."""
+    is_same = python == sys.executable
+    return {key: it for key, it in inherited.items() if is_same or key != "PYTHONPATH"}
+
+
+def serve(
+    load: Callable[[], Any],
+    answer: Callable[[Any], Any],
+    after_fork: Callable[[], object] = int,
+) -> None:
+    """Send the result of `load` as the greeting, and answer requests until their pipe is closed."""
+    # The code under test must neither read the requests nor print between the answers.
+    requests, replies = os.dup(0), os.dup(1)
+    os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
+    os.dup2(2, 1)
+    try:
+        _send(replies, (_REPLY, load()))
+    except FarmError as error:
+        _send(replies, (_REFUSAL, (str(error), error.exit_code)))
+        return
+    while True:
+        if (pid := os.fork()) == 0:
+            try:
+                after_fork()
+                os._exit(_answer_all(requests, replies, answer))
+            except BrokenPipeError:
+                os._exit(_CLOSED)
+            except BaseException:  # a fork must never return into this loop
+                traceback.print_exc()
+                os._exit(_BROKEN)
+        code = os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1])
+        if code in (_CLOSED, _BROKEN):
+            return
+        if code != _DONE:
+            _send(replies, (_END, signal.Signals(-code).name if code < 0 else f"exit code {code}"))
+
+
+def _answer_all(requests: int, replies: int, answer: Callable[[Any], Any]) -> int:
+    signal.signal(signal.SIGALRM, signal.SIG_DFL)  # this also ends a hang in native code
+    pid = os.getpid()
+    while message := _receive(requests):
+        request, limit_s, is_last = message
+        signal.setitimer(signal.ITIMER_REAL, limit_s)
+        try:
+            reply = _REPLY, answer(request)
+        except FarmError as error:
+            reply = _REFUSAL, (str(error), error.exit_code)
+        signal.setitimer(signal.ITIMER_REAL, 0)
+        if os.getpid() != pid:  # the code under test has forked
+            break
+        _send(replies, reply)
+        if is_last:
+            return _DONE
+    return _CLOSED
+
+
+def _send(fd: int, message: Any) -> None:
+    data = marshal.dumps(message)
+    rest = memoryview(len(data).to_bytes(8) + data)
+    while rest:
+        rest = rest[os.write(fd, rest) :]
+
+
+def _receive(fd: int) -> Any:
+    """Return the next message, or None if the pipe was closed."""
+    data = _read(fd, int.from_bytes(_read(fd, 8)))
+    return marshal.loads(data) if data else None
+
+
+def _read(fd: int, size: int) -> bytes:
+    parts = bytearray()
+    while len(parts) < size:
+        if not (part := os.read(fd, size - len(parts))):
+            return b""
+        parts += part
+    return bytes(parts)
