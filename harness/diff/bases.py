@@ -8,6 +8,7 @@ import importlib.metadata
 import os
 import pathlib
 import re
+import shutil
 import sys
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
@@ -39,11 +40,21 @@ class Base(NamedTuple):
         """The folder into which a release is installed."""
         return _site_packages(self.python)
 
-    def modules(self) -> list[str]:
-        """Return the public top-level packages and modules of a release."""
+    def _installed(self) -> list[pathlib.PurePath]:
         name, path = self.name.partition("==")[0], [str(self.site_packages)]
         found = importlib.metadata.distributions(name=name, path=path)
-        code = [it for one in found for it in one.files or () if it.suffix == ".py"]
+        return [it for one in found for it in one.files or () if it.parts[0] != ".."]
+
+    def alone(self, folder: pathlib.Path) -> pathlib.Path:
+        """Copy the files of a release without its dependencies, and return their new folder."""
+        for file in (it for it in self._installed() if (self.site_packages / it).is_file()):
+            (folder / file).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy2(self.site_packages / file, folder / file)
+        return folder
+
+    def modules(self) -> list[str]:
+        """Return the public top-level packages and modules of a release."""
+        code = [it for it in self._installed() if it.suffix == ".py"]
         packages = {it.parent.parts for it in code if it.name == "__init__.py"}
         tops = {it for it in packages if it[:-1] not in packages}
         tops |= {(it.stem,) for it in code if len(it.parts) == 1}
@@ -116,27 +127,30 @@ class Pair:
         return found
 
     def side(self, scratch: pathlib.Path) -> Side:
-        """Return the means to run the base. A commit shares the working tree's dependencies."""
+        """Return the means to run the base with the new version's dependencies.
+
+        Other versions of those, or an optional one that is absent, would cause differences, too.
+        """
         spec = dataclasses.replace(self.job.spec(scratch), builds=(), comparison="")
         spec.write(scratch / "base-spec.json")
-        side = Side(self.base.python, str(scratch / "base-spec.json"), is_base=True)
+        side = Side(str(self.job.environment.python), str(scratch / "base-spec.json"), is_base=True)
         if (checkout := self.base.checkout) is None:
-            return side._replace(first=[str(self.base.site_packages)])
+            release = self.base.alone(scratch / "release")
+            return side._replace(first=[str(release)], last=[str(self.base.site_packages)])
         tops = {it.partition(".")[0] for it in self.job.selected.subject.instrument}
         roots = [_root_of(it, tops) for it in self.locations.values()]
         start = checkout.counterpart(pathlib.Path.cwd())
         first = [*dict.fromkeys((*map(str, roots), *checkout.import_path(())))]
         return side._replace(first=first, start=str(start) if start and start.is_dir() else "")
 
-    def built(self, side: Side, home: Home) -> Side:
-        """Return the side of a commit in an environment of its own, or raise MissingError."""
-        checkout = self.base.checkout
-        assert checkout is not None, "a release has its own environment from the start"
-        source = checkout.counterpart(project_root()) or checkout.folder
-        python = str(
-            checkouts.prepare(home.envs, self.job.selected, source, checkout.commit).python
-        )
-        return side._replace(python=python, first=())
+    def apart(self, side: Side, home: Home) -> Side:
+        """Return the base's side with its own dependencies. Raise MissingError if that fails."""
+        python = self.base.python
+        if (checkout := self.base.checkout) is not None:
+            source = checkout.counterpart(project_root()) or checkout.folder
+            built = checkouts.prepare(home.envs, self.job.selected, source, checkout.commit)
+            python = str(built.python)
+        return side._replace(python=python, first=(), last=())
 
 
 def changed_files(base: Base) -> dict[pathlib.Path, bytes]:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import collections
 import re
+import unicodedata
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
@@ -27,6 +28,8 @@ class Group(NamedTuple):
     """The programs, with the ordinary and the small ones first."""
     shared: Sequence[Hunk]
     """The hunks that all of them execute."""
+    repeats: int = 0
+    """The number of earlier groups with this direction that end with the same callable."""
 
     @property
     def is_intended(self) -> bool:
@@ -39,7 +42,8 @@ class Group(NamedTuple):
         first = self.members[0]
         is_minor = bool(first.doubt), self.message == COSMETIC
         rank = DIRECTIONS.index(self.direction)
-        return self.is_intended, not first.crash, *is_minor, rank, len(program_of(first).steps)
+        steps = len(program_of(first).steps)
+        return self.is_intended, not first.crash, *is_minor, self.repeats, rank, steps
 
 
 def program_of(finding: Finding) -> Program:
@@ -72,7 +76,14 @@ def groups_of(
             shared = sorted(set.intersection(*executed), key=lambda it: it.digest)
             blamed = cause if isinstance(cause, Hunk) else None
             groups.append(Group(*kind, blamed, sorted(members, key=alike.index), shared))
-    return sorted(groups, key=lambda it: it.order)
+    # One change can cause many groups of one callable, which must not push the others down.
+    counts: collections.Counter[object] = collections.Counter()
+    ranked = []
+    for group in sorted(groups, key=lambda it: it.order):
+        key = group.order[:-1], program_of(group.members[0]).steps[-1].name
+        ranked.append(group._replace(repeats=counts[key]))
+        counts[key] += 1
+    return sorted(ranked, key=lambda it: it.order)
 
 
 def _size(finding: Finding) -> tuple[int, str]:
@@ -124,5 +135,6 @@ def _features(finding: Finding) -> set[tuple[int, object]]:
         (4, finding.message),
         *((3, it) for it in finding.points),
         (2, program.steps[-1].name),
-        *((1, it) for it in _SPECIAL.findall(texts)),
+        *((1, it) for it in _SPECIAL.findall(texts) if it.isascii()),
+        *((1, unicodedata.category(it)) for it in texts if not it.isascii()),
     }

@@ -119,13 +119,13 @@ class Diff:
             yield Compared(job, base, new)
 
     def _runnable(self, pair: Pair, folder: pathlib.Path, *, needs_build: bool) -> Side:
-        """Return the base's side. A commit gets its own environment if it does not run in ours."""
+        """Return the base's side. It gets its own dependencies if it does not run with ours."""
         side = pair.side(folder)
         problem = "its compiled modules differ" if needs_build else _problem(side, folder)
-        if problem and self.base.checkout is not None:
-            self.warn(f"installing {self.base.name} in an environment of its own: {problem}")
+        if problem:
+            self.warn(f"running {self.base.name} with its own dependencies: {problem}")
             try:
-                side = pair.built(side, self.home)
+                side = pair.apart(side, self.home)
                 problem = _problem(side, folder)
             except MissingError as error:
                 problem = str(error)

@@ -27,7 +27,8 @@ class Side(NamedTuple):
     spec: str
     """The path of its job's specification."""
     first: Sequence[str] = ()
-    """The folders that come before all others in `sys.path`."""
+    last: Sequence[str] = ()
+    """The folders that come before and after all others in `sys.path`."""
     start: str = ""
     """Its working directory, if that is not the command's."""
     is_base: bool = False

@@ -3,7 +3,11 @@
 from __future__ import annotations
 
 import collections
+import functools
 import inspect
+import os
+import sys
+import types
 from collections.abc import Callable
 from typing import Any, Final
 
@@ -26,6 +30,20 @@ class Nearness:
         self.on_traced: Callable[[Entry, Trace], object] = lambda *_: None
         search.listeners.append(self._weigh)
 
+    @functools.cached_property
+    def _caches(self) -> list[Any]:
+        """The functions near changed code that `functools` caches."""
+        cached = type(functools.cache(int))
+        spaces = [vars(it) for it in list(sys.modules.values()) if type(it) is types.ModuleType]
+        files = {file for file, _, _ in self.focus.near}
+        own = [it for it in spaces if os.path.realpath(it.get("__file__") or "") in files]
+        things = [thing for it in own for thing in it.values()]
+        things += [thing for it in things if isinstance(it, type) for thing in vars(it).values()]
+        functions = (
+            it.__func__ if type(it) in (classmethod, staticmethod) else it for it in things
+        )
+        return [it for it in functions if type(it) is cached and self.is_near(it)]
+
     def is_near(self, function: Any) -> bool:
         """Return whether a function or a class's constructor may call changed code."""
         inner = (
@@ -41,6 +59,8 @@ class Nearness:
 
     def trace(self, data: bytes) -> Trace:
         """Execute an input outside the search, and return the changed code that it has run."""
+        for cached in self._caches:  # a hit would skip the changed lines
+            cached.cache_clear()
         trace = self.tracer.trace(lambda: self._search.subject.execute(data))
         self._search.resume()
         return trace

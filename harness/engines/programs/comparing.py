@@ -19,10 +19,11 @@ from fuzzfarm.harness.workers.analysis import observer
 from fuzzfarm.harness.workers.context import WorkerContext
 from fuzzfarm.targets.frontends.pyfunction.programs.program import dumps
 from fuzzfarm.targets.frontends.pyfunction.recording import stored
+from fuzzfarm.targets.support.effort import clock
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 
-MOST_EXPECTED: Final = 1000
-"""The number of calls from edited tests that are compared."""
+EXPECTED_S: Final = 1.0
+"""The effort for the calls of edited tests that learning has had no time for."""
 TRACED_EVERY: Final = 4
 """The number of batches for each program that is traced although it has no new coverage."""
 TALLY_S: Final = 1.0
@@ -79,11 +80,16 @@ class ComparingWorker(ProgramsWorker):
         return [*super()._strategies(seeds), own]
 
     def _learn(self, recording: stored.Recording) -> None:
+        edited, expected = [], self._investigation.expected
+        for call in (it for it in recording.calls if it.origin == stored.EDITED):
+            with contextlib.suppress(LookupError):  # the package has changed since
+                edited.append(dumps(self._session.knowledge.canonical(call.program)))
+        expected.update(edited)
         super()._learn(recording)
-        for call in [it for it in recording.calls if it.origin == stored.EDITED][:MOST_EXPECTED]:
-            with contextlib.suppress(LookupError), self._session.interruptions.hurried():
-                data = dumps(self._session.knowledge.canonical(call.program))
-                self._investigation.trace(data, is_expected=True)
+        until_s = clock.now_s() + EXPECTED_S
+        for data in (it for it in edited if it in expected and clock.now_s() < until_s):
+            with self._session.interruptions.hurried():
+                self._search.measure(data)
 
     def _after_batch(self) -> None:
         self._batches += 1

@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import collections
+import math
 from collections.abc import Callable, Mapping
 from typing import Final, NamedTuple
 
 from fuzzfarm.targets.frontends.pyfunction.oracles.other_version import Ended, OtherVersion
 from fuzzfarm.targets.frontends.pyfunction.programs.outcomes import (
     SLOW_FACTOR,
+    SLOW_S,
     STOPPED,
     UNFIT,
     Outcome,
@@ -17,7 +20,7 @@ from fuzzfarm.targets.support.errors import FarmError, MissingError
 BATCH: Final = 64
 LEAST_S, FIRST_S = 0.03, 1.0
 """The CPU time that the base gets for any program, and for its first call of a callable."""
-WAITING_S: Final = 2.0
+WAITING_S: Final = 20.0
 """The wall-clock time for a request, in addition to the limits of its programs."""
 
 
@@ -47,6 +50,15 @@ class Batches:
         self.waiting: list[Executed] = []
         self._sent: list[Executed] = []
         self._called: set[str] = set()
+        self._slow: collections.Counter[str] = collections.Counter()
+
+    def add(self, executed: Executed) -> None:
+        """Queue a program. Of the slow calls of one callable, fewer and fewer are compared."""
+        if executed.outcome.cpu_s > SLOW_S:
+            self._slow[executed.name] += 1
+            if math.isqrt(count := self._slow[executed.name]) ** 2 != count:
+                return
+        self.waiting.append(executed)
 
     def exchange(self, least: int = BATCH) -> None:
         """Take the answer to the previous batch and send the next, once it has `least` programs."""
@@ -59,7 +71,7 @@ class Batches:
         """Wait for the answer to the batch that was sent."""
         if sent := self._sent:
             self._sent = []
-            # A batch in which the base has crashed or slept is lost, unless its programs matter.
+            # A batch in which the base has crashed is lost, unless its programs matter.
             answers = self._answer()
             for index, executed in enumerate(sent):
                 if answers is not None:
@@ -75,7 +87,7 @@ class Batches:
 
     def _ask(self, batch: list[Executed]) -> None:
         programs = [(it.data, self._limit_s(it)) for it in batch]
-        limit_s = WAITING_S + min(sum(it for _, it in programs), 2 * WAITING_S)
+        limit_s = WAITING_S + sum(it for _, it in programs)
         self._base.ask((programs, self._aliases, False), limit_s)
 
     def _limit_s(self, executed: Executed) -> float:

@@ -119,23 +119,27 @@ class Investigation:
         self.batches = Batches(base, self._receive, self.tally.aliases)
         self._shapes: dict[tuple[str, str], set[str]] = collections.defaultdict(set)
         self._written: set[tuple[bytes, bool]] = set()
+        self.expected: set[bytes] = set()
+        """The calls of edited tests that have not been compared yet."""
         self._is_looking = False
         session.queue = self._queue
         nearness.on_traced = lambda _entry, trace: self._add_trace(trace.points)
 
     def _queue(self, executed: Executed) -> None:
         if not self._is_looking:
-            self.batches.waiting.append(executed)
+            is_expected = bool(self.expected) and executed.data in self.expected
+            self.expected.discard(executed.data) if is_expected else None
+            self.batches.add(executed._replace(is_expected=True) if is_expected else executed)
 
-    def _add_trace(self, points: frozenset[int], *, is_expected: bool = False) -> None:
+    def _add_trace(self, points: frozenset[int]) -> None:
         """Attach the changed lines to the program that has just run."""
         waiting, latest = self.batches.waiting, self._session.latest
         if latest is not None and waiting and waiting[-1] is latest:
-            waiting[-1] = latest._replace(points=points, is_expected=is_expected)
+            waiting[-1] = latest._replace(points=points)
 
-    def trace(self, data: bytes, *, is_expected: bool = False) -> None:
+    def trace(self, data: bytes) -> None:
         """Compare a program, and note the changed lines that it runs."""
-        self._add_trace(self._nearness.trace(data).points, is_expected=is_expected)
+        self._add_trace(self._nearness.trace(data).points)
 
     def _receive(self, executed: Executed, before: Outcome) -> None:
         tally, points = self.tally, executed.points or ()

@@ -39,8 +39,8 @@ class Suspects:
         is_elsewhere = not self._points[kind].issuperset(executed.points or ())
         self._points[kind].update(executed.points or ())
         if executed.is_expected:
-            self._tries[(*kind, executed.points)] += 1
-            is_elsewhere = self._tries[(*kind, executed.points)] <= 2
+            self._tries[*key, "expected"] += 1
+            is_elsewhere = self._tries[*key, "expected"] <= 2
         if is_elsewhere:
             self._urgent.append(executed)
         elif self._tries[key[:3]] < MOST_TRIES:

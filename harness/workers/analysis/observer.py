@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import itertools
 import json
 import os
 import pathlib
@@ -16,7 +17,7 @@ import signal
 import sys
 import tempfile
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
 from fuzzfarm.harness.early_start import CODE
@@ -43,6 +44,10 @@ from fuzzfarm.targets.support.errors import FarmError
 
 BASE_DEPTH: Final = 400
 """The recursion limit of the base. A change that needs a few more frames must not be a crash."""
+ASLEEP_S, NATIVE_S = 0.1, 0.5
+"""The time beyond its limit that a program may sleep, and that it may spend in native code."""
+SWALLOWED: Final = 5
+"""The number of interruptions that a program may catch."""
 
 
 class _Overdue(BaseException):
@@ -84,7 +89,8 @@ class _Version:
         self._check, subject = check_and_subject(spec)
         self._settings = FunctionSettings.of_subject(subject)
         folders = subject.described.folders if subject.described else ()
-        sys.path[:] = [*(side.first or folders), *sys.path, *spec.sys_path]
+        first, last = (side.first, (*side.last, *folders)) if side.is_base else (folders, ())
+        sys.path[:] = [*first, *sys.path, *last, *spec.sys_path]
         self._runner = Runner(dataclasses.replace(self._settings, allow=(), only_allow=()), {})
         self._litter: list[Any] = []
 
@@ -105,7 +111,6 @@ class _Version:
     def begin(self) -> None:
         confinement.begin_executing(self._spec, pathlib.Path(self._spec.folder))
         limits.limit_memory(self._check.memory_mib)
-        signal.signal(signal.SIGPROF, _interrupt)
         self._observer = Observer(self._runner, self._settings.own)
 
     def answer(self, request: tuple[Sequence[tuple[bytes, float]], dict[str, str], bool]) -> Any:
@@ -127,22 +132,37 @@ class _Version:
 
     def _outcome(self, program: Program, limit_s: float) -> Outcome:
         error, blocks, began_s = None, confinement.blocks(), time.thread_time()
-        with contextlib.suppress(_Overdue):
-            signal.setitimer(signal.ITIMER_PROF, limit_s, limit_s)
+        with contextlib.suppress(_Overdue), _limited(limit_s):
             try:
-                try:
-                    self._runner.run(Program(program.steps))
-                except BaseException as raised:  # any error is an outcome
-                    error = raised
-                outcome = self._observer.outcome(error, time.thread_time() - began_s)
-            finally:
-                signal.setitimer(signal.ITIMER_PROF, 0)
+                self._runner.run(Program(program.steps))
+            except BaseException as raised:  # any error is an outcome
+                error = raised
+            cpu_s = limit_s if isinstance(error, _Overdue) else time.thread_time() - began_s
+            outcome = self._observer.outcome(error, cpu_s)
             return outcome if confinement.blocks() == blocks else Outcome(UNFIT)
         return Outcome(UNFIT)
 
 
-def _interrupt(_number: int, _frame: object) -> None:
-    raise _Overdue
+@contextlib.contextmanager
+def _limited(limit_s: float) -> Iterator[None]:
+    """Interrupt a block that computes or sleeps for too long. End the process if it goes on."""
+    strikes = itertools.count()
+
+    def interrupt(_number: int, _frame: object) -> None:
+        if next(strikes) > SWALLOWED:
+            signal.raise_signal(signal.SIGVTALRM)
+        raise _Overdue
+
+    for number in (signal.SIGPROF, signal.SIGALRM):
+        signal.signal(number, interrupt)
+    try:
+        signal.setitimer(signal.ITIMER_VIRTUAL, limit_s + NATIVE_S)
+        signal.setitimer(signal.ITIMER_REAL, 3 * limit_s + ASLEEP_S, ASLEEP_S)
+        signal.setitimer(signal.ITIMER_PROF, limit_s, ASLEEP_S)
+        yield
+    finally:
+        for timer in (signal.ITIMER_PROF, signal.ITIMER_REAL, signal.ITIMER_VIRTUAL):
+            signal.setitimer(timer, 0)
 
 
 def main(arguments: list[str]) -> int:

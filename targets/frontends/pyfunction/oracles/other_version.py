@@ -34,7 +34,7 @@ class Ended(NamedTuple):
     @property
     def is_late(self) -> bool:
         """Whether the request has exceeded its time limit."""
-        return self.cause == signal.SIGALRM.name
+        return self.cause in (signal.SIGALRM.name, signal.SIGVTALRM.name)
 
 
 class OtherVersion:

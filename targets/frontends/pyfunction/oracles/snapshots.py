@@ -56,6 +56,8 @@ class _Copier:
 
     def copy(self, value: Any, depth: int) -> Any:
         self._left -= 1
+        if (kind := type(value)) is str or kind is int or value is None:  # most parts are these
+            return self._text(value) if kind is str else value
         if not depth or self._left < 0 or id(value) in self._inside:
             return ...
         if isinstance(value, enum.Enum):
@@ -64,8 +66,8 @@ class _Copier:
             return self._text(value if type(value) is str else "".join(str.__iter__(value)))
         if isinstance(value, bytes | bytearray | memoryview):
             return bytes(value)
-        if value is None or isinstance(value, int | float):
-            return None if value is None else self._number(value)
+        if isinstance(value, int | float):
+            return self._number(value)
         self._inside.add(id(value))
         try:
             return self._composite(value, depth - 1)
@@ -176,11 +178,10 @@ def _attributes(value: Any) -> list[str]:
     if dataclasses.is_dataclass(value):
         names = [field.name for field in dataclasses.fields(value) if field.compare]
     else:
-        slots = [name for base in type(value).__mro__ for name in _slots(base)]
-        names = [*getattr(value, "__dict__", ()), *slots]
+        names = [*getattr(value, "__dict__", ()), *_slots(type(value))]
     return [name for name in names if not name.startswith("_")]
 
 
-def _slots(kind: type) -> tuple[str, ...]:
-    slots = vars(kind).get("__slots__", ())
-    return (slots,) if isinstance(slots, str) else tuple(slots)
+def _slots(kind: type) -> list[str]:
+    declared = (vars(base).get("__slots__", ()) for base in kind.__mro__)
+    return [name for it in declared for name in ((it,) if isinstance(it, str) else it)]
