@@ -8,25 +8,17 @@ that cannot be tested is skipped, as with `git bisect skip`, and its neighbours 
 from __future__ import annotations
 
 import dataclasses
-import enum
 import itertools
 from collections.abc import Sequence
 from typing import Literal
+
+from fuzzfarm.harness.revisions.attempts import Verdict
 
 PATIENCE = 8
 """The number of skipped versions beyond a bad one after which the search gives up on that side."""
 Side = Literal[-1, 1]
 OLDER: Side = -1
 NEWER: Side = 1
-
-
-class Verdict(enum.StrEnum):
-    """The result of trying a version: the bug is absent, present, or the version is untestable."""
-
-    GOOD = "good"
-    BAD = "bad"
-    SKIP = "skip"
-
 
 Try = tuple[int, Verdict]
 """A version's position and its verdict."""

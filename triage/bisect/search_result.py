@@ -7,7 +7,8 @@ from collections.abc import Callable, Iterator
 from typing import Any
 
 from fuzzfarm.harness.crashes.crash import Bisection
-from fuzzfarm.triage.bisect.search import Edge, Verdict
+from fuzzfarm.harness.revisions.attempts import Verdict
+from fuzzfarm.triage.bisect.search import Edge
 from fuzzfarm.triage.bisect.search_steps import Course
 
 LISTED = 6

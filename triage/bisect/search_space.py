@@ -18,6 +18,8 @@ from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import checkouts, environments
 from fuzzfarm.harness.jobs.environments import INSTALL_TIMEOUT_S
 from fuzzfarm.harness.jobs.interpreter import Environment
+from fuzzfarm.harness.revisions import project_revisions
+from fuzzfarm.harness.revisions.attempts import Attempt, OutOfTime, Verdict, attempt
 from fuzzfarm.targets.discovery import requirements, server_subjects
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.discovery.selection import Selected, select
@@ -25,13 +27,10 @@ from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.project_folders import up_to_root
 from fuzzfarm.targets.support.user_code import project_root
 from fuzzfarm.targets.toolkit.binaries.builds import MissingToolError
-from fuzzfarm.triage.bisect import project_revisions
-from fuzzfarm.triage.bisect.attempts import Attempt, attempt
 from fuzzfarm.triage.bisect.releases import released
 from fuzzfarm.triage.bisect.revisions import Export, Revisions
-from fuzzfarm.triage.bisect.search import Verdict
 from fuzzfarm.triage.bisect.search_result import shortened
-from fuzzfarm.triage.bisect.search_steps import Course, OutOfTime, follow
+from fuzzfarm.triage.bisect.search_steps import Course, follow
 from fuzzfarm.triage.bisect.version_cache import VersionCache, open_cache
 
 SHORT = 12

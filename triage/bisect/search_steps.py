@@ -5,12 +5,8 @@ from __future__ import annotations
 import dataclasses
 from collections.abc import Callable, Mapping
 
-from fuzzfarm.triage.bisect.attempts import Attempt
-from fuzzfarm.triage.bisect.search import NEWER, OLDER, Edge, Search, Try, Verdict, hunt
-
-
-class OutOfTime(Exception):
-    """The time limit expired before a version could be tested."""
+from fuzzfarm.harness.revisions.attempts import Attempt, OutOfTime, Verdict
+from fuzzfarm.triage.bisect.search import NEWER, OLDER, Edge, Search, Try, hunt
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

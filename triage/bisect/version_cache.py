@@ -12,8 +12,7 @@ from typing import Any
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.store import place
 from fuzzfarm.harness.home import Home, write_atomic
-from fuzzfarm.triage.bisect.attempts import Attempt
-from fuzzfarm.triage.bisect.search import Verdict
+from fuzzfarm.harness.revisions.attempts import Attempt, Verdict
 
 FORMAT = 1
 SKIP_HOLDS_S = 3600.0

@@ -16,9 +16,9 @@ from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.durations import SECONDS
 from fuzzfarm.harness.home import default_root, open_home
+from fuzzfarm.harness.revisions.attempts import Verdict
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.triage.bisect.search import Verdict
 from fuzzfarm.triage.bisect.search_result import Answer
 from fuzzfarm.triage.bisect.search_space import Ground, Source, of_crash
 from fuzzfarm.triage.bisect.search_steps import Course

@@ -4,10 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from fuzzfarm.triage.bisect.attempts import Attempt, tries_of
-from fuzzfarm.triage.bisect.search import Verdict
+from fuzzfarm.harness.revisions.attempts import Attempt, OutOfTime, Verdict, tries_of
 from fuzzfarm.triage.bisect.search_result import Answer
-from fuzzfarm.triage.bisect.search_steps import Course, OutOfTime, follow
+from fuzzfarm.triage.bisect.search_steps import Course, follow
 
 NAMES = tuple(f"1.{number}" for number in range(12))
 

@@ -8,7 +8,8 @@ import math
 from hypothesis import given
 from hypothesis import strategies as st
 
-from fuzzfarm.triage.bisect.search import NEWER, OLDER, Edge, Search, Side, Try, Verdict, hunt
+from fuzzfarm.harness.revisions.attempts import Verdict
+from fuzzfarm.triage.bisect.search import NEWER, OLDER, Edge, Search, Side, Try, hunt
 
 SIDES: tuple[Side, Side] = (OLDER, NEWER)
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import enum
 import math
 import pathlib
 
@@ -18,7 +19,6 @@ from fuzzfarm.harness.jobs.replay_cases import replaying
 from fuzzfarm.targets.discovery.selection import Selected
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.secrets.masking import mask
-from fuzzfarm.triage.bisect.search import Verdict
 
 CONTROLS = 3
 """The number of seeds that are run to distinguish a version with another bug from a version that is
@@ -27,6 +27,18 @@ incompatible with the target.
 MAX_TRIES = 10
 MISSED = 0.01
 """The acceptable probability of missing a flaky crash in a version that has it."""
+
+
+class Verdict(enum.StrEnum):
+    """The result of trying a version: the bug is absent, present, or the version is untestable."""
+
+    GOOD = "good"
+    BAD = "bad"
+    SKIP = "skip"
+
+
+class OutOfTime(Exception):
+    """The time limit expired before a version could be tested."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -18,6 +18,7 @@ from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.engines.registry import engine_of
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.interpreter import Environment
+from fuzzfarm.harness.revisions.attempts import Attempt, OutOfTime, Verdict, attempt
 from fuzzfarm.targets.discovery import server_subjects
 from fuzzfarm.targets.discovery.patterns import parse
 from fuzzfarm.targets.discovery.registry import Registry
@@ -30,9 +31,6 @@ from fuzzfarm.targets.support.user_code import ROOT_MARKERS, project_root, split
 from fuzzfarm.targets.toolkit import front_ends, input_sequences
 from fuzzfarm.targets.toolkit.binaries import builds, elf
 from fuzzfarm.targets.toolkit.front_ends import CommonSettings
-from fuzzfarm.triage.bisect.attempts import Attempt, attempt
-from fuzzfarm.triage.bisect.search import Verdict
-from fuzzfarm.triage.bisect.search_steps import OutOfTime
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
