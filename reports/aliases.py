@@ -146,5 +146,6 @@ def _finished(ended: RunFinished, renamed: dict[str, str]) -> RunFinished:
         known_crashes=known,
         flaky_crashes=current(ended.flaky_crashes, new, known),
         regressed_crashes=current(ended.regressed_crashes, new),
+        old_crashes=current(ended.old_crashes, new),
         fixed_crashes=current(ended.fixed_crashes, new, known),
     )

@@ -15,7 +15,7 @@ from fuzzfarm.harness.events.events import (
     RunStarted,
 )
 from fuzzfarm.harness.output import outlook
-from fuzzfarm.harness.output.summary import counted, more_members
+from fuzzfarm.harness.output.summary import OLD, counted, more_members
 from fuzzfarm.harness.planning.options import ENDLESS_S
 from fuzzfarm.reports.fold import Job, Run
 from fuzzfarm.triage.markup import code, group_items, inline
@@ -178,15 +178,18 @@ def _crashes(
     former: dict[str, list[str]] = {}
     for old, new in run.renamed.items():
         former.setdefault(new, []).append(old)
-    for group in sorted(groups, key=lambda it: not any(run.crashes[c].new for c in it.crashes)):
+    urgent = {crash for crash, found in run.crashes.items() if _age(found, run) == "new"}
+    for group in sorted(groups, key=lambda it: urgent.isdisjoint(it.crashes)):
         first, *others = (run.crashes[crash] for crash in group.crashes)
         yield from _crash(first, stored.get(first.crash), run, home_option, former)
         if others:
-            yield f"  - {more_members([_age(found) for found in others], _age(first))}"
+            yield f"  - {more_members([_age(it, run) for it in others], _age(first, run))}"
             yield from (f"  {item}" for item in group_items(group))
 
 
-def _age(found: CrashFound) -> str:
+def _age(found: CrashFound, run: Run) -> str:
+    if run.finished is not None and found.crash in run.finished.old_crashes:
+        return OLD
     return "new" if found.new else "known"
 
 
@@ -201,7 +204,7 @@ def _crash(
     tried = f" ({inline(found.reproduced)})" if found.reproduced else ""
     yield f"- **{inline(found.title)}**  "
     yield (
-        f"  {code(found.crash)}, {_age(found)}, {inline(found.state)}{tried}, "
+        f"  {code(found.crash)}, {_age(found, run)}, {inline(found.state)}{tried}, "
         f"{inline(found.kind)}, {found.size_bytes} bytes, "
         f"in {', '.join(map(code, jobs.get(found.crash, []))) or '–'}  "
     )

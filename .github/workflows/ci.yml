@@ -83,4 +83,6 @@ jobs:
         run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - uses: ./
         with:
-          select: --executions 200 # per check; kept low because a harness change runs every check
+          # The executions are per check, and few because a harness change runs every check.
+          # The base cannot be compared, because the fuzzfarm of the change would run it.
+          select: --executions 200 --fail-on-old

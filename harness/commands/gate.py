@@ -8,6 +8,7 @@ import os
 import pathlib
 import shlex
 import sys
+import time
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
@@ -19,7 +20,7 @@ from fuzzfarm.harness.commands.interrupted import summarized
 from fuzzfarm.harness.commands.output import sinks
 from fuzzfarm.harness.commands.sandbox_option import no_sandbox
 from fuzzfarm.harness.durations import MINUTES, Typed
-from fuzzfarm.harness.gate import base_commit
+from fuzzfarm.harness.gate import base_commit, old_crashes
 from fuzzfarm.harness.gate.affected import Choice, choose, name_of
 from fuzzfarm.harness.gate.changes import Changes, changes
 from fuzzfarm.harness.gate.state import working_home
@@ -52,6 +53,7 @@ BASE = (
     "Find the changed files by comparing with the commit REV (default: the target branch of the "
     "pull request, or else origin/HEAD, or else HEAD~1)."
 )
+OLD = "Exit with code 1 even for a crash that the base has too, and never run crashes on the base."
 LIMIT = "Give up and exit with code 3 after this many minutes (default: 60)."
 HOME = (
     "Read the corpus and the known crashes from the state directory DIR (default: $FUZZ_HOME, or "
@@ -70,6 +72,7 @@ class _Arguments:
     selections: tuple[str, ...]
     arguments: tuple[str, ...]
     base: str | None
+    fail_on_old: bool
     executions: int
     minutes: float | None
     parallel: int | None
@@ -88,6 +91,7 @@ def _sinks(as_json: bool, junit: pathlib.Path | None) -> list[Callable[[], Sink]
 )
 @libfuzzer_flags.arguments_option
 @click.option("--base", metavar="REV", help=BASE)
+@click.option("--fail-on-old", is_flag=True, help=OLD)
 @click.option(
     "--executions", type=int, metavar="N", default=EXECUTIONS, show_default=True, help=COUNT
 )
@@ -109,8 +113,9 @@ def command(**given: Any) -> int:
     Each SELECTION is TARGET[:CHECK][@SUBJECT[==VERSION]], a path or a function, as for `fuzz run`.
     The default is all targets, harnesses, functions and Hypothesis tests of the project.
 
-    Exits with code 1 only for a new or regressed crash that reproduces in clean processes. Exits
-    with code 3 if something that ran on the base, or that has regression inputs, no longer runs.
+    Exits with code 1 only for a new or regressed crash that reproduces in clean processes, and
+    that the base does not have. Exits with code 3 if something that ran on the base, or that has
+    regression inputs, no longer runs.
     """
     arguments = _Arguments(**given)
     limit_s = _limit_s(arguments)
@@ -130,6 +135,7 @@ def command(**given: Any) -> int:
             jobs = [job for job in jobs if _is_own(job)]
         jobs = with_recordings(jobs, lambda line: click.echo(line, err=True))
         choices = choose([job.selected for job in jobs], registry.found.values(), change)
+        base = old_crashes.Base(store, change, time.monotonic() + limit_s)
         options = Options(
             run="gate",
             selections=texts,
@@ -143,6 +149,7 @@ def command(**given: Any) -> int:
             resting=_unaffected(jobs, choices),
             optional=frozenset() if arguments.selections else optional(jobs),
             is_required=functools.partial(base_commit.has_broken, change),
+            compare_with_base=None if arguments.fail_on_old else base.compare,
         )
         plan = with_project(Plan(store, jobs, options), registry, is_whole=not named)
         plan = _strict(plan, base_commit.dropped(change, named, has_unusable=bool(unusable)))

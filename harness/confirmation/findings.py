@@ -39,6 +39,8 @@ IMPROVEMENTS = 3
 """The number of slightly smaller inputs of a crash that are replayed in one run."""
 OTHERS = 20
 """The number of further inputs that are replayed while replays show a different fingerprint."""
+EXAMPLES = 8
+"""The number of inputs of one fingerprint that are remembered without having been replayed."""
 
 _LOCATION = re.compile(r" in \S+?(?=: |$)")
 TRIED_OUT = "-"
@@ -63,6 +65,8 @@ class _Known:
     stack frames.
     """
     others: int = 0
+    inputs: set[bytes] = dataclasses.field(default_factory=set)
+    """The inputs that have failed in this way."""
 
 
 class Findings:
@@ -116,6 +120,8 @@ class Findings:
             self._trust(job, fingerprint, failure)
         size = doubts.size(data)
         known, is_sample = self._known.get(key), self._variety.admits(key, failure, data)
+        if known is not None and len(known.inputs) < EXAMPLES:
+            known.inputs.add(data)
         if known is None:
             self._known[key] = _Known(size)
         elif is_sample:
@@ -255,6 +261,10 @@ class Findings:
         name = job.selected.name
         return {known.crash for (of, _), known in self._known.items() if of == name and known.crash}
 
+    def inputs_of(self, crash: str) -> set[bytes]:
+        """Return the inputs that have shown a crash in this run."""
+        return {data for it in self._known.values() if it.crash == crash for data in it.inputs}
+
     def only_of(self, jobs: Collection[str]) -> set[str]:
         """Return the crashes that only the jobs with these names found."""
         mine = {known.crash for (of, _), known in self._known.items() if of in jobs}
@@ -357,6 +367,7 @@ class Findings:
         for warning in corpus_secrets.warnings(crash, self._home.crash(crash.id)):
             self._notice(warning)
         accepted = decided.acceptance(crash)
+        known.inputs.add(suspect.data)
         known.unrecorded = max(known.unrecorded - 1, 0)
         known.crash, known.settled = crash.id, verdict.failed > 0
         known.differs = verdict.failed > 0 and not verdict.same and not suspect.regression

@@ -450,6 +450,8 @@ class RunFinished(NamedTuple):
     """The stored crashes whose inputs pass on the code that this run tested."""
     possible_crashes: tuple[str, ...] = ()
     """The crashes that are only possible bugs of a package, and fail the run only on request."""
+    old_crashes: tuple[str, ...] = ()
+    """The known crashes that would have failed a gate, if its base did not have them too."""
 
     @property
     def urgent_crashes(self) -> tuple[str, ...]:

@@ -8,10 +8,10 @@ import os
 import pathlib
 import subprocess
 import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from typing import Final, NamedTuple
 
-from fuzzfarm.harness import early_start
+from fuzzfarm.harness.gate import base_checkout
 from fuzzfarm.harness.gate.affected import name_of
 from fuzzfarm.harness.gate.changes import Changes
 from fuzzfarm.harness.gate.file_kinds import Kind, kind_of
@@ -23,9 +23,7 @@ from fuzzfarm.targets.discovery.own_code import short_form
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.discovery.selection import Selected, select
 from fuzzfarm.targets.support import git, renames
-from fuzzfarm.targets.support.checkouts import import_path
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.support.temporary_folders import temporary_folder
 from fuzzfarm.targets.support.user_code import portable, project_root
 
 LIMIT_S: Final = 300.0
@@ -78,7 +76,7 @@ def dropped(change: Changes, given: Sequence[str], *, has_unusable: bool) -> lis
     """
     if not change.commit or not (has_unusable or _may_remove_targets(change)):
         return []
-    with _checkout(change) as folder:
+    with base_checkout.checked_out(change) as folder:
         printed = _run(change, folder, _LIST, *given)
     try:
         before = [Part(*it) for it in json.loads(printed.rstrip().rpartition("\n")[2])]
@@ -131,7 +129,7 @@ def has_broken(change: Changes, job: Job, refusal: str) -> bool:
         return change.root / source in change.files
     if any(word in refusal.lower().replace(",", " ").split() for word in _removed_words(change)):
         return "not installed" in refusal
-    with _checkout(change) as folder:
+    with base_checkout.checked_out(change) as folder:
         options = ("--executions", "1", "--jobs", "1", "--home", str(folder.with_name("home")))
         return '"JobReady"' in _run(change, folder, _RUN, "run", job.name, "--json", *options)
 
@@ -147,28 +145,13 @@ def _removed_words(change: Changes) -> set[str]:
     return {it for name in names for it in (name, name.removeprefix("py")) if len(it) > 2}
 
 
-@contextlib.contextmanager
-def _checkout(change: Changes) -> Iterator[pathlib.Path]:
-    """Yield a temporary copy of the base. The repository and its index stay as they are."""
-    with temporary_folder("fuzzfarm-base-") as scratch:
-        folder, index = scratch / change.root.name, {"GIT_INDEX_FILE": str(scratch / ".index")}
-        (folder / ".git").mkdir(parents=True)  # it marks the root of a project
-        with contextlib.suppress(git.GitError):
-            git.output(change.root, "read-tree", change.commit, variables=index)
-            git.output(change.root, "checkout-index", "-a", f"--prefix={folder}/", variables=index)
-        yield folder
-
-
 def _run(change: Changes, folder: pathlib.Path, code: str, *arguments: str) -> str:
     """Run Python code in the base's copy of the working directory, and return its output."""
-    variables = early_start.variables(sys.executable)
-    project = folder / os.path.relpath(project_root(), change.root)
-    variables["PYTHONPATH"] += os.pathsep + import_path(project_root(), project)
     try:
         done = subprocess.run(
             [sys.executable, "-P", "-c", code, *arguments],
             cwd=folder / os.path.relpath(pathlib.Path.cwd(), change.root),
-            env=variables,
+            env=base_checkout.variables(change, folder),
             stdin=subprocess.DEVNULL,
             capture_output=True,
             timeout=LIMIT_S,

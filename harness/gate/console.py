@@ -87,6 +87,7 @@ def _verdict(run: RunFinished) -> str:
     only = f" ({possible} only possible)" if possible else ""
     counts = f"{counted(new, 'new crash', 'es')}{only}, {len(run.known_crashes)} known"
     counts += f", {regressed} of them regressed" if regressed else ""
+    counts += f", {len(run.old_crashes)} of them old" if run.old_crashes else ""
     if run.exit_code == 1:
         return f"failed: {counts}"
     if run.exit_code == 0:

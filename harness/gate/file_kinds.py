@@ -79,6 +79,11 @@ _AT_THE_TOP: Final = re.compile(
 _FOR_CI: Final = frozenset((".github", ".gitlab", ".circleci", ".vscode", ".idea", ".devcontainer"))
 
 
+def is_compiled(file: pathlib.PurePath) -> bool:
+    """Return whether a file is the source or the result of a compiler."""
+    return file.suffix.lower() in _COMPILED
+
+
 def kind_of(file: pathlib.PurePath) -> Kind:
     """Return the kind of a project file, given its path relative to the project root.
 

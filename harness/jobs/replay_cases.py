@@ -142,11 +142,11 @@ def occurrence(job: Job, failure: Failure, data: bytes, run: str, time_s: float)
 
 
 @contextlib.contextmanager
-def replaying(home: Home, job: Job) -> Iterator[Replayer]:
+def replaying(home: Home, job: Job, *, deterministic: bool = False) -> Iterator[Replayer]:
     """Yield a replayer for the job, which works in a temporary folder and is closed on exit."""
     home.runs.mkdir(parents=True, exist_ok=True)
     with temporary_folder("replay-", home.runs) as folder:
-        replayer = replayer_for(job, folder)
+        replayer = replayer_for(job, folder, deterministic=deterministic)
         try:
             yield replayer
         finally:

@@ -5,10 +5,12 @@ from __future__ import annotations
 import pathlib
 import re
 import xml.etree.ElementTree as ET
+from collections.abc import Collection
 from typing import Final
 
 from fuzzfarm.harness.events.events import (
     CrashFound,
+    CrashTold,
     Envelope,
     JobFinished,
     JobNotTested,
@@ -16,6 +18,7 @@ from fuzzfarm.harness.events.events import (
     RunFinished,
     SuiteTestFinished,
 )
+from fuzzfarm.harness.output.summary import OLD
 from fuzzfarm.targets.support.escaping import for_markup
 from fuzzfarm.targets.support.secrets.masking import mask
 
@@ -30,6 +33,10 @@ class Junit:
         self._path = path
         self._jobs: dict[str, list[ET.Element]] = {}
         self._crashes: dict[str, list[CrashFound]] = {}
+        self._tests: dict[str, str] = {}
+        """The Hypothesis test that failed, by crash ID."""
+        self._results: list[tuple[str, ET.Element, SuiteTestFinished | JobFinished]] = []
+        """The cases whose results depend on which crashes turn out to be old."""
 
     def receive(self, envelope: Envelope) -> None:
         """Add an event of the run to the JUnit report, and write the file when the run finishes."""
@@ -39,37 +46,49 @@ class Junit:
                 found.accepted or found.is_optional
             ):
                 self._crashes.setdefault(job, []).append(found)
+            case CrashTold(crash=crash, test=name):
+                self._tests[crash] = name
             case SuiteTestFinished() as test:
-                case = _case(job, test.test, test.active_s)
-                failures = [f"distinct failures: {len(test.failures)}"] if test.failures else []
-                self._add(job, case, failures, test.note, skipped=not test.executions)
+                self._results.append((job, self._add(job, test.test, test.active_s), test))
             case JobFinished() as end if job not in self._jobs:
-                case = _case(job, job, end.active_s)
-                titles = [f"{one.crash}: {one.title}" for one in self._crashes.get(job, ())]
-                self._add(job, case, titles, f"{end.executions} executions", skipped=False)
+                self._results.append((job, self._add(job, job, end.active_s), end))
             case JobRefused(message=message):
-                self._add(job, _case(job, job, 0.0), [], message, skipped=True)
+                _fill(self._add(job, job, 0.0), [], message, skipped=True)
             case JobNotTested() as problem:
-                case = _case(job, "tested its subject", 0.0)
+                case = self._add(job, "tested its subject", 0.0)
                 ET.SubElement(
                     case, "error", type=_safe(problem.reason), message=_safe(problem.text)
                 )
-                self._jobs.setdefault(job, []).append(case)
-            case RunFinished():
+            case RunFinished(old_crashes=old):
+                for result in self._results:
+                    self._settle(*result, old)
                 self._write()
 
-    def _add(
-        self, job: str, case: ET.Element, failures: list[str], note: str, *, skipped: bool
-    ) -> None:
-        if failures:
-            failure = ET.SubElement(case, "failure", type="crash", message=_safe(failures[0]))
-            shown = [f"{one.title}\n{one.replay}" for one in self._crashes.get(job, ())]
-            failure.text = _safe("\n\n".join([*failures, *shown]))
-        elif skipped:
-            ET.SubElement(case, "skipped", message=_safe(note or "did not start in time"))
-        if note:
-            ET.SubElement(case, "system-out").text = _safe(note)
+    def _add(self, job: str, name: str, time_s: float) -> ET.Element:
+        case = _case(job, name, time_s)
         self._jobs.setdefault(job, []).append(case)
+        return case
+
+    def _settle(
+        self, job: str, case: ET.Element, end: SuiteTestFinished | JobFinished, old: Collection[str]
+    ) -> None:
+        """Give a case its result. An old crash is only mentioned in the case's output."""
+        found = self._crashes.get(job, ())
+        failing = [it for it in found if it.crash not in old]
+        excused = {it.crash: it.title for it in found if it.crash in old}
+        if isinstance(end, JobFinished):
+            failures = [f"{it.crash}: {it.title}" for it in failing]
+            note, skipped = f"{end.executions} executions", False
+        else:
+            count = len(end.failures)
+            if failing or not count:  # otherwise each failure of the test is an old crash
+                excused = {it: excused[it] for it in excused if self._tests.get(it) == end.test}
+            is_old = bool(excused) and (not failing or len(excused) >= count)
+            failures = [f"distinct failures: {count}"] if count and not is_old else []
+            note, skipped = end.note, not (end.executions or is_old)
+        shown = [f"{it.title}\n{it.replay}" for it in failing] if failures else []
+        notes = (note, *(f"{crash} is {OLD}: {title}" for crash, title in excused.items()))
+        _fill(case, [*failures, *shown], "\n".join(filter(None, notes)), skipped=skipped)
 
     def _write(self) -> None:
         top = ET.Element("testsuites", name="fuzzfarm")
@@ -87,6 +106,16 @@ class Junit:
         text = for_markup(ET.tostring(top, encoding="unicode"))
         self._path.parent.mkdir(parents=True, exist_ok=True)
         self._path.write_text(f'<?xml version="1.0" encoding="UTF-8"?>\n{text}\n', encoding="utf-8")
+
+
+def _fill(case: ET.Element, failures: list[str], note: str, *, skipped: bool) -> None:
+    if failures:
+        failure = ET.SubElement(case, "failure", type="crash", message=_safe(failures[0]))
+        failure.text = _safe("\n\n".join(failures))
+    elif skipped:
+        ET.SubElement(case, "skipped", message=_safe(note or "did not start in time"))
+    if note:
+        ET.SubElement(case, "system-out").text = _safe(note)
 
 
 def _case(job: str, name: str, time_s: float) -> ET.Element:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import dataclasses
 import re
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from typing import Final
 
 from fuzzfarm.harness.engines.registry import engine_of
@@ -32,6 +32,7 @@ from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.discovery.selection import select
 from fuzzfarm.targets.support.errors import FarmError
 
+OLD: Final = "old (the base has it too)"
 WHOLE: Final = 5
 """The number of groups that are shown with location and input. Further ones get one line each."""
 LISTED: Final = 15
@@ -182,12 +183,13 @@ def shortcomings(record: RunRecord) -> Iterator[str]:
         yield f"{job}: did not test its subject: {problem.text}"
 
 
-def crash_line(found: CrashFound) -> str:
-    """Format a crash as one line, for logs."""
+def crash_line(found: CrashFound, old: Collection[str] = ()) -> str:
+    """Format a crash as one line, for logs. `old` are the crashes that the base has too."""
     if found.kind == PRIVATE:
-        return f"{found.crash} {_state(found)}: {found.title}"
+        return f"{found.crash} {_state(found, old)}: {found.title}"
     size = counted(found.size_bytes, "byte")
-    return f"{found.crash} {_state(found)}, {found.kind}, {size}: {found.title}  {found.replay}"
+    state = _state(found, old)
+    return f"{found.crash} {state}, {found.kind}, {size}: {found.title}  {found.replay}"
 
 
 def counted(count: int, thing: str, ending: str = "s") -> str:
@@ -204,19 +206,21 @@ def slowest(slowest_s: float) -> str:
     return f"{slowest_s * 1000:.0f} ms" if slowest_s else "< 40 ms"
 
 
-def _age(found: CrashFound) -> str:
+def _age(found: CrashFound, old: Collection[str]) -> str:
+    if found.crash in old:
+        return OLD
     age = "new" if found.new else "accepted" if found.accepted else "known"
     return "regressed" if found.regressed else age
 
 
-def _state(found: CrashFound) -> str:
+def _state(found: CrashFound, old: Collection[str]) -> str:
     replays = f" (reproduced {found.reproduced})" if found.reproduced else ""
-    return f"{_age(found)}, {found.state}{replays}"
+    return f"{_age(found, old)}, {found.state}{replays}"
 
 
 def crashes(record: RunRecord, run: RunFinished, *, every_crash: bool = False) -> Iterator[str]:
     """Yield the lines that describe the groups of crashes, or else every crash."""
-    groups = _ranked(record, run)
+    groups, old = _ranked(record, run), run.old_crashes
     possible = (
         [] if every_crash else [it for it in groups if record.found[it.crashes[0]].is_optional]
     )
@@ -228,17 +232,17 @@ def crashes(record: RunRecord, run: RunFinished, *, every_crash: bool = False) -
     for number, group in enumerate(shown):
         first, *others = (record.found[crash] for crash in group.crashes)
         if number < WHOLE and first.crash in record.descriptions:
-            *description, replay = lines(record.descriptions[first.crash], _state(first))
+            *description, replay = lines(record.descriptions[first.crash], _state(first, old))
             yield from description
             yield from [f"  only a possible bug, because {first.doubt}"] if first.doubt else ()
             if others:
-                yield f"  {_others(first, others)}"
+                yield f"  {_others(first, others, old)}"
                 yield from (f"    {line}" for line in evidence_lines(group, BRIEF))
             yield replay
         else:
-            yield crash_line(first)
+            yield crash_line(first, old)
             if others:
-                yield f"  {_others(first, others)}"
+                yield f"  {_others(first, others, old)}"
     if len(shown) < total:
         first = record.found[groups[0].crashes[0]]
         option = first.replay.partition(first.crash)[2]
@@ -277,12 +281,12 @@ def _ranked(record: RunRecord, run: RunFinished) -> list[CrashesGrouped]:
     return sorted(groups, key=order)
 
 
-def _others(first: CrashFound, others: Sequence[CrashFound]) -> str:
+def _others(first: CrashFound, others: Sequence[CrashFound], old: Collection[str]) -> str:
     """Count the other members of a group. If `first` is known, name one that is not."""
-    text = more_members([_age(found) for found in others], _age(first))
-    urgent = [found for found in (first, *others) if found.new or found.regressed]
+    text = more_members([_age(found, old) for found in others], _age(first, old))
+    urgent = [it for it in (first, *others) if (it.new or it.regressed) and it.crash not in old]
     if urgent and urgent[0] is not first:
-        return f"{text}, such as the {_age(urgent[0])} {urgent[0].crash}"
+        return f"{text}, such as the {_age(urgent[0], old)} {urgent[0].crash}"
     return text
 
 
@@ -365,6 +369,7 @@ def _last(run: RunFinished) -> str:
         f"{len(run.known_crashes)} known",
     ]
     parts += [f"{len(run.regressed_crashes)} of them regressed"] if run.regressed_crashes else []
+    parts += [f"{len(run.old_crashes)} of them old"] if run.old_crashes else []
     parts += [f"{len(run.flaky_crashes)} flaky"] if run.flaky_crashes else []
     parts += [f"{len(run.fixed_crashes)} fixed"] if run.fixed_crashes else []
     return f"{', '.join(parts)}; stopped after {run.wall_s:.1f} s because {_reason(run.reason)}"

@@ -6,11 +6,12 @@ import dataclasses
 import os
 import pathlib
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.jobs.plan import Job
+    from fuzzfarm.harness.planning.comparison import Comparison, Failing
 
 ENDLESS_S: Final = 86400.0
 """The time budget in seconds for a run that ends by itself, after N executions or a suite."""
@@ -69,6 +70,8 @@ class Options:
     """The names of jobs that nobody asked for, which are left out if they cannot be loaded."""
     is_required: Callable[[Job, str], bool] | None = None
     """A function that returns whether an optional job with this error counts nevertheless."""
+    compare_with_base: Callable[[Sequence[Failing]], Comparison] | None = None
+    """A function that finds the crashes which the base of a change has too, and so do not count."""
     is_incomplete: bool = False
     """Whether something that had to run is not among the jobs, so that the run cannot pass."""
     inherited: Mapping[str, Mapping[str, bytes]] = dataclasses.field(default_factory=dict)

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import enum
 import math
 import pathlib
+from collections.abc import Generator, Sequence
 
 from fuzzfarm.harness.crashes.crash import SPLIT, Crash, exact_fingerprint
 from fuzzfarm.harness.failures.failure import Failure
@@ -47,6 +49,10 @@ class Attempt:
 
     verdict: Verdict
     note: str = ""
+    failure: Failure | None = None
+    """The failure of the input in this version, if it was replayed and failed."""
+    is_exact: bool = False
+    """Whether that failure has the fingerprint of the crash."""
 
 
 def attempt(home: Home, crash: Crash, selected: Selected, environment: Environment) -> Attempt:
@@ -56,14 +62,28 @@ def attempt(home: Home, crash: Crash, selected: Selected, environment: Environme
     location. Any other failure is a different crash, unless seeds fail in that way too. In that
     case the version is incompatible with the target and is skipped.
     """
-    job = Job(selected, environment, crash.example.requirements, home=home.root)
+    (found,) = attempts(home, [crash], selected, environment)
+    return found
+
+
+def attempts(
+    home: Home,
+    crashes: Sequence[Crash],
+    selected: Selected,
+    environment: Environment,
+    *,
+    deterministic: bool = False,
+) -> Generator[Attempt]:
+    """Yield the verdict of `attempt` for each example of one crash, until one cannot be run."""
+    job = Job(selected, environment, crashes[0].example.requirements, home=home.root)
     try:
         if not environment.builds:  # a git revision brings its own
             job = with_instrumented_builds(job, release=environment.version)
-        with replaying(home, job) as replays:
-            return _verdict_of(crash, job, replays)
+        with replaying(home, job, deterministic=deterministic) as replays:
+            for crash in crashes:
+                yield _verdict_of(crash, job, replays)
     except FarmError as error:  # for example, the adapter imports a module that this version lacks
-        return Attempt(Verdict.SKIP, mask(str(error)).partition("; see ")[0])
+        yield Attempt(Verdict.SKIP, mask(str(error)).partition("; see ")[0])
 
 
 def tries_of(failed: int, tries: int) -> int:
@@ -82,19 +102,19 @@ def _verdict_of(crash: Crash, job: Job, replays: Replayer) -> Attempt:
         if outcome.failure is None:
             continue
         if _is_known(crash, outcome):
-            return Attempt(Verdict.BAD)
+            return Attempt(Verdict.BAD, failure=outcome.failure, is_exact=True)
         other = outcome
     if other is None or other.failure is None:
         return Attempt(Verdict.GOOD)
-    summary = title(masked(other.failure, crash.scope), job.selected.subject.instrument)
-    for seed in _seeds(job):
-        if replays.run(seed).fingerprint == other.fingerprint:
-            return Attempt(
-                Verdict.SKIP, f"incompatible with the target, because seeds fail too: {summary}"
-            )
-    if _is_alike(crash.example.failure, masked(other.failure, crash.scope)):
-        return Attempt(Verdict.BAD, f"fails at another source location: {summary}")
-    return Attempt(Verdict.GOOD, f"fails with a different crash: {summary}")
+    failure = masked(other.failure, crash.scope)
+    summary = title(failure, job.selected.subject.instrument)
+    with contextlib.suppress(FarmError):  # Go rejects the empty input that stands in for seeds
+        if any(replays.run(seed).fingerprint == other.fingerprint for seed in _seeds(job)):
+            note = f"incompatible with the target, because seeds fail too: {summary}"
+            return Attempt(Verdict.SKIP, note, failure)
+    if _is_alike(crash.example.failure, failure):
+        return Attempt(Verdict.BAD, f"fails at another source location: {summary}", failure)
+    return Attempt(Verdict.GOOD, f"fails with a different crash: {summary}", failure)
 
 
 def _is_known(crash: Crash, outcome: Outcome) -> bool:

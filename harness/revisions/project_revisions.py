@@ -1,6 +1,7 @@
-"""Replays a crash in the checkout of one revision, for code that runs in the project's folder.
+"""Builds a target in the checkout of one revision, and replays a crash there.
 
-That is a native target, a server, a cluster, a web application or a test suite.
+`triage bisect` does so for a native target, a server, a cluster, a web application or a test suite.
+The gate does so for every target.
 """
 
 from __future__ import annotations
@@ -21,7 +22,7 @@ from fuzzfarm.harness.jobs.interpreter import Environment
 from fuzzfarm.harness.revisions.attempts import Attempt, OutOfTime, Verdict, attempt
 from fuzzfarm.targets.discovery import server_subjects
 from fuzzfarm.targets.discovery.patterns import parse
-from fuzzfarm.targets.discovery.registry import Registry
+from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.discovery.selection import Selected, select
 from fuzzfarm.targets.frontends.libfuzzer import build_settings
 from fuzzfarm.targets.support.checkouts import DEPENDENCIES, import_path, link_dependencies
@@ -33,70 +34,97 @@ from fuzzfarm.targets.toolkit.binaries import builds, elf
 from fuzzfarm.targets.toolkit.front_ends import CommonSettings
 
 
+class NotBuildableError(FarmError):
+    """No other revision of a target can be built. The message is the cause and then the remedy."""
+
+    def __init__(self, cause: str, remedy: str) -> None:
+        super().__init__(f"{cause}: {remedy}")
+        self.cause = cause
+
+
 @dataclasses.dataclass(frozen=True, slots=True)
 class Builder:
-    """The means to test a crash on any revision of its project."""
+    """The means to build a target in any revision of its project. It can be pickled."""
 
     home: Home
-    crash: Crash
-    registry: Registry
-    current: Selected
-    """The target as it is in the working tree."""
+    name: str
+    """The target's selection."""
     root: pathlib.Path
     """The project's root in the working tree."""
-    harness: Sequence[pathlib.Path]
+    harness: tuple[pathlib.Path, ...]
     """The files and folders of the working tree that define the target."""
-    command: str
+    is_native: bool
+    is_suite: bool
+    command: str = ""
     """The shell command that runs in each revision before the target's own build, or ""."""
-    folder: pathlib.Path
+    folder: pathlib.Path = dataclasses.field(default_factory=pathlib.Path)
     """The command's working directory, relative to the root."""
+    targets_from: pathlib.Path | None = None
+    """The project whose own targets are loaded, or None for those of the revision."""
 
     def look(
-        self, checkout: pathlib.Path, commit: str, scratch: pathlib.Path, deadline_s: float
+        self,
+        crash: Crash,
+        checkout: pathlib.Path,
+        commit: str,
+        scratch: pathlib.Path,
+        deadline_s: float,
     ) -> Attempt:
         """Return the verdict on the revision whose project root is `checkout`.
 
         `scratch` takes the place of the state directory in builds, and lasts for the whole search.
         Raise OutOfTime at the monotonic deadline, and MissingError if a tool is missing.
         """
-        if not any((checkout / name).exists() for name in ROOT_MARKERS):
-            (checkout / ROOT_MARKERS[0]).touch()  # the project may lie below the checkout's top
-        link_dependencies(self.root, checkout)
-        variables = {"CARGO_TARGET_DIR": str(scratch / "target")}  # for compiled dependencies
-        if engine_of(self.current.check).prepare is None:
-            paths = (import_path(self.root, checkout), os.environ.get("PYTHONPATH"))
-            variables = {"PYTHONPATH": os.pathsep.join(filter(None, paths))}
-        with contextlib.chdir(checkout), _environment(variables), builds.until(deadline_s):
+        with self.entered(checkout, scratch), builds.until(deadline_s):
             try:
-                selected = self._built(checkout, scratch)
+                selected = self.built(checkout, scratch)
             except FarmError as error:
                 if time.monotonic() >= deadline_s:
                     raise OutOfTime from error
                 if isinstance(error, builds.MissingToolError):
                     raise
-                return Attempt(Verdict.SKIP, self._reason(error, checkout, commit))
+                return Attempt(Verdict.SKIP, self.reason(error, checkout, f"bisect-{commit[:12]}"))
             environment = Environment(pathlib.Path(sys.executable), None)
-            return attempt(self.home, self.crash, selected, environment)
+            return attempt(self.home, crash, selected, environment)
 
-    def _built(self, checkout: pathlib.Path, scratch: pathlib.Path) -> Selected:
+    @contextlib.contextmanager
+    def entered(self, checkout: pathlib.Path, scratch: pathlib.Path) -> Iterator[None]:
+        """Make the builds and the child processes of this block use a revision's code."""
+        if not any((checkout / name).exists() for name in ROOT_MARKERS):
+            (checkout / ROOT_MARKERS[0]).touch()  # the project may lie below the checkout's top
+        link_dependencies(self.root, checkout)
+        variables = {"CARGO_TARGET_DIR": str(scratch / "target")}  # for compiled dependencies
+        if not self.is_native:
+            paths = (import_path(self.root, checkout), os.environ.get("PYTHONPATH"))
+            variables = {"PYTHONPATH": os.pathsep.join(filter(None, paths))}
+        with contextlib.chdir(checkout), _environment(variables):
+            yield
+
+    def built(self, checkout: pathlib.Path, scratch: pathlib.Path) -> Selected:
+        """Build the target in the block of `entered`, and return it. Raise FarmError on failure."""
         if self.command:
             variables = {"FUZZ_PROJECT": str(self.root / self.folder)}
             (checkout / self.folder).mkdir(parents=True, exist_ok=True)
             build = build_settings.in_shell(self.command, checkout / self.folder, variables)
             builds.run(build, scratch)
-        if _is_suite(self.current):  # the failing test may be younger than the bug
+        if self.is_suite:  # the failing test may be younger than the bug
             self._copy_harness(checkout)
         try:
-            (selected,) = select([self.current.name], self.registry)
+            selected = self._selected()
         except FarmError:
             self._copy_harness(checkout)
-            (selected,) = select([self.current.name], self.registry)
-        if CommonSettings.of_subject(
-            selected.subject
-        ).build_command:  # `command` has replaced the revision's own
+            selected = self._selected()
+        if self.command and CommonSettings.of_subject(selected.subject).build_command:
+            # `command` has replaced the revision's own.
             selected = build_settings.with_settings(selected, build="")
         prepare = engine_of(selected.check).prepare
         return prepare(selected, scratch) if prepare else selected
+
+    def _selected(self) -> Selected:
+        selected, *others = select([self.name], discover(self.targets_from))
+        if others:
+            raise FarmError(f"{self.name} selects several checks in this revision")
+        return selected
 
     def _copy_harness(self, checkout: pathlib.Path) -> None:
         """Add today's fuzz target to a revision that is older than the target."""
@@ -104,7 +132,7 @@ class Builder:
             copy = checkout / path.relative_to(self.root)
             if not copy.resolve().is_relative_to(checkout.resolve()):
                 continue
-            if not (copy.parent.is_dir() or _is_suite(self.current)):
+            if self.is_native and not copy.parent.is_dir():
                 continue
             copy.parent.mkdir(parents=True, exist_ok=True)
             if path.is_dir():
@@ -115,12 +143,15 @@ class Builder:
             else:
                 shutil.copyfile(path, copy)
 
-    def _reason(self, error: FarmError, checkout: pathlib.Path, commit: str) -> str:
-        """Return why a revision is skipped, without the paths of its temporary checkout."""
+    def reason(self, error: FarmError, checkout: pathlib.Path, log_name: str) -> str:
+        """Return why a revision is skipped, and keep the log of its build under `log_name`.
+
+        The reason has no paths of the temporary checkout.
+        """
         reason, _, log = str(error).replace(f"{checkout}/", "").partition(": see its log ")
         if not log:
             return reason
-        kept = self.home.root / builds.FOLDER / f"bisect-{commit[:12]}.log"
+        kept = self.home.root / builds.FOLDER / f"{log_name}.log"
         kept.parent.mkdir(exist_ok=True)
         shutil.copyfile(log, kept)
         return f"{reason}: see its log {kept}"
@@ -135,46 +166,49 @@ def runs_in_project(selected: Selected) -> bool:
     return is_native or bool(selected.command) or (is_application and not is_address)
 
 
-def _is_suite(selected: Selected) -> bool:
-    return engine_of(selected.check).capabilities.tests_project
-
-
-def builder(
-    home: Home, crash: Crash, registry: Registry, selected: Selected, command: str | None
-) -> Builder:
+def builder(home: Home, crash: Crash, selected: Selected, command: str | None) -> Builder:
     """Return the builder for a crash. `command` is the value of `--build`.
 
-    Raise FarmError if the target lies outside the project, or if nothing can build it.
+    Raise NotBuildableError if the target lies outside the project, or if nothing can build it.
     """
     name = split_options(parse(selected.name).argument)[0]
     root, settings = project_root(), CommonSettings.of_subject(selected.subject)
-    harness = _harness_of(selected, crash)
+    engine = engine_of(selected.check)
+    plain = Builder(
+        home=home,
+        name=selected.name,
+        root=root,
+        harness=tuple(_harness_of(selected, crash)),
+        is_native=engine.prepare is not None,
+        is_suite=engine.capabilities.tests_project,
+        targets_from=root,
+    )
     if pathlib.Path(name).is_absolute():
-        raise FarmError(
-            f"{name} lies outside the project {root}, so its revisions cannot be built: run the "
-            "target and the search from within its own checkout"
+        raise NotBuildableError(
+            f"{name} lies outside the project {root}, so its revisions cannot be built",
+            "run the target and the search from within its own checkout",
         )
     if word := _fixed_path_in(selected.command, root):
-        raise FarmError(
-            f"the command of {name} names {word}, which is the same for every revision: write "
-            "that path with {project} in pyproject.toml"
+        raise NotBuildableError(
+            f"the command of {name} names {word}, which is the same for every revision",
+            "write that path with {project} in pyproject.toml",
         )
     if command:
-        return Builder(home, crash, registry, selected, root, harness, command, pathlib.Path())
+        return dataclasses.replace(plain, command=command)
     if word := _built_program_in(selected.command, root):
-        raise FarmError(
-            f"{word} has to be built for each revision: give the command with --build, as in "
-            "--build 'make'"
+        raise NotBuildableError(
+            f"{word} has to be built for each revision",
+            "give the command with --build, as in --build 'make'",
         )
     if settings.binary and not settings.build:
-        raise FarmError(
-            f"{name} has to be built for each revision: give the command with --build, as in "
-            f"--build 'make {name}', or in [[{build_settings.TABLE}]] of pyproject.toml"
+        raise NotBuildableError(
+            f"{name} has to be built for each revision",
+            f"give the command with --build, as in --build 'make {name}', or in "
+            f"[[{build_settings.TABLE}]] of pyproject.toml",
         )
     folder = pathlib.Path(settings.build_folder or root)
     below = folder.relative_to(root) if folder.is_relative_to(root) else pathlib.Path()
-    command = settings.build_command
-    return Builder(home, crash, registry, selected, root, harness, command, below)
+    return dataclasses.replace(plain, command=settings.build_command, folder=below)
 
 
 def _fixed_path_in(command: Sequence[str], root: pathlib.Path) -> str:

@@ -9,17 +9,18 @@ from fuzzfarm.harness.events.events import (
     Event,
     JobFinished,
     JobNotTested,
+    Noticed,
     Progress,
-    RunFinished,
     RunStarted,
 )
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.output import rejections
+from fuzzfarm.harness.planning.comparison import Failing
 from fuzzfarm.harness.planning.options import Options
 from fuzzfarm.harness.project_python import entry
 from fuzzfarm.harness.runs import health
 from fuzzfarm.harness.runs.instrumentation_fallback import InstrumentationFallback
-from fuzzfarm.harness.runs.run_status import exit_code, sorted_crashes
+from fuzzfarm.harness.runs.run_status import exit_code, is_error, sorted_crashes
 from fuzzfarm.harness.runs.running_job import RunningJob
 from fuzzfarm.harness.runs.searches import Searches
 from fuzzfarm.harness.runs.slots import Slots
@@ -172,15 +173,22 @@ def run_finished(
     options: Options,
     reason: str,
     unhealthy: Sequence[tuple[Job, JobNotTested]],
-) -> RunFinished:
-    """Return the last event of a run that ended for this reason."""
+) -> Iterator[tuple[Job | None, Event]]:
+    """Yield the last events of a run that ended for this reason, up to `RunFinished`."""
     crashes = sorted_crashes(findings.found, options)
     # A check that fails before it calls the subject has not found a bug in the subject.
     broken = {job.selected.name for job, problem in unhealthy if problem.reason == health.UNREACHED}
     failing = crashes.failing(options, findings.only_of(broken))
+    if options.compare_with_base is not None and failing and not is_error(reason):
+        failing = sorted({*failing})
+        found = [Failing(it, findings.jobs[it], findings.inputs_of(it)) for it in failing]
+        comparison = options.compare_with_base(found)
+        yield from ((job, Noticed(text)) for job, text in comparison.notices)
+        crashes = crashes.with_old(comparison.old)
+        failing = [it for it in failing if it not in comparison.old]
     is_healthy = not (unhealthy or crashes.unjudged or findings.unreplayed or options.is_incomplete)
     if options.is_required is not None and not failing:
         unloaded = ((it, it.refused[0]) for it in slots.jobs if it.is_optional and it.refused)
         is_healthy &= not any(options.is_required(it.job, error) for it, error in unloaded)
     code = exit_code(reason, failing, slots.jobs, is_healthy=is_healthy)
-    return crashes.finished(reason, code, slots.passed_s(), findings.fixed)
+    yield None, crashes.finished(reason, code, slots.passed_s(), findings.fixed)

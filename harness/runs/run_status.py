@@ -50,6 +50,22 @@ class SortedCrashes(NamedTuple):
     """The crashes that no run has replayed. A run that has one does not exit with code 0."""
     optional: tuple[str, ...] = ()
     """The possible bugs of packages, which fail a run only on request."""
+    old: tuple[str, ...] = ()
+    """The known crashes that the base of a change has too."""
+
+    def with_old(self, old: Collection[str]) -> SortedCrashes:
+        """Return the crashes with those of the base among the known ones."""
+
+        def others(crashes: tuple[str, ...]) -> tuple[str, ...]:
+            return tuple(it for it in crashes if it not in old)
+
+        return self._replace(
+            new=others(self.new),
+            regressed=others(self.regressed),
+            unaccepted=others(self.unaccepted),
+            known=(*others(self.known), *old),
+            old=tuple(old),
+        )
 
     def failing(self, options: Options, excused: Collection[str]) -> list[str]:
         """Return the crashes that make the run fail."""
@@ -72,6 +88,7 @@ class SortedCrashes(NamedTuple):
             regressed_crashes=self.regressed,
             fixed_crashes=tuple(fixed),
             possible_crashes=self.optional,
+            old_crashes=self.old,
         )
 
 
@@ -111,6 +128,11 @@ def cause_of(error: Exception, folder: pathlib.Path) -> tuple[str, Exception]:
     return f"broke: {type(error).__name__}", error
 
 
+def is_error(reason: str) -> bool:
+    """Return whether an internal or system error ended a run."""
+    return reason.startswith("broke") or reason in ("full", "surroundings")
+
+
 def exit_code(
     reason: str, crashes: Collection[str], jobs: Iterable[JobState], *, is_healthy: bool
 ) -> int:
@@ -122,10 +144,8 @@ def exit_code(
     Jobs that only replay regression inputs are not expected to start. An optional job that cannot
     be loaded counts only if there is no other.
     """
-    if reason.startswith("broke"):
-        return BROKEN
-    if reason in ("full", "surroundings"):
-        return FarmError.exit_code
+    if is_error(reason):
+        return BROKEN if reason.startswith("broke") else FarmError.exit_code
     if crashes:
         return 1
     if reason == "late":

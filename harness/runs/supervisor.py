@@ -151,7 +151,8 @@ class Supervisor:
         for job, description in self._findings.descriptions():
             yield self._envelope(description, job)
         shutil.rmtree(self._scratch, ignore_errors=True)
-        yield self._envelope(run_finished(self._slots, self._findings, options, reason, unhealthy))
+        for owner, event in run_finished(self._slots, self._findings, options, reason, unhealthy):
+            yield self._envelope(event, owner)
         if broke is not None:
             raise broke
 

@@ -260,6 +260,17 @@ def test_the_gate_fails_only_for_a_private_crash_that_the_base_lacks(
     assert (gate.kept / "private" / f"{private_ids(night)['serve']}.tar.age").exists()
 
 
+@pytest.mark.nightly
+def test_a_private_crash_that_the_base_has_too_is_old_and_stays_private(tmp_path) -> None:
+    project = write_project(tmp_path / "project", SOURCES)
+    (project / "images.py").write_text(f"{IMAGES}# changed\n")
+    select = f"{SELECT} --base HEAD"
+    gate = start(project, tmp_path / "runner", select=select, GITHUB_EVENT_NAME="pull_request")
+    assert (gate.wait().outputs["code"], gate.outputs["new-crashes"]) == ("0", "0"), gate.log
+    assert "3 known, 3 of them old" in gate.summary
+    assert leaks(gate.published(), *MARKERS) == set()
+
+
 @pytest.mark.parametrize("mode", ["merge", "publish"])
 def test_later_jobs_clean_what_another_job_left_readable(readable, project, tmp_path, mode) -> None:
     for name in ("kept", "reports"):

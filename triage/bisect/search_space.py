@@ -96,8 +96,8 @@ def of_crash(home: Home, crash: Crash, registry: Registry, given: Given, source:
     """Return the versions to search. Code without releases needs no `--git`."""
     selected, _ = _selected(crash, registry)
     if project_revisions.runs_in_project(selected):
-        builder = project_revisions.builder(home, crash, registry, selected, source.build)
-        return _of_project(builder, source.git or builder.root, given)
+        builder = project_revisions.builder(home, crash, selected, source.build)
+        return _of_project(builder, crash, source.git or builder.root, given)
     if source.build is not None:
         raise FarmError("--build applies only to native targets and servers: omit it")
     if selected.subject.package is None and source.git is None and _is_in_git(project_root()):
@@ -199,19 +199,21 @@ def of_checkout(
     return history.ground(_looking(home, crash, selected, make), cache)
 
 
-def _of_project(builder: project_revisions.Builder, git: pathlib.Path, given: Given) -> Ground:
+def _of_project(
+    builder: project_revisions.Builder, crash: Crash, git: pathlib.Path, given: Given
+) -> Ground:
     history = _History(_project_around(git), given)
 
     def look(commit: str, deadline_s: float) -> Attempt:
         try:
             with history.revision(commit) as source:
-                return builder.look(source, commit, history.scratch, deadline_s)
+                return builder.look(crash, source, commit, history.scratch, deadline_s)
         except MissingToolError:
             raise
         except MissingError as error:  # the revision is older than the project's folder
             return Attempt(Verdict.SKIP, str(error))
 
-    cache = open_cache(builder.home, builder.crash, history.over)
+    cache = open_cache(builder.home, crash, history.over)
     cache.key["build"] = builder.command
     return history.ground(look, cache)
 

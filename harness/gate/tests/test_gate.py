@@ -101,7 +101,7 @@ def test_only_a_new_crash_that_repeats_fails(tmp_path: pathlib.Path) -> None:
     """Known crashes are counted, and flaky ones are reported separately."""
     seeds = {"failing": Example(FAILING, seeds=(b"K",)), "flaky": Example(FLAKY, seeds=(b"F",))}
     farm = _farm(tmp_path, **seeds)
-    arguments = ("gate", "--base", "HEAD", "--executions", "1")
+    arguments = ("gate", "--base", "HEAD", "--executions", "1", "--fail-on-old")
     _change(farm, "examples/__init__.py")
     junit = tmp_path / "gate.xml"
     done = farm.fuzz(*arguments, "--junit", str(junit))
@@ -137,7 +137,7 @@ def test_a_change_of_documents_replays_regressions_only(tmp_path: pathlib.Path) 
     git(farm.project, "add", "--all")
     git(farm.project, "commit", "--quiet", "--message", "Keep")
     _change(farm, "README.md")
-    done = farm.fuzz("gate", "--base", "HEAD")
+    done = farm.fuzz("gate", "--base", "HEAD", "--fail-on-old")
     assert done.code == 1, done.stderr
     assert "failing: not fuzzed" in done.stdout
 

@@ -149,7 +149,7 @@ def test_a_renamed_harness_keeps_its_regression_inputs_and_its_corpus(farm):
     crash, _ = keep(farm, "fuzz/fuzz_pairs.py")
     (corpus,) = farm.home.glob("corpus/pyharness/atheris-*")
     (farm.project / "fuzz/fuzz_pairs.py").rename(farm.project / "fuzz_lines.py")
-    done = gate(farm)
+    done = gate(farm, "--fail-on-old")
     assert (done.code, crash in done.stdout, "left out" in done.stdout) == (1, True, False)
     (copy,) = farm.home.glob("corpus/pyharness/atheris-fuzz_lines-*")
     assert {it.name for it in copy.iterdir()} == {it.name for it in corpus.iterdir()} != set()
@@ -157,7 +157,7 @@ def test_a_renamed_harness_keeps_its_regression_inputs_and_its_corpus(farm):
     subprocess.run(
         done.stderr.split(", run: ")[1].split("\n")[0], shell=True, cwd=farm.project, check=True
     )
-    done = gate(farm)
+    done = gate(farm, "--fail-on-old")
     assert (done.code, "earlier name" in done.stderr) == (1, False)
 
 
@@ -193,7 +193,7 @@ def test_the_regression_input_of_a_test_follows_it_or_is_missed(farm):
     git(farm.project, "mv", "test_pairs.py", "test_sizes.py")
     edit(farm.project / "test_sizes.py", "test_small", "test_few")
     commit(farm.project, "Rename")
-    done = gate(farm)
+    done = gate(farm, "--fail-on-old")
     assert (done.code, "not fuzzed" in done.stdout, "test_few" in done.stdout) == (1, True, True)
     write(farm, "test_sizes.py", TEST.partition("def ")[0] + "def test_other(n):\n    pass\n")
     commit(farm.project, "Remove the test")
@@ -215,7 +215,7 @@ def test_a_renamed_go_function_keeps_its_regression_inputs(tmp_path):
     commit(farm.project, "Keep")
     edit(farm.project / "m_test.go", "FuzzFirst", "FuzzHead")
     commit(farm.project, "Rename")
-    done = gate(farm)
+    done = gate(farm, "--fail-on-old")
     assert (done.code, "not fuzzed" in done.stdout, "earlier name" in done.stderr) == (
         1,
         True,

@@ -177,10 +177,11 @@ def test_a_kept_input_fails_the_gate_when_the_bug_returns(farm):
     edit(source, BUG, FIX)
     farm.triage("verify", crash)
     assert farm.crashes[crash]["state"] == "fixed"
+    commit(farm.project, "Fix")
     edit(source, FIX, BUG)
     commit(farm.project, "Bring the bug back")
     elsewhere = Farm(farm.home.with_name("other"), farm.project)
-    gate = elsewhere.fuzz("gate", "--base", "HEAD", *FUZZ)
+    gate = elsewhere.fuzz("gate", "--base", "HEAD~1", *FUZZ)
     assert (gate.code, crash in gate.stdout) == (1, True), gate.stderr
     farm.triage("verify", crash)
     assert farm.crashes[crash]["state"] == "regressed"
