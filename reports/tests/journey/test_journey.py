@@ -213,6 +213,16 @@ def test_gate(project):
     assert ("running, because" in passed, "passed: 0 new crashes" in passed) == (True, True)
 
 
+@pytest.mark.nightly
+def test_gate_with_an_old_bug(project, tmp_path):
+    row, other = project.row, Project.create(project.row, tmp_path)
+    with (other.folder / row.source).open("a") as file:
+        file.write("\n")
+    named = shlex.quote(row.selection) if "bare_run" in row.exceptions else ""
+    passed = other.type(f"fuzz gate {named} --base {other.bad} --executions {row.executions}")
+    assert "passed: 0 new crashes, 1 known, 1 of them old" in passed.stdout
+
+
 def test_bisect(project):
     found = project.type(f"triage bisect {project.crash}").stdout
     assert f"{project.bad[:12]} (Take the last field)" in found.splitlines()[0]
