@@ -11,8 +11,11 @@ import xml.etree.ElementTree as ET
 
 import pytest
 
+from fuzzfarm.harness.events.events import CrashFound, Envelope, RunFinished, SuiteTestFinished
 from fuzzfarm.harness.failures.failure import Failure, Frame
+from fuzzfarm.harness.gate.console import GateConsole
 from fuzzfarm.harness.gate.working_tree import WorkingTree
+from fuzzfarm.harness.output.junit import Junit
 from fuzzfarm.harness.tests.farm import (
     ROOT,
     Done,
@@ -139,6 +142,20 @@ def test_an_editable_package_in_a_subfolder_with_a_generated_file(tmp_path):
     check_both(farm, "src/rows/core.py")
 
 
+def test_the_console_and_junit_show_an_old_crash_as_no_failure(tmp_path, capsys):
+    found = CrashFound("crash-1", True, "confirmed", "5/5", "exception", "KeyError", 1, "replay")
+    test = SuiteTestFinished("test_rows.py::test_parse", 9, 1.0, 1, ("fingerprint",), "")
+    end = RunFinished("executions", 0, (), ("crash-1",), (), 1.0, old_crashes=("crash-1",))
+    for sink in (GateConsole(), Junit(tmp_path / "junit.xml")):
+        for event in (found, test, end):
+            sink.receive(Envelope("gate", 0.0, "rows", event))
+    printed, junit = capsys.readouterr().out, (tmp_path / "junit.xml").read_text()
+    assert "crash-1 old (the base has it too), confirmed" in printed
+    assert "passed: 0 new crashes, 1 known, 1 of them old" in printed
+    assert ('failures="0"' in junit, "crash-1 is old" in junit) == (True, True)
+
+
+@nightly
 def test_all_outputs_agree_on_an_old_test_failure_and_a_new_one(tmp_path):
     farm = committed(tmp_path, {"pyproject.toml": "", "rows.py": LIBRARY, "test_rows.py": TEST})
     append(farm.project / "test_rows.py", FAILING_TEST)
@@ -317,6 +334,40 @@ def test_an_incomplete_fix_fails_and_so_does_the_option(tmp_path):
     commit(farm.project, "Keep")
     assert_old(gate(farm))  # nothing differs
     assert_new(gate(farm, "--fail-on-old"))
+
+
+@nightly
+@pytest.mark.parametrize("condition", ['text[:1] == "k"', 'text[:4] == "kkkk"'])
+def test_one_input_that_fails_on_the_base_makes_a_crash_old(tmp_path, condition):
+    """The base fails for the smallest input, or only for the seed that the search shortens."""
+    library = LIBRARY.replace("    return", f"    if {condition}:\n        return")
+    files = {"rows.py": library, "fuzz_rows_seed_corpus/long": "k" * 9}
+    farm = committed(tmp_path, FLAT | files)
+    edit(farm.project / "rows.py", condition, '"k" in text')
+    assert_old(gate(farm, "--executions", "2000"))
+
+
+@nightly
+def test_the_base_cannot_excuse_a_crash_in_a_dependency_that_changed(tmp_path):
+    library = "import packaging.version\n\ndef parse(text):\n    packaging.version.Version(text)\n"
+    farm = committed(tmp_path, FLAT | {"rows.py": library, "requirements.txt": "packaging>=1\n"})
+    append(farm.project / "requirements.txt", "click\n")
+    assert_old(gate(farm))
+    edit(farm.project / "requirements.txt", ">=1", ">=2")
+    assert_new(gate(farm), "it fails in packaging")
+
+
+@nightly
+def test_a_build_may_use_a_submodule_and_ask_git_for_its_version(tmp_path):
+    require("clang")
+    commit(repository(tmp_path / "library", {"parse.c": test_builds.SOURCE}), "Begin")
+    settings = test_builds.SETTINGS.replace("mkdir", "git describe --tags && mkdir")
+    farm = committed(tmp_path, {"pyproject.toml": settings, ".gitignore": "out"})
+    git(farm.project, "-c", "protocol.file.allow=always", "submodule", "add", "../library", "src")
+    commit(farm.project, "Add the library")
+    git(farm.project, "tag", "v1")
+    append(farm.project / "pyproject.toml")
+    assert_old(gate(farm))
 
 
 @nightly
