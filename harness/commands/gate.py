@@ -24,6 +24,7 @@ from fuzzfarm.harness.gate import base_commit, old_crashes
 from fuzzfarm.harness.gate.affected import Choice, choose, name_of
 from fuzzfarm.harness.gate.changes import Changes, changes
 from fuzzfarm.harness.gate.state import working_home
+from fuzzfarm.harness.gate.steering import steered
 from fuzzfarm.harness.home import default_root, open_home
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
 from fuzzfarm.harness.output.listeners import Sink
@@ -134,6 +135,7 @@ def command(**given: Any) -> int:
         if not arguments.selections:  # bugs in third-party packages must not fail the gate
             jobs = [job for job in jobs if _is_own(job)]
         jobs = with_recordings(jobs, lambda line: click.echo(line, err=True))
+        jobs = steered(jobs, change, store.root / "focus.json")
         choices = choose([job.selected for job in jobs], registry.found.values(), change)
         base = old_crashes.Base(store, change, time.monotonic() + limit_s)
         options = Options(

@@ -13,8 +13,8 @@ import sys
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
+from fuzzfarm.harness.changes.file_kinds import Kind, is_compiled, kind_of
 from fuzzfarm.harness.gate.changes import changes
-from fuzzfarm.harness.gate.file_kinds import Kind, is_compiled, kind_of
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import checkouts
 from fuzzfarm.harness.jobs.other_versions import Checkout, checkout_of, release_python
@@ -157,11 +157,8 @@ def changed_files(base: Base) -> dict[pathlib.Path, bytes]:
     """Return the earlier content of all files of the repository that differ from a commit."""
     if (checkout := base.checkout) is None:
         return {}
-    root = checkout.repository
-    differ = ("diff", "--name-only", "--no-renames", "--no-ext-diff", "-z", checkout.commit, "--")
-    added = ("ls-files", "--others", "--exclude-standard", "-z")
-    names = {it for one in (differ, added) for it in git.output_or_empty(root, *one).split("\0")}
-    olds = {root / it: checkout.folder / it for it in names if it and _is_read(pathlib.Path(it))}
+    paths = (it.relative_to(checkout.repository) for it in checkout.changed)
+    olds = {checkout.repository / it: checkout.folder / it for it in paths if _is_read(it)}
     return {new: old.read_bytes() if old.is_file() else b"" for new, old in olds.items()}
 
 

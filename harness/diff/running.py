@@ -9,12 +9,12 @@ import pathlib
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
+from fuzzfarm.harness.changes.file_kinds import Kind, kind_of
 from fuzzfarm.harness.changes.hunks import Change, change_of
 from fuzzfarm.harness.diff import bases, confirmation, intentions
 from fuzzfarm.harness.diff.bases import Base, Pair
 from fuzzfarm.harness.diff.review import Compared, Review
 from fuzzfarm.harness.events.events import Envelope, RunFinished
-from fuzzfarm.harness.gate.file_kinds import Kind, kind_of
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import recordings
 from fuzzfarm.harness.jobs.plan import Job, make_jobs

@@ -11,10 +11,10 @@ import sys
 from collections.abc import Sequence
 from typing import Final, NamedTuple
 
+from fuzzfarm.harness.changes.file_kinds import Kind, kind_of
 from fuzzfarm.harness.gate import base_checkout
 from fuzzfarm.harness.gate.affected import name_of
 from fuzzfarm.harness.gate.changes import Changes
-from fuzzfarm.harness.gate.file_kinds import Kind, kind_of
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.planning.planning import selected
 from fuzzfarm.targets.discovery import former_names
@@ -22,6 +22,7 @@ from fuzzfarm.targets.discovery.ignored import is_ignored
 from fuzzfarm.targets.discovery.own_code import short_form
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.discovery.selection import Selected, select
+from fuzzfarm.targets.frontends.pyfunction import WHOLE
 from fuzzfarm.targets.support import git, renames
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.user_code import portable, project_root
@@ -84,6 +85,8 @@ def dropped(change: Changes, given: Sequence[str], *, has_unusable: bool) -> lis
         return []
     now = _parts(given)
     gone = [part for part in before if part not in now and not is_ignored(part.name)]
+    if now and not given:  # packages are only the default of a project without other targets
+        gone = [part for part in gone if part.check != WHOLE]
     added = {part: item for part, item in now.items() if part not in before} if gone else {}
     renamed = {name for part, item in added.items() for name in _earlier_identities(part, item)}
     return list(dict.fromkeys(it.name for it in gone if not _lives_on(it, added, renamed)))

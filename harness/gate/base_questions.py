@@ -8,14 +8,14 @@ import pathlib
 import re
 from collections.abc import Iterator, Sequence
 
+from fuzzfarm.harness.changes import commits
+from fuzzfarm.harness.changes.file_kinds import Kind, is_compiled, kind_of
 from fuzzfarm.harness.crashes import regressions, store
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.failures.ownership import TEST_FILE
 from fuzzfarm.harness.failures.unnamed import is_unnamed
-from fuzzfarm.harness.gate import base_checkout
 from fuzzfarm.harness.gate.base_replay import Question, Way
 from fuzzfarm.harness.gate.changes import Changes
-from fuzzfarm.harness.gate.file_kinds import Kind, is_compiled, kind_of
 from fuzzfarm.harness.gate.working_tree import WorkingTree, distribution_in, frames_of
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.plan import Job
@@ -90,7 +90,7 @@ def _obstacles(change: Changes, tree: WorkingTree, failing: Failing, crash: Cras
         yield "the change has compiled sources, and the extensions of the base are not built"
     files = {frame.file for frame in frames_of(failure)}
     if any(_kind(change, it) in (Kind.ALL, Kind.DATA) for it in change.files):
-        for path in base_checkout.generated(change):
+        for path in commits.generated(change.root, change.files):
             if any(pathlib.Path(it).is_relative_to(path) for it in files):
                 yield f"{os.path.relpath(path)} is generated, and may differ on the base"
     libraries = sorted({it for it in map(distribution_in, files) if it})

@@ -6,6 +6,7 @@ import dataclasses
 import pathlib
 from collections.abc import Mapping
 
+from fuzzfarm.harness.changes.commits import changed_files
 from fuzzfarm.targets.support import git
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.git import GitError
@@ -54,26 +55,7 @@ def changes(start: pathlib.Path, base: str | None, variables: Mapping[str, str])
                 "name a branch, a tag or a commit, e.g. --base origin/main"
             ) from None
         return Changes(root, name, unknown=_absent(name, shallow))
-    differ = git.output(
-        root, "diff", "--name-only", "--no-renames", "--no-ext-diff", "-z", left, "--"
-    )
-    added = git.output(root, "ls-files", "--others", "--exclude-standard", "-z")
-    new = [name for name in added.split("\0") if not _is_from_cargo(root, pathlib.Path(name))]
-    names = sorted(
-        # Bytecode only mirrors its source, and not every project has it in .gitignore.
-        {name for name in (*differ.split("\0"), *new) if name and "__pycache__" not in name}
-    )
-    return Changes(root, f"{name} ({left[:12]})", tuple(root / name for name in names), commit=left)
-
-
-def _is_from_cargo(root: pathlib.Path, untracked: pathlib.Path) -> bool:
-    """Return whether a build wrote the file. cargo-fuzz's .gitignore omits the lock file."""
-    if untracked.name == "Cargo.lock":
-        return (root / untracked).with_name("Cargo.toml").exists()
-    folders = (root / it for it in untracked.parents if it.name == "target")
-    return any(
-        (it / "CACHEDIR.TAG").exists() or (it.parent / "Cargo.toml").exists() for it in folders
-    )
+    return Changes(root, f"{name} ({left[:12]})", changed_files(root, left), commit=left)
 
 
 def _base(

@@ -8,8 +8,9 @@ import pathlib
 import sys
 from typing import NamedTuple
 
+from fuzzfarm.harness.changes import commits
 from fuzzfarm.harness.home import Home, default_root
-from fuzzfarm.targets.support import checkouts, git
+from fuzzfarm.targets.support import git
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.temporary_folders import own_folder
 from fuzzfarm.targets.support.user_code import project_root
@@ -22,6 +23,8 @@ class Checkout(NamedTuple):
     repository: pathlib.Path
     commit: str
     folder: pathlib.Path
+    changed: tuple[pathlib.Path, ...]
+    """The files of the working tree that differ from it."""
 
     def counterpart(self, path: str | pathlib.Path) -> pathlib.Path | None:
         """Return the path in the copy for one in the working tree, or None if it lies outside."""
@@ -78,7 +81,8 @@ def checkout_of(revision: str, start: pathlib.Path) -> Checkout:
     repository = pathlib.Path(top).resolve()
     folder = own_folder("fuzzfarm-revision-") / repository.name
     try:
-        checkouts.export(repository, commit, folder)
+        changed = commits.changed_files(repository, commit)
+        commits.export(repository, commit, changed, folder)
     except git.GitError as error:
         raise FarmError(f"{revision} cannot be checked out: {error}") from None
-    return Checkout(repository, commit, folder)
+    return Checkout(repository, commit, folder, changed)

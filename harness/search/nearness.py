@@ -2,23 +2,22 @@
 
 from __future__ import annotations
 
-import collections
 import functools
 import inspect
+import math
 import os
 import sys
 import types
 from collections.abc import Callable
-from typing import Any, Final
+from typing import Any
 
 from fuzzfarm.harness.changes.focus import FAR, Focus, Trace, Tracer
 from fuzzfarm.harness.search.loop import Search
 from fuzzfarm.harness.search.pool import Entry
 
-NEAR, CHANGED, RARE = 12.0, 16.0, 32.0
-"""The weights for entering a changed function, for running a changed line, and for a rare one."""
-FEW: Final = 3
-"""The number of inputs up to which a line is rare."""
+NEAR, CHANGED, FIRST = 8.0, 16.0, 32.0
+"""The weights for entering a changed function, for running a changed line, and for being the
+shortest input so far that runs one."""
 
 
 class Nearness:
@@ -26,7 +25,7 @@ class Nearness:
 
     def __init__(self, search: Search, focus: Focus) -> None:
         self._search, self.focus, self.tracer = search, focus, Tracer(focus)
-        self._counts: collections.Counter[int] = collections.Counter()
+        self._shortest: dict[int, int] = {}
         self.on_traced: Callable[[Entry, Trace], object] = lambda *_: None
         search.listeners.append(self._weigh)
 
@@ -67,10 +66,12 @@ class Nearness:
 
     def _weigh(self, entry: Entry) -> None:
         trace = self.trace(entry.data)
-        self._counts.update(trace.points)
         weight = 1.0 if trace.distance == FAR else NEAR / (1 + trace.distance)
         if trace.points:
-            is_rare = any(self._counts[it] <= FEW for it in trace.points)
-            weight = (RARE if is_rare else CHANGED) + min(len(trace.points), CHANGED)
-        self._search.pool.favour(entry, weight)
+            size, shortest = len(entry.data), self._shortest
+            is_first = any(size < shortest.get(it, math.inf) for it in trace.points)
+            shortest |= {it: min(size, shortest.get(it, size)) for it in trace.points}
+            weight = FIRST if is_first else CHANGED
+        functions = sorted({self.focus.points[it].scope for it in trace.points})
+        self._search.pool.favour(entry, weight, functions)
         self.on_traced(entry, trace)

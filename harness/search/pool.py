@@ -7,7 +7,7 @@ import dataclasses
 import itertools
 import math
 import random
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from typing import Any, Final
 
 from fuzzfarm.harness.instrumentation.coverage import branches_of
@@ -86,8 +86,9 @@ class Pool:
         for level, shared in enumerate(self._shared):
             self._shared[level], carried = shared | carried, shared & carried
 
-    def favour(self, entry: Entry, nearness: float) -> None:
-        """Multiply the weight of an entry."""
+    def favour(self, entry: Entry, nearness: float, functions: Iterable[str]) -> None:
+        """Multiply the weight of an entry, which runs changed lines of these functions."""
+        del functions
         entry.nearness = nearness
 
     def pick(self) -> Entry:

@@ -4,11 +4,8 @@ from __future__ import annotations
 
 import os
 import pathlib
-import shutil
 import sys
 from typing import Final
-
-from fuzzfarm.targets.support import git
 
 DEPENDENCIES: Final = (".venv", "venv", "node_modules", "vendor")
 """The folders of a project that hold its installed packages."""
@@ -27,20 +24,3 @@ def import_path(root: pathlib.Path, checkout: pathlib.Path) -> str:
     own = (it.relative_to(root) for it in imported if it.is_relative_to(root))
     below = [*(str(it) for it in own if not set(it.parts) & set(DEPENDENCIES)), "src", ""]
     return os.pathsep.join(str(checkout / it) for it in below if (checkout / it).is_dir())
-
-
-def export(root: pathlib.Path, commit: str, folder: pathlib.Path) -> None:
-    """Write the files of a commit to a new folder, or raise GitError. `root` stays as it is.
-
-    Modules that the working tree has generated in its packages, such as `_version.py`, are added.
-    """
-    index = {"GIT_INDEX_FILE": str(folder.with_name(f".index-{folder.name}"))}
-    (folder / ".git").mkdir(parents=True)  # it marks the root of a project
-    git.output(root, "read-tree", commit, variables=index)
-    git.output(root, "checkout-index", "-a", f"--prefix={folder}/", variables=index)
-    options = ("--others", "--ignored", "--exclude-standard", "--directory", "-z")
-    for name in git.output(root, "ls-files", *options).split("\0"):
-        copy = folder / name
-        is_module = name.endswith((".py", ".so")) and (copy.parent / "__init__.py").is_file()
-        if is_module and not os.path.lexists(copy):
-            shutil.copy(root / name, copy)

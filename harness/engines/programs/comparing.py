@@ -13,7 +13,8 @@ from typing import Final
 from fuzzfarm.harness.engines.programs.searching import ProgramsWorker
 from fuzzfarm.harness.protocol import comparisons
 from fuzzfarm.harness.protocol.comparisons import Log, Side
-from fuzzfarm.harness.search.differences.investigation import ComparingSession, Investigation
+from fuzzfarm.harness.search.differences.investigation import Investigation
+from fuzzfarm.harness.search.differences.observing import ComparingSession
 from fuzzfarm.harness.search.scheduler import Strategy
 from fuzzfarm.harness.workers.analysis import observer
 from fuzzfarm.harness.workers.context import WorkerContext
@@ -76,8 +77,11 @@ class ComparingWorker(ProgramsWorker):
 
     def _strategies(self, seeds: list[bytes]) -> list[Strategy]:
         looking = self._investigation
-        own = Strategy("differences", looking.step, 2, 0.3, lambda: looking.suspects, 0.5)
-        return [*super()._strategies(seeds), own]
+        return [
+            *super()._strategies(seeds),
+            Strategy("differences", looking.step, 2, 0.3, looking.suspects.has_novel, 0.5),
+            Strategy("more examples", looking.step, 0.5, 0.05, lambda: looking.suspects),
+        ]
 
     def _learn(self, recording: stored.Recording) -> None:
         edited, expected = [], self._investigation.expected
@@ -97,6 +101,7 @@ class ComparingWorker(ProgramsWorker):
             with self._session.interruptions.hurried():
                 self._investigation.trace(self._search.latest)
         self._investigation.batches.exchange()
+        self._comparing.ration()
         if time.monotonic() - self._tallied_s > TALLY_S:
             self._tallied_s = time.monotonic()
             self._log.write(self._investigation.tally)

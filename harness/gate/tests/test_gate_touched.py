@@ -8,9 +8,9 @@ from collections.abc import Iterator, Mapping
 
 import pytest
 
+from fuzzfarm.harness.changes.file_kinds import Kind, kind_of
 from fuzzfarm.harness.gate.affected import choose
 from fuzzfarm.harness.gate.changes import changes
-from fuzzfarm.harness.gate.file_kinds import Kind, kind_of
 from fuzzfarm.harness.tests.farm import git
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.discovery.selection import select

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import collections
 import itertools
+import re
 import string
 import sys
 from collections.abc import Iterator
@@ -11,16 +12,18 @@ from typing import Final
 
 from fuzzfarm.harness.changes.focus import Focus
 from fuzzfarm.harness.search.loop import Search
-from fuzzfarm.harness.search.nearness import RARE
+from fuzzfarm.harness.search.nearness import FIRST
 from fuzzfarm.harness.search.pool import Entry
 from fuzzfarm.harness.search.scheduler import Strategy
 from fuzzfarm.targets.frontends.pyfunction.contents import bytes_of
 from fuzzfarm.targets.support.effort import clock
 
-SWEPT_FIELDS: Final = 3
+SWEPT_FIELDS, MOST_TOKENS = 3, 30
+_TOKEN: Final = re.compile(rb"\w+|.", re.DOTALL)
+TURN_BYTES: Final = 1500
 LONG_BYTES: Final = 30_000
 """The size of the inputs on which a new superlinear time shows."""
-_CHARACTERS: Final = (*string.punctuation, *string.whitespace, *"0aZ\0é中😀", " a", "\r\n")
+_CHARACTERS: Final = (*" \n0a", *string.punctuation, *"\t\r\fZ\0é中😀", " a", "\r\n")
 
 
 class ChangedValues:
@@ -56,13 +59,17 @@ class ChangedValues:
         return data[:start] + word + data[end:]
 
     def _notice(self, entry: Entry) -> None:
-        if entry.nearness > RARE:
+        if entry.nearness >= FIRST:
             self._unswept.append((entry, self._variants(entry)))
 
     def _variants(self, entry: Entry) -> Iterator[bytes]:
         fields = sorted((it for it in entry.fields if it.site), key=lambda it: -it.weight)
         words = (*map(bytes_of, _CHARACTERS), *self._words[: len(_CHARACTERS)])
-        for field, word in itertools.product(fields[:SWEPT_FIELDS], words):
+        for field in fields[:SWEPT_FIELDS]:
+            ends = [0, *(it.end() for it in _TOKEN.finditer(field.data))][: MOST_TOKENS + 1]
+            for start, end in (*itertools.pairwise(ends), *zip(ends, ends[2:], strict=False)):
+                yield field.put(field.data[:start] + field.data[end:])
+        for word, field in itertools.product(words, fields[:SWEPT_FIELDS]):
             data = field.data
             for at in dict.fromkeys((len(data), self._rng.randint(0, len(data)), 0)):
                 yield field.put(data[:at] + word + data[at:])
@@ -71,8 +78,10 @@ class ChangedValues:
         until_s = clock.searching_s() + budget_s
         while self._unswept and clock.searching_s() < until_s:
             self._search.parent, variants = waiting = self._unswept.popleft()
-            if (data := next(variants, None)) is not None:
-                self._unswept.append(waiting)
+            # Short inputs are fast, and get further before the next one has its turn.
+            some = [*itertools.islice(variants, 1 + TURN_BYTES // len(waiting[0].data))]
+            self._unswept += [waiting] * bool(some)
+            for data in some:
                 self._search.attempt(data)
 
     def _long(self, _budget_s: float) -> None:

@@ -146,6 +146,10 @@ class Draft:
         if typed := [it for it in site.members if it is not Any]:
             return self._of_hint(rng.choice(typed), site)
         if site.is_open:
+            if self._knowledge.tries_all_types and rng.random() < 0.3:
+                return self._of_hint(
+                    rng.choice((bytes, tuple, set)[: 1 if self._depth > 3 else 3]), site
+                )
             return self._of_hint(rng.choice(_DATA[: -2 if self._depth > 3 else None]), site)
         if site.kinds:
             return self._of_hint(rng.choice([*site.kinds]), site)

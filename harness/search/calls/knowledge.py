@@ -129,6 +129,8 @@ class Knowledge:
         self.texts: list[str] = []
         self.documented: set[str] = set()
         """The words and the modules that the README and the manual name."""
+        self.tries_all_types = False
+        """Whether a parameter that takes anything also gets bytes, tuples and sets."""
         self.left_out: dict[str, str] = {}
         """The reason for each callable that is not called, by name."""
         self.targets = [self.of_member(it) for it in calls.targets]

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+import bisect
 import dataclasses
 import random
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from typing import Final
 
 from fuzzfarm.harness.search.pool import Entry, Pool
@@ -12,6 +13,8 @@ from fuzzfarm.targets.support.effort import clock
 
 CONTENDERS: Final = 6
 """The number of random callables from which the one furthest behind its share is picked."""
+CHANGED_SHARE: Final = 0.75
+"""The share of the callables that run changed code, if the search steers towards a change."""
 PATIENCE_S: Final = 0.05
 """The effort without a new branch after which the share of a callable begins to fall."""
 
@@ -46,6 +49,11 @@ class CallPool(Pool):
         self._groups: dict[str, _Group] = {}
         self._all: list[_Group] = []
         self._group_of: dict[Entry, _Group] = {}
+        self._callers: dict[str, list[_Group]] = {}
+        """For each changed function, the groups that run it, with the most direct ones first."""
+        self._changed_s = 0.0
+        """The effort by which those groups are ahead of their share."""
+        self._is_changed = False
         self._current: _Group | None = None
         self._since_s = self._now = 0.0
 
@@ -67,10 +75,13 @@ class CallPool(Pool):
         group.pool.describe(entry, counters)
         group.branches |= entry.branches
 
-    def favour(self, entry: Entry, nearness: float) -> None:
-        """Multiply the weight of an entry, and the share of its callable."""
+    def favour(self, entry: Entry, nearness: float, functions: Iterable[str]) -> None:
+        """Multiply the weight of an entry, and note that its callable runs changed functions."""
         group = self._group_of[entry]
         entry.nearness, group.nearness = nearness, max(group.nearness, nearness)
+        for callers in (self._callers.setdefault(it, []) for it in functions):
+            if group not in callers:
+                bisect.insort(callers, group, key=lambda it: it.branches.bit_count())
 
     def count(self, name: str) -> int:
         """Return the number of programs that end with a callable."""
@@ -82,11 +93,19 @@ class CallPool(Pool):
         if (group := self._current) is not None:
             group.spent_s += now_s - self._since_s
             group.due += (now_s - self._since_s) / group.share
+            if self._callers:
+                self._changed_s += (now_s - self._since_s) * (self._is_changed - CHANGED_SHARE)
         self._current, self._since_s = None, now_s
 
     def pick(self) -> Entry:
         """Return a program of a callable that is behind its share."""
         self.charge()
+        self._is_changed = bool(self._callers) and self._changed_s <= 0
+        if self._is_changed:
+            callers = self._rng.choice([*self._callers.values()])
+            contenders = [*callers[:2], self._rng.choice(callers)]
+            self._current = min(contenders, key=lambda it: it.spent_s / it.share)
+            return self._current.pool.pick()
         contenders = self._rng.choices(self._all, k=CONTENDERS + min(len(self._all) // 4, 20))
         group = self._current = min(contenders, key=lambda it: it.due)
         self._now = group.due

@@ -20,7 +20,7 @@ from fuzzfarm.harness.search.calls.pool import CallPool
 from fuzzfarm.harness.search.calls.scalars import Scalars
 from fuzzfarm.harness.search.calls.session import Session
 from fuzzfarm.harness.search.loop import Mutation, Search
-from fuzzfarm.harness.search.nearness import Nearness
+from fuzzfarm.harness.search.nearness import NEAR, Nearness
 from fuzzfarm.harness.search.operands import Operands
 from fuzzfarm.harness.search.pool import Entry
 from fuzzfarm.harness.search.probes import Probes
@@ -72,6 +72,8 @@ class CallSearch:
         self._turns = itertools.cycle(self._knowledge.targets)
         self._relearns_at = [*RELEARN_AT]
         self._began_at = 0
+        self._least_nearness = 0.0
+        """The `Entry.nearness` below which the edges of a program are not tried."""
         self._of_text: list[Mutation] = []
         self._learning: Iterator[None] | None = None
 
@@ -250,7 +252,8 @@ class CallSearch:
         close = [it for it in targets if nearness.is_near(it.member.function)]
         turns = targets + close * (3 * len(targets) // max(len(close), 1))
         self._rng.shuffle(turns)
-        self._turns = itertools.cycle(turns)
+        self._turns, self._least_nearness = itertools.cycle(turns), NEAR / 2
+        self._knowledge.tries_all_types = True
         self.scalars.changed = [int(it) for it in focus.numbers if abs(it) < 1e300]
         return ChangedValues(self._search, focus).strategies()
 
@@ -316,7 +319,7 @@ class CallSearch:
             and not sample.program.law
         ):
             steps = sample.program.steps
-            if entry.first or not entry.unique:
+            if (entry.first or not entry.unique) and entry.nearness >= self._least_nearness:
                 self._unswept.append((entry, self._edges_of(sample)))
             self._unchecked += (
                 (entry, Program(steps, it)) for it in self._session.properties.of(sample)

@@ -3,20 +3,15 @@
 from __future__ import annotations
 
 import collections
-import random
-import time
 from collections.abc import Callable
 from typing import Final, NamedTuple
 
-from fuzzfarm.harness.failures.failure import Hang
 from fuzzfarm.harness.protocol.comparisons import Finding, Log, Tally
-from fuzzfarm.harness.search.calls.interruptions import SLOW_S, Interrupted
 from fuzzfarm.harness.search.calls.knowledge import Sample
 from fuzzfarm.harness.search.calls.ranks import MISTAKES, REJECTED, rank
-from fuzzfarm.harness.search.calls.session import Session
 from fuzzfarm.harness.search.differences.batches import Batches, Executed
+from fuzzfarm.harness.search.differences.observing import ComparingSession
 from fuzzfarm.harness.search.differences.suspects import Suspects, shape_of
-from fuzzfarm.harness.search.loop import Outcome as Verdict
 from fuzzfarm.harness.search.nearness import Nearness
 from fuzzfarm.targets.frontends.pyfunction.oracles.other_version import OtherVersion
 from fuzzfarm.targets.frontends.pyfunction.programs import outcomes
@@ -26,13 +21,10 @@ from fuzzfarm.targets.frontends.pyfunction.programs.outcomes import (
     REWORDED,
     SLOWER,
     Difference,
-    Observer,
     Outcome,
 )
 from fuzzfarm.targets.frontends.pyfunction.programs.program import Program, dumps, loads
 from fuzzfarm.targets.frontends.pyfunction.programs.shrinking import Shrinker
-from fuzzfarm.targets.frontends.pyfunction.programs.subject import Calls
-from fuzzfarm.targets.frontends.pyfunction.recording.encoding import with_literals
 from fuzzfarm.targets.support.effort import clock
 
 SHRINK_TRIES, SLOW_TRIES = 400, 15
@@ -40,53 +32,6 @@ SHRINK_TRIES, SLOW_TRIES = 400, 15
 SHRINK_S: Final = 0.5
 REPEATS: Final = 2
 """The number of further times that both versions must give the same outcomes."""
-
-
-class ComparingSession(Session):
-    """A session that checks no properties and reports no failures, which the base may share."""
-
-    def __init__(self, calls: Calls, rng: random.Random, run: Callable[[bytes], object]) -> None:
-        super().__init__(calls, rng, self._observed, lambda *_: Verdict.REJECTED)
-        self._plain, calls.runner.checks_laws = run, False
-        self._observer = Observer(calls.runner, calls.settings.own)
-        self.latest: Executed | None = None
-        self.raised: BaseException | None = None
-        """The error of the latest program, unless that was a rejection."""
-        self.queue: Callable[[Executed], object] = lambda _: None
-
-    def _observed(self, data: bytes) -> None:
-        began_s, self.latest, self.raised = time.thread_time(), None, None
-        try:
-            self._plain(data)
-        except BaseException as error:
-            self.raised = error
-            raise
-        finally:
-            if (program := self._runner.program) is not None:
-                cpu_s = time.thread_time() - began_s
-                if isinstance(self.raised, Interrupted | Hang):  # it may have been asleep
-                    cpu_s = max(cpu_s, SLOW_S)
-                outcome = self._observer.outcome(self.raised, cpu_s)
-                if outcome.status != outcomes.UNFIT:
-                    self.latest = Executed(data, program.steps[outcome.step].name, outcome)
-                    self.queue(self.latest)
-
-    def _is_wanted(self, law: object) -> bool:
-        del law
-        return False
-
-    def _failed(self, error: BaseException) -> Verdict:
-        del error
-        return Verdict.REJECTED
-
-    def plain(self) -> Program:
-        """Return the latest program with literals in place of plain results."""
-        return with_literals(self._runner.program or Program([]), self._runner.results)
-
-    def stored(self, program: Program) -> bytes:
-        """Return a program with the ways in which its results were completed."""
-        lazy, names = self._runner.lazy, {it.name for it in program.steps}
-        return dumps(Program(program.steps, lazy={it: lazy[it] for it in lazy if it in names}))
 
 
 class _Seen(NamedTuple):
@@ -175,6 +120,7 @@ class Investigation:
         is_slow = seen.difference.direction in (HANG, SLOWER)
         if not (is_slow or self._repeats(seen)):
             self.tally.counts["unstable"] += 1
+            self.suspects.distrust(suspect.name)
             return
         if is_slow or suspect.is_expected:  # a smaller input may be too fast to be confirmed
             self._write(seen, is_expected=suspect.is_expected)
@@ -252,6 +198,7 @@ class Investigation:
     def _write(self, seen: _Seen, *, is_expected: bool = False) -> None:
         if seen.doubt == REJECTED:
             self.tally.counts["invalid"] += 1
+            self.suspects.distrust(seen.program.steps[-1].name)
             return
         points, shape = self._points(seen), shape_of(seen.difference)
         data, error, crash = self._session.stored(seen.program), self._session.raised, ""

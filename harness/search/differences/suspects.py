@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import collections
 import difflib
+import math
 import re
 from typing import Any, Final
 
@@ -14,6 +15,8 @@ from fuzzfarm.targets.frontends.pyfunction.programs.outcomes import DIRECTIONS, 
 MOST_WAITING: Final = 1500
 MOST_TRIES: Final = 60
 """The number of looks at one kind of difference of one callable, unless it runs other lines."""
+NOVEL: Final = 6
+"""The rank below which a program is looked at soon."""
 _WORD: Final = re.compile(r"[^\W_]+")
 
 
@@ -27,10 +30,15 @@ class Suspects:
         self._waiting: dict[tuple[object, ...], Executed] = {}
         self._tries: collections.Counter[tuple[object, ...]] = collections.Counter()
         self._points: dict[tuple[str, str], set[int]] = collections.defaultdict(set)
+        self._best = math.inf
         self._urgent: collections.deque[Executed] = collections.deque()
 
     def __bool__(self) -> bool:
         return bool(self._waiting or self._urgent)
+
+    def has_novel(self) -> bool:
+        """Return whether a waiting program is of a kind that has had few looks."""
+        return bool(self._urgent) or self._best < NOVEL
 
     def add(self, executed: Executed, difference: Difference) -> None:
         """Keep a program, in place of an earlier one that has differed alike."""
@@ -48,6 +56,7 @@ class Suspects:
                 for worst in sorted(self._waiting, key=self._rank)[MOST_WAITING // 2 :]:
                     del self._waiting[worst]
             self._waiting[key] = executed
+            self._best = min(self._best, self._rank(key))
 
     def take(self) -> Executed:
         """Remove and return the most promising program."""
@@ -56,11 +65,18 @@ class Suspects:
             return self._urgent.popleft()
         key = min(self._waiting, key=self._rank)
         self._tries.update((key[:2], key[:3], key))
-        return self._waiting.pop(key)
+        executed = self._waiting.pop(key)
+        self._best = min(map(self._rank, self._waiting), default=math.inf)
+        return executed
+
+    def distrust(self, name: str) -> None:
+        """Note that a difference of a callable has not repeated, or had invalid arguments."""
+        self._tries[(name,)] += 1
 
     def _rank(self, key: tuple[Any, ...]) -> float:
         tries = self._tries
-        return tries[key[:2]] / 4 + tries[key[:3]] + 4 * tries[key] + DIRECTIONS.index(key[0]) / 20
+        looks = tries[key[:2]] / 4 + tries[key[:3]] + 4 * tries[key] + tries[key[2:3]]
+        return looks + DIRECTIONS.index(key[0]) / 20
 
 
 def shape_of(difference: Difference) -> str:

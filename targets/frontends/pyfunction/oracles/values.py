@@ -87,7 +87,7 @@ def written(node: Any) -> str:
         views = node[1]
         if HOLE in views:
             return written(views[HOLE])
-        text = views.get(REPR) or views.get(STR) or views.get(CLASS)
+        text = views.get(REPR) or views.get(STR) or views.get(CLASS) or "object"
         return text if str(text).startswith("<") else f"<{text}>"
     if tag == ITEMS:
         return "{" + ", ".join(f"{key}: {written(it)}" for key, it in node[1].items()) + "}"

@@ -102,8 +102,3 @@ def kind_of(file: pathlib.PurePath) -> Kind:
     if ending == ".pyi":
         return Kind.NOTHING
     return Kind.TEXT if ending in _TEXTS else Kind.DATA
-
-
-def is_compiled(file: pathlib.PurePath) -> bool:
-    """Return whether a file is the source or the result of a build."""
-    return file.suffix.lower() in _COMPILED
