@@ -13,6 +13,8 @@ from typing import Any, Final, NamedTuple
 
 FAR: Final = 99
 """The distance of an execution that comes nowhere near changed code."""
+NEAR, CHANGED = 8.0, 16.0
+"""The weights for entering a changed function, and for running a changed line."""
 
 
 class Point(NamedTuple):
@@ -50,6 +52,15 @@ class Trace(NamedTuple):
 
     points: frozenset[int]
     distance: int
+    positions: frozenset[int] = frozenset()
+    """The values of `Tracer.position` at those points."""
+
+    @property
+    def weight(self) -> float:
+        """The factor by which a search favours the input."""
+        return (
+            CHANGED if self.points else 1.0 if self.distance == FAR else NEAR / (1 + self.distance)
+        )
 
 
 class Tracer:
@@ -59,6 +70,8 @@ class Tracer:
         self._lines: dict[str, dict[int, int]] = collections.defaultdict(dict)
         self._near: dict[str, dict[str, int]] = collections.defaultdict(dict)
         self._real: dict[str, str] = {}
+        self.position: Callable[[], int] = int
+        """A function that returns the part of the input that is running, such as a step."""
         for index, point in enumerate(focus.points):
             self._lines[point.file] |= dict.fromkeys(range(point.line, point.end + 1), index)
         for file, scope, distance in focus.near:
@@ -73,7 +86,7 @@ class Tracer:
 
     def trace(self, execute: Callable[[], object]) -> Trace:
         """Call a function, and return what it has run."""
-        points: set[int] = set()
+        points, positions = set[int](), set[int]()
         least = FAR
 
         def called(frame: FrameType, _event: str, _argument: object) -> Any:
@@ -86,6 +99,7 @@ class Tracer:
             def stepped(frame: FrameType, event: str, _argument: object) -> Any:
                 if event == "line" and frame.f_lineno in lines:
                     points.add(lines[frame.f_lineno])
+                    positions.add(self.position())
                 return stepped
 
             return stepped
@@ -96,4 +110,4 @@ class Tracer:
             execute()
         finally:
             sys.settrace(before)
-        return Trace(frozenset(points), least)
+        return Trace(frozenset(points), least, frozenset(positions))

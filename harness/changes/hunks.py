@@ -128,7 +128,8 @@ class _Index:
         code = "\n".join(
             (file.name, scope, *(it.text for it in gone), "", *(it.text for it in new))
         )
-        is_code = not all(_is_formal(it) for it in new) or bool(near)
+        is_header = any(it.is_definition for it in gone) and any(it.is_definition for it in new)
+        is_code = is_header or bool(near) or not all(map(_is_formal, new))
         return Hunk(file, scope, *lines, _digest(code), (*own,), (*dict.fromkeys(points),), is_code)
 
     def of_data(self, file: pathlib.Path, old: bytes) -> Iterator[tuple[Hunk, set[Any]]]:

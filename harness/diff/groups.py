@@ -15,6 +15,8 @@ from fuzzfarm.targets.frontends.pyfunction.programs.program import Program, load
 
 COSMETIC: Final = "repr or class name"
 """The message of the differences in values that show nowhere else."""
+UNTESTED: Final = "unlike the tests"
+"""The message of the differences in values that are not like the intended ones."""
 _SPECIAL: Final = re.compile(r"[^\w\s]")
 
 
@@ -40,7 +42,7 @@ class Group(NamedTuple):
     def order(self) -> tuple[object, ...]:
         """A key that sorts first what a maintainer should read first."""
         first = self.members[0]
-        is_minor = bool(first.doubt), self.message == COSMETIC
+        is_minor = bool(first.doubt), self.message.startswith(COSMETIC)
         rank = DIRECTIONS.index(self.direction)
         steps = len(program_of(first).steps)
         return self.is_intended, not first.crash, *is_minor, self.repeats, rank, steps
@@ -52,7 +54,7 @@ def program_of(finding: Finding) -> Program:
 
 
 def groups_of(
-    findings: Sequence[Finding], agreeing: Mapping[int, int], change: Change
+    findings: Sequence[Finding], agreeing: Mapping[int, int], change: Change, *, is_release: bool
 ) -> list[Group]:
     """Return the groups in their order. `agreeing` counts the equal outcomes for each point."""
     hunks_at = collections.defaultdict(list)
@@ -60,6 +62,12 @@ def groups_of(
     for hunk in change.hunks:
         for point in hunk.points:
             hunks_at[indexes[point]].append(hunk)
+    # A removed function or an import touches every line that has its name.
+    telling = {at for at, hunks in hunks_at.items() if any(it.is_code for it in hunks)}
+    findings = [
+        it._replace(points=[*filter(telling.__contains__, it.points)] or it.points)
+        for it in findings
+    ]
     kinds = collections.defaultdict(list)
     for finding in sorted(findings, key=lambda it: (not it.crash, bool(it.doubt), _size(it))):
         kinds[finding.direction, _message_of(finding)].append(finding)
@@ -76,7 +84,26 @@ def groups_of(
             shared = sorted(set.intersection(*executed), key=lambda it: it.digest)
             blamed = cause if isinstance(cause, Hunk) else None
             groups.append(Group(*kind, blamed, sorted(members, key=alike.index), shared))
-    # One change can cause many groups of one callable, which must not push the others down.
+    return _ranked([it for one in groups for it in (_by_edit(one) if is_release else [one])])
+
+
+def _by_edit(group: Group) -> Iterator[Group]:
+    """Yield the part of a group that is edited like the results of its tests, and then the rest.
+
+    A release does not show which tests were edited, so a passing test proves less.
+    """
+    known = {edit for it in group.members if it.is_expected for edit in it.shape.split(" ")}
+    others = [it for it in group.members if known and not known.issuperset(it.shape.split(" "))]
+    yield group._replace(members=[it for it in group.members if it not in others])
+    yield from (
+        [group._replace(members=others, message=f"{group.message} {UNTESTED}".strip())]
+        if others
+        else ()
+    )
+
+
+def _ranked(groups: Sequence[Group]) -> list[Group]:
+    """Sort groups. Many of one callable must not push those of the others down."""
     counts: collections.Counter[object] = collections.Counter()
     ranked = []
     for group in sorted(groups, key=lambda it: it.order):

@@ -14,6 +14,7 @@ from typing import Any, Final, NamedTuple
 from fuzzfarm.harness.changes.hunks import Change, Hunk
 from fuzzfarm.harness.crashes import store
 from fuzzfarm.harness.diff import confirmation, groups, intentions
+from fuzzfarm.harness.diff.bases import Base
 from fuzzfarm.harness.diff.confirmation import Confirmed
 from fuzzfarm.harness.diff.examples import example_of
 from fuzzfarm.harness.diff.groups import Group, program_of
@@ -65,7 +66,7 @@ class Review:
     """The last stage of one `fuzz diff`."""
 
     home: Home
-    base: str
+    base: Base
     change: Change
     jobs: Sequence[Compared]
     accepted: list[dict[str, Any]]
@@ -120,7 +121,9 @@ class Review:
         self, compared: Compared, findings: Sequence[Finding], tally: Tally
     ) -> Iterator[tuple[Any, DifferenceFound]]:
         """Yield each group that has an example which repeats, after a key for its position."""
-        found, slow, chosen = groups.groups_of(findings, tally.agreeing, self.change), 0, []
+        is_release = self.base.checkout is None
+        found = groups.groups_of(findings, tally.agreeing, self.change, is_release=is_release)
+        slow, chosen = 0, []
         for group in found[:MOST_GROUPS]:
             if group.direction not in (outcomes.HANG, outcomes.SLOWER):
                 chosen.append((group, (groups.unlike(group.members, CANDIDATES), EXAMPLES)))
@@ -181,7 +184,7 @@ class Review:
             if hunk.is_code and not hunk.own and reached.isdisjoint(hunk.points):
                 unreached.append(_location(hunk))
         return DiffFinished(
-            self.base,
+            self.base.name,
             len(hunks),
             len(own),
             len(own & reached),

@@ -51,7 +51,7 @@ class Diff:
         with temporary_folder("fuzzfarm-diff-") as scratch:
             change.focus.write(scratch / "focus.json")
             jobs = [*self._prepared(_touched(pairs, change), changed, scratch)]
-            review = Review(self.home, self.base.name, change, jobs, accepted, self.fail_on)
+            review = Review(self.home, self.base, change, jobs, accepted, self.fail_on)
             if not jobs:
                 return self._without_jobs(review, sinks)
             request = dataclasses.replace(self.request, selections=[it.job.name for it in jobs])

@@ -9,6 +9,7 @@ from collections.abc import Sequence
 
 from fuzzfarm.harness.changes.file_kinds import Kind, kind_of
 from fuzzfarm.harness.changes.hunks import change_of
+from fuzzfarm.harness.engines.python_program import outside_python
 from fuzzfarm.harness.gate.changes import Changes
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.targets.frontends.pyfunction.seeds.files import is_test
@@ -22,7 +23,7 @@ def steered(jobs: Sequence[Job], change: Changes, file: pathlib.Path) -> list[Jo
     """Return the jobs with a focus on the change, which is written to `file`."""
     paths = [it.relative_to(change.root) for it in change.files]
     paths = [it for it in paths if kind_of(it) in (Kind.CODE, Kind.DATA) and not is_test(it)]
-    if len(paths) > MOST_FILES or not any(job.usual_engine.is_python for job in jobs):
+    if len(paths) > MOST_FILES or not any(map(_runs_in_worker, jobs)):
         return list(jobs)
     before = {change.root / it: _content(change, it) for it in paths}
     # Most callers of changed code, and most readers of a data file, are in the same folder.
@@ -32,7 +33,11 @@ def steered(jobs: Sequence[Job], change: Changes, file: pathlib.Path) -> list[Jo
     if not focus.points:
         return list(jobs)
     focus.write(file)
-    return [dataclasses.replace(job, focus=str(file)) for job in jobs]
+    return [dataclasses.replace(it, focus=str(file)) if _runs_in_worker(it) else it for it in jobs]
+
+
+def _runs_in_worker(job: Job) -> bool:
+    return job.usual_engine.is_python and not outside_python(job.selected)
 
 
 def _content(change: Changes, path: pathlib.Path) -> bytes:

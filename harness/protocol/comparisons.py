@@ -61,7 +61,7 @@ class Tally:
     """For each point, the number of traced programs that have run it and have not differed."""
     reached: set[int] = dataclasses.field(default_factory=set)
     callables: set[str] = dataclasses.field(default_factory=set)
-    """The callables with which the programs end that have run a point."""
+    """The callables that have run a point."""
     removed: set[str] = dataclasses.field(default_factory=set)
     """The exported callables of the base that are gone."""
     aliases: dict[str, str] = dataclasses.field(default_factory=dict)

@@ -9,15 +9,14 @@ import os
 import sys
 import types
 from collections.abc import Callable
-from typing import Any
+from typing import Any, Final
 
 from fuzzfarm.harness.changes.focus import FAR, Focus, Trace, Tracer
 from fuzzfarm.harness.search.loop import Search
 from fuzzfarm.harness.search.pool import Entry
 
-NEAR, CHANGED, FIRST = 8.0, 16.0, 32.0
-"""The weights for entering a changed function, for running a changed line, and for being the
-shortest input so far that runs one."""
+FIRST: Final = 32.0
+"""The weight of the shortest input so far that runs a changed line."""
 
 
 class Nearness:
@@ -26,7 +25,7 @@ class Nearness:
     def __init__(self, search: Search, focus: Focus) -> None:
         self._search, self.focus, self.tracer = search, focus, Tracer(focus)
         self._shortest: dict[int, int] = {}
-        self.on_traced: Callable[[Entry, Trace], object] = lambda *_: None
+        self.listeners: list[Callable[[Entry, Trace], object]] = []
         search.listeners.append(self._weigh)
 
     @functools.cached_property
@@ -66,12 +65,9 @@ class Nearness:
 
     def _weigh(self, entry: Entry) -> None:
         trace = self.trace(entry.data)
-        weight = 1.0 if trace.distance == FAR else NEAR / (1 + trace.distance)
-        if trace.points:
-            size, shortest = len(entry.data), self._shortest
-            is_first = any(size < shortest.get(it, math.inf) for it in trace.points)
-            shortest |= {it: min(size, shortest.get(it, size)) for it in trace.points}
-            weight = FIRST if is_first else CHANGED
-        functions = sorted({self.focus.points[it].scope for it in trace.points})
-        self._search.pool.favour(entry, weight, functions)
-        self.on_traced(entry, trace)
+        size, shortest = len(entry.data), self._shortest
+        is_first = any(size < shortest.get(it, math.inf) for it in trace.points)
+        shortest |= {it: min(size, shortest.get(it, size)) for it in trace.points}
+        entry.nearness = FIRST if is_first else trace.weight
+        for listener in self.listeners:
+            listener(entry, trace)

@@ -7,7 +7,7 @@ import dataclasses
 import itertools
 import math
 import random
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from typing import Any, Final
 
 from fuzzfarm.harness.instrumentation.coverage import branches_of
@@ -85,11 +85,6 @@ class Pool:
         carried = entry.branches = branches_of(counters) | entry.first
         for level, shared in enumerate(self._shared):
             self._shared[level], carried = shared | carried, shared & carried
-
-    def favour(self, entry: Entry, nearness: float, functions: Iterable[str]) -> None:
-        """Multiply the weight of an entry, which runs changed lines of these functions."""
-        del functions
-        entry.nearness = nearness
 
     def pick(self) -> Entry:
         """Return a random entry by its weight. The pool must not be empty."""

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import contextlib
 import itertools
 import random
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
+from fuzzfarm.harness.changes import focus
 from fuzzfarm.harness.engines.choices.cases import Case, Steps
 from fuzzfarm.harness.engines.choices.feedback import Feature, Feedback, Operands, server_branches
 from fuzzfarm.harness.engines.choices.internals import ConjectureData, Status
@@ -152,6 +154,8 @@ class Explorer:
         self._new = False
         """Whether the latest execution had a new feature."""
         self._guide, self._leaks = (context.server, context.leaks) if context else (None, None)
+        changed = context.spec.focus if context else ""
+        self._tracer = focus.Tracer(focus.read(changed)) if changed else None
         self._is_slow = False
         """Whether the server took too long for the latest test case to be kept."""
         self._spent = self._fresh = 0
@@ -325,8 +329,20 @@ class Explorer:
             return None
         reached = frozenset(goal for goal, far in apart.items() if far == 0 and type(goal) is int)
         kept = tuple(operands)[:_KEPT_OPERANDS]
-        pool.add(Entry(tree, size, kept, reached, has_failed=self.failed), won)
+        nearness = self._nearness(data) if status is Status.VALID else 1.0
+        pool.add(Entry(tree, size, kept, reached, has_failed=self.failed, nearness=nearness), won)
         return data if fresh and status is Status.VALID else None
+
+    def _nearness(self, data: ConjectureData) -> float:
+        """Return the weight for a test case's distance from changed code, which takes a run."""
+        if self._tracer is None:
+            return 1.0
+
+        def again() -> None:
+            with contextlib.suppress(Exception):  # the search itself reports a flaky test
+                self.case.execute(ConjectureData.for_choices(data.choices))
+
+        return self._tracer.trace(again).weight
 
     def _server_operands(self, data: ConjectureData) -> list[Operands]:
         """Return the server's comparisons that involve a string of the test case."""

@@ -71,6 +71,8 @@ class Entry:
     """
     has_failed: bool = False
     """Whether the test fails on it. Such an entry is not in the corpus."""
+    nearness: float = 1.0
+    """The factor by which it is favoured, because it executes changed code or comes near it."""
     mutants: int = 0
     repeats: int = 0
     """The number of its mutants that only repeated a known failure."""
@@ -224,7 +226,7 @@ class Pool:
             weight *= _AGAIN
         # A long test case weighs less, because several short ones could run in the same time.
         unfit, choices, size = entry.size
-        weight *= (1 - entry.repeats / (entry.mutants + 2)) ** 2
+        weight *= entry.nearness * (1 - entry.repeats / (entry.mutants + 2)) ** 2
         return weight * (_UNFIT if unfit else 1.0) / (1 + choices / _LONG) / (1 + size / _HEAVY)
 
     def spans(self, label: int) -> list[tuple[Entry, int, int]]:

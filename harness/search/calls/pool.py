@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-import bisect
 import dataclasses
+import heapq
+import math
 import random
 from collections.abc import Callable, Iterable
 from typing import Final
@@ -49,8 +50,8 @@ class CallPool(Pool):
         self._groups: dict[str, _Group] = {}
         self._all: list[_Group] = []
         self._group_of: dict[Entry, _Group] = {}
-        self._callers: dict[str, list[_Group]] = {}
-        """For each changed function, the groups that run it, with the most direct ones first."""
+        self._callers: dict[str, dict[_Group, tuple[bool, float]]] = {}
+        """For each changed function, the groups that run it, with keys that are low if directly."""
         self._changed_s = 0.0
         """The effort by which those groups are ahead of their share."""
         self._is_changed = False
@@ -75,13 +76,13 @@ class CallPool(Pool):
         group.pool.describe(entry, counters)
         group.branches |= entry.branches
 
-    def favour(self, entry: Entry, nearness: float, functions: Iterable[str]) -> None:
-        """Multiply the weight of an entry, and note that its callable runs changed functions."""
+    def favour(self, entry: Entry, functions: Iterable[str], *, is_direct: bool) -> None:
+        """Note that an entry runs changed functions, with `is_direct` in its last step."""
         group = self._group_of[entry]
-        entry.nearness, group.nearness = nearness, max(group.nearness, nearness)
-        for callers in (self._callers.setdefault(it, []) for it in functions):
-            if group not in callers:
-                bisect.insort(callers, group, key=lambda it: it.branches.bit_count())
+        group.nearness = max(group.nearness, entry.nearness)
+        for callers in (self._callers.setdefault(it, {}) for it in functions):
+            order = (not is_direct, entry.branches.bit_count() or math.inf)
+            callers[group] = min(order, callers.get(group, order))
 
     def count(self, name: str) -> int:
         """Return the number of programs that end with a callable."""
@@ -103,7 +104,10 @@ class CallPool(Pool):
         self._is_changed = bool(self._callers) and self._changed_s <= 0
         if self._is_changed:
             callers = self._rng.choice([*self._callers.values()])
-            contenders = [*callers[:2], self._rng.choice(callers)]
+            contenders = [
+                *heapq.nsmallest(2, callers, callers.__getitem__),
+                self._rng.choice([*callers]),
+            ]
             self._current = min(contenders, key=lambda it: it.spent_s / it.share)
             return self._current.pool.pick()
         contenders = self._rng.choices(self._all, k=CONTENDERS + min(len(self._all) // 4, 20))

@@ -9,9 +9,10 @@ import itertools
 from collections.abc import Callable, Iterator, Sequence
 from typing import Final
 
+from fuzzfarm.harness.changes.focus import NEAR
 from fuzzfarm.harness.instrumentation.comparing import Comparing
 from fuzzfarm.harness.search import literals
-from fuzzfarm.harness.search.calls.changed_values import ChangedValues
+from fuzzfarm.harness.search.calls.changed_calls import ChangedCalls
 from fuzzfarm.harness.search.calls.edges import Specials, edges_of
 from fuzzfarm.harness.search.calls.fields import excerpt, fields_of
 from fuzzfarm.harness.search.calls.knowledge import EFFECTS, Sample
@@ -20,7 +21,7 @@ from fuzzfarm.harness.search.calls.pool import CallPool
 from fuzzfarm.harness.search.calls.scalars import Scalars
 from fuzzfarm.harness.search.calls.session import Session
 from fuzzfarm.harness.search.loop import Mutation, Search
-from fuzzfarm.harness.search.nearness import NEAR, Nearness
+from fuzzfarm.harness.search.nearness import Nearness
 from fuzzfarm.harness.search.operands import Operands
 from fuzzfarm.harness.search.pool import Entry
 from fuzzfarm.harness.search.probes import Probes
@@ -255,7 +256,8 @@ class CallSearch:
         self._turns, self._least_nearness = itertools.cycle(turns), NEAR / 2
         self._knowledge.tries_all_types = True
         self.scalars.changed = [int(it) for it in focus.numbers if abs(it) < 1e300]
-        return ChangedValues(self._search, focus).strategies()
+        nearness.tracer.position = lambda: len(self._runner.results)
+        return ChangedCalls(self._search, self.pool, nearness).strategies()
 
     def after_batch(self) -> None:
         """Try the properties that no test shows, once there are enough generated calls."""

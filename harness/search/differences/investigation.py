@@ -6,6 +6,7 @@ import collections
 from collections.abc import Callable
 from typing import Final, NamedTuple
 
+from fuzzfarm.harness.changes.focus import Trace
 from fuzzfarm.harness.protocol.comparisons import Finding, Log, Tally
 from fuzzfarm.harness.search.calls.knowledge import Sample
 from fuzzfarm.harness.search.calls.ranks import MISTAKES, REJECTED, rank
@@ -68,7 +69,7 @@ class Investigation:
         """The calls of edited tests that have not been compared yet."""
         self._is_looking = False
         session.queue = self._queue
-        nearness.on_traced = lambda _entry, trace: self._add_trace(trace.points)
+        nearness.listeners.append(lambda _entry, trace: self._add_trace(trace))
 
     def _queue(self, executed: Executed) -> None:
         if not self._is_looking:
@@ -76,15 +77,17 @@ class Investigation:
             self.expected.discard(executed.data) if is_expected else None
             self.batches.add(executed._replace(is_expected=True) if is_expected else executed)
 
-    def _add_trace(self, points: frozenset[int]) -> None:
+    def _add_trace(self, trace: Trace) -> None:
         """Attach the changed lines to the program that has just run."""
         waiting, latest = self.batches.waiting, self._session.latest
         if latest is not None and waiting and waiting[-1] is latest:
-            waiting[-1] = latest._replace(points=points)
+            waiting[-1] = latest._replace(points=trace.points)
+        steps = (loads(latest.data) or Program([])).steps if latest and trace.points else ()
+        self.tally.callables.update(steps[it].name for it in trace.positions if it < len(steps))
 
     def trace(self, data: bytes) -> None:
         """Compare a program, and note the changed lines that it runs."""
-        self._add_trace(self._nearness.trace(data).points)
+        self._add_trace(self._nearness.trace(data))
 
     def _receive(self, executed: Executed, before: Outcome) -> None:
         tally, points = self.tally, executed.points or ()
@@ -92,7 +95,6 @@ class Investigation:
         tally.counts["compared"] += before.status not in (outcomes.UNFIT, outcomes.STOPPED)
         if points and before.status != outcomes.UNFIT:
             tally.reached.update(points)
-            tally.callables.add(executed.name)
         if difference is None or difference.direction == REWORDED:
             tally.counts["reworded"] += difference is not None
             tally.agreeing.update(points if before.status != outcomes.UNFIT else ())

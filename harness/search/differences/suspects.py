@@ -30,7 +30,7 @@ class Suspects:
         self._waiting: dict[tuple[object, ...], Executed] = {}
         self._tries: collections.Counter[tuple[object, ...]] = collections.Counter()
         self._points: dict[tuple[str, str], set[int]] = collections.defaultdict(set)
-        self._best = math.inf
+        self._best, self._taken = math.inf, set[bytes]()
         self._urgent: collections.deque[Executed] = collections.deque()
 
     def __bool__(self) -> bool:
@@ -41,7 +41,7 @@ class Suspects:
         return bool(self._urgent) or self._best < NOVEL
 
     def add(self, executed: Executed, difference: Difference) -> None:
-        """Keep a program, in place of an earlier one that has differed alike."""
+        """Keep a program, unless a smaller one that has differed alike is waiting."""
         kind = difference.direction, difference.message
         key = (*kind, executed.name, shape_of(difference))
         is_elsewhere = not self._points[kind].issuperset(executed.points or ())
@@ -51,11 +51,12 @@ class Suspects:
             is_elsewhere = self._tries[*key, "expected"] <= 2
         if is_elsewhere:
             self._urgent.append(executed)
-        elif self._tries[key[:3]] < MOST_TRIES:
+        elif self._tries[key[:3]] < MOST_TRIES and executed.data not in self._taken:
             if len(self._waiting) >= MOST_WAITING and key not in self._waiting:
                 for worst in sorted(self._waiting, key=self._rank)[MOST_WAITING // 2 :]:
                     del self._waiting[worst]
-            self._waiting[key] = executed
+            rival = self._waiting.setdefault(key, executed)
+            self._waiting[key] = min(rival, executed, key=lambda it: (len(it.data), it.data))
             self._best = min(self._best, self._rank(key))
 
     def take(self) -> Executed:
@@ -66,6 +67,7 @@ class Suspects:
         key = min(self._waiting, key=self._rank)
         self._tries.update((key[:2], key[:3], key))
         executed = self._waiting.pop(key)
+        self._taken.add(executed.data)
         self._best = min(map(self._rank, self._waiting), default=math.inf)
         return executed
 

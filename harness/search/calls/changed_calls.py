@@ -10,34 +10,42 @@ import sys
 from collections.abc import Iterator
 from typing import Final
 
-from fuzzfarm.harness.changes.focus import Focus
+from fuzzfarm.harness.changes.focus import Trace
+from fuzzfarm.harness.search.calls.pool import CallPool
 from fuzzfarm.harness.search.loop import Search
-from fuzzfarm.harness.search.nearness import FIRST
+from fuzzfarm.harness.search.nearness import FIRST, Nearness
 from fuzzfarm.harness.search.pool import Entry
 from fuzzfarm.harness.search.scheduler import Strategy
 from fuzzfarm.targets.frontends.pyfunction.contents import bytes_of
+from fuzzfarm.targets.frontends.pyfunction.programs.program import Program, dumps, loads
 from fuzzfarm.targets.support.effort import clock
 
+MOST_CUT: Final = 8
 SWEPT_FIELDS, MOST_TOKENS = 3, 30
+_NUMBER: Final = re.compile(rb"[0-9]*\.?[0-9]+")
+_NUMBERS: Final = (b"0", b"1", b"1.0", b"01", b"-1")
 _TOKEN: Final = re.compile(rb"\w+|.", re.DOTALL)
 TURN_BYTES: Final = 1500
 LONG_BYTES: Final = 30_000
 """The size of the inputs on which a new superlinear time shows."""
-_CHARACTERS: Final = (*" \n0a", *string.punctuation, *"\t\r\fZ\0é中😀", " a", "\r\n")
+_CHARACTERS: Final = (*"0a ", *string.punctuation, *"\t\r\fZ\0é中😀", " a", "\r\n")
 
 
-class ChangedValues:
-    """Puts the constants of a change, and each special character, into the fields of inputs."""
+class ChangedCalls:
+    """Finds the calls that run changed code, and tries its constants and small edits on them."""
 
-    def __init__(self, search: Search, focus: Focus) -> None:
-        self._search, self._rng = search, search.rng
+    def __init__(self, search: Search, pool: CallPool, nearness: Nearness) -> None:
+        self._search, self._rng, self._pool = search, search.rng, pool
+        self._focus = focus = nearness.focus
+        self._cut: collections.Counter[str] = collections.Counter()
+        """For each callable, the number of programs that were cut to end with it."""
         whole = [int(it) + step for it in focus.numbers if it % 1 == 0 for step in (0, -1, 1)]
         # A table of numbers often holds code points.
         points = (it for it in whole if 127 < it <= sys.maxunicode and not 0xD800 <= it < 0xE000)
         texts = (*focus.texts, *map(str, whole), *map(chr, points))
         self._words = [*dict.fromkeys(bytes_of(it) for it in texts if it)]
         self._unswept: collections.deque[tuple[Entry, Iterator[bytes]]] = collections.deque()
-        search.listeners.append(self._notice)
+        nearness.listeners.append(self._notice)
 
     def strategies(self) -> list[Strategy]:
         """Return the strategies."""
@@ -58,21 +66,36 @@ class ChangedValues:
         end = start + rng.choice((0, 0, 1, len(word), len(data)))
         return data[:start] + word + data[end:]
 
-    def _notice(self, entry: Entry) -> None:
-        if entry.nearness >= FIRST:
+    def _notice(self, entry: Entry, trace: Trace) -> None:
+        program = loads(entry.data) or Program([])
+        steps = [it for it in trace.positions if it < len(program.steps)]
+        is_direct = len(program.steps) - 1 in steps
+        functions = sorted({self._focus.points[it].scope for it in trace.points})
+        self._pool.favour(entry, functions, is_direct=is_direct)
+        if is_direct and (entry.first or entry.nearness >= FIRST or not entry.unique):
             self._unswept.append((entry, self._variants(entry)))
+        elif steps and not is_direct:
+            # Mutations of the later steps would tell little about the changed code.
+            name = program.steps[last := max(steps)].key
+            self._cut[name] += 1
+            if self._cut[name] <= MOST_CUT or entry.nearness >= FIRST:
+                self._search.adopt(dumps(Program(program.steps).only(program.needed_for(last))))
 
     def _variants(self, entry: Entry) -> Iterator[bytes]:
         fields = sorted((it for it in entry.fields if it.site), key=lambda it: -it.weight)
-        words = (*map(bytes_of, _CHARACTERS), *self._words[: len(_CHARACTERS)])
-        for field in fields[:SWEPT_FIELDS]:
-            ends = [0, *(it.end() for it in _TOKEN.finditer(field.data))][: MOST_TOKENS + 1]
-            for start, end in (*itertools.pairwise(ends), *zip(ends, ends[2:], strict=False)):
-                yield field.put(field.data[:start] + field.data[end:])
-        for word, field in itertools.product(words, fields[:SWEPT_FIELDS]):
-            data = field.data
-            for at in dict.fromkeys((len(data), self._rng.randint(0, len(data)), 0)):
-                yield field.put(data[:at] + word + data[at:])
+        edits = (map(it.put, self._edits(it.data)) for it in fields[:SWEPT_FIELDS])
+        return (it for turn in itertools.zip_longest(*edits) for it in turn if it)
+
+    def _edits(self, data: bytes) -> Iterator[bytes]:
+        """Yield a text with one small edit each, the most common ones first."""
+        yield from (it for word in (b" ", b"\n") for it in (data + word, word + data))
+        for number in itertools.islice(_NUMBER.finditer(data), MOST_TOKENS // 4):
+            yield from (data[: number.start()] + it + data[number.end() :] for it in _NUMBERS)
+        ends = [0, *(it.end() for it in _TOKEN.finditer(data))][: MOST_TOKENS + 1]
+        yield from (data[:start] + data[end:] for start, end in itertools.pairwise(ends))
+        for word in (*map(bytes_of, _CHARACTERS), *self._words[: len(_CHARACTERS)]):
+            for at in dict.fromkeys((len(data), self._rng.choice(ends), 0)):
+                yield data[:at] + word + data[at:]
 
     def _sweep(self, budget_s: float) -> None:
         until_s = clock.searching_s() + budget_s
