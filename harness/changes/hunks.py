@@ -121,7 +121,7 @@ class _Index:
         own = [_point(file, it) for it in new if it.runs]
         near = [_point(file, it) for it in around if it.runs and any(it.runs for it in gone)]
         points = [*own] or near
-        if not (own and new[0].is_definition and not gone):  # a new function has only its body
+        if self._affects_users(file, gone, new):
             points += self._users_of([(file, it) for it in (*gone, *new) if not it.runs])
         shown = new or around[-1:]
         lines = (shown[0].line, shown[-1].end) if shown else (0, 0)
@@ -131,6 +131,17 @@ class _Index:
         is_header = any(it.is_definition for it in gone) and any(it.is_definition for it in new)
         is_code = is_header or bool(near) or not all(map(_is_formal, new))
         return Hunk(file, scope, *lines, _digest(code), (*own,), (*dict.fromkeys(points),), is_code)
+
+    def _affects_users(
+        self, file: pathlib.Path, gone: Sequence[Statement], new: Sequence[Statement]
+    ) -> bool:
+        """Return whether unchanged code that mentions a changed name may now do something else."""
+        first = (new or gone)[0]
+        if (gone and new) or not (first.is_import or first.is_definition):
+            return True
+        # Without an overriding method, the calls go to the base class.
+        owner = first.scope.rpartition(".")[0]
+        return not new and bool(owner) and any(it.scope == owner for it in self._modules[file])
 
     def of_data(self, file: pathlib.Path, old: bytes) -> Iterator[tuple[Hunk, set[Any]]]:
         """Yield the hunk of a data file, with the words and numbers in its changed lines."""
@@ -166,8 +177,7 @@ class _Index:
                 continue
             for name in sorted(statement.defines - seen):
                 seen.add(name)
-                is_local = statement.is_import
-                waiting += (it for it in self._users[name] if not is_local or it[0] == file)
+                waiting += (it for it in self._users[name] if _may_use(it, name, file, statement))
 
     def focus(self, hunks: Sequence[Hunk], values: Sequence[Any]) -> Focus:
         """Return the points of the hunks, and the functions that may call them by name."""
@@ -183,6 +193,14 @@ class _Index:
             it if type(it) is str else it.decode("latin-1") for it in values if not _is_number(it)
         ]
         return Focus(points, near, texts, [*filter(_is_number, values)])
+
+
+def _may_use(user: Located, name: str, file: pathlib.Path, definition: Statement) -> bool:
+    """Return whether a statement that mentions a name may mean the one that a file defines."""
+    if definition.is_import:
+        return user[0] == file
+    owner = definition.scope.rpartition(".")[0] if definition.is_definition else definition.scope
+    return not owner or user[1].scope == owner or user[1].has_attribute(name)
 
 
 def _apart(

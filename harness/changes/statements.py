@@ -61,6 +61,10 @@ class Statement:
         fields = {ast.Name: "id", ast.Attribute: "attr", ast.alias: "name"}
         return {getattr(it, fields[type(it)]) for it in self.parts if type(it) in fields}
 
+    def has_attribute(self, name: str) -> bool:
+        """Return whether it mentions a name after a dot."""
+        return any(type(it) is ast.Attribute and it.attr == name for it in self.parts)
+
     @property
     def defines(self) -> set[str]:
         """The names whose values it sets or changes."""

@@ -17,6 +17,7 @@ COSMETIC: Final = "repr or class name"
 """The message of the differences in values that show nowhere else."""
 UNTESTED: Final = "unlike the tests"
 """The message of the differences in values that are not like the intended ones."""
+_WORD: Final = re.compile(r"\w+")
 _SPECIAL: Final = re.compile(r"[^\w\s]")
 
 
@@ -68,13 +69,14 @@ def groups_of(
         it._replace(points=[*filter(telling.__contains__, it.points)] or it.points)
         for it in findings
     ]
+    own = {indexes[point] for hunk in change.hunks for point in hunk.own}
     kinds = collections.defaultdict(list)
     for finding in sorted(findings, key=lambda it: (not it.crash, bool(it.doubt), _size(it))):
         kinds[finding.direction, _message_of(finding)].append(finding)
     groups = []
     for kind, alike in kinds.items():
         causes: dict[object, list[Finding]] = collections.defaultdict(list)
-        for index, members in _by_point(alike, agreeing):
+        for index, members in _by_point(alike, agreeing, own):
             point = change.focus.points[index]
             causes[max(hunks_at[index], key=lambda it: (point in it.own, it.is_code))] += members
         for finding in (it for it in alike if not it.points):
@@ -125,13 +127,18 @@ def _message_of(finding: Finding) -> str:
 
 
 def _by_point(
-    findings: Sequence[Finding], agreeing: Mapping[int, int]
+    findings: Sequence[Finding], agreeing: Mapping[int, int], own: set[int]
 ) -> Iterator[tuple[int, list[Finding]]]:
-    """Yield the line that best explains the remaining programs, by Ochiai's measure, with those."""
+    """Yield the line that best explains the remaining programs, by Ochiai's measure, with those.
+
+    A changed line, which `own` has, explains more than one that only mentions a changed name.
+    """
     left = [it for it in findings if it.points]
     while left:
         counts = collections.Counter(at for it in left for at in it.points)
-        _, best = max((n * n / (n + agreeing.get(at, 0)), at) for at, n in counts.items())
+        _, best = max(
+            ((1 + (at in own)) * n * n / (n + agreeing.get(at, 0)), at) for at, n in counts.items()
+        )
         yield best, [it for it in left if best in it.points]
         left = [it for it in left if best not in it.points]
 
@@ -153,7 +160,7 @@ def unlike(members: Sequence[Finding], count: int) -> list[Finding]:
     return chosen
 
 
-def _features(finding: Finding) -> set[tuple[int, object]]:
+def _features(finding: Finding) -> set[tuple[float, object]]:
     """Return what sets a finding apart, each with the weight of its kind."""
     program = program_of(finding)
     texts = "".join(it for _, it in program.values() if type(it) is str)
@@ -162,6 +169,7 @@ def _features(finding: Finding) -> set[tuple[int, object]]:
         (4, finding.message),
         *((3, it) for it in finding.points),
         (2, program.steps[-1].name),
+        (0.5, _WORD.sub(lambda it: "0" if it[0].isdigit() else "a", texts)),
         *((1, it) for it in _SPECIAL.findall(texts) if it.isascii()),
         *((1, unicodedata.category(it)) for it in texts if not it.isascii()),
     }

@@ -71,6 +71,8 @@ class Review:
     jobs: Sequence[Compared]
     accepted: list[dict[str, Any]]
     fail_on: str
+    began_s: float
+    """The Unix time at which the command began."""
 
     def __call__(self, events: Iterable[Envelope]) -> Iterator[Envelope]:
         """Yield the events of the run, with the differences before the last one."""
@@ -160,6 +162,7 @@ class Review:
             is_crash=bool(first.crash) or direction == outcomes.HANG,
             crash=crash,
             is_private=is_private or confirmed.after.errors[:1] == [confirmation.ENDED],
+            found_s=round(max(min(it.time_s for it in group.members) - self.began_s, 0.0), 1),
         )
 
     def _stored(self, job: Job, name: str) -> tuple[str, bool]:

@@ -6,6 +6,7 @@ import contextlib
 import dataclasses
 import json
 import pathlib
+import time
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
@@ -42,6 +43,7 @@ class Diff:
     fail_on: str
     command: str
     warn: Callable[[str], None]
+    began_s: float = dataclasses.field(default_factory=time.time)
 
     def run(self, sinks: Sequence[Callable[[], Sink]]) -> int:
         """Compare the versions, send the events to the sinks, and return the exit code."""
@@ -51,7 +53,9 @@ class Diff:
         with temporary_folder("fuzzfarm-diff-") as scratch:
             change.focus.write(scratch / "focus.json")
             jobs = [*self._prepared(_touched(pairs, change), changed, scratch)]
-            review = Review(self.home, self.base, change, jobs, accepted, self.fail_on)
+            review = Review(
+                self.home, self.base, change, jobs, accepted, self.fail_on, self.began_s
+            )
             if not jobs:
                 return self._without_jobs(review, sinks)
             request = dataclasses.replace(self.request, selections=[it.job.name for it in jobs])

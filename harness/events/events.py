@@ -396,6 +396,8 @@ class DifferenceFound(NamedTuple):
     """The ID under which that crash is stored, or ""."""
     is_private: bool = False
     """Whether it may be a security bug, so that it must not be published."""
+    found_s: float = 0.0
+    """The wall-clock seconds from the start of the command to its first program."""
 
 
 class DiffFinished(NamedTuple):

@@ -12,6 +12,7 @@ import dataclasses
 import json
 import os
 import pathlib
+import time
 from collections.abc import Sequence
 from typing import Any, Final, NamedTuple
 
@@ -49,6 +50,8 @@ class Finding(NamedTuple):
     """Whether an edited test makes this call, and passes."""
     crash: str = ""
     """The fingerprint under which a new crash was reported."""
+    time_s: float = 0.0
+    """The Unix time at which it was found."""
 
 
 @dataclasses.dataclass(slots=True)
@@ -77,7 +80,9 @@ class Log:
 
     def write(self, record: Finding | Tally) -> None:
         """Append a finding, or the totals so far."""
-        fields = record if isinstance(record, Finding) else _fields(record)
+        fields = (
+            record._replace(time_s=time.time()) if isinstance(record, Finding) else _fields(record)
+        )
         os.write(self._fd, f"{json.dumps(fields, default=sorted)}\n".encode())
 
 

@@ -64,6 +64,8 @@ class Investigation:
         self.suspects, self.tally = Suspects(), Tally()
         self.batches = Batches(base, self._receive, self.tally.aliases)
         self._shapes: dict[tuple[str, str], set[str]] = collections.defaultdict(set)
+        self._examples: set[bytes] = set()
+        """The calls of edited tests that differ. No other example may shrink to one of them."""
         self._written: set[tuple[bytes, bool]] = set()
         self.expected: set[bytes] = set()
         """The calls of edited tests that have not been compared yet."""
@@ -126,7 +128,7 @@ class Investigation:
             return
         if is_slow or suspect.is_expected:  # a smaller input may be too fast to be confirmed
             self._write(seen, is_expected=suspect.is_expected)
-        if seen.difference.direction != SLOWER:
+        if seen.difference.direction != SLOWER and not suspect.is_expected:
             self._write(self._shrunk(seen, SLOW_TRIES if is_slow else SHRINK_TRIES))
 
     def _differing(self, program: Program) -> _Seen | None:
@@ -180,6 +182,8 @@ class Investigation:
             tries -= 1
             if tries < 0 or clock.now_s() > until_s:
                 raise TimeoutError
+            if dumps(candidate) in self._examples:
+                return False
             again = self._differing(candidate)
             if again is None or again.kind != seen.kind or rank(again.doubt) > rank(best.doubt):
                 return False
@@ -209,6 +213,7 @@ class Investigation:
         if (data, is_expected) in self._written:
             return
         self._written.add((data, is_expected))
+        self._examples.update([dumps(seen.program)] * is_expected)
         # With odd input, a rejection or a wrong type may have become another kind of error.
         is_excused = seen.doubt and (seen.before.errors or isinstance(error, MISTAKES))
         if seen.difference.direction == CRASH and error and not (is_excused or is_expected):
