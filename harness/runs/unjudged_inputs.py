@@ -83,4 +83,5 @@ class UnjudgedInputs:
         has_crashed = cause_of(running.exit_code or 0) not in EXTERNAL
         watch = self._watches[running]
         is_stalled = watch.stalled_s >= STALL_S and watch.executions == worker.executions()
+        is_stalled &= not running.job.comparison  # such a worker may be waiting for its base
         return worker.last_input() if has_crashed or is_stalled else None

@@ -94,6 +94,7 @@ class ComparingWorker(ProgramsWorker):
         for data in (it for it in edited if it in expected and clock.now_s() < until_s):
             with self._session.interruptions.hurried():
                 self._search.measure(data)
+        self._investigation.batches.exchange()
 
     def _after_batch(self) -> None:
         self._batches += 1

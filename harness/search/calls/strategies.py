@@ -16,6 +16,7 @@ from fuzzfarm.harness.search.calls.changed_calls import ChangedCalls
 from fuzzfarm.harness.search.calls.edges import Specials, edges_of
 from fuzzfarm.harness.search.calls.fields import excerpt, fields_of
 from fuzzfarm.harness.search.calls.knowledge import EFFECTS, Sample
+from fuzzfarm.harness.search.calls.knowledge import Callable as Known
 from fuzzfarm.harness.search.calls.mutations import Mutations
 from fuzzfarm.harness.search.calls.pool import CallPool
 from fuzzfarm.harness.search.calls.scalars import Scalars
@@ -73,6 +74,8 @@ class CallSearch:
         self._turns = itertools.cycle(self._knowledge.targets)
         self._relearns_at = [*RELEARN_AT]
         self._began_at = 0
+        self._close: list[Known] = []
+        """The targets that may call changed code."""
         self._least_nearness = 0.0
         """The `Entry.nearness` below which the edges of a program are not tried."""
         self._of_text: list[Mutation] = []
@@ -186,7 +189,7 @@ class CallSearch:
 
     def begin(self) -> None:
         """Call each target that no kept program ends with."""
-        for known in self._knowledge.targets:
+        for known in self._close or self._knowledge.targets:
             for _ in range(3 if self._is_package else 12):
                 if not self.pool.count(known.member.key) and (
                     made := self._mutations.new_call(known)
@@ -250,7 +253,7 @@ class CallSearch:
     def near(self, nearness: Nearness) -> list[Strategy]:
         """Prefer the callables near changed code for new calls, and return further strategies."""
         targets, focus = self._knowledge.targets, nearness.focus
-        close = [it for it in targets if nearness.is_near(it.member.function)]
+        self._close = close = [it for it in targets if nearness.is_near(it.member.function)]
         turns = targets + close * (3 * len(targets) // max(len(close), 1))
         self._rng.shuffle(turns)
         self._turns, self._least_nearness = itertools.cycle(turns), NEAR / 2

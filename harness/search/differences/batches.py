@@ -17,8 +17,9 @@ from fuzzfarm.targets.frontends.pyfunction.programs.outcomes import (
 )
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 
-BATCH: Final = 64
-LEAST_S, FIRST_S = 0.03, 1.0
+BATCH, MOST_WAITING = 200, 300
+"""The most programs in one request, and the backlog above which the search waits for the base."""
+LEAST_S, FIRST_S = 0.05, 1.0
 """The CPU time that the base gets for any program, and for its first call of a callable."""
 WAITING_S: Final = 20.0
 """The wall-clock time for a request, in addition to the limits of its programs."""
@@ -47,24 +48,34 @@ class Batches:
     ) -> None:
         """`aliases` has other names for the callables that the base lacks."""
         self._base, self._receive, self._aliases = base, receive, aliases
-        self.waiting: list[Executed] = []
+        self._waiting: collections.deque[Executed] = collections.deque()
         self._sent: list[Executed] = []
         self._called: set[str] = set()
         self._slow: collections.Counter[str] = collections.Counter()
 
     def add(self, executed: Executed) -> None:
         """Queue a program. Of the slow calls of one callable, fewer and fewer are compared."""
-        if executed.outcome.cpu_s > SLOW_S:
+        if executed.outcome.cpu_s > SLOW_S and not executed.is_expected:
             self._slow[executed.name] += 1
             if math.isqrt(count := self._slow[executed.name]) ** 2 != count:
                 return
-        self.waiting.append(executed)
+        (self._waiting.appendleft if executed.is_expected else self._waiting.append)(executed)
 
-    def exchange(self, least: int = BATCH) -> None:
-        """Take the answer to the previous batch and send the next, once it has `least` programs."""
-        if len(self.waiting) >= least:
+    def add_points(self, executed: Executed, points: frozenset[int]) -> None:
+        """Attach changed lines to the latest program, which then goes first if it has any."""
+        if self._waiting and self._waiting[-1] is executed:
+            self._waiting.pop()
+        elif not points:
+            return
+        traced = executed._replace(points=points)
+        (self._waiting.appendleft if points else self._waiting.append)(traced)
+
+    def exchange(self) -> None:
+        """Take the answer to the previous batch and send the next, unless that means to idle."""
+        is_behind = len(self._waiting) > MOST_WAITING
+        if self._waiting and (is_behind or not self._sent or self._base.has_answered()):
             self.settle()
-            self._sent, self.waiting = self.waiting, []
+            self._sent = [self._waiting.popleft() for _ in range(min(len(self._waiting), BATCH))]
             self._ask(self._sent)
 
     def settle(self) -> None:

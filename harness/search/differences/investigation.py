@@ -64,6 +64,8 @@ class Investigation:
         self.suspects, self.tally = Suspects(), Tally()
         self.batches = Batches(base, self._receive, self.tally.aliases)
         self._shapes: dict[tuple[str, str], set[str]] = collections.defaultdict(set)
+        self._varying: set[str] = set()
+        """The callables whose results have parts that vary, which a second run finds."""
         self._examples: set[bytes] = set()
         """The calls of edited tests that differ. No other example may shrink to one of them."""
         self._written: set[tuple[bytes, bool]] = set()
@@ -81,11 +83,10 @@ class Investigation:
 
     def _add_trace(self, trace: Trace) -> None:
         """Attach the changed lines to the program that has just run."""
-        waiting, latest = self.batches.waiting, self._session.latest
-        if latest is not None and waiting and waiting[-1] is latest:
-            waiting[-1] = latest._replace(points=trace.points)
-        steps = (loads(latest.data) or Program([])).steps if latest and trace.points else ()
-        self.tally.callables.update(steps[it].name for it in trace.positions if it < len(steps))
+        if (latest := self._session.latest) is not None:
+            self.batches.add_points(latest, trace.points)
+            steps = (loads(latest.data) or Program([])).steps if trace.points else ()
+            self.tally.callables.update(steps[it].name for it in trace.positions if it < len(steps))
 
     def trace(self, data: bytes) -> None:
         """Compare a program, and note the changed lines that it runs."""
@@ -120,9 +121,11 @@ class Investigation:
             self._log.write(Finding(dumps(steps).decode(errors="surrogatepass"), HANG, "", ()))
             return
         if (seen := self._first_difference(program)) is None:
+            self.suspects.distrust(suspect.name)
             return
         is_slow = seen.difference.direction in (HANG, SLOWER)
         if not (is_slow or self._repeats(seen)):
+            self._varying.add(seen.program.steps[-1].name)
             self.tally.counts["unstable"] += 1
             self.suspects.distrust(suspect.name)
             return
@@ -137,6 +140,10 @@ class Investigation:
         executed, sample = self._session.latest, self._session.sample()
         if executed is None or sample is None:
             return None
+        if executed.name in self._varying:
+            self._nearness.execute(executed.data)
+            again = self._session.latest or executed
+            executed = executed._replace(outcome=executed.outcome.shared_with(again.outcome))
         before = self.batches.outcome(executed)
         difference = outcomes.compared(before, executed.outcome)
         if difference is None or difference.direction == REWORDED:

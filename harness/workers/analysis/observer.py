@@ -31,7 +31,6 @@ from fuzzfarm.targets.frontends.pyfunction.oracles import other_version
 from fuzzfarm.targets.frontends.pyfunction.oracles.other_version import OtherVersion
 from fuzzfarm.targets.frontends.pyfunction.programs.api import Api
 from fuzzfarm.targets.frontends.pyfunction.programs.outcomes import (
-    SLOW_S,
     STOPPED,
     UNFIT,
     Observer,
@@ -124,9 +123,11 @@ class _Version:
                 del self._litter[::3]
             program = loads(data) or Program([])
             found = self._outcome(program, limit_s) if program.steps else Outcome(UNFIT)
-            if is_confirming and found.status != STOPPED and found.cpu_s > SLOW_S:
-                # The first call may have imported a module or filled a table.
-                found = found._replace(cpu_s=self._outcome(program, limit_s).cpu_s)
+            if is_confirming and found.status not in (STOPPED, UNFIT):
+                # The first call may also have imported a module or filled a table.
+                again = self._outcome(program, limit_s)
+                is_stateful = (again.status, again.step) != (found.status, found.step)
+                found = found if is_stateful else found.shared_with(again)
             outcomes.append(tuple(found))
         return outcomes
 

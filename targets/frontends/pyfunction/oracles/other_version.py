@@ -60,6 +60,10 @@ class OtherVersion:
         with contextlib.suppress(BrokenPipeError):  # `answer` reports it
             _send(self._requests, (request, limit_s, is_last))
 
+    def has_answered(self) -> bool:
+        """Return whether `answer` would return at once."""
+        return bool(select.select([self._replies], [], [], 0)[0])
+
     def answer(self) -> Any:
         """Return the answer or `Ended`. Raise FarmError if the child cannot go on."""
         # Counting short waits ignores the time for which this process is paused.

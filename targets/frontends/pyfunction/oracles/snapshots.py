@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
-import contextlib
 import dataclasses
 import enum
+import functools
 import io
 import itertools
 import numbers
+import operator
 import re
-from collections.abc import Iterator, Mapping, Sequence, Set
+from collections.abc import Callable, Mapping, Sequence, Set
 from typing import Any, Final
 
 from fuzzfarm.targets.frontends.pyfunction.oracles.values import (
@@ -30,10 +31,13 @@ MAX_DEPTH: Final = 40
 """The depth below which the parts of a result are not compared."""
 MAX_PARTS, MAX_EXACT_PARTS = 50_000, 2000
 """The number of parts of a result that are compared. Shared parts can make a result huge."""
+OBJECT_PARTS: Final = 20
+"""The number of parts for which an object counts in an exact snapshot, as it takes longer."""
 MOST_PRINTED: Final = 4
 """The number of objects in a result whose `str` and `repr` are compared."""
-_ADDRESS: Final = re.compile(r" at 0x[0-9a-f]+")
+_ADDRESS: Final = re.compile(r" at 0x[0-9a-fA-F]+")
 _CONTAINERS: Final = (dict, list, tuple, set, frozenset)
+_Look = tuple[str, Callable[[Any], Any]]
 
 
 def snapshot(value: Any) -> Any:
@@ -94,7 +98,7 @@ class _Copier:
         if not isinstance(value, numbers.Number | type) and (names := _attributes(value)):
             views = {f"{HOLE}.{it}": self.copy(getattr(value, it, None), depth) for it in names}
             return VIEWS, views
-        is_opaque = not (_defines(value, "__str__") or _defines(value, "__repr__"))
+        is_opaque = not any(_defines(type(value), it) for it in ("__str__", "__repr__"))
         return SHOWN, "" if is_opaque else _ADDRESS.sub("", str(value))
 
     def _items(self, value: Mapping[Any, Any], depth: int) -> Any:
@@ -121,37 +125,20 @@ class _ExactCopier(_Copier):
     def _composite(self, value: Any, depth: int) -> Any:
         if type(value) in _CONTAINERS:
             return self._container(value, depth)
+        kind: Any = type(value)
         views: dict[str, Any] = {}
         is_printed, self._printed = self._printed < MOST_PRINTED, self._printed + 1
-        for view, look in self._looks(value, is_printed=is_printed):
-            # The calls that look at an object directly are compared by programs of their own.
-            with contextlib.suppress(Exception):
-                seen = look(value)
-                views[view] = (self._container if view == HOLE else self.copy)(seen, depth)
-        return VIEWS, views
-
-    def _looks(self, value: Any, *, is_printed: bool) -> Iterator[tuple[str, Any]]:
-        """Yield the ways to look at an object, the most telling ones first."""
-        kind = type(value)
         is_own = f"{kind.__module__}.".startswith(self._own)
-        if isinstance(value, _CONTAINERS):
-            yield HOLE, lambda it: it
-        elif isinstance(value, io.StringIO | io.BytesIO):
-            yield f"{HOLE}.getvalue()", kind.getvalue
-        elif isinstance(value, Mapping | Set | Sequence) or (is_own and hasattr(kind, "__next__")):
-            maker = dict if isinstance(value, Mapping) else set if isinstance(value, Set) else list
-            yield f"{maker.__name__}({HOLE})", lambda it: _first_items(it, maker)
-        if is_own:
-            for name in sorted(_attributes(value)):
-                yield f"{HOLE}.{name}", lambda it, name=name: getattr(it, name)
-        if isinstance(value, type) or (callable(value) and not is_own):
-            return
-        if is_own and is_printed and _defines(value, "__str__"):
-            yield STR, str
-        if (is_printed or not is_own) and _defines(value, "__repr__"):
-            yield from () if isinstance(value, _CONTAINERS) and not is_own else [(REPR, repr)]
-        if not kind.__name__.startswith("_"):
-            yield CLASS, lambda it: type(it).__name__
+        self._left -= OBJECT_PARTS
+        contents, texts = _looks(kind, is_own, is_printed)
+        names = sorted(_attributes(value)) if is_own else ()
+        attributes: list[_Look] = [(f"{HOLE}.{it}", operator.attrgetter(it)) for it in names]
+        for view, look in (*contents, *attributes, *texts):
+            try:
+                views[view] = (self._container if view == HOLE else self.copy)(look(value), depth)
+            except Exception:  # programs of their own compare the calls that look at an object
+                continue
+        return VIEWS, views
 
     def _container(self, value: Any, depth: int) -> Any:
         if len(value) > self._left:
@@ -164,13 +151,32 @@ class _ExactCopier(_Copier):
         return (TUPLE, items) if isinstance(value, tuple) else items
 
 
+@functools.cache
+def _looks(kind: Any, is_own: bool, is_printed: bool) -> tuple[list[_Look], list[_Look]]:
+    """Return the ways to look at the items of an instance, and those to print it."""
+    contents: list[_Look] = []
+    if issubclass(kind, _CONTAINERS):
+        contents = [(HOLE, lambda it: it)]
+    elif issubclass(kind, io.StringIO | io.BytesIO):
+        contents = [(f"{HOLE}.getvalue()", kind.getvalue)]
+    elif issubclass(kind, Mapping | Set | Sequence) or (is_own and hasattr(kind, "__next__")):
+        maker = dict if issubclass(kind, Mapping) else set if issubclass(kind, Set) else list
+        contents = [(f"{maker.__name__}({HOLE})", lambda it: _first_items(it, maker))]
+    if issubclass(kind, type) or ("__call__" in dir(kind) and not is_own):
+        return contents, []
+    has_str = is_own and is_printed and _defines(kind, "__str__")
+    has_repr = (is_printed if is_own else not contents) and _defines(kind, "__repr__")
+    name: list[_Look] = [] if kind.__name__[:1] == "_" else [(CLASS, lambda it: type(it).__name__)]
+    return contents, [*[(STR, str)] * has_str, *[(REPR, repr)] * has_repr, *name]
+
+
 def _first_items(value: Any, maker: Any) -> Any:
     items = value.items() if maker is dict else value
     return maker(itertools.islice(items, MAX_EXACT_PARTS // (10 if maker is list else 1)))
 
 
-def _defines(value: Any, name: str) -> bool:
-    return getattr(type(value), name) is not getattr(object, name)
+def _defines(kind: type, name: str) -> bool:
+    return getattr(kind, name) is not getattr(object, name)
 
 
 def _attributes(value: Any) -> list[str]:
@@ -178,10 +184,12 @@ def _attributes(value: Any) -> list[str]:
     if dataclasses.is_dataclass(value):
         names = [field.name for field in dataclasses.fields(value) if field.compare]
     else:
-        names = [*getattr(value, "__dict__", ()), *_slots(type(value))]
+        kind: Any = type(value)
+        names = [*getattr(value, "__dict__", ()), *_slots(kind)]
     return [name for name in names if not name.startswith("_")]
 
 
+@functools.cache
 def _slots(kind: type) -> list[str]:
     declared = (vars(base).get("__slots__", ()) for base in kind.__mro__)
     return [name for it in declared for name in ((it,) if isinstance(it, str) else it)]

@@ -69,6 +69,16 @@ def mismatches(one: Any, other: Any, path: str = HOLE) -> Iterator[Mismatch]:
         yield Mismatch(path, one, other)
 
 
+def shared(one: Any, other: Any) -> Any:
+    """Return a snapshot with a gap, which matches anything, wherever it differs from another."""
+    if one == other or type(one) is not type(other) or _tag(one) != _tag(other):
+        return one if one == other else ...
+    if _tag(one) in (VIEWS, ITEMS) and one[1].keys() == other[1].keys():
+        return one[0], {key: shared(it, other[1][key]) for key, it in one[1].items()}
+    items = [shared(*pair) for pair in _pairs(one, other)]
+    return ... if not items else (TUPLE, items) if _tag(one) else items
+
+
 def is_literal(node: Any) -> bool:
     """Return whether `written` gives an expression that equals the value of an exact snapshot."""
     tag = _tag(node)
@@ -87,8 +97,9 @@ def written(node: Any) -> str:
         views = node[1]
         if HOLE in views:
             return written(views[HOLE])
-        text = views.get(REPR) or views.get(STR) or views.get(CLASS) or "object"
-        return text if str(text).startswith("<") else f"<{text}>"
+        texts = (views.get(it) for it in (REPR, STR, CLASS))
+        text = next((it for it in texts if type(it) is str and it), "object")
+        return text if text.startswith("<") else f"<{text}>"
     if tag == ITEMS:
         return "{" + ", ".join(f"{key}: {written(it)}" for key, it in node[1].items()) + "}"
     if tag == SET:

@@ -48,6 +48,15 @@ class Outcome(NamedTuple):
         """The error as Python prints it."""
         return f"{self.errors[0]}: {self.message}".removesuffix(": ")
 
+    def shared_with(self, again: Outcome) -> Outcome:
+        """Return the outcome without the parts in which another run differs, such as times."""
+        if (self.status, self.step) != (again.status, again.step):
+            return Outcome(UNFIT)
+        pairs = zip(self.arguments, again.arguments, strict=False)
+        state = [(slot, values.shared(it, other)) for (slot, it), (_, other) in pairs]
+        result, cpu_s = values.shared(self.result, again.result), min(self.cpu_s, again.cpu_s)
+        return self._replace(result=result, arguments=state, cpu_s=cpu_s)
+
 
 class Difference(NamedTuple):
     """The way in which the last step of a program differs from the base."""
