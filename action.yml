@@ -30,6 +30,12 @@ inputs:
   coverage:
     description: "In mode `hunt`, measure the corpus with `fuzz coverage` after the run. The report then shows where the search is stuck, and the artifact holds `reports/lcov.info`."
     default: "false"
+  diff:
+    description: "On a pull request, show what the change does differently, with `fuzz diff`. `report` only shows it, `crashes` also fails the job for a new crash or hang, and `differences` for any difference. `auto` means `report` unless `select` is given. Use `off` to skip it."
+    default: auto
+  diff-minutes:
+    description: Search for differences for this many minutes.
+    default: "1"
 
   issues:
     description: "In mode `hunt`, also file issues for new crashes and close the issues of fixed bugs. This needs the `issues: write` permission."
@@ -145,6 +151,8 @@ runs:
         FUZZFARM_MODE: ${{ inputs.mode }}
         FUZZFARM_MINUTES: ${{ inputs.minutes }}
         FUZZFARM_COVERAGE: ${{ inputs.coverage }}
+        FUZZFARM_DIFF: ${{ inputs.diff }}
+        FUZZFARM_DIFF_MINUTES: ${{ inputs.diff-minutes }}
         FUZZFARM_WITH: ${{ inputs.with }}
         FUZZFARM_PYTHON_VERSION: ${{ inputs.python-version }}
         FUZZFARM_INSTALL: ${{ inputs.install }}
@@ -157,6 +165,17 @@ runs:
         FUZZFARM_REPOSITORY_PRIVATE: ${{ steps.lookup.outputs.private }}
         GITHUB_TOKEN: ${{ (inputs.mode == 'publish' || inputs.mode == 'merge') && github.token || '' }}
       run: exec "$GITHUB_ACTION_PATH/reports/action/start.sh" # the runner signals only this process
+
+    - name: Comment on the pull request
+      if: steps.farm.outputs.differences && github.event.pull_request.number
+      shell: bash
+      env:
+        FUZZFARM_MODE: publish
+        FUZZFARM_ARTIFACT: ${{ steps.names.outputs.artifact }}
+        FUZZFARM_DIFFERENCES: ${{ steps.farm.outputs.differences }}
+        FUZZFARM_PULL_REQUEST: ${{ github.event.pull_request.number }}
+        GITHUB_TOKEN: ${{ github.token }}
+      run: '"$GITHUB_ACTION_PATH/reports/action/start.sh" comment'
 
     - name: File issues
       id: issues

@@ -15,6 +15,8 @@ from fuzzfarm.harness.events.events import (
     Compared,
     CrashesGrouped,
     CrashFound,
+    DifferenceFound,
+    DiffFinished,
     Envelope,
     Event,
     InputKept,
@@ -81,6 +83,9 @@ class Run:
     crash_jobs: dict[str, list[str]] = dataclasses.field(default_factory=dict)
     notices: dict[str, int] = dataclasses.field(default_factory=dict)
     """The number of times that each notice was reported."""
+    differences: list[DifferenceFound] = dataclasses.field(default_factory=list)
+    compared: DiffFinished | None = None
+    """The results of `fuzz diff`."""
     problems: list[str] = dataclasses.field(default_factory=list)
     renamed: dict[str, str] = dataclasses.field(default_factory=dict)
     """The current ID of each crash that the event log calls by another ID; see `aliases`."""
@@ -153,6 +158,16 @@ def _apply(run: Run, entry: Envelope, number: int) -> None:
             # The command itself prints why it selected each target, and which nodes it used.
             # Reports group the stored crashes, whose evidence may have grown since the run.
             pass
+        case _:
+            _apply_to_part(run, entry)
+
+
+def _apply_to_part(run: Run, entry: Envelope) -> None:
+    match event := entry.event:
+        case DifferenceFound():
+            run.differences.append(event)
+        case DiffFinished():
+            run.compared = event
         case _:
             name = entry.job or "(no job)"
             _apply_to_job(run.jobs.setdefault(name, Job(name)), event)

@@ -7,6 +7,7 @@ import datetime
 from collections.abc import Iterator, Mapping, Sequence
 
 from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.diff import report as diff_report
 from fuzzfarm.harness.events.events import (
     CrashesGrouped,
     CrashFound,
@@ -18,7 +19,7 @@ from fuzzfarm.harness.output import outlook
 from fuzzfarm.harness.output.summary import OLD, counted, more_members
 from fuzzfarm.harness.planning.options import ENDLESS_S
 from fuzzfarm.reports.fold import Job, Run
-from fuzzfarm.triage.markup import code, group_items, inline
+from fuzzfarm.triage.markup import code, fence, group_items, inline
 
 NOTICES_SHOWN = 20
 
@@ -48,6 +49,9 @@ def _lines(
         yield "## Missing or damaged data"
         yield ""
         yield from (f"- {inline(problem)}" for problem in run.problems)
+    if run.compared is not None:
+        text = "\n".join(diff_report.lines(run.differences, run.compared, is_complete=True))
+        yield from ("", "## Differences", "", fence(text))
     yield ""
     yield "## Jobs"
     yield ""

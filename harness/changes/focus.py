@@ -63,6 +63,15 @@ class Trace(NamedTuple):
         )
 
 
+def with_share(weights: Sequence[float], nearness: Sequence[float]) -> Sequence[float]:
+    """Return the weights of inputs, so that those which run changed lines have at least half."""
+    changed = sum(it for it, near in zip(weights, nearness, strict=True) if near >= CHANGED)
+    if not 0 < changed < (others := sum(weights) - changed):
+        return weights
+    pairs = zip(weights, nearness, strict=True)
+    return [it * others / changed if near >= CHANGED else it for it, near in pairs]
+
+
 class Tracer:
     """A tracer of single executions. Only the functions with points report their lines."""
 

@@ -15,10 +15,10 @@ from fuzzfarm.harness.commands.interrupted import summarized
 from fuzzfarm.harness.commands.output import sinks
 from fuzzfarm.harness.commands.sandbox_option import no_sandbox
 from fuzzfarm.harness.diff import examples, intentions
-from fuzzfarm.harness.diff.bases import base_of
 from fuzzfarm.harness.diff.report import DiffConsole
 from fuzzfarm.harness.diff.review import CRASHES, FAIL_ON
 from fuzzfarm.harness.diff.running import Diff
+from fuzzfarm.harness.diff.versions import base_of
 from fuzzfarm.harness.durations import MINUTES, SECONDS
 from fuzzfarm.harness.events.event_log import NAME
 from fuzzfarm.harness.events.events import DifferenceFound, from_json

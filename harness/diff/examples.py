@@ -91,6 +91,8 @@ def _duration(outcome: Outcome) -> str:
 def _described(outcome: Outcome) -> str:
     if outcome.errors[:1] == [ENDED]:
         return f"{ENDED} with {outcome.message}"
+    if outcome.result is ... and not outcome.errors:
+        return "returns"
     text = f"raises {outcome.raised}" if outcome.errors else values.written(outcome.result)
     return _excerpts(text, "")[0]
 

@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from fuzzfarm.harness.changes.hunks import change_of
-from fuzzfarm.harness.diff.bases import Pair
+from fuzzfarm.harness.diff.versions import Pair
 from fuzzfarm.harness.events.events import DifferenceFound
 from fuzzfarm.harness.home import write_atomic
 from fuzzfarm.targets.frontends.pyfunction.seeds import files

@@ -56,7 +56,7 @@ def lines(
 ) -> Iterator[str]:
     """Yield the report. Its last line is the verdict."""
     if not extent.hunks:
-        yield f"no difference: the code and the data files are those of {extent.base}"
+        yield verdict(found, extent)
         return
     for number, group in enumerate(found):
         is_short = number >= IN_FULL or group.status == "accepted"
@@ -68,7 +68,7 @@ def lines(
     if len(found) > IN_FULL and not is_complete:
         yield from ("--all shows the examples of these, too", "")
     yield from map(for_terminal, _extent(extent, None if is_complete else LISTED))
-    yield _verdict(found, extent)
+    yield verdict(found, extent)
 
 
 def _group(group: DifferenceFound) -> Iterator[str]:
@@ -114,7 +114,10 @@ def _extent(extent: DiffFinished, most: int | None) -> Iterator[str]:
             yield f"    and {len(extent.unreached) - 2 * most} more, which --all lists"
 
 
-def _verdict(found: Sequence[DifferenceFound], extent: DiffFinished) -> str:
+def verdict(found: Sequence[DifferenceFound], extent: DiffFinished) -> str:
+    """Return the last line of the report."""
+    if not extent.hunks:
+        return f"no difference: the code and the data files are those of {extent.base}"
     new = [it for it in found if it.status == "new"]
     parts = [counted(len(new), "difference") if new else "no difference" + " left" * bool(found)]
     if crashes := sum(it.is_crash for it in new):

@@ -14,10 +14,10 @@ from typing import Any, Final, NamedTuple
 from fuzzfarm.harness.changes.hunks import Change, Hunk
 from fuzzfarm.harness.crashes import store
 from fuzzfarm.harness.diff import confirmation, groups, intentions
-from fuzzfarm.harness.diff.bases import Base
 from fuzzfarm.harness.diff.confirmation import Confirmed
 from fuzzfarm.harness.diff.examples import example_of
 from fuzzfarm.harness.diff.groups import Group, program_of
+from fuzzfarm.harness.diff.versions import Base
 from fuzzfarm.harness.events.events import (
     CrashFound,
     DifferenceFound,

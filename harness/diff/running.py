@@ -12,9 +12,9 @@ from typing import Any
 
 from fuzzfarm.harness.changes.file_kinds import Kind, kind_of
 from fuzzfarm.harness.changes.hunks import Change, change_of
-from fuzzfarm.harness.diff import bases, confirmation, intentions
-from fuzzfarm.harness.diff.bases import Base, Pair
+from fuzzfarm.harness.diff import confirmation, intentions, versions
 from fuzzfarm.harness.diff.review import Compared, Review
+from fuzzfarm.harness.diff.versions import Base, Pair
 from fuzzfarm.harness.events.events import Envelope, RunFinished
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import recordings
@@ -48,7 +48,7 @@ class Diff:
     def run(self, sinks: Sequence[Callable[[], Sink]]) -> int:
         """Compare the versions, send the events to the sinks, and return the exit code."""
         accepted, pairs = intentions.accepted(), self._pairs()
-        changed = bases.changed_files(self.base)
+        changed = versions.changed_files(self.base)
         change = _change(pairs, changed)
         with temporary_folder("fuzzfarm-diff-") as scratch:
             change.focus.write(scratch / "focus.json")
@@ -81,7 +81,7 @@ class Diff:
 
     def _selections(self) -> list[str]:
         found = []
-        for text in self.request.selections:
+        for text in (it for one in self.request.selections for it in self.base.like(one)):
             texts = package_names.recognize(text, {}) or selected((text,), ())
             if not all(it.startswith("pyfunction:") for it in texts):
                 raise FarmError(
@@ -111,7 +111,7 @@ class Diff:
         """Yield the jobs with their recordings, once their bases are known to run."""
         for number, pair in enumerate(pairs):
             (folder := scratch / str(number)).mkdir()
-            base = self._runnable(pair, folder, needs_build=bases.needs_build([*changed], pair))
+            base = self._runnable(pair, folder, needs_build=versions.needs_build([*changed], pair))
             (folder / comparisons.BASE).write_text(json.dumps(base), encoding="utf-8")
             edited = intentions.edited_tests(pair, changed)
             (job,) = recordings.applied([pair.job], self.warn, edited)

@@ -37,7 +37,10 @@ def steered(jobs: Sequence[Job], change: Changes, file: pathlib.Path) -> list[Jo
 
 
 def _runs_in_worker(job: Job) -> bool:
-    return job.usual_engine.is_python and not outside_python(job.selected)
+    engine = job.usual_engine
+    return engine.is_python and (
+        engine.capabilities.tests_project or not outside_python(job.selected)
+    )
 
 
 def _content(change: Changes, path: pathlib.Path) -> bytes:

@@ -32,7 +32,8 @@ class Side(NamedTuple):
     """The folders that come before and after all others in `sys.path`."""
     start: str = ""
     """Its working directory, if that is not the command's."""
-    is_base: bool = False
+    replaces: Sequence[str] = ()
+    """For the base, the folders from which the new version is imported."""
 
 
 class Finding(NamedTuple):

@@ -10,6 +10,7 @@ import random
 from collections.abc import Sequence
 from typing import Any, Final
 
+from fuzzfarm.harness.changes.focus import with_share
 from fuzzfarm.harness.instrumentation.coverage import branches_of
 from fuzzfarm.targets.toolkit.generation.fields import Field
 
@@ -120,4 +121,5 @@ class Pool:
                 * (1 if entry.first else _PLAIN)
             )
 
-        self._limits = list(itertools.accumulate(map(weight, self.entries)))
+        weights = with_share([*map(weight, self.entries)], [it.nearness for it in self.entries])
+        self._limits = list(itertools.accumulate(weights))

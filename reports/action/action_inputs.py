@@ -15,6 +15,7 @@ from fuzzfarm.reports.nightly.limits import longest_minutes
 from fuzzfarm.targets.support.errors import FarmError
 
 MODES: Final = ("auto", "hunt", "gate", "merge", "publish")
+DIFFS: Final = ("auto", "report", "crashes", "differences", "off")
 PULL_REQUESTS: Final = frozenset({"pull_request", "pull_request_target", "merge_group"})
 """GitHub events for which mode `auto` runs the gate."""
 INPUT: Final = "FUZZFARM_"
@@ -52,6 +53,9 @@ class ActionInputs:
     """Whether to measure line coverage after a fuzzing run."""
     safe_artifact: str = ""
     """The artifact's name without the characters that GitHub rejects, if `action.yml` gave it."""
+    diff: str = "auto"
+    """One of `DIFFS`."""
+    diff_minutes: float = 1.0
 
     @property
     def artifact(self) -> str:
@@ -111,6 +115,8 @@ def read(environment: Mapping[str, str]) -> ActionInputs:
         raise FarmError(f"invalid name input {given('NAME')!r}: choose a name without '|'")
     if given("COVERAGE", "false").lower() not in ("true", "false"):
         raise FarmError(f"invalid coverage input {given('COVERAGE')!r}: use true or false")
+    if given("DIFF", "auto") not in DIFFS:
+        raise FarmError(f"invalid diff input {given('DIFF')!r}: use one of {', '.join(DIFFS)}")
     temporary = environment.get("RUNNER_TEMP") or ".fuzz"
     return ActionInputs(
         select=select,
@@ -125,6 +131,8 @@ def read(environment: Mapping[str, str]) -> ActionInputs:
         max_issues=_max_issues(given("MAX_ISSUES")),
         coverage=given("COVERAGE").lower() == "true",
         safe_artifact=given("ARTIFACT"),
+        diff=given("DIFF", "auto"),
+        diff_minutes=_minutes(given("DIFF_MINUTES")) or 1.0,
     )
 
 

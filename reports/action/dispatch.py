@@ -8,10 +8,12 @@ import shutil
 import sys
 from typing import Final, NoReturn
 
+from fuzzfarm.harness import signals
 from fuzzfarm.harness.project_python import checkout, entry, switch
 from fuzzfarm.harness.project_python.interpreter import probe
 from fuzzfarm.reports.action import (
     artifacts,
+    differences,
     github,
     lookup,
     native,
@@ -19,8 +21,14 @@ from fuzzfarm.reports.action import (
     subjects,
     workflow_output,
 )
-from fuzzfarm.reports.action.action_inputs import ActionInputs, read, within_job_limit
+from fuzzfarm.reports.action.action_inputs import (
+    PULL_REQUESTS,
+    ActionInputs,
+    read,
+    within_job_limit,
+)
 from fuzzfarm.reports.action.merge import merge
+from fuzzfarm.reports.action.privacy import Privacy
 from fuzzfarm.reports.action.project import environment
 from fuzzfarm.reports.action.publish import publish, publish_own
 from fuzzfarm.targets.support.errors import FarmError
@@ -50,6 +58,8 @@ def main(arguments: list[str]) -> int:
 def _run(inputs: ActionInputs, arguments: list[str]) -> None:
     if arguments == ["lookup"]:
         _set_outputs(lookup.outputs(inputs, os.environ))
+    elif arguments == ["comment"]:
+        differences.comment(inputs, os.environ)
     elif arguments == ["issues"]:
         _continue_in(environment.prepared(inputs), arguments)
     elif arguments == ["issues", SWITCHED]:
@@ -81,6 +91,13 @@ def _fuzz(inputs: ActionInputs) -> None:
     workflow_output.write(os.environ, "GITHUB_STEP_SUMMARY", workflow_output.page(inputs, outcome))
     if inputs.mode == "hunt":
         artifacts.describe_targets(inputs)
+    elif os.environ.get("GITHUB_EVENT_NAME") in PULL_REQUESTS and not signals.received():
+        found = differences.compare(inputs, is_public=Privacy(inputs, os.environ).is_public)
+        workflow_output.write(
+            os.environ, "GITHUB_STEP_SUMMARY", f"\n{found.page}" * bool(found.page)
+        )
+        outputs = {"differences": str(found.has_any).lower()} if found.page else {}
+        _set_outputs(outputs | {"code": str(outcome.code or found.code)})
 
 
 def _continue_in(project: environment.Project, arguments: list[str]) -> NoReturn:

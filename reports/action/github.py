@@ -1,4 +1,4 @@
-"""GitHub API calls for artifacts, jobs and code scanning. `triage file` handles issues."""
+"""The action's calls of GitHub's API, except those for issues, which `triage file` makes."""
 
 from __future__ import annotations
 
@@ -21,6 +21,7 @@ from fuzzfarm.targets.support.secrets.masking import mask
 
 TIMEOUT_S: Final = 20.0
 """Timeout of one API request, in seconds."""
+MOST_PAGES: Final = 30
 PROCESSING_WAITS_S: Final = (0, 1, 2, 4, 8)
 """The pauses before each request for the status of a SARIF upload."""
 Record = Mapping[str, Any]
@@ -87,17 +88,40 @@ def upload(environment: Mapping[str, str], sarif: bytes) -> None:
             return
 
 
+def listed(environment: Mapping[str, str], what: str) -> list[Record]:
+    """Return the items of up to `MOST_PAGES` pages of a list, or raise RequestError."""
+    found: list[Record] = []
+    for page in range(MOST_PAGES):
+        found += _request(environment, f"{what}?per_page=100&page={page + 1}")
+        if len(found) < 100 * (page + 1):
+            break
+    return found
+
+
+def send(environment: Mapping[str, str], what: str, body: Record, method: str) -> None:
+    """Create or change something in this repository, or raise RequestError."""
+    _request(environment, what, json.dumps(body).encode(), method)
+
+
 def _call(environment: Mapping[str, str], what: str, body: bytes | None = None) -> Record:
-    """Send an API request for this repository: a POST if there is a body, otherwise a GET."""
+    if not isinstance(answer := _request(environment, what, body), dict):
+        raise RequestError("the answer is not a JSON object")
+    return answer
+
+
+def _request(
+    environment: Mapping[str, str], what: str, body: bytes | None = None, method: str | None = None
+) -> Any:
+    """Send an API request for this repository. By default it is a POST if it has a body."""
     api = environment.get("GITHUB_API_URL", "https://api.github.com")
     headers = {"Accept": "application/vnd.github+json", "Content-Type": "application/json"}
     if token := environment.get("GITHUB_TOKEN"):
         headers["Authorization"] = f"Bearer {token}"
     url = f"{api}/repos/{environment.get('GITHUB_REPOSITORY', '')}/{what}".removesuffix("/")
-    request = urllib.request.Request(url, body, headers)
+    request = urllib.request.Request(url, body, headers, method=method)
     try:
         with urllib.request.urlopen(request, timeout=TIMEOUT_S) as answer:
-            return dict(json.load(answer))
+            return json.load(answer)
     except urllib.error.HTTPError as error:
         error.close()
         raise RequestError(str(error)) from error

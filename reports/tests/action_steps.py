@@ -82,7 +82,11 @@ def write_project(folder: pathlib.Path, sources: dict[str, str]) -> pathlib.Path
 
 
 def start(
-    project: pathlib.Path, folder: pathlib.Path, after: Step | None = None, **variables: str
+    project: pathlib.Path,
+    folder: pathlib.Path,
+    after: Step | None = None,
+    argument: str = SWITCHED,
+    **variables: str,
 ) -> Step:
     """Start the step with the cache of `after`. Lower-case names are inputs of the action."""
     folder.mkdir(parents=True, exist_ok=True)
@@ -100,7 +104,7 @@ def start(
         },
     }
     process = subprocess.Popen(
-        [sys.executable, "-m", "fuzzfarm.reports.action", SWITCHED],
+        [sys.executable, "-m", "fuzzfarm.reports.action", argument],
         cwd=project,
         env=environment,
         stdout=subprocess.PIPE,

@@ -9,6 +9,7 @@ import random
 from collections.abc import Iterable, Mapping
 from typing import Final
 
+from fuzzfarm.harness.changes.focus import with_share
 from fuzzfarm.harness.engines.choices.feedback import Feature, Goal, Operands, branch_of, is_again
 from fuzzfarm.harness.engines.choices.sequences import Run
 from fuzzfarm.harness.engines.choices.states import Fact
@@ -215,7 +216,9 @@ class Pool:
         for entry, weight in of_runs:
             weight_of[id(entry)] += scale * weight
         self._weighed = [*self.entries]
-        self._weights = list(itertools.accumulate(weight_of[id(entry)] for entry in self.entries))
+        weights = [weight_of[id(entry)] for entry in self.entries]
+        shared = with_share(weights, [entry.nearness for entry in self.entries])
+        self._weights = list(itertools.accumulate(shared))
         self._picks = _OLD
 
     def _weight(self, feature: Feature, entry: Entry) -> float:

@@ -11,13 +11,20 @@ from collections.abc import Iterator
 from typing import Final
 
 from fuzzfarm.harness.changes.focus import Trace
+from fuzzfarm.harness.search.calls.doubts import ITERATOR
 from fuzzfarm.harness.search.calls.pool import CallPool
 from fuzzfarm.harness.search.loop import Search
 from fuzzfarm.harness.search.nearness import FIRST, Nearness
 from fuzzfarm.harness.search.pool import Entry
 from fuzzfarm.harness.search.scheduler import Strategy
 from fuzzfarm.targets.frontends.pyfunction.contents import bytes_of
-from fuzzfarm.targets.frontends.pyfunction.programs.program import Program, dumps, loads
+from fuzzfarm.targets.frontends.pyfunction.programs.program import (
+    MAKE,
+    Program,
+    dumps,
+    loads,
+    tag_of,
+)
 from fuzzfarm.targets.support.effort import clock
 
 MOST_CUT: Final = 8
@@ -73,7 +80,7 @@ class ChangedCalls:
         functions = sorted({self._focus.points[it].scope for it in trace.points})
         self._pool.favour(entry, functions, is_direct=is_direct)
         if is_direct and (entry.first or entry.nearness >= FIRST or not entry.unique):
-            self._unswept.append((entry, self._variants(entry)))
+            self._unswept.append((entry, itertools.chain(_lazy(program), self._variants(entry))))
         elif steps and not is_direct:
             # Mutations of the later steps would tell little about the changed code.
             name = program.steps[last := max(steps)].key
@@ -115,3 +122,11 @@ class ChangedCalls:
             part = field.data[start : start + rng.choice((1, 2, 5, len(field.data)))]
             many = part * (rng.choice((LONG_BYTES // 10, LONG_BYTES)) // len(part))
             self._search.time(field.put(field.data[:start] + many + field.data[start:]))
+
+
+def _lazy(program: Program) -> Iterator[bytes]:
+    """Yield the program with an iterator in place of each list, which a change may read twice."""
+    last = len(program.steps) - 1
+    for slot, value in program.steps[last].slots():
+        if tag_of(value) in ("list", "tuple"):
+            yield dumps(program.with_value((last, slot), [MAKE, ITERATOR, value]))

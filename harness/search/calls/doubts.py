@@ -23,6 +23,7 @@ from fuzzfarm.harness.search.calls.value_doubts import is_large, is_new_text, of
 from fuzzfarm.targets.frontends.pyfunction import rejections
 from fuzzfarm.targets.frontends.pyfunction.programs.program import (
     CALL,
+    MAKE,
     METHOD,
     REF,
     SET,
@@ -34,6 +35,7 @@ from fuzzfarm.targets.frontends.pyfunction.programs.running import Runner
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 FAILS: Final = "fails"
+ITERATOR: Final = "builtins:iter"
 WELL_TESTED: Final = 50
 """The number of recorded calls from which on it means something that a callable has none."""
 SMALL: Final = 10
@@ -103,7 +105,11 @@ class Judge:
             error = TypeError() if known.returns else ValueError()
             is_shown = bool(place.site.kinds) and not place.site.is_open
             doubt = of_type(place, error)
-            reasons.append(REJECTED if doubt and is_shown else of_value(place, error))
+            if doubt and tag_of(place.value) == MAKE and place.value[1] == ITERATOR:
+                is_hinted = any(it is not Any for it in place.site.members)
+                reasons.append(REJECTED if is_hinted else "no test passes an iterator there")
+            else:
+                reasons.append(REJECTED if doubt and is_shown else of_value(place, error))
         for step in sample.program.steps if self._is_package else ():
             reasons += self._of_callable(self._knowledge.of(step))
         return REJECTED if REJECTED in reasons else next(filter(None, reasons), "")

@@ -15,6 +15,7 @@ from fuzzfarm.targets.frontends.pyfunction.programs.outcomes import (
     UNFIT,
     Outcome,
 )
+from fuzzfarm.targets.support.effort import clock
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 
 BATCH, MOST_WAITING = 200, 300
@@ -72,7 +73,7 @@ class Batches:
 
     def exchange(self) -> None:
         """Take the answer to the previous batch and send the next, unless that means to idle."""
-        is_behind = len(self._waiting) > MOST_WAITING
+        is_behind = len(self._waiting) > MOST_WAITING or clock.is_counted
         if self._waiting and (is_behind or not self._sent or self._base.has_answered()):
             self.settle()
             self._sent = [self._waiting.popleft() for _ in range(min(len(self._waiting), BATCH))]

@@ -15,6 +15,7 @@ from fuzzfarm.harness.search.differences.observing import ComparingSession
 from fuzzfarm.harness.search.differences.suspects import Suspects, shape_of
 from fuzzfarm.harness.search.nearness import Nearness
 from fuzzfarm.targets.frontends.pyfunction.oracles.other_version import OtherVersion
+from fuzzfarm.targets.frontends.pyfunction.oracles.values import HOLE
 from fuzzfarm.targets.frontends.pyfunction.programs import outcomes
 from fuzzfarm.targets.frontends.pyfunction.programs.outcomes import (
     CRASH,
@@ -64,8 +65,8 @@ class Investigation:
         self.suspects, self.tally = Suspects(), Tally()
         self.batches = Batches(base, self._receive, self.tally.aliases)
         self._shapes: dict[tuple[str, str], set[str]] = collections.defaultdict(set)
-        self._varying: set[str] = set()
-        """The callables whose results have parts that vary, which a second run finds."""
+        self._varying: dict[str, set[str]] = {}
+        """The callables whose results vary, with the parts that have been seen to."""
         self._examples: set[bytes] = set()
         """The calls of edited tests that differ. No other example may shrink to one of them."""
         self._written: set[tuple[bytes, bool]] = set()
@@ -94,7 +95,9 @@ class Investigation:
 
     def _receive(self, executed: Executed, before: Outcome) -> None:
         tally, points = self.tally, executed.points or ()
-        difference = outcomes.compared(before, executed.outcome)
+        difference = outcomes.compared(
+            before, executed.outcome, self._varying.get(executed.name, ())
+        )
         tally.counts["compared"] += before.status not in (outcomes.UNFIT, outcomes.STOPPED)
         if points and before.status != outcomes.UNFIT:
             tally.reached.update(points)
@@ -125,7 +128,11 @@ class Investigation:
             return
         is_slow = seen.difference.direction in (HANG, SLOWER)
         if not (is_slow or self._repeats(seen)):
-            self._varying.add(seen.program.steps[-1].name)
+            parts, mismatch = (
+                self._varying.setdefault(seen.program.steps[-1].name, set()),
+                seen.difference.mismatch,
+            )
+            parts.update([mismatch.path] if mismatch and mismatch.path != HOLE else ())
             self.tally.counts["unstable"] += 1
             self.suspects.distrust(suspect.name)
             return

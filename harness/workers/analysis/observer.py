@@ -88,8 +88,9 @@ class _Version:
         self._check, subject = check_and_subject(spec)
         self._settings = FunctionSettings.of_subject(subject)
         folders = subject.described.folders if subject.described else ()
-        first, last = (side.first, (*side.last, *folders)) if side.is_base else (folders, ())
+        first, last = (side.first, (*side.last, *folders)) if side.replaces else (folders, ())
         sys.path[:] = [*first, *sys.path, *last, *spec.sys_path]
+        sys.argv[:] = ["python"]
         self._runner = Runner(dataclasses.replace(self._settings, allow=(), only_allow=()), {})
         self._litter: list[Any] = []
 
@@ -103,14 +104,14 @@ class _Version:
             raise FarmError(f"an import hook loads {settings.module} from {file}")
         confinement.forbid_programs()
         startup.loaded()
-        if self._side.is_base:
+        if self._side.replaces:
             sys.setrecursionlimit(BASE_DEPTH)
         return sorted({it.name for it in api.members.values() if it.is_exported})
 
     def begin(self) -> None:
         confinement.begin_executing(self._spec, pathlib.Path(self._spec.folder))
         limits.limit_memory(self._check.memory_mib)
-        self._observer = Observer(self._runner, self._settings.own)
+        self._observer = Observer(self._runner, self._settings.own, self._side.replaces)
 
     def answer(self, request: tuple[Sequence[tuple[bytes, float]], dict[str, str], bool]) -> Any:
         programs, aliases, is_confirming = request

@@ -223,6 +223,17 @@ def test_gate_with_an_old_bug(project, tmp_path):
     assert "passed: 0 new crashes, 1 known, 1 of them old" in passed.stdout
 
 
+@pytest.mark.nightly
+def test_diff(project):
+    selection = shlex.quote(project.row.selection)
+    command = f"fuzz diff {project.good} {selection} --executions 3000 --seed 1"
+    if not re.fullmatch(r"pairs(:\w+)?", selection):
+        assert "fuzz diff compares packages" in project.type(command, 2).line
+        return
+    found = project.clone("review").type(command, 1).stdout
+    assert ("now crashes" in found, f"{project.row.source}:{project.line}" in found) == (True, True)
+
+
 def test_bisect(project):
     found = project.type(f"triage bisect {project.crash}").stdout
     assert f"{project.bad[:12]} (Take the last field)" in found.splitlines()[0]

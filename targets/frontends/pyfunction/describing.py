@@ -149,11 +149,10 @@ def _wrapped(
     root = user_code.project_root()
 
     def is_compared(library: locating.Module) -> bool:
-        if other.version:
-            distribution = user_code.distribution_of(library.name) or library.name
-            return names.canonical(distribution) == other.package
         file = library.file or pathlib.Path()
-        return file.is_relative_to(root) and "site-packages" not in file.parts
+        distribution = user_code.distribution_of(library.name) or library.name
+        is_local = file.is_relative_to(root) and "site-packages" not in file.parts
+        return is_local or names.canonical(distribution) == other.package
 
     return [it for name in imported if (it := locating.find(name, search)) and is_compared(it)]
 

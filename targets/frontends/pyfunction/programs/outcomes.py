@@ -6,7 +6,7 @@ import os
 import re
 import sys
 import tempfile
-from collections.abc import Sequence
+from collections.abc import Container, Sequence
 from typing import Any, Final, NamedTuple
 
 from fuzzfarm.targets.frontends.pyfunction.oracles import values
@@ -77,18 +77,20 @@ class Difference(NamedTuple):
 class Observer:
     """A source of the outcomes of a runner's programs."""
 
-    def __init__(self, runner: Runner, own: Sequence[str]) -> None:
-        """The modules `own` must have been imported."""
+    def __init__(self, runner: Runner, own: Sequence[str], sources: Sequence[str] = ()) -> None:
+        """The modules `own` must have been imported. `sources` are the other version's folders."""
         self._runner, self._own = runner, tuple(f"{name}." for name in own)
         module = sys.modules.get(own[0].partition(".")[0])
         file = next(iter(getattr(module, "__path__", ())), getattr(module, "__file__", None))
         folders = {
-            scratch_folder(os.getpid()): "<files>",
+            str(scratch_folder(os.getpid())): "<files>",
             os.path.dirname(str(file)): "<source>",  # noqa: PTH120 - it may be no path
             os.getcwd(): "<cwd>",  # noqa: PTH109
+            **dict.fromkeys(sources, "<source>"),
             tempfile.gettempdir(): "<tmp>",
         }
-        self._paths = [(str(path), it) for path, it in folders.items() if str(path).count("/") > 1]
+        paths = [it for it in folders.items() if it[0].count("/") > 1]
+        self._paths = sorted(paths, key=lambda it: -len(it[0]))
 
     def outcome(self, error: BaseException | None, cpu_s: float) -> Outcome:
         """Return the outcome of the latest program, which has raised `error` or nothing."""
@@ -102,7 +104,7 @@ class Observer:
         given = [(slot, it) for slot, it in runner.given if type(it) not in _IMMUTABLE]
         if cause is None:
             # A hash is a matter of the implementation.
-            result = None if step.attribute == "__hash__" else self._copy(runner.results[-1])
+            result = ... if step.attribute == "__hash__" else self._copy(runner.results[-1])
             state = [(slot, self._copy(it)) for slot, it in given]
             return Outcome(RETURNED, index, (), "", result, state, cpu_s)
         names = [it.__name__ for it in type(cause).__mro__]
@@ -128,8 +130,11 @@ def _message_of(error: BaseException) -> str:
         return ""
 
 
-def compared(before: Outcome, after: Outcome) -> Difference | None:
-    """Return the difference between the outcomes of one program on the base and now, if any."""
+def compared(before: Outcome, after: Outcome, varying: Container[str] = ()) -> Difference | None:
+    """Return the difference between the outcomes of one program on the base and now, if any.
+
+    `varying` has the paths of the parts that are not compared.
+    """
     if before.status in (UNFIT, STOPPED) or after.status == UNFIT or _hit_limit(before):
         return None
     is_slow = after.cpu_s >= max(SLOW_S, SLOW_FACTOR * before.cpu_s)
@@ -139,7 +144,9 @@ def compared(before: Outcome, after: Outcome) -> Difference | None:
     if before.step != after.step:
         is_sooner = after.step < before.step
         before, after = (Outcome(RETURNED), after) if is_sooner else (before, Outcome(RETURNED))
-    found = _of_values(before, after) if before.status == after.status == RETURNED else None
+    found = (
+        _of_values(before, after, varying) if before.status == after.status == RETURNED else None
+    )
     found = found or _of_errors(before, after)
     is_listed = found is not None and found.direction != REWORDED
     return Difference(SLOWER, "") if is_slow and not is_listed else found
@@ -170,12 +177,12 @@ def _template(outcome: Outcome) -> str:
     return f"{outcome.errors[0]}: {' '.join(words[:4])}" if len(words) > 1 else outcome.errors[0]
 
 
-def _of_values(before: Outcome, after: Outcome) -> Difference | None:
+def _of_values(before: Outcome, after: Outcome, varying: Container[str]) -> Difference | None:
     earlier = dict(before.arguments)
     pairs = [(slot, earlier[slot], it) for slot, it in after.arguments if slot in earlier]
     cosmetic = None
     for slot, old, new in ((None, before.result, after.result), *pairs):
-        for found in values.mismatches(old, new):
+        for found in (it for it in values.mismatches(old, new) if it.path not in varying):
             part = _SUBSCRIPT.sub("[…]", found.path)
             difference = Difference(RESULT if slot is None else STATE, part, slot, found)
             if not _is_cosmetic(found):

@@ -20,6 +20,7 @@ from fuzzfarm.harness.jobs import checkouts
 from fuzzfarm.harness.jobs.other_versions import Checkout, checkout_of, release_python
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.protocol.comparisons import Side
+from fuzzfarm.targets.frontends.pyfunction.names import canonical
 from fuzzfarm.targets.frontends.pyfunction.seeds import files
 from fuzzfarm.targets.support import git
 from fuzzfarm.targets.support.errors import FarmError
@@ -51,6 +52,12 @@ class Base(NamedTuple):
             (folder / file).parent.mkdir(parents=True, exist_ok=True)
             shutil.copy2(self.site_packages / file, folder / file)
         return folder
+
+    def like(self, text: str) -> list[str]:
+        """Return a selection, or one for each module if it is another release of this package."""
+        found, name = _RELEASE.fullmatch(text), self.name.partition("==")[0]
+        is_same = found and self.checkout is None and canonical(found[1]) == canonical(name)
+        return [f"{it}@{text}" for it in self.modules()] if is_same else [text]
 
     def modules(self) -> list[str]:
         """Return the public top-level packages and modules of a release."""
@@ -133,11 +140,12 @@ class Pair:
         """
         spec = dataclasses.replace(self.job.spec(scratch), builds=(), comparison="")
         spec.write(scratch / "base-spec.json")
-        side = Side(str(self.job.environment.python), str(scratch / "base-spec.json"), is_base=True)
+        tops = {it.partition(".")[0] for it in self.job.selected.subject.instrument}
+        side = Side(str(self.job.environment.python), str(scratch / "base-spec.json"))
+        side = side._replace(replaces=[str(_root_of(it, tops)) for it in self.locations])
         if (checkout := self.base.checkout) is None:
             release = self.base.alone(scratch / "release")
             return side._replace(first=[str(release)], last=[str(self.base.site_packages)])
-        tops = {it.partition(".")[0] for it in self.job.selected.subject.instrument}
         roots = [_root_of(it, tops) for it in self.locations.values()]
         start = checkout.counterpart(pathlib.Path.cwd())
         first = [*dict.fromkeys((*map(str, roots), *checkout.import_path(())))]
