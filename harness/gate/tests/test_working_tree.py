@@ -5,9 +5,8 @@ from __future__ import annotations
 import pytest
 
 from fuzzfarm.harness.failures.failure import Failure, Frame
+from fuzzfarm.harness.gate.tests.test_old_crashes import append
 from fuzzfarm.harness.gate.working_tree import WorkingTree
-
-nightly = pytest.mark.nightly
 
 FIRST = "def first(row):\n    return row[0]\n"
 SECOND = "def second(cells):\n    return cells[0]\n"
