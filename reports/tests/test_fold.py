@@ -13,6 +13,8 @@ from fuzzfarm.harness.events.events import (
     Compared,
     CrashesGrouped,
     CrashFound,
+    DifferenceFound,
+    DiffFinished,
     CrashTold,
     Envelope,
     Event,
@@ -216,6 +218,8 @@ def test_every_kind_of_event_is_known_here() -> None:
     """A new kind must be folded, or be left out on purpose."""
     gate = (Compared("main (0123)", ("a.py",)), TargetChosen("resp", True, "a.py changed"))
     gate += (NodeJoined("a", 1, 1), CrashesGrouped((CRASH.id,)))
+    gate += (DifferenceFound("diff-1", "result", "", "f differs", "new", "", (), ()),)
+    gate += (DiffFinished("main", 1, 1),)
     others = [event for _, event in EVENTS] + list(SHORTCOMINGS.values())
     assert set(KINDS) == {type(event).__name__ for event in (*gate, *others)}
     assert not fold("r", journal([(None, event) for event in gate])).jobs
