@@ -199,10 +199,12 @@ def _run_batch(
             if not position_file.exists():
                 raise
             ran = None
-        if log.exists():
-            data = coverage.CoverageData(f"{data_file}.fatal")
-            data.set_context(line_tracer.INPUTS)
-            data.add_arcs(arc_log.read(log))
+        for path in (log, pathlib.Path(f"{data_file}{line_tracer.SERVER_ARCS}")):
+            if path.exists():
+                data = coverage.CoverageData(f"{data_file}.{'fatal' if path == log else 'server'}")
+                data.set_context(line_tracer.INPUTS)
+                data.add_arcs(arc_log.read(path))
+                path.unlink()
         if ran is not None:
             return ran["inputs"], None
         position = position_file.read_bytes() if position_file.exists() else b""

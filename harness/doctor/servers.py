@@ -12,6 +12,7 @@ from fuzzfarm.harness.doctor.finding import Finding, of_error
 from fuzzfarm.targets.discovery import attached_servers
 from fuzzfarm.targets.frontends.cluster.settings import ClusterSettings
 from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.toolkit.servers import python_probe
 from fuzzfarm.targets.toolkit.servers.coverage import build_flags, programs
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings, filled
 
@@ -77,10 +78,14 @@ def _server(entry: ServerSettings) -> Finding:
         entry.secret()
     except FarmError as error:
         return of_error(what, error)
+    if entry.app:
+        return Finding(what, "ok", f"{entry.app} runs in process, with coverage")
     if not entry.command:
         return Finding(what, "ok", "unguided at its address", "give it a `command` for coverage")
     if absent := _absent(what, (entry.command, entry.backend), entry):
         return absent
+    if python_probe.is_python(entry):
+        return Finding(what, "ok", "Python code is instrumented when it starts", required=True)
     found = [_program(word, entry) for word in entry.command]
     libraries = _variable("LD_LIBRARY_PATH", entry.environment, entry.project)
     # A wrapper such as `env` has the real program among its arguments.

@@ -91,13 +91,17 @@ def outside_python(selected: Selected) -> str:
     """Return why coverage.py cannot measure a subject, or "" if its code runs in the worker."""
     from fuzzfarm.targets.discovery import server_subjects
     from fuzzfarm.targets.frontends.cluster import describing as clusters
+    from fuzzfarm.targets.toolkit.servers import python_probe
 
     subject = selected.subject
     if clusters.entry_of(subject):
         return "the nodes of a cluster are separate programs; use their language's coverage tool"
     if subject.instrument or subject.measured or subject.argument == OBJECT:
         return ""
-    is_server = server_subjects.entry_of(subject) or subject.argument == server_subjects.ADDRESS
+    entry = server_subjects.entry_of(subject)
+    if entry and python_probe.is_python(entry):
+        return ""
+    is_server = entry or subject.argument == server_subjects.ADDRESS
     if selected.is_users and not is_server:
         return ""
     return "the code under test is a separate program; use its language's coverage tool"

@@ -50,6 +50,8 @@ class Evidence:
         narrow = data.translate(SEVEN_BITS)
         views = [data, narrow, data.replace(b"\0", b""), urllib.parse.unquote_to_bytes(narrow)]
         views.append(narrow.replace(b"\\", b"/").replace(b"....//", b"../"))
+        if data.startswith(b'{"'):  # requests are stored as JSON, and their bodies are JSON again
+            views += [once := _unescaped(data), _unescaped(once)]
         for run, skipped in itertools.product(_BASE64.findall(narrow), range(4)):
             with contextlib.suppress(binascii.Error):
                 views.append(binascii.a2b_base64(run[skipped:].translate(_URL_SAFE) + b"=="))
@@ -85,6 +87,10 @@ class Evidence:
         while length < min(len(text), _MAX_MATCH) and self.in_input(text[: length + 1]):
             length += 1
         return text[:length]
+
+
+def _unescaped(data: bytes) -> bytes:
+    return re.sub(rb'\\(["\\/n])', lambda it: it[1].replace(b"n", b"\n"), data)
 
 
 @functools.lru_cache(maxsize=1024)

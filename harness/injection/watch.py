@@ -139,11 +139,15 @@ class Watch:
         finally:
             self._examining.discard(thread)
         if stops:
-            # Another thread may outlive the execution, and only SystemExit ends it silently.
-            is_main = thread == threading.main_thread().ident
-            raise (Stopped if is_main else SystemExit)(
-                "fuzzfarm stopped a call that the input controls"
-            )
+            self._stop()
+
+    def _stop(self) -> None:
+        """Raise the exception that replaces the call."""
+        # Another thread may outlive the execution, and only SystemExit ends it silently.
+        is_main = threading.get_ident() == threading.main_thread().ident
+        raise (Stopped if is_main else SystemExit)(
+            "fuzzfarm stopped a call that the input controls"
+        )
 
     def _stops(self, event: str, arguments: tuple[Any, ...], caller: FrameType) -> bool:
         """Examine a call, record the outcome, and return whether the call must not run."""

@@ -72,6 +72,14 @@ def words_in(modules: Iterable[str]) -> set[bytes]:
     return found
 
 
+def words_of_code(code: types.CodeType) -> set[bytes]:
+    """Return the words among the constants of a module that has not run yet."""
+    found: set[object] = set()
+    for constant in _of_code(code):
+        found.update(_of_value(constant, ""))
+    return set(filter(None, map(_word, found)))
+
+
 def best(words: Iterable[bytes]) -> tuple[bytes, ...]:
     """Return the `MAX_WORDS` shortest words, shortest first."""
     return tuple(sorted(words, key=lambda word: (len(word), word))[:MAX_WORDS])

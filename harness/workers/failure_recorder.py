@@ -67,6 +67,8 @@ class FailureRecorder:
         confinement.on_block(self._follow_block)
         self.latest: str | None = None
         """The fingerprint of the latest error that `keep` got, or None if that was no verdict."""
+        self.takes_smaller = True
+        """Whether a smaller input of a known failure is reported."""
         self.counts: dict[str, int] = {}
         """The number of failures per fingerprint since the last `take_counts`."""
 
@@ -83,7 +85,8 @@ class FailureRecorder:
         try:
             return self._keep(error, data)
         finally:
-            if servers.is_failure(error) and isinstance(self._recent, collections.deque):
+            is_gone = servers.is_failure(error) and not error.has_survived
+            if is_gone and isinstance(self._recent, collections.deque):
                 self._recent.clear()  # these inputs cannot cause the server's next failure
 
     def _keep(self, error: BaseException, data: bytes) -> str | None:
@@ -154,7 +157,7 @@ class FailureRecorder:
         return identity
 
     def _improves(self, fingerprint: str, size: int) -> bool:
-        return is_worth_it(
+        return self.takes_smaller and is_worth_it(
             size, self._smallest[fingerprint], self._reports[fingerprint] <= IMPROVEMENTS
         )
 

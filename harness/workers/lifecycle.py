@@ -85,7 +85,8 @@ def work(drive: Drive, spec: Spec, channel: Channel, loaded: Loaded) -> int:
         confinement.begin_executing(spec, pathlib.Path(spec.folder))
         server = server_guidance.start(spec, loaded)
         leak_watch = leaks.LeakWatch(channel, pathlib.Path(spec.folder))
-        engine = drive.make(WorkerContext(spec, channel, loaded, leak_watch, server))
+        watched = None if loaded.check.keeps_data else leak_watch
+        engine = drive.make(WorkerContext(spec, channel, loaded, watched, server))
         leak_watch.begin()
         startup.loaded()
         engine.fuzz()

@@ -34,6 +34,7 @@ from fuzzfarm.harness.workers import (
     confinement,
     limits,
     sanitizer,
+    server_probes,
     servers,
     startup,
     uncaught_errors,
@@ -241,6 +242,7 @@ class Warden:
             try:
                 limits.die_with_parent()
                 confinement.begin_executing(self._spec, self._folder)
+                server_probes.request(self._spec, self._folder)
                 waits.listeners.append(self._count_wait)
                 if self._loaded is None:
                     self._loaded = load_job(self._spec, instrumented=False)

@@ -34,6 +34,7 @@ from fuzzfarm.harness.workers import (
     confinement,
     limits,
     sanitizer,
+    server_probes,
     servers,
     startup,
     uncaught_errors,
@@ -65,6 +66,7 @@ def execute_one(spec: Spec, loaded: Loaded, channel: Channel, request: dict[str,
     folder = pathlib.Path(request["folder"])
     data = pathlib.Path(request["input"]).read_bytes()
     confinement.begin_executing(spec, folder)
+    server_probes.request(spec, folder)
     if request["limited"]:
         limits.limit_memory(loaded.check.memory_mib)
     if input_sequences.expected(data) is not None:

@@ -7,6 +7,7 @@ vary with the server's state, so an unstable edge adds at most one input to the 
 from __future__ import annotations
 
 import collections
+import pathlib
 import statistics
 import time
 from collections.abc import Sequence
@@ -14,6 +15,7 @@ from typing import TYPE_CHECKING, Final
 
 from fuzzfarm.harness.instrumentation import code_words, omissions
 from fuzzfarm.harness.protocol.spec import Spec
+from fuzzfarm.harness.workers import server_probes
 from fuzzfarm.harness.workers.loading import Loaded
 from fuzzfarm.targets.toolkit import vocabulary
 
@@ -39,16 +41,13 @@ class Guide:
     def __init__(self, name: str, secrets: tuple[str, ...]) -> None:
         self._name, self._secrets = name, secrets
         self._coverage: Coverage | None = None
-        self._began_s = 0.0
+        self._began_s, self._executions = 0.0, 0
         self._recent_s = collections.deque([SLOW_S], maxlen=_RECENT)
 
     def started(self, coverage: Coverage | None) -> None:
         """Follow a server that has just started. `coverage` is None without instrumentation."""
         if coverage is None:
             omissions.report("server", [self._name], NOT_INSTRUMENTED)
-        elif self._coverage is None:
-            words = code_words.without_secrets(tuple(coverage.words()), self._secrets)
-            vocabulary.set_words(sorted({*vocabulary.words(), *words}, key=lambda w: (len(w), w)))
         self._coverage = coverage
         self.begin()  # neither the edges nor the time of the start belong to the running input
 
@@ -60,8 +59,20 @@ class Guide:
     def begin(self) -> None:
         """Discard the coverage of the previous execution."""
         if self._coverage is not None:
+            self._executions += 1
+            if self._executions.bit_count() == 1:  # a Python server imports modules at any time
+                self._learn(self._coverage.words())
             self._coverage.begin()
             self._began_s = time.monotonic()
+
+    def _learn(self, found: Sequence[bytes]) -> None:
+        if new := tuple(set(found).difference(vocabulary.words())):
+            words = code_words.without_secrets(new, self._secrets)
+            vocabulary.set_words(sorted({*vocabulary.words(), *words}, key=lambda w: (len(w), w)))
+
+    def comparisons(self) -> Sequence[tuple[bytes, bytes]]:
+        """Return the operands of the server's comparisons since `begin`."""
+        return self._coverage.comparisons() if self._coverage is not None else ()
 
     def end(self) -> Sequence[int] | None:
         """Return the edges since `begin`, or None if the input is too slow to be kept."""
@@ -76,7 +87,7 @@ class Guide:
         """Return the parts of `data` that the server compared since `begin`, each with the value
         that it was compared with. Longer parts come first, as they are rarely a coincidence.
         """
-        pairs = self._coverage.comparisons() if self._coverage is not None else ()
+        pairs = self.comparisons()
         found = [(a, b) for a, b in pairs if a and a in data and a != b]
         found += [(b, a) for a, b in pairs if b and b in data and a != b]
         return sorted(found, key=lambda pair: -len(pair[0]))
@@ -90,6 +101,7 @@ def start(spec: Spec, loaded: Loaded) -> Guide | None:
         from fuzzfarm.targets.toolkit.servers.settings import from_record
 
         entry = from_record(described.settings)
+    server_probes.request(spec, pathlib.Path(spec.folder), is_guided=True)
     if scheme == "tcp" or (entry and not entry.command):
         omissions.report("server", [name], BY_ADDRESS)
     elif entry and not spec.deterministic:  # a server's threads and timers would make the run vary

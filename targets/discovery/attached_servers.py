@@ -15,6 +15,8 @@ from typing import Any
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.project import find_project
 from fuzzfarm.targets.support.settings_tables import as_table, read
+from fuzzfarm.targets.toolkit import injection
+from fuzzfarm.targets.toolkit.servers import ports
 from fuzzfarm.targets.toolkit.servers.settings import TABLE, ServerSettings
 
 
@@ -26,7 +28,21 @@ def entries(start: pathlib.Path | None = None) -> dict[str, ServerSettings]:
     file, table = project
     mistake = f"{file}: {TABLE} must be a table: write [{TABLE}.NAME]"
     servers = as_table(table.get("servers", {}), mistake)
-    return {name: _entry(file, name, table_value) for name, table_value in servers.items()}
+    found = (it for name, table_value in servers.items() for it in _read(file, name, table_value))
+    return {entry.name: entry for entry in found}
+
+
+def port_for(name: str, target: str) -> ServerSettings | None:
+    """Return the entry for the port of the server `name` that a target tests, or None.
+
+    Raise FarmError if the server has several ports, and not exactly one of them has this target.
+    """
+    own = [it for it in entries().values() if it.port and it.name == f"{name}.{it.port}"]
+    fitting = [it for it in own if it.target == target] or own
+    if len(fitting) > 1:
+        choices = ", ".join(f"{target}@{it.name}" for it in fitting)
+        raise FarmError(f"server {name} has several ports: select one of {choices}")
+    return next(iter(fitting), None)
 
 
 def at(address: str, target: str) -> ServerSettings | None:
@@ -67,12 +83,26 @@ def _local(address: str) -> tuple[str, str]:
     return "localhost" if host in ("127.0.0.1", "::1") else host, port
 
 
-def _entry(file: pathlib.Path, name: str, table_value: Any) -> ServerSettings:
+def _read(file: pathlib.Path, name: str, table_value: Any) -> list[ServerSettings]:
     where = f"{file}: [{TABLE}.{name}]"
     if isinstance(table_value, Mapping) and not isinstance(table_value.get("password", ""), str):
         raise FarmError(f"{where}: password must be the name of an environment variable, in quotes")
-    entry = read(ServerSettings, table_value, where, name=name, project=str(file.parent))
-    if not entry.target or not (entry.address or entry.command):
+    entry = read(ServerSettings, table_value, where, name=name, project=str(file.parent), port="")
+    found = ports.entries(entry, dict(table_value), where) if entry.ports else [entry]
+    return [_checked(it, where) for it in found]
+
+
+def _checked(entry: ServerSettings, where: str) -> ServerSettings:
+    if entry.app:
+        if entry.command or entry.address or entry.target not in ("", "api"):
+            raise FarmError(
+                f"{where}: only the target api calls an app, and it needs no command or address: "
+                "keep either app or those keys"
+            )
+        entry = dataclasses.replace(entry, target="api")
+    if message := injection.unknown_kind(it for it in entry.no_detect if it != injection.ALL):
+        raise FarmError(f"{where}: no_detect: {message}")
+    if not entry.target or not (entry.address or entry.command or entry.app):
         raise FarmError(
             f"{where} needs a target and an address or a command: write, for example, "
             'target = "kv" and address = "127.0.0.1:6379", or command = ["./server", "{port}"]'

@@ -29,6 +29,7 @@ Recognizer = Callable[[str, Options], Sequence[str]]
 RECOGNIZERS: Final = (
     f"{FRONTENDS}.gofuzz.naming:recognize",
     f"{FRONTENDS}.libfuzzer.cargo_naming:recognize",
+    f"{FRONTENDS}.api.naming:recognize",
     f"{FRONTENDS}.pyfunction.naming:recognize",
     f"{FRONTENDS}.pyharness.naming:recognize",
     f"{FRONTENDS}.libfuzzer.naming:recognize",
@@ -111,7 +112,7 @@ def short_form(selection: str) -> str:
     """
     found = _OWN.fullmatch(selection) or _IN_FOLDER.fullmatch(selection)
     if found is None:
-        return selection.replace("@server://", "@")
+        return re.sub(r"^api(?::\w+)?@app://", "", selection).replace("@server://", "@")
     from fuzzfarm.targets.toolkit.binaries.companions import FLAGS
 
     name, options = split_options(found[1])

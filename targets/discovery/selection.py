@@ -162,7 +162,9 @@ def _of_server(pattern: Pattern, targets: list[Found], registry: Registry) -> Pa
     found = next((it for it in targets if is_free or it.name == entry.target), None)
     if found is None:
         raise FarmError(f"{where} has another target: select {entry.target}@{entry.name}")
-    if server_subjects.takes_servers(found.target):
+    if entry.app:
+        subject = f"{server_subjects.APPLICATION}://{entry.app}"
+    elif server_subjects.takes_servers(found.target):
         subject = f"{SUBJECT}://{entry.name}"
     elif entry.command:
         raise FarmError(f"{where}: the target {found.name} cannot start a server: choose another")
@@ -184,7 +186,9 @@ def _entry(pattern: Pattern, targets: list[Found]) -> ServerSettings | None:
     # The subject `server` needs an argument, so a server may have that name.
     taken = (it.target.subjects.get(name) for it in targets)
     is_taken = any(it is not None and not (name == SUBJECT and it.argument) for it in taken)
-    return None if is_taken else attached_servers.entries().get(name)
+    if is_taken:
+        return None
+    return attached_servers.entries().get(name) or attached_servers.port_for(name, targets[0].name)
 
 
 def _cased(part: str, names: Collection[str]) -> str:

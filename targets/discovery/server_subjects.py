@@ -15,6 +15,8 @@ from fuzzfarm.targets.toolkit.servers.settings import TABLE, ServerSettings, fro
 
 SUBJECT: Final = "server"
 """The name of the subject in each target that tests the user's servers."""
+APPLICATION: Final = "app"
+"""The name of the subject that is an entry's `app`."""
 _LOOPBACK: Final = ("localhost", "127.0.0.1", "[::1]")
 
 ADDRESS: Final = "HOST:PORT"
@@ -41,11 +43,11 @@ def require_target(entry: ServerSettings, names: Collection[str]) -> None:
 
 
 def own_selections(names: Collection[str]) -> tuple[str, ...]:
-    """Return a selection for each server of the project that has a command.
+    """Return a selection for each server of the project that the farm starts itself.
 
     `names` are the known targets. Raise FarmError if an entry has another one.
     """
-    started = [entry for entry in attached_servers.entries().values() if entry.command]
+    started = [entry for entry in attached_servers.entries().values() if not entry.address]
     for entry in started:
         require_target(entry, names)
     return tuple(f"{entry.target}@{entry.name}" for entry in started)

@@ -28,7 +28,7 @@ class Started(Private):
 
     def __init__(self, entry: ServerSettings) -> None:
         super().__init__("the server", lambda: Launched(entry, loaded), settings=())
-        self._entry = entry
+        self.entry = entry
 
     @property
     def reporter(self) -> Server:
@@ -47,7 +47,7 @@ class Started(Private):
 
     def opened(self, talk: Talk) -> Talk:
         """Send the configured login and database on a new connection, and return it."""
-        return logged_in(talk, self._entry)
+        return logged_in(talk, self.entry)
 
     def flush(self) -> None:
         """Remove all keys, or else those that the checks use."""
@@ -73,14 +73,14 @@ class Started(Private):
         prober = Prober(self._surviving, lambda: OWN)
         try:
             with contextlib.closing(self.connect()) as talk:
-                must_accept(self._entry, talk.ask(b"SET", OWN, b"1"), "SET")
-                must_accept(self._entry, talk.ask(b"DEL", OWN), "DEL")
+                must_accept(self.entry, talk.ask(b"SET", OWN, b"1"), "SET")
+                must_accept(self.entry, talk.ask(b"DEL", OWN), "DEL")
         except Malformed as error:
-            raise other_protocol(self._entry, error) from None
+            raise other_protocol(self.entry, error) from None
         except (Closed, Hung) as error:
             self.server.examine(suspect=True)
             raise MissingError(
-                f"server {self._entry.name} does not answer SET and DEL "
+                f"server {self.entry.name} does not answer SET and DEL "
                 f"({str(error) or 'it closes the connection'}): the kv target needs both, and GET"
             ) from None
         dialect = prober.dialect()

@@ -123,7 +123,7 @@ TARGET = Target(
             scenarios=tuple(STATISTICS),
             summary="counts are exact with 100 threads, and digests reach 100,000 a second",
             thresholds=STATISTICS,
-            subjects=OWN,
+            subjects=(*OWN, "server"),
         ),
     },
     faults=FAULTS,

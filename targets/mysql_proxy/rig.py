@@ -18,6 +18,7 @@ from fuzzfarm.targets.mysql_proxy.tables import Tables
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit.kinds import Running
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.servers.launcher import Server
 from fuzzfarm.targets.toolkit.world.hang_detection import Undecided
 
 T = TypeVar("T")
@@ -45,7 +46,9 @@ class Rig(Running):
     stand: Stand
     tables: Tables
 
-    def __init__(self, make: Callable[[], Stand]) -> None:
+    def __init__(self, make: Callable[[], Stand], server: Server | None = None) -> None:
+        self.server = server
+        """The user's proxy, or None for one of the farm's own."""
         self.clients: list[Client] = []
         """The proxy's clients in the current test case."""
         self._direct: list[Client] = []

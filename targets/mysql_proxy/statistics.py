@@ -15,7 +15,9 @@ from hypothesis import strategies as st
 from prometheus_client import CollectorRegistry, generate_latest
 from prometheus_client.parser import text_string_to_metric_families
 
+from fuzzfarm.targets.mysql_proxy import own_statistics
 from fuzzfarm.targets.mysql_proxy.reference.statistics import Statistics
+from fuzzfarm.targets.mysql_proxy.rig import Rig
 from fuzzfarm.targets.sql.digests import digest
 from fuzzfarm.targets.toolkit import machine_load, scenario
 from fuzzfarm.targets.toolkit.oracles import Violation
@@ -41,12 +43,14 @@ _WORDING: Final = {
 _REPEATED: Final = ("a IN (1, 2) OR ", "IN (1, ", "'x', ", "/* ", "$a$ $b", "VALUES (1), (", "- ")
 
 
-def check(data: bytes, _subject: object) -> str:
+def check(data: bytes, rig: Rig | None) -> str:
     """Run the scenario that `data` names and return its measurements.
 
     Raise Violation if it fails.
     """
     name, scale = scenario.read(data, SCENARIOS)
+    if rig is not None and rig.server is not None:
+        return own_statistics.run(name, scale, rig, rig.server)
     return SCENARIOS[name](scale)
 
 

@@ -59,7 +59,7 @@ def server(record: Mapping[str, Any]) -> Rig:
     if entry.command and not entry.primary:
         _require_private_servers(entry)
         proxy = _Backed(entry)
-        return Rig(lambda: _OnPrivateServers(proxy))
+        return Rig(lambda: _OnPrivateServers(proxy), proxy.server)
     if not (entry.primary and entry.user and entry.schema):
         raise FarmError(
             f"the proxy {entry.name} needs a login and a server to compare with: in "
@@ -72,7 +72,7 @@ def server(record: Mapping[str, Any]) -> Rig:
 def _of_entry(entry: ServerSettings) -> Rig:
     proxy = _Backed(entry)
     _Theirs(proxy, was_up=False)
-    return Rig(lambda: _Theirs(proxy, was_up=True))
+    return Rig(lambda: _Theirs(proxy, was_up=True), proxy.server)
 
 
 def _require_private_servers(entry: ServerSettings) -> None:

@@ -194,6 +194,8 @@ class Check:
     """Whether a run includes the check only when its name is written out."""
     detects_by_default: ClassVar[bool] = False
     """Whether the injection detectors watch a user's check that does not set `detect`."""
+    keeps_data: ClassVar[bool] = False
+    """Whether the subject is meant to store what it receives, so that growth is no leak."""
 
     subjects: tuple[str, ...] | None = None
     """The names of the subjects that the check applies to, or None for all subjects of the
@@ -340,7 +342,12 @@ class Generated(Fuzz):
     engine = "strategy"
     detects_by_default = False
     is_generated = True
+    keeps_data = True
 
+    planner: Reference | None = dataclasses.field(default=None, kw_only=True)
+    """A reference to `planner(subject, rng)`, which returns the `planners.Planner` that replaces
+    the strategy in a guided search.
+    """
     review: Reference | None = dataclasses.field(default=None, kw_only=True)
     """A reference to a function `review(data) -> str` for files that may have been edited by hand.
 

@@ -14,6 +14,7 @@ from fuzzfarm.targets.discovery.own_code import named_in
 from fuzzfarm.targets.discovery.patterns import Pattern, parse
 from fuzzfarm.targets.discovery.registry import Found, Registry
 from fuzzfarm.targets.discovery.selection import select
+from fuzzfarm.targets.frontends.api.describing import application_entry
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import front_ends, injection, input_sequences, large_growth
 from fuzzfarm.targets.toolkit.kinds import Fuzz, Subject, Wire
@@ -44,8 +45,8 @@ class Case:
 
     @property
     def starts_server(self) -> bool:
-        """Whether the test starts a server. It then imports the launcher from fuzzfarm."""
-        return self.server is not None and bool(self.server.command)
+        """Whether the test starts a server or an application. It then imports fuzzfarm."""
+        return self.server is not None and not self.server.address
 
     @property
     def arguments(self) -> list[str]:
@@ -130,6 +131,13 @@ def case_of(crash: Crash, registry: Registry, home: Home | None) -> Case:
             f"replay {crash.id}', or store it as a regression input with 'triage keep {crash.id}'"
         )
     server = server_subjects.entry_named(pattern.argument) if is_server else None
+    if server and injection.detector_of(crash.example.failure.about):
+        raise FarmError(
+            f"{crash.id} shows only under the detectors that a run puts into the server, so it "
+            f"cannot be exported as a test: store it with 'triage keep {crash.id}'"
+        )
+    if found.built_in and pattern.subject == server_subjects.APPLICATION and subject.describe:
+        server = application_entry(pattern.argument)
     return Case(crash, pattern, found, cast("Fuzz | Wire", check), subject, server=server)
 
 

@@ -63,7 +63,7 @@ def obstacle(item: Selected) -> str:
             f"it tests the server at {address}, which the nodes cannot reach: give the server a "
             "`command` in the settings, or run it without --distribute"
         )
-    if entry and entry.password:
+    if entry and (entry.password or entry.login.get("passwords")):
         return (
             "its server needs a password from an environment variable, and variables are not sent "
             "to nodes: run it without --distribute"

@@ -17,6 +17,7 @@ from hypothesis.database import choices_from_bytes
 from fuzzfarm.harness.engines.choices.bytes_case import Drawn
 from fuzzfarm.harness.engines.choices.cases import Case
 from fuzzfarm.harness.engines.choices.feedback import Feedback
+from fuzzfarm.harness.engines.choices.planned import Planned
 from fuzzfarm.harness.engines.choices.search import MANY, Search, Surroundings, words
 from fuzzfarm.harness.engines.choices.stored_cases import Shelf
 from fuzzfarm.harness.instrumentation import missing_coverage
@@ -62,6 +63,7 @@ class ChoicesWorker:
         self._used_s = around.clock(time.process_time)
         rng = random.Random(spec.seed)
         self._drawn: Drawn | None = None
+        self._planned: Planned | None = None
         if isinstance(loaded.case, Case):
             self._search = Search(loaded.case, around, rng)
         elif loaded.inputs.strategy is not None:
@@ -70,6 +72,8 @@ class ChoicesWorker:
             self._search = Search(drawn.case, around, rng, form=lambda _: drawn.value)
             if drawn.is_generated:
                 self._search.explorer.fresh_share = FRESH_GENERATED
+            if planner := getattr(loaded.check, "planner", None):
+                self._planned = Planned(planner, drawn, self._search.explorer, around, rng)
         else:
             raise ValueError(f"{spec.job} is not a check that this engine can run")
         self._search.explorer.case.own_process()
@@ -126,11 +130,12 @@ class ChoicesWorker:
             self._take(item)
         self._report_coverage(INITIAL)
         while spec.executions < 0 or search.explorer.executions < spec.executions:
-            kept = search.step()
+            kept = (self._planned or search).step()
             if kept is not None:
                 shelf.store(kept)
                 self._report_coverage(SEARCH)
-            search.shrink(self._used_s(), self._used_s)
+            if self._planned is None:  # a planner shrinks its own inputs
+                search.shrink(self._used_s(), self._used_s)
             if sum(map(self._take, shelf.portion())):
                 self._report_coverage(IMPORTED)
         self.report()
@@ -158,6 +163,8 @@ class ChoicesWorker:
         if data.startswith(vocabulary.SAMPLE):
             self._search.explorer.samples.append(data.removeprefix(vocabulary.SAMPLE))
             return None
+        if self._planned is not None:
+            return self._planned.run(data)
         drawn = self._drawn
         choices = choices_from_bytes(data) if drawn is None else drawn.choices(data)
         return None if choices is None else self._search.replay(choices)

@@ -44,6 +44,7 @@ class Guided:
         self._deadly = frozenset(spec.deadly)
         self._shelf = Shelf(spec, channel, self._most_bytes)
         self._restart_s = time.monotonic() + RESTART_S
+        self._next_words = 0
 
     @functools.cached_property
     def _search(self) -> Search:
@@ -73,7 +74,15 @@ class Guided:
                 self._search.step()
             if sum(map(self._take, self._shelf.portion())):
                 self._report(IMPORTED)
+            self._learn_words()
             self._restart_if_due()
+
+    def _learn_words(self) -> None:
+        """Read the words again at ever longer intervals, as a Python server imports at any time."""
+        coverage = self._player.server.coverage
+        if coverage is not None and self._runner.count >= self._next_words:
+            self._next_words = 2 * self._runner.count
+            self._search.learn(code_words.without_secrets((*coverage.words(),), self._spec.secrets))
 
     def _execute(self, dialog: Dialog) -> Exchange | None:
         data = self._player.encode(dialog)

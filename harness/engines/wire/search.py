@@ -92,6 +92,10 @@ class Search:
         counts = _size(dialog) <= entry.size + MOST_GROWTH_BYTES
         entry.spent += self.offer(dialog, counts=counts)
 
+    def learn(self, words: Sequence[bytes]) -> None:
+        """Add words that mutations may insert."""
+        self._mutator.words.add(words)
+
     def offer(self, dialog: Dialog, *, counts: bool = False) -> float:
         """Run a sequence, keep a short form of it if it is novel, and return its cost.
 

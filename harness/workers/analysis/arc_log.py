@@ -1,4 +1,4 @@
-"""Logs the lines of an input that kills its process, which coverage.py would lose.
+"""Logs the lines that coverage.py would lose: those of a fatal input, and of a server.
 
 Each new step from one line to the next is written at once. Such a step is an arc of coverage.py,
 which uses the negative first line of a function for its entry and its exit.
@@ -7,19 +7,23 @@ which uses the negative first line of a function for its entry and its exit.
 from __future__ import annotations
 
 import collections
+import inspect
 import json
+import opcode
 import os
 import pathlib
 import sys
 import threading
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Container
 from types import FrameType
 from typing import Any
 
+_SUSPENDS = inspect.CO_GENERATOR | inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR
+_YIELD = opcode.opmap["YIELD_VALUE"]
 _Tracer = Callable[[FrameType, str, Any], Any]
 
 
-def start(log: pathlib.Path, files: Collection[str]) -> None:
+def start(log: pathlib.Path, files: Container[str]) -> None:
     """Log the arcs in `files` from now on, in this thread and in new ones."""
     descriptor = os.open(log, os.O_WRONLY | os.O_CREAT | os.O_APPEND, 0o600)
     seen: set[tuple[str, int, int]] = set()
@@ -30,11 +34,13 @@ def start(log: pathlib.Path, files: Collection[str]) -> None:
         if code.co_filename not in real_paths:
             real_paths[code.co_filename] = os.path.realpath(code.co_filename)
         file = real_paths[code.co_filename]
-        previous = outside = -code.co_firstlineno
+        outside = -code.co_firstlineno
+        is_resumed = code.co_flags & _SUSPENDS and frame.f_lineno != code.co_firstlineno
+        previous = frame.f_lineno if is_resumed else outside
 
         def on_line(frame: FrameType, event: str, _argument: object) -> _Tracer:
             nonlocal previous
-            if event in ("line", "return"):
+            if event == "line" or (event == "return" and code.co_code[frame.f_lasti] != _YIELD):
                 arc = file, previous, frame.f_lineno if event == "line" else outside
                 previous = arc[2]
                 if arc not in seen:

@@ -22,7 +22,7 @@ from fuzzfarm.harness.failures.ownership import INSTALLED_FILE, Project
 from fuzzfarm.harness.protocol import answers, last_input
 from fuzzfarm.harness.protocol.spec import Spec, read
 from fuzzfarm.harness.protocol.subjects import check_and_subject
-from fuzzfarm.harness.workers import confinement, limits
+from fuzzfarm.harness.workers import confinement, limits, server_probes
 from fuzzfarm.harness.workers.analysis import arc_log
 from fuzzfarm.harness.workers.loading import Loaded, load_job
 from fuzzfarm.targets.discovery.registry import open_target
@@ -39,6 +39,8 @@ INPUTS: Final = "inputs"
 """The context of coverage.py for the lines that run after the subject has been loaded."""
 POSITION: Final = "position"
 """The file in the job's folder that holds the index of the running input."""
+SERVER_ARCS: Final = "-server-arcs"
+"""The suffix, after the name of the data file, of the `arc_log` that a Python server writes."""
 _SCRIPTS = frozenset(("setup.py", "noxfile.py"))
 """The files that build a project. They are not code under test."""
 
@@ -82,7 +84,9 @@ def main(arguments: list[str]) -> int:
         tracer.start()
 
     confinement.begin_loading(spec, str(pathlib.Path(arguments[1]).parent))
-    if not is_suite:
+    if server_probes.has_server(spec):
+        server_probes.request(spec, pathlib.Path(spec.folder), lines=f"{arguments[1]}{SERVER_ARCS}")
+    elif not is_suite:
         tracer.start()
     limit_s = float(arguments[2]) if arguments[2:] else 0.0
     try:

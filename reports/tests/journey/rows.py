@@ -221,9 +221,24 @@ DOCUMENT = {
     "info": {"title": "pairs", "version": "1"},
     "paths": {"/value": {"get": OPERATION}},
 }
+WEB_APPLICATION = f"""\
+import json
+import urllib.parse
+
+DOCUMENT = {DOCUMENT!r}
+
+
+def app(environ, start_response):
+    start_response("200 OK", [("Content-Type", "application/json")])
+    if environ["PATH_INFO"] == "/openapi.json":
+        return [json.dumps(DOCUMENT).encode()]
+    query = urllib.parse.parse_qs(environ["QUERY_STRING"])
+    fields = [*query.get("key", [""])[:1], "none"]
+    return [json.dumps(fields[1] if fields[0] else "").encode()]
+"""
 SERVER = f"""\
 [tool.fuzzfarm.servers.mine]
-command = ["{sys.executable}", "-S", "server.py", "{{port}}"]
+command = ["{sys.executable}", "server.py", "{{port}}"]
 late_seconds = 0.1
 """
 CLUSTER = """\
@@ -244,7 +259,6 @@ def application(environ, start_response):
 """
 
 _NATIVE = "is a crash of native code, which has no pytest test"
-_SERVER = "is a separate program"
 
 
 def _function(name):
@@ -340,7 +354,6 @@ ROWS = {
         "IndexError",
         executions=300,
         minimal_bytes=20,
-        exceptions={"coverage": _SERVER},
         is_quick=True,
     ),
     "api": Row(
@@ -356,7 +369,19 @@ ROWS = {
         executions=30,
         minimal_bytes=100,
         packages=("schemathesis",),
-        exceptions={"coverage": _SERVER},
+    ),
+    "application": Row(
+        {
+            "pyproject.toml": f'{PROJECT}\n[tool.fuzzfarm.servers.mine]\napp = "web:app"\n',
+            "web.py": WEB_APPLICATION,
+        },
+        "web.py",
+        "web:app",
+        "mine",
+        "IndexError",
+        executions=30,
+        minimal_bytes=100,
+        packages=("schemathesis",),
     ),
     "cluster": Row(
         {

@@ -24,12 +24,20 @@ TARGET = Target(
             changes="sends every operation of the API, which may create, change and delete data",
             describe=f"{ME}.describing:describe",
         ),
+        "app": Subject(
+            adapter=f"{ME}.subjects:server",
+            summary="your own ASGI or WSGI application, called in process",
+            requires=(SCHEMATHESIS,),
+            argument="MODULE:NAME",
+            describe=f"{ME}.describing:describe_application",
+        ),
     },
     checks={
         "requests": Generated(
             check=f"{ME}.sending:check",
             summary="no request causes a server error, a death or a schema violation",
             strategy=f"{ME}.generating:strategy",
+            planner=f"{ME}.planning.planner:Planner",
             tokens=f"{ME}.steps:tokens",
             review=f"{ME}.steps:review",
             dictionary=None,

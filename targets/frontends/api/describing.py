@@ -3,12 +3,18 @@
 from __future__ import annotations
 
 import dataclasses
+import pathlib
 
-from fuzzfarm.targets.discovery import patterns, requirements, server_subjects
-from fuzzfarm.targets.frontends.api import SCHEMATHESIS, TARGET, documents, transport
-from fuzzfarm.targets.support import install_advice
-from fuzzfarm.targets.support.errors import MissingError
-from fuzzfarm.targets.toolkit.kinds import Inputs, Subject
+from fuzzfarm.targets.discovery import attached_servers, patterns, requirements, server_subjects
+from fuzzfarm.targets.frontends.api import SCHEMATHESIS, TARGET, documents, logins, transport
+from fuzzfarm.targets.frontends.pyfunction import locating, names
+from fuzzfarm.targets.support import install_advice, user_code
+from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.toolkit import injection
+from fuzzfarm.targets.toolkit.kinds import Described, Inputs, Subject
+from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
+
+_NO_CODE = frozenset({"test", "tests", "docs", "venv", "env", "setup", "conftest", "fuzzfarm"})
 
 
 def describe(name: str) -> Subject:
@@ -16,11 +22,61 @@ def describe(name: str) -> Subject:
     entry = server_subjects.entry_named(name)
     if entry.address:
         patterns.parse(f"api@tcp://{entry.address}")  # rejects every host but loopback
+    subject = server_subjects.described(TARGET.subjects["server"], name)
+    return dataclasses.replace(subject, inputs=_checked_inputs(entry, name))
+
+
+def application_entry(name: str) -> ServerSettings:
+    """Return the settings for `MODULE:APP`: those of its entry, or else the defaults."""
+    usual = ServerSettings(name, "api", project=str(user_code.project_root()), app=name)
+    return next((it for it in attached_servers.entries().values() if it.app == name), usual)
+
+
+def describe_application(name: str) -> Subject:
+    """Return the subject for `MODULE:APP`. Raise FarmError if it does not exist."""
+    parsed, entry = names.parse(name.removesuffix("()")), application_entry(name)
+    folders = locating.search_folders()
+    module = parsed and locating.find(parsed.module, folders)
+    if not module:
+        raise FarmError(f"the application {name} was not found: write MODULE:APP, as for uvicorn")
+    own = (locating.package_of(module.name, folders), *_neighbours(module), *entry.instrument)
+    described = Described(
+        project=names.canonical(module.name.partition(".")[0]),
+        settings={"application": dataclasses.asdict(entry)},
+        limits=injection.limits_of({"no-detect": entry.no_detect}),
+        folders=tuple(it for it in folders if pathlib.Path(it).is_dir()),
+        identity=name,
+    )
+    return dataclasses.replace(
+        TARGET.subjects[server_subjects.APPLICATION],
+        summary=f"the application {name}",
+        instrument=tuple(dict.fromkeys(own)),
+        inputs=_checked_inputs(entry, user_code.corpus_name(name, name)),
+        describe=None,
+        described=described,
+    )
+
+
+def _neighbours(module: locating.Module) -> list[str]:
+    """Return the other modules in the application's folder, as Django's apps usually are."""
+    if not module.folder:
+        return []
+    paths = (it for it in pathlib.Path(module.folder).iterdir() if it.stem.isidentifier())
+    code = (it for it in paths if it.suffix == ".py" or any(it.glob("*.py")) or _has_apps(it))
+    found = {it.stem for it in code if not it.stem.startswith("test_")} - _NO_CODE
+    # A folder that an installed package hides is never imported.
+    return sorted(it for it in found if getattr(locating.find(it, [module.folder]), "folder", ""))
+
+
+def _has_apps(folder: pathlib.Path) -> bool:
+    return any(folder.glob("*/__init__.py"))
+
+
+def _checked_inputs(entry: ServerSettings, name: str) -> Inputs:
     documents.check_settings(entry)
     transport.check_settings(entry)
+    logins.login_of(entry)
     if not requirements.is_met(SCHEMATHESIS):
         raise MissingError(f"target api needs {SCHEMATHESIS}: {install_advice.for_extra('api')}")
     check = TARGET.checks["requests"].inputs(TARGET.subjects["reference"])
-    inputs = Inputs(name, None, check.strategy, check.tokens, f"seeds-{name}", None)
-    subject = server_subjects.described(TARGET.subjects["server"], name)
-    return dataclasses.replace(subject, inputs=inputs)
+    return Inputs(name, None, check.strategy, check.tokens, f"seeds-{name}", None)

@@ -24,7 +24,7 @@ _OPERATION: Final = re.compile(r"(GET|POST|PUT|PATCH|DELETE) (/[^\s?#]*)")
 def check_settings(settings: ServerSettings) -> None:
     """Raise FarmError if the settings about the document are missing or malformed."""
     where = f"server {settings.name}"
-    if not settings.schema or "://" in settings.schema + settings.response_schema:
+    if not (settings.schema or settings.app) or "://" in settings.schema + settings.response_schema:
         raise FarmError(
             f"{where}: `schema` must be a file, or a path that the server serves: write "
             'schema = "openapi.yaml" or schema = "/openapi.json"'

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import re
 import urllib.parse
@@ -10,7 +11,7 @@ from typing import Any, Final
 import hypothesis
 import requests
 from hypothesis import strategies as st
-from hypothesis.errors import StopTest, UnsatisfiedAssumption
+from hypothesis.errors import HypothesisException, StopTest, UnsatisfiedAssumption
 from schemathesis import GenerationMode
 
 from fuzzfarm.targets.frontends.api import documents, steps
@@ -30,36 +31,25 @@ GIVE_UP: Final = 3
 
 
 def strategy(api: Api) -> st.SearchStrategy[bytes]:
-    """Return a strategy for one request, or for a few that follow the links between operations."""
-    generator = _Generator(api)
+    """Return a strategy for single requests, which the planner combines into sequences."""
+    generator = Generator(api)
     operations = st.sampled_from(list(api.operations.by_label))
 
     @st.composite
     def inputs(draw: st.DrawFn) -> bytes:
         try:
-            return sequence(draw)
+            step = generator.step(draw, draw(operations))
+            return steps.write([dataclasses.replace(step, report=draw(st.integers(0, 7)))])
         except (UnsatisfiedAssumption, StopTest):
             # An abandoned test case counts as an execution, and must not dilute the rejections.
             if api.untested:
                 remarks.untested(api.untested)
             raise
 
-    def sequence(draw: st.DrawFn) -> bytes:
-        drawn = [generator.step(draw, draw(operations))]
-        while len(drawn) < steps.MOST:
-            links = api.operations.links(drawn[-1].operation)
-            if not links or not draw(st.booleans()):
-                break
-            link = draw(st.sampled_from(links))
-            step = generator.step(draw, link.operation)
-            drawn.append(dataclasses.replace(step, links=link.expressions))
-        drawn[-1] = dataclasses.replace(drawn[-1], report=draw(st.integers(0, 7)))
-        return steps.write(drawn)
-
     return inputs()
 
 
-class _Generator:
+class Generator:
     """The strategies of an API's operations, each of which is built when it is first needed."""
 
     def __init__(self, api: Api) -> None:
@@ -68,6 +58,27 @@ class _Generator:
         self._failures: dict[str, int] = {}
         self._working: set[str] = set()
         self._bodies = _bodies(api) if api.settings.operation else None
+
+    def samples(self, label: str, count: int, seed: int) -> list[steps.Step]:
+        """Return up to `count` valid and invalid requests for an operation."""
+        found: list[steps.Step] = []
+
+        @hypothesis.seed(seed)
+        @hypothesis.settings(
+            database=None,
+            deadline=None,
+            derandomize=False,
+            max_examples=count,
+            phases=(hypothesis.Phase.generate,),
+            suppress_health_check=list(hypothesis.HealthCheck),
+        )
+        @hypothesis.given(st.composite(lambda draw: self.step(draw, label))())
+        def collect(step: steps.Step) -> None:
+            found.append(step)
+
+        with contextlib.suppress(HypothesisException):  # `step` reports an operation without any
+            collect()
+        return found
 
     def step(self, draw: st.DrawFn, label: str) -> steps.Step:
         """Draw a valid or an invalid request for an operation, or reject the test case."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import fnmatch
+from collections.abc import Iterable
 from typing import Any, NamedTuple
 
 import schemathesis
@@ -46,16 +47,18 @@ class Operations:
         broken = {f"{str(it.method).upper()} {it.path}": it for it in errors}
         self.labels = frozenset({*every, *broken})
         """The names of all operations, including those that are left out."""
-        for pattern in settings.exclude:
-            matching = [label for label in self.labels if _matches(label, pattern)]
-            if not matching:
-                raise FarmError(
-                    f"{where} has no operation that matches {pattern!r} in `exclude`: write a "
-                    'method and a path of the document, as in "DELETE /items/*"'
-                )
-            for label in matching:
-                every.pop(label, None)
-                broken.pop(label, None)
+        for label in _matching(self.labels, settings.exclude, "exclude", where):
+            every.pop(label, None)
+            broken.pop(label, None)
+        self.private = _matching(self.labels, settings.private, "private", where)
+        """The operations whose objects only their creator may access."""
+        public = _matching(self.labels, settings.public, "public", where)
+        secured = {label for label, it in every.items() if _is_secured(it, document)}
+        logins = [str(settings.login.get(key, "")) for key in ("request", "signup")]
+        public |= {it for it in secured for line in logins if _is_same(it, line)}
+        has_credentials = bool(settings.login or settings.password)
+        self.protected = (secured | self.private) - public if has_credentials else set()
+        """The operations that must reject a request without credentials."""
         if not every:
             causes = [f" ({label}: {first_line(it)})" for label, it in broken.items()]
             raise FarmError(
@@ -96,6 +99,31 @@ def _link(link: Any) -> Link:
         if it.container_name in _LOCATIONS
     }
     return Link(link.target.label, expressions)
+
+
+def _matching(labels: Iterable[str], patterns: Iterable[str], key: str, where: str) -> set[str]:
+    """Return the operations that a setting names. Raise FarmError if a pattern matches none."""
+    found: set[str] = set()
+    for pattern in patterns:
+        if not (matching := {label for label in labels if _matches(label, pattern)}):
+            raise FarmError(
+                f"{where} has no operation that matches {pattern!r} in `{key}`: write a "
+                'method and a path of the document, as in "DELETE /items/*"'
+            )
+        found |= matching
+    return found
+
+
+def _is_secured(operation: Any, document: dict[str, Any]) -> bool:
+    """Return whether the document demands credentials. An empty requirement makes them optional."""
+    requirements = operation.definition.raw.get("security", document.get("security"))
+    return isinstance(requirements, list) and bool(requirements) and all(requirements)
+
+
+def _is_same(label: str, line: str) -> bool:
+    """Return whether a method and a path, which may have a prefix, name an operation."""
+    method, _, path = label.partition(" ")
+    return line.startswith(f"{method} ") and line.endswith(path)
 
 
 def _matches(label: str, pattern: str) -> bool:

@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-import contextlib
-import json
+import functools
 import re
 import urllib.parse
 from collections.abc import Iterator
@@ -15,6 +14,7 @@ from schemathesis.core.failures import Failure, FailureGroup
 from schemathesis.generation.stateful.state_machine import StepOutput
 from schemathesis.specs.openapi import checks, expressions
 
+from fuzzfarm.targets.frontends.api import slots
 from fuzzfarm.targets.frontends.api.operations import first_line
 from fuzzfarm.targets.frontends.api.steps import Step
 from fuzzfarm.targets.frontends.api.transport import Reply, Request
@@ -26,33 +26,53 @@ class Exchange:
     """A request and its response, in the form that Schemathesis works on."""
 
     def __init__(self, operation: Any, step: Step, request: Request, reply: Reply) -> None:
-        self._label, self._reply = step.operation, reply
+        self.step, self.reply = step, reply
+        self._operation, self._request, self._label = operation, request, step.operation
+        self.is_success = 200 <= reply.status < 300
+        self.is_creation = self.is_success and step.operation.startswith("POST ")
+
+    @functools.cached_property
+    def json(self) -> Any:
+        """The value of the response's body, or `slots.ABSENT` if that is not JSON."""
+        return slots.parsed(self.reply.body)
+
+    @functools.cached_property
+    def _response(self) -> Any:
+        reply, request = self.reply, self._request
         headers: dict[str, list[str]] = {}
         for name, value in reply.headers:
             headers.setdefault(name.lower(), []).append(value)
         sent = requests.Request(request.method, f"http://localhost{request.target}").prepare()
-        self._response = schemathesis.Response(
+        return schemathesis.Response(
             reply.status, headers, reply.body or b"", sent, elapsed=0.0, verify=False
         )
-        self._case = operation.Case(
+
+    @functools.cached_property
+    def _case(self) -> Any:
+        step = self.step
+        case = self._operation.Case(
             path_parameters={name: urllib.parse.unquote(it) for name, it in step.path.items()},
             query=dict(urllib.parse.parse_qsl(step.query)),
             headers=step.headers,
         )
-        with contextlib.suppress(ValueError, RecursionError):
-            self._case.body = json.loads(step.body or "")
+        if (body := slots.parsed(step.body)) is not slots.ABSENT:
+            case.body = body
+        return case
 
-    def value(self, expression: str) -> str | None:
+    def value(self, expression: str) -> str | float | None:
         """Return the value of a link's runtime expression, or None if it has no simple one."""
-        try:
-            found = expressions.evaluate_wildcard(
-                expression, StepOutput(self._response, self._case)
-            )
-        except Exception:  # the response need not have the form that the link expects
-            return None
+        source, _, pointer = expression.partition("#")
+        if source == "$response.body" and "*" not in pointer:  # the usual case must be fast
+            found = slots.at(self.json, pointer)
+        else:
+            try:
+                output = StepOutput(self._response, self._case)
+                found = expressions.evaluate_wildcard(expression, output)
+            except Exception:  # the response need not have the form that the link expects
+                return None
         if isinstance(found, expressions.MultiMatch):
             found = found.values[0]
-        return str(found) if isinstance(found, str | int | float) else None
+        return found if isinstance(found, str | int | float) else None
 
     def violations(self) -> list[Violation]:
         """Return one violation for each place in the schema that the response breaks."""
@@ -60,7 +80,7 @@ class Exchange:
         return [found[key] for key in sorted(found)]
 
     def _failures(self) -> Iterator[Any]:
-        reply = self._reply
+        reply = self.reply
         wanted = [checks.response_headers_conformance]
         # Another content type or an empty body is usual for the errors of a framework or a proxy.
         is_success = reply.status < 300 and reply.status not in (204, 205)
@@ -82,9 +102,9 @@ class Exchange:
     def _violation(self, failure: Any) -> Violation:
         place = "/".join(map(str, getattr(failure, "schema_path", ())))
         kind = type(failure).__name__
-        key = f"{self._label}: {self._reply.status} {kind} {place}".strip()
+        key = f"{self._label}: {self.reply.status} {kind} {place}".strip()
         title = re.sub(r"^[A-Z](?=[a-z])", lambda it: it[0].lower(), failure.title)
-        summary = f"{self._label}: {title} (status {self._reply.status})"
+        summary = f"{self._label}: {title} (status {self.reply.status})"
         detail = getattr(failure, "validation_message", "") or failure.message
         return Violation(
             f"{summary} at {place}" if place else summary, " ".join(detail.split())[:400], key=key

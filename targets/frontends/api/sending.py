@@ -5,79 +5,122 @@ from __future__ import annotations
 import dataclasses
 import http.client
 import re
+import traceback
 import urllib.parse
 from typing import Final
 
-from fuzzfarm.targets.frontends.api import steps, transport
+from fuzzfarm.targets.frontends.api import access, slots, steps, transcripts, transport
+from fuzzfarm.targets.frontends.api.applications import Application
 from fuzzfarm.targets.frontends.api.responses import Exchange
+from fuzzfarm.targets.frontends.api.steps import Step
 from fuzzfarm.targets.frontends.api.subjects import Api
 from fuzzfarm.targets.frontends.api.transport import Reply, Request
-from fuzzfarm.targets.toolkit import custom_coverage, remarks
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit import custom_coverage, notes, remarks
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.world.hang_detection import Undecided
 
-_LOGIN: Final = "check `password` and `headers`"
+_LOGIN: Final = "check `login`, `password` and `headers`"
 _PATHS: Final = "check `base_path`, and that the document belongs to this server"
 REJECTIONS: Final = {401: _LOGIN, 403: _LOGIN, 404: _PATHS, 405: _PATHS, 429: "lift its rate limit"}
 """The statuses with which a server turns a request away before it looks at it, and the fix."""
 NEARLY_ALL: Final = 0.9
 ENOUGH: Final = 10
 """The number of rejections before which their share means nothing."""
+_LIBRARY: Final = re.compile(r"/(?:site|dist)-packages/|/lib/python3[\d.t]*/|/fuzzfarm/|^<")
 
 
 def check(data: bytes, api: Api) -> None:
-    """Send the requests of an input. Raise Violation if the server fails on one of them.
+    """Send the requests of an input. Raise an exception if the server fails on one of them.
 
     Only the last response is compared with the schema, so that a known violation of one operation
     does not hide the operations that follow it.
     """
-    transcript: list[str] = []
-    last: Exchange | None = None
-    status = report = 0
+    history = api.history = []
+    api.requests = 0
+    named: dict[str, Exchange] = {}
+    writers: dict[str, str] = {}
     try:
         for written in steps.read(data):
-            step = _linked(written, last)
-            request = _request(api, step)
-            if request is None:
+            step = _linked(written, history[-1] if history else None, named)
+            exchange = access.send_guarded(api, step, named, lambda it: _exchange(api, it))
+            if exchange is None:
                 break
-            reply = _send(api, step.operation, request, transcript)
-            last = Exchange(api.operations.by_label[step.operation], step, request, reply)
-            status, report = reply.status, step.report
-            if status >= 400:
-                break
-        api.untested = _reason(api, status)
+            history.append(exchange)
+            named[step.name] = exchange
+            _note_order(exchange, writers)
+        last = history[-1] if history else None
+        api.untested = _reason(api, last)
         if api.untested:
             remarks.untested(api.untested)
         # With a wrong login or base path, every operation would get a crash for its error page.
-        if last and not (api.untested and status >= 400) and (violations := last.violations()):
-            raise violations[report % len(violations)]
-    except Violation as violation:
+        is_judged = last and not (api.untested and last.reply.status >= 400)
+        if last and is_judged and (violations := last.violations()):
+            raise violations[history.pop().step.report % len(violations)]
+    except (FarmError, Undecided):
+        raise
+    except Exception as error:
         api.untested = ""
-        violation.add_note("\n".join(transcript))
+        # Only a replay knows that the inputs before this one are needed for the failure.
+        shown = len(api.transcript) if notes.is_recording() else api.requests
+        error.add_note(transcripts.text_of(api, [*api.transcript][len(api.transcript) - shown :]))
         raise
 
 
-def _linked(step: steps.Step, previous: Exchange | None) -> steps.Step:
-    """Return the step with the values that its links take from the previous exchange."""
-    path, pairs = dict(step.path), [pair for pair in step.query.split("&") if pair]
-    for key, expression in step.links.items():
-        if previous is None or (value := previous.value(expression)) is None:
-            continue
-        location, _, name = key.partition(".")
-        quoted = urllib.parse.quote(value, safe="", errors="replace")
-        if location == "path":
-            path[name] = quoted
-        else:
-            start = f"{urllib.parse.quote_plus(name, errors='replace')}="
-            pairs = [*(pair for pair in pairs if not pair.startswith(start)), start + quoted]
-    return dataclasses.replace(step, path=path, query="&".join(pairs))
+def _linked(step: Step, previous: Exchange | None, named: dict[str, Exchange]) -> Step:
+    """Return the step with the values that its links take from earlier exchanges."""
+    for slot, link in step.links.items():
+        name, expression = steps.source_of(link)
+        source = named.get(name) if name else previous
+        if source is not None and (value := source.value(expression)) is not None:
+            is_text = type(slots.values_of(step).get(slot)) is str if "/" in slot else False
+            step = slots.with_value(step, slot, str(value) if is_text else value)
+    return step
 
 
-def _request(api: Api, step: steps.Step) -> Request | None:
+def _note_order(exchange: Exchange, writers: dict[str, str]) -> None:
+    """Count each new order of two writes that concern one object as coverage.
+
+    A bug may need a certain order, although each of the writes takes only known branches.
+    """
+    step = exchange.step
+    if exchange.is_success and not step.is_read:
+        for name in {steps.source_of(it)[0] for it in step.links.values()}:
+            custom_coverage.reach(writers.get(name, ""), step.operation)
+            writers[name] = step.operation
+
+
+def _exchange(api: Api, step: Step) -> Exchange | None:
+    """Send a step, and return the exchange, or None if the step must not be sent."""
+    request, label = _request(api, step), step.operation
+    if request is None:
+        return None
+    try:
+        with api.server.watch():
+            reply = _as_user(api, step, request)
+            api.statuses[reply.status] += step.user != steps.NOBODY
+            custom_coverage.reach(label, reply.status)
+            remarks.remark(f"responses {reply.status // 100}xx")
+            if reply.status >= 500:
+                for error in api.server.logged[-1:] if isinstance(api.server, Application) else ():
+                    raise _named(error, label)
+                raise Violation(
+                    f"{label}: server error", f"status {reply.status}", key=f"{label}: 5xx"
+                )
+    finally:
+        if label in api.stalled:
+            api.server.stop()  # it may still be busy, and the next request would get the blame
+    return Exchange(api.operations.by_label[label], step, request, reply)
+
+
+def _request(api: Api, step: Step) -> Request | None:
     """Return the request for a step, or None if it must not be sent.
 
     A value in the path must not lead to another operation, which may be excluded.
     """
     if step.operation not in api.operations.by_label or step.operation in api.stalled:
+        return None
+    if step.user == steps.SECOND and not (api.sessions and api.sessions.login.users[1:]):
         return None
     method, _, template = step.operation.partition(" ")
     values = {name: step.path.get(name, "") for name in re.findall(r"\{([^}]+)\}", template)}
@@ -92,58 +135,101 @@ def _request(api: Api, step: steps.Step) -> Request | None:
     target = f"{api.base_path}/{path.partition('#')[0].removeprefix('/')}"
     if step.query:
         target += ("&" if "?" in target else "?") + step.query
-    return Request(method, transport.encoded(target), step.headers, step.content)
+    is_anonymous = step.user == steps.NOBODY
+    return Request(method, transport.encoded(target), step.headers, step.content, {}, is_anonymous)
 
 
-def _send(api: Api, label: str, request: Request, transcript: list[str]) -> Reply:
-    """Return the response. A report of the server replaces the violation that is raised here."""
-    try:
-        with api.server.watch():
-            address = api.server.address
-            transcript.append(f"Request:  {api.client.curl(address, request)}")
-            try:
-                reply = api.client.send(address, request)
-            except TimeoutError:
-                api.stalled.add(label)
-                remarks.remark(f"operation left out after a timeout ({label})")
-                raise Violation(
-                    f"{label}: no complete response within {transport.WAIT_S:g} s",
-                    key=f"{label}: timeout",
-                ) from None
-            except (OSError, http.client.HTTPException) as error:
-                raise Violation(
-                    f"{label}: no valid HTTP response", repr(error), key=f"{label}: no response"
-                ) from None
-            transcript.append(f"Response: {reply}")
-            api.statuses[reply.status] += 1
-            custom_coverage.reach(label, reply.status)
-            remarks.remark(f"responses {reply.status // 100}xx")
-            if reply.status >= 500:
-                raise Violation(
-                    f"{label}: server error", f"status {reply.status}", key=f"{label}: 5xx"
-                )
-    finally:
-        if label in api.stalled:
-            api.server.stop()  # it may still be busy, and the next request would get the blame
+def _as_user(api: Api, step: Step, request: Request) -> Reply:
+    """Send a request with its user's headers, and log in again if they no longer count."""
+    sessions, label = api.sessions, step.operation
+    if api.address != api.server.address:  # a new server knows no earlier session
+        api.address = api.server.address
+        if sessions:
+            sessions.current.clear()
+    if sessions is None or request.is_anonymous:
+        return _send(api, label, request)
+    for is_second_try in (False, True):
+        reply = _send(api, label, dataclasses.replace(request, login=_login(api, step.user)))
+        if reply.status != 401 or label in api.unauthorized:
+            break
+        if is_second_try:
+            api.unauthorized.add(label)
+        else:
+            del sessions.current[step.user]
+            api.transcript.pop()
+            api.requests -= 1
     return reply
 
 
-def _reason(api: Api, status: int) -> str:
-    """Return why an execution that ended with this status has no verdict, or an empty string.
+def _login(api: Api, user: str) -> dict[str, str]:
+    assert api.sessions is not None, "only an API with a login has users"
+    try:
+        return api.sessions.of(user).headers
+    except (OSError, http.client.HTTPException) as error:
+        raise Undecided("logins without a response", f"the login fails with {error!r}") from None
+
+
+def _send(api: Api, label: str, request: Request) -> Reply:
+    """Return the response. A report of the server replaces the violation that is raised here."""
+    entry: list[object] = [request]
+    api.transcript.append(entry)
+    api.requests = min(api.requests + 1, len(api.transcript))
+    try:
+        reply = api.send(request)
+    except transport.LateError:
+        api.stalled.add(label)
+        remarks.remark(f"operation left out after a timeout ({label})")
+        raise Violation(
+            f"{label}: no complete response within {transport.WAIT_S:g} s", key=f"{label}: timeout"
+        ) from None
+    except FarmError:
+        raise
+    except Exception as error:  # an application in this process may raise anything
+        if api.settings.app:
+            raise _named(error, label)  # noqa: B904 - the application's own chain must stay
+        if not isinstance(error, OSError | http.client.HTTPException):
+            raise
+        raise Violation(
+            f"{label}: no valid HTTP response", repr(error), key=f"{label}: no response"
+        ) from None
+    entry.append(reply)
+    return reply
+
+
+def _named(error: BaseException, label: str) -> BaseException:
+    """Return an application's error, or a violation for the operation if only libraries raised it.
+
+    The frames of a framework are the same for every operation, as when it rejects a response.
+    """
+    while isinstance(error, BaseExceptionGroup) and len(error.exceptions) == 1:
+        error = error.exceptions[0]
+    files = (frame.f_code.co_filename for frame, _ in traceback.walk_tb(error.__traceback__))
+    if not all(map(_LIBRARY.search, files)):
+        return error
+    summary = f"{label}: {type(error).__name__}"
+    violation = Violation(summary, " ".join(str(error).split())[:400])
+    violation.add_note("".join(traceback.format_exception(error, limit=-4)).rstrip()[-2000:])
+    return violation
+
+
+def _reason(api: Api, last: Exchange | None) -> str:
+    """Return why an execution that ended with this exchange has no verdict, or an empty string.
 
     403, 404 and 405 are usual answers to generated values, so they count only if nearly all
     responses are rejections.
     """
-    if not status:
+    if last is None:
         return (
             "their operations have timed out, are excluded or are not in the document: "
             "check `schema` and `exclude`"
         )
+    status = last.reply.status
     rejected = sum(api.statuses[it] for it in REJECTIONS)
     # A server may reject a malformed request before it looks at the path or the login.
     judged = api.statuses.total() - api.statuses[400] - api.statuses[422]
     is_usual = rejected >= max(NEARLY_ALL * judged, ENOUGH)
-    if status in (401, 429) or (status >= 400 and is_usual):
+    is_locked_out = status == 401 and last.step.user != steps.NOBODY
+    if is_locked_out or status == 429 or (status >= 400 and is_usual):
         usual = max(REJECTIONS, key=api.statuses.__getitem__)
         return f"the server answers with status {usual}: {REJECTIONS[usual]}"
     return ""

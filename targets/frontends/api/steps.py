@@ -11,8 +11,12 @@ from typing import Any, Final
 
 from fuzzfarm.targets.support import json_lines
 
-MOST: Final = 4
+MOST: Final = 32
 """The maximum number of requests in one input."""
+SECOND: Final = "second"
+NOBODY: Final = "nobody"
+"""The values of `Step.user` for the second user, and for a request without credentials."""
+_NAMED: Final = "$steps."
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -28,9 +32,19 @@ class Step:
     body: str | None = None
     """The body as UTF-8, with surrogate escapes for other bytes."""
     links: dict[str, str] = dataclasses.field(default_factory=dict)
-    """OpenAPI runtime expressions over the previous exchange, by `path.NAME` or `query.NAME`."""
+    """OpenAPI runtime expressions by slot. `$steps.NAME.response.body#/id` refers to the step with
+    that name, and `$response.body#/id` to the previous one.
+    """
     report: int = 0
     """The index of the violation to report if the response has several, so none hides another."""
+    name: str = ""
+    user: str = ""
+    """The sender: empty for the first user, `SECOND` or `NOBODY`."""
+
+    @property
+    def is_read(self) -> bool:
+        """Whether the method changes nothing."""
+        return self.operation.startswith(("GET ", "HEAD ", "OPTIONS "))
 
     @property
     def content(self) -> bytes | None:
@@ -38,10 +52,29 @@ class Step:
         return None if self.body is None else self.body.encode("utf-8", "surrogateescape")
 
 
+_USUAL: Final = tuple(dataclasses.asdict(Step("")).items())
+
+
+def link_to(name: str, expression: str) -> str:
+    """Return the link to a runtime expression over the step with this name."""
+    return f"{_NAMED}{name}.{expression.removeprefix('$')}"
+
+
+def source_of(link: str) -> tuple[str, str]:
+    """Return the name of the step that a link refers to, if it has one, and its expression.
+
+    >>> source_of(link_to("a", "$response.body#/id")), source_of("$statusCode")
+    (('a', '$response.body#/id'), ('', '$statusCode'))
+    """
+    if not link.startswith(_NAMED):
+        return "", link
+    name, _, expression = link.removeprefix(_NAMED).partition(".")
+    return name, f"${expression}"
+
+
 def write(steps: Iterable[Step]) -> bytes:
     """Return the input for these requests. Fields that have their default are left out."""
-    usual = dataclasses.asdict(Step(""))
-    records = ({k: v for k, v in dataclasses.asdict(it).items() if v != usual[k]} for it in steps)
+    records = ({k: v for k, usual in _USUAL if (v := getattr(it, k)) != usual} for it in steps)
     return "".join(f"{json.dumps(record)}\n" for record in records).encode("ascii")
 
 
@@ -86,7 +119,7 @@ def _step(record: dict[str, Any]) -> Step:
         raise ValueError(f"use the key operation, and any of {', '.join(others)}") from None
     try:
         texts = [*step.path.values(), *step.headers.values(), *step.links.values()]
-        "".join([step.operation, step.query, *texts]).encode("utf-8")
+        "".join([step.operation, step.query, step.name, *texts]).encode("utf-8")
         bytes(step.content or b"")
         range(step.report)
     except (UnicodeError, TypeError, AttributeError):
@@ -94,6 +127,8 @@ def _step(record: dict[str, Any]) -> Step:
             "operation, query and body must be strings, and path, headers and links must be "
             "objects with strings"
         ) from None
+    if step.user not in ("", SECOND, NOBODY):
+        raise ValueError(f"user must be {SECOND} or {NOBODY}, or be left out")
     return step
 
 

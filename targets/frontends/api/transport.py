@@ -7,11 +7,13 @@ import contextlib
 import dataclasses
 import http.client
 import io
+import json
 import re
 import shlex
 import socket
 import time
 import urllib.parse
+from collections.abc import Mapping
 from typing import Any, Final, cast
 
 from fuzzfarm.targets.support.errors import FarmError
@@ -36,6 +38,14 @@ class Request:
     target: str
     headers: dict[str, str] = dataclasses.field(default_factory=dict)
     body: bytes | None = None
+    login: dict[str, str] = dataclasses.field(default_factory=dict)
+    """The headers of the user who is logged in."""
+    is_anonymous: bool = False
+    """Whether the configured headers with the secret are left out."""
+
+
+class LateError(TimeoutError):
+    """No complete response has arrived within `WAIT_S`."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -58,7 +68,7 @@ def check_settings(settings: ServerSettings) -> None:
     """Raise FarmError if a configured header cannot be sent. No message repeats a value."""
     where = f"server {settings.name}: the header"
     for name, value in settings.headers.items():
-        if not (isinstance(value, str) and _is_header(name, value)):
+        if not is_header(name, value):
             raise FarmError(
                 f"{where} {name!r} cannot be sent: give a plain name and one line of Latin-1 text"
             )
@@ -69,7 +79,10 @@ def check_settings(settings: ServerSettings) -> None:
             )
 
 
-def _is_header(name: str, value: str) -> bool:
+def is_header(name: object, value: object) -> bool:
+    """Return whether a header can be sent."""
+    if not (isinstance(name, str) and isinstance(value, str)):
+        return False
     return bool(_NAME.fullmatch(name) and _VALUE.fullmatch(value)) and name.lower() not in _FRAMING
 
 
@@ -91,6 +104,7 @@ class Client:
                 "header: set it to one line of Latin-1 text"
             )
         is_placed = any(SECRET in value for value in self._templates.values())
+        is_placed |= bool(settings.login)  # the secret then belongs to the login request
         self._is_basic = bool(settings.user) and not is_placed
         if settings.password and not is_placed and not self._is_basic:
             self._templates["Authorization"] = f"Bearer {SECRET}"
@@ -101,21 +115,34 @@ class Client:
 
     def _generated(self, request: Request) -> dict[str, str]:
         """Return the request's headers that can be sent and that no configured header replaces."""
-        taken = {"host", *map(str.lower, self._fixed)}
+        taken = {"host", *map(str.lower, (*self._fixed, *request.login))}
         return {
             name: value
             for name, value in request.headers.items()
-            if name.lower() not in taken and _is_header(name, value)
+            if name.lower() not in taken and is_header(name, value)
         }
+
+    def _is_sent(self, name: str, request: Request) -> bool:
+        is_secret = SECRET in self._templates.get(name, SECRET) or name.lower() == "authorization"
+        return not (request.is_anonymous and is_secret)
+
+    def completed(self, request: Request) -> Request:
+        """Return the request with all headers that are to be sent."""
+        fixed = {name: it for name, it in self._fixed.items() if self._is_sent(name, request)}
+        headers = {**self._generated(request), **fixed, **request.login}
+        return Request(request.method, request.target, headers, request.body)
 
     def send(self, address: tuple[str, int], request: Request) -> Reply:
         """Return the response. Raise OSError or HTTPException if there is no complete one."""
-        headers = {"Connection": "close", **self._generated(request), **self._fixed}
+        headers = {"Connection": "close", **self.completed(request).headers}
         connection = http.client.HTTPConnection(*address, timeout=WAIT_S)
         with contextlib.closing(connection):
-            connection.connect()
+            try:
+                connection.connect()
+            except TimeoutError:
+                raise LateError from None
             # A server may answer and close the connection before it has read the whole request.
-            with contextlib.suppress(ConnectionError):
+            with contextlib.suppress(ConnectionError, TimeoutError):
                 connection.request(request.method, request.target, request.body, headers)
             source = cast("socket.socket", _Source(connection.sock))
             with http.client.HTTPResponse(source, method=request.method) as response:
@@ -129,19 +156,28 @@ class Client:
                         raise http.client.IncompleteRead(body, response.length)
                 return Reply(response.status, response.getheaders(), body)
 
-    def curl(self, address: tuple[str, int], request: Request) -> str:
-        """Return a Bash command that sends the request, with a variable in place of the secret."""
+    def curl(self, address: tuple[str, int], request: Request, secrets: Mapping[str, str]) -> str:
+        """Return a Bash command that sends the request, with a variable in place of each secret."""
+        command = self._curl(address, request)
+        for variable, secret in secrets.items():
+            for form in {secret, json.dumps(secret)[1:-1], urllib.parse.quote_plus(secret)}:
+                for shown in {form.replace("'", "'\"'\"'"), _escaped(form.encode())}:
+                    command = command.replace(shown, f"'\"${variable}\"'")
+        return command
+
+    def _curl(self, address: tuple[str, int], request: Request) -> str:
         host = f"[{address[0]}]" if ":" in address[0] else address[0]
         variable = f'"${self._settings.password}"' if self._settings.password else ""
         method = "--head" if request.method == "HEAD" else f"-X {request.method}"
         words = ["curl -i", method, shlex.quote(f"http://{host}:{address[1]}{request.target}")]
-        for name, value in self._generated(request).items():
+        for name, value in {**self._generated(request), **request.login}.items():
             line = f"{name}: {value}" if value.strip() else f"{name};"
             words += ["-H", _quoted(line.encode("latin-1"))]
         for name, value in self._templates.items():
             parts = f"{name}: {value}".split(SECRET)
-            words += ["-H", variable.join(shlex.quote(it) if it else "" for it in parts)]
-        if self._is_basic:
+            if self._is_sent(name, request):
+                words += ["-H", variable.join(shlex.quote(it) if it else "" for it in parts)]
+        if self._is_basic and not request.is_anonymous:
             words += ["-u", shlex.quote(f"{self._settings.user}:") + variable]
         if request.body is None:
             return " ".join(words)
@@ -157,7 +193,9 @@ def _escaped(data: bytes) -> str:
 
 def _quoted(data: bytes) -> str:
     is_plain = re.fullmatch(rb"[ -~]*", data)
-    return shlex.quote(data.decode("ascii")) if is_plain else f"$'{_escaped(data)}'"
+    # Quotes are always written, so that a secret can be replaced by a variable between them.
+    plain = data.decode("latin-1").replace("'", "'\"'\"'")
+    return f"'{plain}'" if is_plain else f"$'{_escaped(data)}'"
 
 
 class _Source(io.RawIOBase):
@@ -186,4 +224,4 @@ class _Source(io.RawIOBase):
                 continue
             finally:
                 self._left_s -= min(time.monotonic() - start, SLICE_S)
-        raise TimeoutError
+        raise LateError

@@ -35,14 +35,20 @@ def compression(start: Configured, scale: float) -> str:
             items.append(f"{way} left out: {install_advice.for_farm([library])}")
             continue
         server = start({"memory": "0", "compression": way, "compress_from_bytes": 64})
-        values = list(_values(max(10, int(VALUES * scale))))
-        pairs = [(b"c%d" % number, value) for number, value in enumerate(values)]
-        flood(server, [_written(pairs)], f"compression, {way}")
-        used = _used_bytes(server)
-        flood(server, [_read(pairs)], f"compression, {way}, read back")
+        items.append(round_trip(server, way, scale))
         server.stop()
-        items.append(f"{way} {sum(map(len, values)) / used:.1f}:1")
     return ", ".join(items)
+
+
+def round_trip(server: Private, way: str, scale: float) -> str:
+    """Write and read compressible values, and return the ratio if the server reports its memory."""
+    values = list(_values(max(10, int(VALUES * scale))))
+    pairs = [(b"c%d" % number, value) for number, value in enumerate(values)]
+    before = _used_bytes(server)
+    flood(server, [written(pairs)], f"compression, {way}")
+    used = _used_bytes(server) - before
+    flood(server, [read(pairs)], f"compression, {way}, read back")
+    return f"{way} {sum(map(len, values)) / used:.1f}:1" if used > 0 else f"{way} read back"
 
 
 def tenants(start: Configured, scale: float) -> str:
@@ -51,7 +57,7 @@ def tenants(start: Configured, scale: float) -> str:
     hosts = [b"shop.example-%d" % number for number in range(TENANTS)]
     writes = max(10, int(WRITES * scale))
     own = {host: [(b"t%d" % n, b"%d of %b" % (n, host)) for n in range(writes)] for host in hosts}
-    for play, what in ((_written, "tenants"), (_read, "tenants, read back")):
+    for play, what in ((written, "tenants"), (read, "tenants, read back")):
         exchanges = [_entered(host, play(pairs)) for host, pairs in own.items()]
         flood(server, exchanges, what)
     stranger = server.connect()
@@ -115,13 +121,15 @@ def _values(count: int) -> Iterator[bytes]:
         yield rng.randbytes(size) if number % 10 == 0 else b" ".join(rng.choices(words, k=size))
 
 
-def _written(pairs: list[tuple[bytes, bytes]]) -> Iterator[Exchange]:
+def written(pairs: list[tuple[bytes, bytes]]) -> Iterator[Exchange]:
+    """Yield the batches that store these keys and values."""
     for first in range(0, len(pairs), 50):
         some = pairs[first : first + 50]
         yield b"".join([encode((b"SET", *pair)) for pair in some]), b"+OK\r\n" * len(some), 1
 
 
-def _read(pairs: list[tuple[bytes, bytes]]) -> Iterator[Exchange]:
+def read(pairs: list[tuple[bytes, bytes]]) -> Iterator[Exchange]:
+    """Yield the batches that read these keys and expect these values."""
     for first in range(0, len(pairs), 50):
         some = pairs[first : first + 50]
         replies = b"".join([b"$%d\r\n%b\r\n" % (len(value), value) for _, value in some])

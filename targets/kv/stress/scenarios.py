@@ -8,7 +8,8 @@ from fuzzfarm.targets.kv.dialect import Dialect
 from fuzzfarm.targets.kv.own import UNAVAILABLE, OutcomeUnknown, Own
 from fuzzfarm.targets.kv.servers import Pair, Private
 from fuzzfarm.targets.kv.shared import Shared
-from fuzzfarm.targets.kv.stress import guards, owned
+from fuzzfarm.targets.kv.started import Started
+from fuzzfarm.targets.kv.stress import guards, owned, supplied
 from fuzzfarm.targets.kv.stress.ends import ends
 from fuzzfarm.targets.kv.stress.storm import storm
 from fuzzfarm.targets.support.errors import FarmError, MissingError, one_line
@@ -33,6 +34,8 @@ def check(data: bytes, pair: Pair | Own) -> str:
             cause = one_line(error.__cause__ or error)
             raise MissingError(f"{UNAVAILABLE}, or lower --scale ({cause})") from None
     server = pair.networked
+    if isinstance(server, Started) and name in ("compression", "tenants"):
+        return supplied.run(name, server.entry, scale)
     if not isinstance(server, Private | Shared) or server.reporter is None:
         return _run(name, pair, scale)
     try:

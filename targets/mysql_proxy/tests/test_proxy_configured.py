@@ -6,11 +6,14 @@ import os
 import pathlib
 import re
 import signal
+import sys
 import tomllib
 
 import pytest
 
-from fuzzfarm.targets.mysql_proxy import subjects
+from fuzzfarm.targets.mysql_proxy import own_statistics, statistics, subjects
+from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.world.process import python_variables
 from fuzzfarm.targets.mysql_proxy.tests.conftest import need
 from fuzzfarm.targets.mysql_proxy.tests.test_proxy_servers import play
 from fuzzfarm.targets.support.errors import FarmError
@@ -52,3 +55,24 @@ def test_the_haproxy_of_the_manual_passes_and_restarts(servers, monkeypatch, has
 def test_an_incomplete_entry_is_rejected(fields, message):
     with pytest.raises(FarmError, match=message):
         rig_of(**fields)
+
+
+@pytest.mark.parametrize("counter", ["query_total", "query_active_digests"])
+def test_the_statistics_of_a_proxy_are_read_from_its_second_port(servers, monkeypatch, counter):
+    program = ("-P", "-m", "fuzzfarm.targets.mysql_proxy.server", "{primary_port}")
+    options = ("--port", "{sql_port}", "--metrics-port", "{http_port}")
+    source = {"metrics": "http://127.0.0.1:{http_port}/", "gauge": "query_active_digests"}
+    rig = rig_of(
+        command=(sys.executable, *program, *options, "--user", "{user}", "--schema", "{schema}"),
+        environment={**python_variables(), "MYSQL_PWD": "{password}"},
+        ports={"sql": "mysql_proxy", "http": "wire"},
+        port="sql",
+        scenarios={"statistics": {**source, "counter": counter}},
+    )
+    if counter == "query_total":
+        assert "1,000 statements over 100 digests" in statistics.check(b"metrics 0.01", rig)
+        assert "max_digests" in statistics.check(b"cap 1", rig)
+    else:
+        monkeypatch.setattr(own_statistics, "SETTLE_S", 0.1)
+        with pytest.raises(Violation, match="wrong counts"):
+            statistics.check(b"threads 0.01", rig)

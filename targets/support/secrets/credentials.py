@@ -77,8 +77,13 @@ def _is_name(entry: object) -> bool:
 
 def _server_passwords(servers: Any) -> list[str]:
     """Return the variables that hold server passwords, ignoring malformed server entries."""
-    entries = servers.values() if isinstance(servers, Mapping) else ()
-    names = (entry.get("password") for entry in entries if isinstance(entry, Mapping))
+    names: list[Any] = []
+    for entry in servers.values() if isinstance(servers, Mapping) else ():
+        if isinstance(entry, Mapping):
+            login = entry.get("login")
+            more = login.get("passwords") if isinstance(login, Mapping) else None
+            names += [entry.get("password"), *(more if isinstance(more, list) else ())]
+            names += _server_passwords(entry.get("ports"))
     return [name for name in names if isinstance(name, str) and name]
 
 

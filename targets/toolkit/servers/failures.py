@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import contextlib
+import json
+import re
 import signal
 from typing import Final
 
@@ -17,6 +20,7 @@ TOO_BIG: Final = "the server exceeded its memory limit"
 DIED: Final = "the server died"
 LOST_WORKER: Final = "a worker process of the server died"
 REPORTED: Final = "the server logged a bug and kept running"
+WITHHELD: Final = "dangerous calls not executed"
 
 
 class ServerFailure(Violation):
@@ -32,6 +36,8 @@ class ServerFailure(Violation):
         super().__init__(oracle, key=key)
         self.code = code
         self.output = output
+        self.has_survived = False
+        """Whether the server keeps running, with the data of all earlier inputs."""
         if output:
             shown = "\n".join(output.splitlines()[-SHOWN_LINES:])
             self.add_note(f"The server's last output:\n{shown}")
@@ -39,6 +45,8 @@ class ServerFailure(Violation):
 
 def of_exit(code: int, output: str) -> ServerFailure | Undecided:
     """Return the error for an exit, which is undecided if another process caused it."""
+    if detected := _of_detector(output):  # the server did not survive the stopped call
+        return detected
     if (code in KILLED or 128 - code in KILLED) and not reports.shows_bug(output):
         return disturbed("killed")
     return ServerFailure(f"{DIED} with exit code {code}", code, output)
@@ -46,7 +54,38 @@ def of_exit(code: int, output: str) -> ServerFailure | Undecided:
 
 def of_report(output: str) -> ServerFailure | Undecided | None:
     """Return the error for the output of a server that is still running, if it shows one."""
+    if detected := _of_detector(output):
+        return detected
     if name := reports.lost_worker(output):
         code = -(int(name) if name.isdigit() else getattr(signal, name, signal.SIGABRT))
         return disturbed("killed") if code in KILLED else ServerFailure(LOST_WORKER, code, output)
     return ServerFailure(REPORTED, None, output) if reports.shows_bug(output) else None
+
+
+def leaves_intact(error: ServerFailure | Undecided) -> bool:
+    """Return whether a server that is still running needs no restart after this error.
+
+    A panic may poison a lock, and a sanitizer reports each bug only once. An exception in Python
+    does neither, and Python servers are slow to start.
+    """
+    if not isinstance(error, ServerFailure):
+        return str(error) == WITHHELD
+    is_logged = error.oracle == REPORTED and reports.TRACEBACK in error.output
+    return is_logged or reports.DETECTED in error.output
+
+
+def _of_detector(output: str) -> ServerFailure | Undecided | None:
+    """Return the error for a call that an injection detector has stopped in a Python server."""
+    records = []
+    for found in re.finditer(rf"(?m)^{reports.DETECTED}(.*)\n(?:  .*\n?)*", output):
+        with contextlib.suppress(ValueError):  # another thread has written into the line
+            records.append((json.loads(found[1]), found[0].partition("\n")[2]))
+    for record, stack in records:
+        if "key" in record:
+            failure = ServerFailure(record["summary"], None, "", key=record["key"])
+            failure.args = (f"{record['summary']}: {record['detail']}",)
+            failure.output = output
+            failure.add_note(f"The call in the server:\n{stack.rstrip()}")
+            return failure
+    reasons = [record["withheld"] for record, _ in records]
+    return Undecided(WITHHELD, max(reasons)) if reasons else None

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import abc
+import dataclasses
 import os
 import pathlib
 import socket
@@ -19,7 +20,14 @@ from fuzzfarm.targets.support.processes.tree import ProcessTree
 from fuzzfarm.targets.support.processes.waits import polls
 from fuzzfarm.targets.support.removal import remove_tree
 from fuzzfarm.targets.support.user_code import relocated
-from fuzzfarm.targets.toolkit.servers import failures, liveness, reports, starting
+from fuzzfarm.targets.toolkit.servers import (
+    failures,
+    liveness,
+    ports,
+    python_probe,
+    reports,
+    starting,
+)
 from fuzzfarm.targets.toolkit.servers.coverage import starts
 from fuzzfarm.targets.toolkit.servers.coverage.interface import Coverage, coverage_for
 from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
@@ -36,6 +44,10 @@ CAREFUL: Final = 16
 """The number of executions after a start that wait until the server is idle. They cover replays."""
 SLOW_S: Final = 0.005
 """The duration from which every execution waits like that, because it then costs little."""
+RESTART_PATIENCE: Final = 3
+"""The multiple of `start_seconds` that a server gets once it has started in time."""
+MOST_FAILED_STARTS: Final = 3
+"""The number of failed restarts in a row that end the job."""
 QUIET_LOG_S: Final = 0.05
 """The time without output after which the report of a server at an address counts as complete."""
 Prepare = Callable[[pathlib.Path], Mapping[str, object]]
@@ -48,6 +60,8 @@ class Server(abc.ABC):
 
     def __init__(self, settings: ServerSettings) -> None:
         self.settings = settings
+        self.values: Mapping[str, object] = {}
+        """The values of the placeholders at the latest start."""
         _servers.add(self)
 
     @property
@@ -140,7 +154,7 @@ class Launched(Server):
         self._slot: _Slot | None = None
         self._executions = 0
         self._examined_s = 0.0
-        self._may_fail_to_start = False
+        self._has_run, self._failed_starts = False, 0
 
     @property
     def folder(self) -> pathlib.Path:
@@ -174,11 +188,10 @@ class Launched(Server):
         self._examined_s = time.monotonic()
         if error is None:
             return
-        # A panic may poison a lock, and a sanitizer reports each bug only once. A logged Python
-        # exception does neither, and Python servers are slow to start.
-        is_logged = isinstance(error, ServerFailure) and error.oracle == failures.REPORTED
-        if not (is_logged and reports.TRACEBACK in getattr(error, "output", "")):
+        if not (failures.leaves_intact(error) and observed.is_calm()):
             self.stop()
+        elif isinstance(error, ServerFailure):
+            error.has_survived = True
         raise error
 
     def linger(self, seconds: float) -> None:
@@ -230,36 +243,46 @@ class Launched(Server):
 
     def _restart(self) -> Observed:
         slot = self._own()
+        settings = self.settings
+        if self._has_run:  # it starts in time unless the machine is busy
+            patience_s = RESTART_PATIENCE * settings.start_seconds
+            settings = dataclasses.replace(settings, start_seconds=patience_s)
         try:
-            observed = self._start(slot)
+            observed = self._start(slot, settings)
         except NotStarted as problem:
             self.stop()
-            if not self._may_fail_to_start:
+            self._failed_starts += 1
+            if not self._has_run or self._failed_starts >= MOST_FAILED_STARTS:
                 raise self.not_started(problem) from None
-            self._may_fail_to_start = False  # the machine may only have been busy for a moment
             reason = f"the server did not restart after a failure: {problem.fix}"
             raise Undecided("server restarts that failed or timed out", reason) from None
         if slot.coverage:
             slot.coverage.attach(observed.pid)
         starts.announce(self.settings.name, slot.coverage)
-        slot.observed, self._executions, self._may_fail_to_start = observed, 0, True
+        slot.observed, self._executions, self._failed_starts, self._has_run = observed, 0, 0, True
         return observed
 
-    def _start(self, slot: _Slot) -> Observed:
-        settings, folder = self.settings, self.folder
+    def _start(self, slot: _Slot, settings: ServerSettings) -> Observed:
+        folder = self.folder
         remove_tree(folder)
         folder.mkdir(parents=True)
         values: dict[str, object] = {"dir": folder, "project": settings.project}
+        values |= ports.idle_values(settings, folder)
         values |= self._prepare(folder) if self._prepare else {}
 
-        def launch(words: Sequence[str], **ports: int) -> tuple[list[str], dict[str, str]]:
-            values.update(ports)
+        def launch(words: Sequence[str], **chosen: int) -> tuple[list[str], dict[str, str]]:
+            values.update(chosen)
+            if "port" in chosen:
+                values.update(ports.placeholders(settings, chosen["port"]))
+            self.values = values
             for name, text in settings.files.items():
                 (folder / name).parent.mkdir(parents=True, exist_ok=True)
                 (folder / name).write_text(filled(text, values), encoding="utf-8")
             own = {name: filled(str(it), values) for name, it in settings.environment.items()}
-            guided = slot.coverage.variables() if slot.coverage and "port" in ports else {}
-            return self.command_line(words, values), {**guided, **own}
+            if "port" in chosen:
+                guided = slot.coverage.variables() if slot.coverage else {}
+                own = {**guided, **own, **python_probe.variables(settings, own)}
+            return self.command_line(words, values), own
 
         if words := settings.backend:
             if slot.backend is None or slot.backend.is_closed:

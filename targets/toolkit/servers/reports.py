@@ -10,7 +10,12 @@ from typing import Final
 from fuzzfarm.targets.support.processes.log import Log
 from fuzzfarm.targets.toolkit.servers import stack_traces
 
+DETECTED: Final = "fuzzfarm detector: "
+"""The start of the line in which a Python server reports a call that a detector has stopped."""
+_OWN_FRAME: Final = re.compile(r'(?m)^([ |]*)File "[^"\n]*/in_server/\w+\.py".*\n(?:\1  .*\n)*')
+"""A frame of the probe in a Python server, which must not change the name of a crash."""
 _HINTS: Final = (
+    DETECTED.encode(),
     b"Sanitizer",
     b"panic",
     b"runtime error",
@@ -30,6 +35,7 @@ _LOST_WORKER: Final = re.compile(
 """The lines with which nginx, Apache, PHP-FPM, PostgreSQL and gunicorn report a dead worker."""
 _START: Final = re.compile(
     rf"{_SANITIZER.pattern}|:\d+:\d+: runtime error: |thread '[^'\n]*'[ ()\d]* panicked at "
+    rf"|{DETECTED}"
     rf"|panic serving \S+: |WARNING: DATA RACE|{_LOST_WORKER.pattern}"
     r"|(?i:panic)(?s:.{0,2000}?)goroutine \d+ \[running\]"
 )
@@ -105,7 +111,8 @@ class Reports:
         """
         starts = self._previous if late else self._current
         parts = (log.since(start) for log, start in zip(self._logs, starts, strict=True))
-        return b"\n".join(filter(None, parts)).decode(errors="replace").replace("\0", "")
+        text = b"\n".join(filter(None, parts)).decode(errors="replace").replace("\0", "")
+        return _OWN_FRAME.sub("", text) if "/in_server/" in text else text
 
 
 def is_unfinished(text: str) -> bool:

@@ -31,6 +31,12 @@ class ServerSettings:
 
     command: tuple[str, ...] = dataclasses.field(default=(), metadata=COMMAND_LINE)
     """The command line that starts the server, with placeholders such as `{port}` and `{dir}`."""
+    ports: dict[str, Any] = dataclasses.field(default_factory=dict, hash=False)
+    """The target or the settings of each port, by the name in its placeholder `{NAME_port}`."""
+    port: str = ""
+    """The name of the port that this entry tests, if the server has several."""
+    app: str = ""
+    """For `api`: the ASGI or WSGI application to call in process, as `MODULE:NAME`."""
     environment: dict[str, Any] = dataclasses.field(default_factory=dict, hash=False)
     """Additional environment variables of the server. Their values may have placeholders."""
     files: dict[str, Any] = dataclasses.field(default_factory=dict, hash=False)
@@ -45,6 +51,12 @@ class ServerSettings:
     """The time for which a replay waits for an idle server to fail after the input has passed."""
     memory_mib: int = 4096
     """The resident memory that each process of the server may use."""
+    instrument: tuple[str, ...] = ()
+    """The installed packages that belong to a Python server, in addition to the project's files."""
+    no_detect: tuple[str, ...] = ()
+    """The injection detectors that do not run in a Python server."""
+    scenarios: dict[str, Any] = dataclasses.field(default_factory=dict, hash=False)
+    """The commands with which the server runs a scenario of a suite, by the scenario's name."""
 
     seeds: str = ""
     """For `wire`: the folder with recorded message sequences."""
@@ -66,6 +78,12 @@ class ServerSettings:
     """For `api`: the headers of every request. `{password}` stands for the secret."""
     exclude: tuple[str, ...] = ()
     """For `api`: glob patterns for the operations to leave out, such as `DELETE *`."""
+    login: dict[str, Any] = dataclasses.field(default_factory=dict, hash=False)
+    """For `api`: the request or the function with which one or two users log in."""
+    private: tuple[str, ...] = ()
+    """For `api`: glob patterns for the operations whose objects only their creator may access."""
+    public: tuple[str, ...] = ()
+    """For `api`: glob patterns for the operations that need no login, despite the document."""
 
     database: int = 0
     user: str = ""

@@ -23,6 +23,9 @@ BLIND_S: Final = 0.002
 FIRST_LOOK_S: Final = 0.0001
 LONGEST_LOOK_S: Final = 0.005
 LONGEST_S: Final = 10.0
+SLOW_YIELD_S: Final = 0.0007
+YIELD_PENALTY: Final = 100
+"""The multiple of a slow yield's duration for which the waits sleep instead."""
 _YIELDS: Final = 8
 _SAMPLES: Final = 32
 
@@ -53,7 +56,7 @@ class Waiter:
     def __init__(self) -> None:
         self.activity: Activity | None = None
         self._began_s = time.monotonic()
-        self._wasted_s = 0.0
+        self._wasted_s = self._sleeps_until_s = 0.0
 
     def readable(self, connection: socket.socket, delays: Delays) -> bool:
         """Wait until the connection has data or has ended, and return False if neither happens.
@@ -84,8 +87,23 @@ class Waiter:
             for _ in range(_YIELDS):
                 if self.activity.seems_idle():
                     return
-                os.sched_yield()
+                if not self._give_way():
+                    break
             self.settle()
+
+    def _give_way(self) -> bool:
+        """Let a server on the same core run without the cost of a timer, and return True.
+
+        On a core with other work, that costs a whole time slice, whereas a process that sleeps is
+        woken at once. After such a delay, do nothing for a while and return False.
+        """
+        began_s = time.monotonic()
+        if began_s < self._sleeps_until_s:
+            return False
+        os.sched_yield()
+        if (took_s := time.monotonic() - began_s) > SLOW_YIELD_S:
+            self._sleeps_until_s = began_s + min(YIELD_PENALTY * took_s, 1.0)
+        return True
 
     def settle(self, connection: socket.socket | None = None) -> bool:
         """Wait until the server is idle, or return True as soon as the connection is readable.
@@ -98,8 +116,7 @@ class Waiter:
         if connection is not None:
             if is_readable(connection, 0.0):
                 return True
-            os.sched_yield()  # a server on the same core can reply without the cost of a timer
-            if is_readable(connection, 0.0):
+            if self._give_way() and is_readable(connection, 0.0):
                 return True
         look_s, waited_s, looked_s = FIRST_LOOK_S, 0.0, 0.0
         patience = None

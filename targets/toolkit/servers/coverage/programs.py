@@ -14,6 +14,7 @@ from fuzzfarm.targets.toolkit.binaries import constants, elf
 AFL: Final = "AFL++"
 SANITIZER_COVERAGE: Final = "SanitizerCoverage"
 GO: Final = "Go"
+PYTHON: Final = "Python"
 MAX_WORDS: Final = 2000
 _INLINE_SECTIONS: Final = (".go.fuzzcntrs", "__sancov_cntrs")
 

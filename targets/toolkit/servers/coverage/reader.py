@@ -31,11 +31,13 @@ class ServerCoverage:
 
     def variables(self) -> Mapping[str, str]:
         """Return the environment variables with which the server must start."""
+        self._memory.view[shared_memory.IS_READY] = 0
         return self._memory.variables()
 
     def attach(self, pid: int) -> None:
         """Connect to a server that has just become ready."""
         self._pid, self._executions = pid, 0
+        self._memory.view[shared_memory.IS_READY] = 1
         self._survey()
 
     def begin(self) -> None:
@@ -77,7 +79,7 @@ class ServerCoverage:
 
     def words(self) -> Sequence[bytes]:
         """Return the short strings of the instrumented program and libraries."""
-        found: list[bytes] = []
+        found = shared_memory.words_in(self._memory.view)
         for path, known in self._words.items():
             words = self._words[path] = programs.words_of(path) if known is None else known
             found += words
@@ -93,6 +95,8 @@ class ServerCoverage:
         loaded = list(programs.loaded_by(self._pid))
         self._words = {it.file.path: self._words.get(it.file.path) for it in loaded} or self._words
         self._counters = []
+        if self._memory.view[shared_memory.IS_PYTHON]:
+            self._share(programs.PYTHON, shared_memory.PYTHON_COUNTERS, shared_memory.PYTHON_EDGES)
         if size := self._afl_size({it.file for it in loaded if it.file.kind == programs.AFL}):
             self._share(programs.AFL, shared_memory.AFL_COUNTERS, size)
         if edges := self._memory.runtime_edges:

@@ -1,7 +1,7 @@
 """The memory that a server shares with its worker: edge counters and a log of comparisons.
 
 It is a System V segment, because AFL++ requires one. The layout is that of `struct shared` in
-runtime/fuzzfarm_coverage.c.
+runtime/fuzzfarm_coverage.c, followed by the part that only Python servers use.
 """
 
 from __future__ import annotations
@@ -17,23 +17,36 @@ MAP_BYTES: Final = 1 << 22
 AFL_COUNTERS: Final = 0
 RUNTIME_COUNTERS: Final = MAP_BYTES
 _EDGE_COUNT: Final = 2 * MAP_BYTES
-_ENTRY_COUNT: Final = _EDGE_COUNT + 4096
-_ENTRIES: Final = _ENTRY_COUNT + 8 + (1 << 12) + (1 << 14)
-_MAX_ENTRIES: Final = 1 << 11
-_ENTRY: Final = struct.Struct("32p32p")
+ENTRY_COUNT: Final = _EDGE_COUNT + 4096
+SITES: Final = ENTRY_COUNT + 8
+PAIRS: Final = SITES + (1 << 12)
+ENTRIES: Final = PAIRS + (1 << 14)
+MAX_ENTRIES: Final = 1 << 11
+ENTRY: Final = struct.Struct("32p32p")
+IS_PYTHON: Final = ENTRIES + MAX_ENTRIES * ENTRY.size
+IS_READY: Final = IS_PYTHON + 1
+WORD_BYTES: Final = IS_PYTHON + 8
+PYTHON_COUNTERS: Final = WORD_BYTES + 8
+PYTHON_EDGES: Final = 1 << 17
+WORDS: Final = PYTHON_COUNTERS + PYTHON_EDGES
+"""The offset of a Python server's words, each of which follows a byte with its length."""
+MAX_WORD_BYTES: Final = 1 << 17
+SEGMENT: Final = "FUZZFARM_COVERAGE_V1"
+"""The environment variable with the ID of the segment."""
 _COUNT: Final = struct.Struct("Q")
-_SIZE: Final = _ENTRIES + _MAX_ENTRIES * _ENTRY.size
-_EMPTY_LOG: Final = bytes(_ENTRIES - _ENTRY_COUNT)
+_SIZE: Final = WORDS + MAX_WORD_BYTES
+_EMPTY_LOG: Final = bytes(ENTRIES - ENTRY_COUNT)
 _IPC_PRIVATE, _IPC_RMID = 0, 0
 
 
 class SharedMemory:
     """A segment that vanishes with the last process that uses it. Creating it may raise OSError."""
 
-    def __init__(self) -> None:
+    def __init__(self, existing: int | None = None) -> None:
         libc = ctypes.CDLL(None, use_errno=True)
         libc.shmat.restype = ctypes.c_ssize_t
-        self._id = libc.shmget(_IPC_PRIVATE, ctypes.c_size_t(_SIZE), 0o600)
+        size = ctypes.c_size_t(_SIZE)
+        self._id = libc.shmget(_IPC_PRIVATE, size, 0o600) if existing is None else existing
         address = libc.shmat(self._id, None, 0)
         error = ctypes.get_errno()
         # Linux lets processes attach to a removed segment, so not even SIGKILL can leak this one.
@@ -48,7 +61,7 @@ class SharedMemory:
     def variables(self) -> dict[str, str]:
         """Return the environment variables through which a server finds the segment."""
         return {
-            "FUZZFARM_COVERAGE_V1": str(self._id),
+            SEGMENT: str(self._id),
             "__AFL_SHM_ID": str(self._id),
             "AFL_MAP_SIZE": str(MAP_BYTES),
         }
@@ -61,9 +74,18 @@ class SharedMemory:
 
     def clear_comparisons(self) -> None:
         """Empty the log of comparisons."""
-        self.view[_ENTRY_COUNT:_ENTRIES] = _EMPTY_LOG
+        self.view[ENTRY_COUNT:ENTRIES] = _EMPTY_LOG
 
     def comparisons(self) -> list[tuple[bytes, bytes]]:
         """Return the operands in the log."""
-        count = min(_COUNT.unpack_from(self.view, _ENTRY_COUNT)[0], _MAX_ENTRIES)
-        return list(_ENTRY.iter_unpack(self.view[_ENTRIES : _ENTRIES + count * _ENTRY.size]))
+        count = min(_COUNT.unpack_from(self.view, ENTRY_COUNT)[0], MAX_ENTRIES)
+        return list(ENTRY.iter_unpack(self.view[ENTRIES : ENTRIES + count * ENTRY.size]))
+
+
+def words_in(view: memoryview) -> list[bytes]:
+    """Return the words that a Python server has written to a segment."""
+    size = min(_COUNT.unpack_from(view, WORD_BYTES)[0], MAX_WORD_BYTES)
+    data, found, at = view[WORDS : WORDS + size].tobytes(), [], 0
+    while at < size:
+        found.append(data[at + 1 : (at := at + 1 + data[at])])
+    return [*filter(None, found)]

@@ -1,0 +1,70 @@
+"""Runs the inputs of a check that has a `Planner`, and passes the outcomes back to it."""
+
+from __future__ import annotations
+
+import random
+from typing import Any
+
+from fuzzfarm.harness.engines.choices.bytes_case import Drawn
+from fuzzfarm.harness.engines.choices.explore import Explorer
+from fuzzfarm.harness.engines.choices.internals import ConjectureData
+from fuzzfarm.harness.engines.choices.search import Surroundings
+from fuzzfarm.harness.injection.hints import Hints
+from fuzzfarm.harness.workers.lifecycle import refuse
+from fuzzfarm.targets.toolkit.planners import Outcome, Planner
+from fuzzfarm.targets.toolkit.references import load
+
+
+class Planned:
+    """The search of such a check. `reference` names a function of the subject and a generator."""
+
+    def __init__(
+        self,
+        reference: str,
+        drawn: Drawn,
+        explorer: Explorer,
+        around: Surroundings,
+        rng: random.Random,
+    ) -> None:
+        loaded = around.context.loaded
+        self._planner: Planner = load(reference)(loaded.adapter, rng)
+        self._drawn, self._explorer, self._around = drawn, explorer, around
+        self._canaries: list[tuple[Any, Any]] = []
+        if loaded.detectors is not None:
+            loaded.detectors.steering = Hints(lambda *pair: self._canaries.append(pair))
+
+    def step(self) -> bytes | None:
+        """Run the planner's next input, and return it if it has reached new coverage."""
+        data, is_trial, is_shrunk = self._planner.propose()
+        if is_trial:
+            self._planner.observe(Outcome(data, False, self._try(data)))
+            return None
+        return data if self.run(data, may_replace=is_shrunk) else None
+
+    def run(self, data: bytes, *, may_replace: bool = False) -> bool | None:
+        """Run an input, and return whether it has new coverage, or None if it is too long."""
+        around, choices = self._around, self._drawn.choices(data)
+        if choices is None:
+            return None
+        self._canaries.clear()
+        around.recorder.takes_smaller = may_replace
+        is_new = self._explorer.replay(choices) is not None
+        failure = around.recorder.latest if self._explorer.failed else None
+        operands: list[tuple[Any, Any]] = []
+        if is_new:
+            guide = around.context.server
+            operands = [*self._canaries, *around.feedback.operands]
+            operands += guide.comparisons() if guide else ()
+        self._planner.observe(Outcome(data, is_new, failure, operands))
+        return is_new
+
+    def _try(self, data: bytes) -> str | None:
+        """Run an input, and return the fingerprint of its failure without recording that."""
+        choices, recorder = self._drawn.choices(data), self._around.recorder
+        try:
+            if choices is not None:
+                self._explorer.execute(ConjectureData.for_choices(choices))
+        except BaseException as error:  # every exception from the check is an outcome
+            refuse(error, self._around.context.channel)
+            return None if recorder.is_blocked(error) else recorder.fingerprint_of(error)
+        return None

@@ -1,0 +1,38 @@
+"""Steers a search that makes its own inputs towards injection.
+
+Each canary is offered like the operand of a comparison: as the value that a word of the input
+should have had.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Hashable
+from typing import Final
+
+from fuzzfarm.harness.injection.evidence import as_bytes
+from fuzzfarm.harness.injection.sinks import Sink
+from fuzzfarm.harness.injection.steering import Steering, Values
+
+_WORD: Final = re.compile(rb"[A-Za-z0-9]{2,24}")
+_MOST_WORDS: Final = 3
+_MOST_TEXT: Final = 4096
+
+
+class Hints(Steering):
+    """Passes each word of the input that reaches a sink to `offer`, with each replacement."""
+
+    def __init__(self, offer: Callable[[bytes, bytes], object]) -> None:
+        super().__init__(0, {})
+        self._offer = offer
+
+    def reached(self, key: Hashable, sink: Sink, values: Values) -> None:
+        """Offer the canaries in place of the longest such words, and after them."""
+        if not sink.canaries or self.is_proven(key):
+            return
+        data = b"\0".join(as_bytes(it) for it in values if isinstance(it, str | bytes))
+        words = {it for it in _WORD.findall(as_bytes(sink.text[:_MOST_TEXT])) if it in data}
+        for word in sorted(words, key=lambda it: (-len(it), it))[:_MOST_WORDS]:
+            for canary in sink.canaries:
+                self._offer(word, canary)
+                self._offer(word, word + canary)

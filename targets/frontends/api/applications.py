@@ -1,0 +1,105 @@
+"""An ASGI or WSGI application in the role of a server, with the exceptions that it only logs."""
+
+from __future__ import annotations
+
+import importlib
+import logging
+import os
+import sys
+from typing import Any, Final
+
+from fuzzfarm.targets.frontends.api import gateways
+from fuzzfarm.targets.frontends.api.transport import Reply, Request
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit.servers.launcher import Server
+from fuzzfarm.targets.toolkit.servers.settings import ServerSettings, filled
+
+DOCUMENTS: Final = (
+    *("/openapi.json", "/api/openapi.json", "/api/v1/openapi.json", "/api/schema/?format=json"),
+    *("/schema/openapi.json", "/schema/?format=json", "/swagger.json", "/api/swagger.json"),
+    *("/apispec.json", "/apispec_1.json", "/openapi/openapi.json", "/docs/openapi.json"),
+    *("/api/v2/openapi.json", "/v1/openapi.json", "/openapi.yaml", "/openapi"),
+)
+"""The paths at which frameworks serve the document by default, or by common convention."""
+
+
+class Application(Server):
+    """The entry's `app`. The constructor imports it, and raises FarmError if that fails."""
+
+    def __init__(self, settings: ServerSettings) -> None:
+        super().__init__(settings)
+        values = {"project": settings.project}
+        os.environ.update({k: filled(str(it), values) for k, it in settings.environment.items()})
+        folders = (settings.project, f"{settings.project}/src")  # an exported test lacks them
+        sys.path += [it for it in folders if it not in sys.path]
+        self._application = _imported(settings.app)
+        self._gateway: gateways.Asgi | gateways.Wsgi | None = None
+        self.logged: list[BaseException] = []
+        """The exceptions that the latest request has logged, as Flask and Django do for a 500."""
+
+    @property
+    def address(self) -> tuple[str, int]:
+        """The host and port that the application is told, on which nothing listens."""
+        return gateways.ADDRESS
+
+    def examine(self, *, suspect: bool = False) -> None:
+        """Do nothing, because `call` raises every failure."""
+
+    def documents(self) -> list[str]:
+        """Return the paths at which the application may serve its document, likeliest first."""
+        config = getattr(self._application, "config", None)
+        named = [getattr(self._application, it, None) for it in ("openapi_url", "spec_path")]
+        if isinstance(config, dict) and config.get("OPENAPI_URL_PREFIX") is not None:
+            name = config.get("OPENAPI_JSON_PATH", "openapi.json")
+            named.append(f"{config['OPENAPI_URL_PREFIX'].rstrip('/')}/{name.lstrip('/')}")
+        return [*(it for it in named if isinstance(it, str) and it.startswith("/")), *DOCUMENTS]
+
+    def call(self, request: Request) -> Reply:
+        """Return the response. The first call runs the start-up, because workers are forked."""
+        if self._gateway is None:
+            application, name = self._application, self.settings.app
+            is_asgi = gateways.is_asgi(application)
+            self._gateway = (
+                gateways.Asgi(application, name) if is_asgi else gateways.Wsgi(application)
+            )
+        usual = logging.getLogRecordFactory()
+
+        def make_record(*arguments: Any, **named: Any) -> logging.LogRecord:
+            record = usual(*arguments, **named)
+            error = record.exc_info[1] if isinstance(record.exc_info, tuple) else None
+            if record.levelno >= logging.ERROR and isinstance(error, Exception):
+                self.logged.append(error)
+            return record
+
+        self.logged.clear()
+        logging.setLogRecordFactory(make_record)
+        try:
+            return self._gateway.call(request)
+        finally:
+            if logging.getLogRecordFactory() is make_record:
+                logging.setLogRecordFactory(usual)
+
+    def close(self) -> None:
+        """Run the application's shutdown."""
+        gateway, self._gateway = self._gateway, None
+        if gateway is not None:
+            gateway.close()
+
+
+def _imported(name: str) -> Any:
+    module, _, path = name.partition(":")
+    try:
+        found: Any = importlib.import_module(module)
+        for part in path.removesuffix("()").split("."):
+            found = getattr(found, part)
+        found = found() if path.endswith("()") else found
+    except ModuleNotFoundError:
+        raise
+    except (Exception, SystemExit) as error:  # the user needs one line
+        cause = " ".join(f"{type(error).__name__}: {error}".split())[:300]
+        raise FarmError(
+            f"{name} cannot be loaded ({cause}): check its name, and the environment that it needs"
+        ) from error
+    if not callable(found):
+        raise FarmError(f"{name} is a {type(found).__name__}: name an ASGI or WSGI application")
+    return found

@@ -1,0 +1,1 @@
+"""Plans sequences of requests that reach the deep states of an API."""

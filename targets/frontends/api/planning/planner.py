@@ -1,0 +1,183 @@
+"""Decides which sequence of requests runs next."""
+
+from __future__ import annotations
+
+import collections
+import dataclasses
+import random
+from typing import Any, Final
+
+from fuzzfarm.targets.frontends.api import slots, steps
+from fuzzfarm.targets.frontends.api.planning import building, shrinking
+from fuzzfarm.targets.frontends.api.planning.building import Builder, Steps
+from fuzzfarm.targets.frontends.api.planning.mutations import Mutator
+from fuzzfarm.targets.frontends.api.planning.runs import Order, Run, Task
+from fuzzfarm.targets.frontends.api.planning.stages import Stages
+from fuzzfarm.targets.frontends.api.subjects import Api
+from fuzzfarm.targets.toolkit.planners import Outcome, Proposal
+
+SYSTEMATIC: Final = 0.6
+"""The share of the executions that go to the stages, while any of them waits."""
+GENERATED: Final = 0.25
+"""The share of the other executions that end with a request from Schemathesis."""
+BUILT: Final = 0.15
+"""The share of the other executions that are built anew, mostly for an operation that resists."""
+MOST_WAITING: Final = 2000
+
+
+@dataclasses.dataclass(slots=True)
+class _Entry:
+    """A sequence that has reached new coverage."""
+
+    steps: Steps
+    seen: list[Any]
+    """Some values from its responses."""
+    picks: int = 0
+
+
+class Planner:
+    """The `planners.Planner` of an API."""
+
+    def __init__(self, api: Api, rng: random.Random) -> None:
+        self._api, self._rng = api, rng
+        has_second = api.sessions is not None and len(api.sessions.login.users) > 1
+        users = ["", *[steps.NOBODY] * bool(api.operations.protected), *[steps.SECOND] * has_second]
+        self._builder = Builder(api, rng)
+        self._mutator = Mutator(self._builder, users, rng)
+        self._stages = Stages(self._builder, users, rng)
+        self._pool: list[_Entry] = []
+        self._urgent: collections.deque[Task] = collections.deque()
+        """The tasks that run to their end before anything else, in this order."""
+        self._opening: Task | None = self._open()
+        self._waiting: collections.deque[Task] = collections.deque(maxlen=MOST_WAITING)
+        self._asking: Task | None = None
+        self._answers: dict[Task, Run] = {}
+        self._is_trial = False
+        self._studied: set[str] = set()
+        self._failures: collections.Counter[str] = collections.Counter()
+
+    def propose(self) -> Proposal:
+        """Return the next input."""
+        order = self._next()
+        sequence = building.tidy(self._builder.fresh(order.steps))
+        if sequence and not (order.is_trial or order.is_shrunk) and self._failures:
+            sequence[-1] = dataclasses.replace(sequence[-1], report=self._rng.randrange(4))
+        self._is_trial = order.is_trial
+        return Proposal(steps.write(sequence), order.is_trial, order.is_shrunk)
+
+    def _next(self) -> Order:
+        while self._urgent:
+            if order := self._resume(self._urgent[0]):
+                return order
+            self._urgent.popleft()
+        if self._opening and (order := self._resume(self._opening)):
+            return order
+        self._opening = None
+        while self._waiting and self._rng.random() < SYSTEMATIC:
+            if order := self._resume(task := self._waiting.popleft()):
+                self._waiting.append(task)
+                return order
+        return Order(self._random())
+
+    def _resume(self, task: Task) -> Order | None:
+        try:
+            order = task.send(self._answers.pop(task)) if task in self._answers else next(task)
+        except StopIteration:
+            return None
+        self._asking = task
+        return order
+
+    def _open(self) -> Task:
+        """Try each operation a few times, until it succeeds. Deletions come last."""
+        builder = self._builder
+        rank = {"POST": 0, "PUT": 1, "DELETE": 3}
+        labels = sorted(builder.labels, key=lambda it: (it.count("{"), rank.get(it.split()[0], 2)))
+        for _ in range(4):
+            for label in labels:
+                if not builder.successes[label]:
+                    yield Order(builder.extended([], builder.ordinary(label)))
+
+    def _random(self) -> Steps:
+        builder, rng, chance = self._builder, self._rng, self._rng.random()
+        if chance < GENERATED or not self._pool:
+            step = builder.generated(rng.choice(builder.labels))
+            return builder.extended([], step) if rng.random() < 0.6 else [step] if step else []
+        if chance < GENERATED + BUILT:
+            resisting = [it for it in builder.labels if not builder.successes[it]]
+            label = rng.choice(resisting if resisting and rng.random() < 0.5 else builder.labels)
+            start = rng.choice(self._pool).steps if rng.random() < 0.5 else []
+            return builder.extended(start, builder.ordinary(label, 0.0))
+        entry = min(
+            rng.choices(self._pool, k=3), key=lambda it: (it.picks + 3) * len(it.steps) ** 0.5
+        )
+        entry.picks += 1
+        mutant = self._mutator.mutate(entry.steps, entry.seen)
+        if mutant[-1].is_read or rng.random() < 0.4:
+            return mutant
+        return (
+            self._stages.with_uses(mutant)
+            if rng.random() < 0.4
+            else self._stages.with_reads(mutant, 2)
+        )
+
+    def observe(self, outcome: Outcome) -> None:
+        """Learn from the execution that has just ended."""
+        builder, history = self._builder, self._api.history
+        sequence = [it if it.name else builder.named(it) for it in steps.read(outcome.data)]
+        run = Run(sequence, history[: len(sequence)], outcome.failure)
+        if self._asking is not None:
+            self._answers[self._asking], self._asking = run, None
+        is_trial, self._is_trial = self._is_trial, False
+        builder.learn(sequence, run.history, is_new=outcome.is_new)
+        if is_trial or not sequence:
+            return
+        self._study(run)
+        if outcome.failure is not None:
+            self._after_failure(run, outcome.failure)
+        elif outcome.is_new and run.history:
+            self._keep(run, outcome)
+
+    def _study(self, run: Run) -> None:
+        """Begin the stages of each operation that has succeeded for the first time."""
+        stages = self._stages
+        for index, exchange in enumerate(run.history):
+            step, start = run.steps[index], run.steps[: index + 1]
+            stages.failures[step.operation] //= 2
+            if exchange.is_success and not step.user and step.operation not in self._studied:
+                self._studied.add(step.operation)
+                if step.operation.startswith(("POST ", "PUT ", "PATCH ")):
+                    self._urgent.append(stages.find_unique(_needed(start)))
+                self._waiting += (
+                    stages.vary_users(_needed(start)),
+                    stages.vary_values(_needed(start)),
+                )
+
+    def _keep(self, run: Run, outcome: Outcome) -> None:
+        sequence = run.steps[: len(run.history)]
+        parts = (it for one in run.history[-3:] for _, it in slots.parts_of(one.json, most_items=1))
+        self._pool.append(_Entry(sequence, [it for it in parts if type(it) in (str, int)][:40]))
+        self._waiting.appendleft(self._stages.match_operands(sequence, outcome.operands))
+        # Reads and rejected writes leave the state as it was.
+        writes = [it.is_success and not it.step.is_read for it in run.history]
+        sources = {steps.source_of(link)[0] for it in sequence for link in it.links.values()}
+        state = [
+            it for it, wrote in zip(sequence, writes, strict=True) if wrote or it.name in sources
+        ]
+        if any(writes):
+            self._waiting.append(self._stages.go_on(state))
+
+    def _after_failure(self, run: Run, failure: str) -> None:
+        """Shrink a new failure. A later occurrence may be simpler, so some get a second look."""
+        self._failures[failure] += 1
+        if len(run.history) < len(run.steps):
+            self._stages.failures[run.steps[len(run.history)].operation] += 1
+        if self._failures[failure] in (1, 8, 64) and not self._api.stalled & {
+            it.operation for it in run.steps
+        }:
+            self._urgent.append(shrinking.shrink(run))
+
+
+def _needed(sequence: Steps) -> Steps:
+    """Return the sequence without the reads that its last request takes nothing from."""
+    sources = {steps.source_of(link)[0] for it in sequence for link in it.links.values()}
+    return [*(it for it in sequence[:-1] if it.name in sources or not it.is_read), sequence[-1]]

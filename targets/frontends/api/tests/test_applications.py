@@ -1,0 +1,218 @@
+"""Applications in process, logins, the oracles for access control, and planned sequences."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import json
+import os
+import pathlib
+import random
+import re
+import shutil
+import subprocess
+import sys
+
+import pytest
+
+from fuzzfarm.harness.tests.farm import Farm, named
+from fuzzfarm.targets.discovery import own_code, requirements
+from fuzzfarm.targets.frontends.api import steps
+from fuzzfarm.targets.frontends.api.steps import Step
+from fuzzfarm.targets.frontends.api.tests import shop
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.planners import Outcome
+from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
+
+if os.environ.get(requirements.EVERYTHING) != "all":
+    pytest.importorskip("schemathesis")
+
+from fuzzfarm.targets.frontends.api import sending, subjects
+from fuzzfarm.targets.frontends.api.planning.planner import Planner
+
+LOGIN = {
+    "request": "POST /login",
+    "signup": "POST /signup",
+    "json": {"name": "{user}", "password": "{password}"},
+    "users": ["alice", "bob"],
+}
+JSON = {"Content-Type": "application/json"}
+PRODUCT = Step("POST /products", headers=JSON, body='{"sku": "a", "label": "b"}', name="p")
+ORDER = Step(
+    "POST /orders",
+    headers=JSON,
+    body='{"product_id": 1}',
+    links={"body./product_id": "$steps.p.response.body#/id"},
+    name="o",
+)
+OF_ORDER = {"path.id": "$steps.o.response.body#/id"}
+FOREIGN = {
+    "open": dataclasses.replace(PRODUCT, body='{"sku": "c", "label": "d"}', user="nobody"),
+    "foreign-GET": Step("GET /orders/{id}", links=OF_ORDER, user="second"),
+    "foreign-DELETE": Step("DELETE /orders/{id}", links=OF_ORDER, user="second"),
+    "foreign-list": Step("GET /orders", user="second"),
+}
+
+
+@pytest.fixture
+def opened(monkeypatch):
+    for name in ("users", "products", "orders"):
+        monkeypatch.setattr(shop, name, {})
+    monkeypatch.setattr(shop, "events", [])
+    monkeypatch.setattr(sys, "path", [*sys.path])
+    with contextlib.ExitStack() as stack:
+
+        def open_api(*bugs, kind="wsgi", **settings):
+            monkeypatch.setattr(shop, "BUGS", bugs)
+            usual = {"app": f"{shop.__name__}:{kind}", "login": LOGIN, "private": ("/orders*",)}
+            entry = ServerSettings("shop", "api", **usual | settings)
+            return stack.enter_context(contextlib.closing(subjects.Api(entry)))
+
+        yield open_api
+
+
+def send(api, *written):
+    sending.check(steps.write(written), api)
+    return [it.reply.status for it in api.history]
+
+
+@pytest.mark.parametrize("kind", ["wsgi", "asgi"])
+def test_values_flow_between_requests_and_an_error_is_the_application_s_own(opened, kind):
+    api = opened("dangling", kind=kind)
+    deletion = Step("DELETE /products/{id}", links={"path.id": "$steps.p.response.body#/id"})
+    with pytest.raises(KeyError) as caught:
+        send(api, PRODUCT, ORDER, deletion, Step("GET /orders/{id}", links=OF_ORDER))
+    shown = caught.value.__notes__[-1]
+    assert caught.traceback[-1].name == "show_order"
+    assert (shown.count("Request:  curl"), shown.count("Login:    curl")) == (4, 2)
+    assert "$TOKEN_ALICE" in shown
+    assert "token-of" not in shown
+
+
+def test_the_lifespan_runs_and_the_error_of_a_task_is_a_failure(opened):
+    api = opened("task", kind="asgi")
+    assert shop.events == []
+    with pytest.raises(LookupError, match="audit log"):
+        send(api, PRODUCT)
+    api.close()
+    assert shop.events == ["lifespan.startup", "lifespan.shutdown"]
+
+
+def test_the_exception_behind_a_framework_s_error_page_is_raised(opened, monkeypatch):
+    flask = pytest.importorskip("flask")
+    application = flask.Flask("shop")
+    application.add_url_rule("/openapi.json", "document", lambda: shop.DOCUMENT)
+    application.add_url_rule("/orders", "orders", lambda: shop.show_order({}))
+    monkeypatch.setattr(shop, "flask", application, raising=False)
+    api = opened("dangling", kind="flask", login={}, private=())
+    with pytest.raises(Exception, match="product_id"):
+        send(api, Step("GET /orders"))
+
+
+@pytest.mark.parametrize("bug", FOREIGN)
+def test_only_a_real_breach_of_access_control_is_reported(opened, bug):
+    assert len(send(opened(), PRODUCT, ORDER, FOREIGN[bug])) == 3
+    shop.products.clear()
+    with pytest.raises(Violation) as caught:
+        send(opened(bug), PRODUCT, ORDER, FOREIGN[bug])
+    assert caught.value.oracle.startswith(f"{FOREIGN[bug].operation}: unauthorized")
+
+
+def test_a_function_can_log_in(opened):
+    api = opened(login={"function": f"{shop.__name__}:log_in"}, private=())
+    assert send(api, PRODUCT, ORDER) == [201, 201]
+
+
+def test_a_user_whose_password_has_changed_is_replaced(opened):
+    api = opened()
+    send(api, PRODUCT)
+    shop.users["alice"] = "another"
+    api.sessions.current.clear()
+    assert send(api, Step("GET /orders")) == [200]
+
+
+@pytest.mark.parametrize(
+    ("login", "message"),
+    [
+        ({"users": ["alice"]}, "needs two users"),
+        ({"function": "a:b"}, "either request"),
+        ({"request": "/login"}, "a method and a path"),
+        ({"signup": ""}, "has no password"),
+        ({"token": "jwt"}, "returns no token"),
+        ({"signup": "POST /nothing"}, "gets status 401"),
+    ],
+)
+def test_a_login_that_cannot_work_gets_one_line(opened, login, message):
+    with pytest.raises(FarmError, match=message):
+        send(opened(login=LOGIN | login), PRODUCT)
+
+
+def test_the_planner_reaches_and_shrinks_failures_that_need_earlier_requests(opened):
+    api = opened("duplicate", "dangling", "foreign-DELETE")
+    planner, seen, smallest = Planner(api, random.Random(1)), set(), {}
+    for _ in range(1500):
+        data, _, is_shrunk = planner.propose()
+        failure = None
+        try:
+            sending.check(data, api)
+        except (Violation, ValueError, KeyError) as error:
+            failure = type(error).__name__
+        if is_shrunk and failure:
+            smallest.setdefault(failure, [it.operation for it in steps.read(data)])
+        if len(smallest) == 3:
+            break
+        writes = tuple(it.step.operation for it in api.history if it.is_success)[-2:]
+        planner.observe(Outcome(data, writes not in seen and not failure, failure))
+        seen.add(writes)
+    creation = ["POST /products", "POST /orders"]
+    assert smallest == {
+        "ValueError": ["POST /products"] * 2,
+        "KeyError": [*creation, "DELETE /products/{id}", "GET /orders/{id}"],
+        "Violation": [*creation, "DELETE /orders/{id}"],
+    }
+
+
+@pytest.mark.parametrize(
+    ("source", "is_application"),
+    [
+        ("from fastapi import FastAPI\napp = FastAPI()", True),
+        ("import flask\ndef make(): ...\napp = make()", True),
+        ("async def app(scope, receive, send): ...", True),
+        ("import flask, typer\napp = typer.Typer()", False),
+        ("def app(text): ...", False),
+    ],
+)
+def test_an_application_is_recognized_by_its_source(tmp_path, monkeypatch, source, is_application):
+    monkeypatch.chdir(tmp_path)
+    name = f"web{abs(hash(source))}"
+    (tmp_path / f"{name}.py").write_text(source)
+    assert (own_code.selections_of(f"{name}:app") == (f"api@app://{name}:app",)) == is_application
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("start", ['app = "shop:asgi"', "gunicorn"])
+def test_a_run_finds_each_bug_and_each_replays_and_exports(tmp_path, start):
+    shutil.copy(shop.__file__, tmp_path)
+    command = json.dumps([sys.executable, "-m", "gunicorn", "-b127.0.0.1:{port}", "shop:wsgi"])
+    served = f'target = "api"\nschema = "/openapi.json"\ncommand = {command}'
+    (tmp_path / "pyproject.toml").write_text(
+        f"[tool.fuzzfarm.servers.shop]\n{served if start == 'gunicorn' else start}\n"
+        'environment = { SHOP_BUGS = "duplicate dangling magic open foreign-GET" }\n'
+        'private = ["/orders*"]\nlogin = { function = "shop:log_in", users = ["al", "bo"] }\n'
+    )
+    farm = Farm(tmp_path / "home", tmp_path)
+    done = farm.fuzz("run", "api@shop", "--executions", "1500", "--jobs", "1")
+    titles = " ".join(it["title"] for it in farm.crashes.values())
+    for word in ("ValueError", "KeyError", "ArithmeticError", "credentials", "can read"):
+        assert word in titles
+    assert {it["state"] for it in farm.crashes.values()} == {"confirmed"}
+    assert len(farm.crashes) == 5
+    for crash in named(done):
+        assert re.search(r"Request: +curl", farm.fuzz("replay", crash).stdout)
+        path = pathlib.Path(tmp_path, "test_crash.py")
+        path.write_text(farm.triage("export", crash, "--format", "pytest").stdout)
+        test = [sys.executable, "-m", "pytest", "-q", path.name]
+        result = subprocess.run(test, cwd=tmp_path, capture_output=True, text=True, check=False)
+        assert "1 failed" in result.stdout
+        assert "curl" in result.stdout

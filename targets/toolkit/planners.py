@@ -1,0 +1,40 @@
+"""The interface between an engine and a check that plans its own inputs from earlier outcomes."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any, NamedTuple, Protocol
+
+
+class Proposal(NamedTuple):
+    """The next input to run."""
+
+    data: bytes
+    is_trial: bool = False
+    """Whether the planner only wants the outcome, so that no failure or coverage is recorded."""
+    is_shrunk: bool = False
+    """Whether it may replace a larger input of a known failure. Other inputs may be small only
+    because they rely on data that earlier ones have left.
+    """
+
+
+class Outcome(NamedTuple):
+    """The result of an execution."""
+
+    data: bytes
+    is_new: bool
+    """Whether the input has passed and has reached new coverage."""
+    failure: str | None
+    """The fingerprint of its failure, or None."""
+    operands: Sequence[tuple[Any, Any]] = ()
+    """The values that the subject has compared, if `is_new`. A server reports all as bytes."""
+
+
+class Planner(Protocol):
+    """The source of all new inputs of a check."""
+
+    def propose(self) -> Proposal:
+        """Return the next input."""
+
+    def observe(self, outcome: Outcome) -> None:
+        """Learn from the execution that has just ended, which may be that of a stored input."""
