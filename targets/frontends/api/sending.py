@@ -7,6 +7,7 @@ import http.client
 import re
 import traceback
 import urllib.parse
+from types import FrameType
 from typing import Final
 
 from fuzzfarm.targets.frontends.api import access, slots, steps, transcripts, transport
@@ -27,7 +28,7 @@ REJECTIONS: Final = {401: _LOGIN, 403: _LOGIN, 404: _PATHS, 405: _PATHS, 429: "l
 NEARLY_ALL: Final = 0.9
 ENOUGH: Final = 10
 """The number of rejections before which their share means nothing."""
-_LIBRARY: Final = re.compile(r"/(?:site|dist)-packages/|/lib/python3[\d.t]*/|/fuzzfarm/|^<")
+_LIBRARY: Final = re.compile(r"/(?:site|dist)-packages/|/lib/python3[\d.t]*/|^<")
 
 
 def check(data: bytes, api: Api) -> None:
@@ -103,7 +104,7 @@ def _exchange(api: Api, step: Step) -> Exchange | None:
             remarks.remark(f"responses {reply.status // 100}xx")
             if reply.status >= 500:
                 for error in api.server.logged[-1:] if isinstance(api.server, Application) else ():
-                    raise _named(error, label)
+                    raise _named(error, label, api.settings.app)
                 raise Violation(
                     f"{label}: server error", f"status {reply.status}", key=f"{label}: 5xx"
                 )
@@ -186,7 +187,7 @@ def _send(api: Api, label: str, request: Request) -> Reply:
         raise
     except Exception as error:  # an application in this process may raise anything
         if api.settings.app:
-            raise _named(error, label)  # noqa: B904 - the application's own chain must stay
+            raise _named(error, label, api.settings.app)  # noqa: B904 - the application's own chain must stay
         if not isinstance(error, OSError | http.client.HTTPException):
             raise
         raise Violation(
@@ -196,20 +197,29 @@ def _send(api: Api, label: str, request: Request) -> Reply:
     return reply
 
 
-def _named(error: BaseException, label: str) -> BaseException:
+def _named(error: BaseException, label: str, application: str) -> BaseException:
     """Return an application's error, or a violation for the operation if only libraries raised it.
 
     The frames of a framework are the same for every operation, as when it rejects a response.
     """
     while isinstance(error, BaseExceptionGroup) and len(error.exceptions) == 1:
         error = error.exceptions[0]
-    files = (frame.f_code.co_filename for frame, _ in traceback.walk_tb(error.__traceback__))
-    if not all(map(_LIBRARY.search, files)):
+    frames = (frame for frame, _ in traceback.walk_tb(error.__traceback__))
+    if any(_is_own(it, application.partition(":")[0]) for it in frames):
         return error
     summary = f"{label}: {type(error).__name__}"
     violation = Violation(summary, " ".join(str(error).split())[:400])
     violation.add_note("".join(traceback.format_exception(error, limit=-4)).rstrip()[-2000:])
     return violation
+
+
+def _is_own(frame: FrameType, main: str) -> bool:
+    """Return whether a frame belongs to the application whose module is `main`."""
+    name = str(frame.f_globals.get("__name__"))
+    if name.startswith("fuzzfarm."):
+        return name == main
+    is_same_package = name.partition(".")[0] == main.partition(".")[0]
+    return is_same_package or not _LIBRARY.search(frame.f_code.co_filename)
 
 
 def _reason(api: Api, last: Exchange | None) -> str:
