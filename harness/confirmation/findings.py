@@ -134,7 +134,9 @@ class Findings:
             known.smallest_bytes = size
             known.improvements += 1
         corpus = self._home.corpus(job.selected.found.name, job.corpus)
-        before = functools.partial(preceding_inputs.inputs, corpus, recent)
+        before = functools.partial(
+            preceding_inputs.inputs, corpus, recent, job.selected.check.keeps_data
+        )
         can_wait = known is not None
         self._trials.add(
             Suspect(job, fingerprint, failure, data, earlier=before, can_wait=can_wait)

@@ -8,6 +8,7 @@ import pathlib
 from collections.abc import Generator, Sequence
 from typing import Final
 
+from fuzzfarm.harness.workers.failure_recorder import MAX_RECENT_BYTES
 from fuzzfarm.targets.support.chunk_removal import starts_of, without_chunks
 from fuzzfarm.targets.toolkit import input_sequences
 
@@ -23,10 +24,19 @@ SURE: Final = 2
 """The number of further replays in which the shortest sequence must also fail."""
 
 
-def inputs(corpus: pathlib.Path, recent: pathlib.Path | None) -> Sequence[bytes]:
-    """Return the newest corpus inputs, followed by the inputs that a worker wrote to `recent`."""
+def inputs(
+    corpus: pathlib.Path, recent: pathlib.Path | None, keeps_data: bool = False
+) -> Sequence[bytes]:
+    """Return the newest corpus inputs, followed by the inputs that a worker wrote to `recent`.
+
+    A subject that `keeps_data` gets only the latter if they are all that it has received, because
+    further inputs could delete what the failure needs.
+    """
     found: list[bytes] = []
     size_bytes = 0
+    with contextlib.suppress(OSError):
+        if keeps_data and recent and recent.stat().st_size < 0.9 * MAX_RECENT_BYTES:
+            return input_sequences.split(recent.read_bytes())
     with contextlib.suppress(OSError):  # other runs may be removing inputs
         files = [(path.stat().st_mtime_ns, path) for path in corpus.iterdir() if path.is_file()]
         for _, path in sorted(files)[-MOST_STORED:][::-1]:

@@ -62,6 +62,8 @@ class Exchange:
     def value(self, expression: str) -> str | float | None:
         """Return the value of a link's runtime expression, or None if it has no simple one."""
         source, _, pointer = expression.partition("#")
+        if source.startswith("$request") and not self.is_success:
+            return None  # the request has created nothing under that key
         if source == "$response.body" and "*" not in pointer:  # the usual case must be fast
             found = slots.at(self.json, pointer)
         else:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import functools
 import http.client
 import re
 import traceback
@@ -41,11 +42,11 @@ def check(data: bytes, api: Api) -> None:
     api.requests = 0
     named: dict[str, Exchange] = {}
     writers: dict[str, str] = {}
+    send = functools.partial(_exchange, api)
     try:
         for written in steps.read(data):
             step = _linked(written, history[-1] if history else None, named)
-            exchange = access.send_guarded(api, step, named, lambda it: _exchange(api, it))
-            if exchange is None:
+            if step is None or not (exchange := access.send_guarded(api, step, named, send)):
                 break
             history.append(exchange)
             named[step.name] = exchange
@@ -68,14 +69,20 @@ def check(data: bytes, api: Api) -> None:
         raise
 
 
-def _linked(step: Step, previous: Exchange | None, named: dict[str, Exchange]) -> Step:
-    """Return the step with the values that its links take from earlier exchanges."""
+def _linked(step: Step, previous: Exchange | None, named: dict[str, Exchange]) -> Step | None:
+    """Return the step with the values that its links take from earlier exchanges.
+
+    Return None if a named step has not given its value. The step's own value could refer to an
+    object from another input, which a fresh server lacks.
+    """
     for slot, link in step.links.items():
         name, expression = steps.source_of(link)
         source = named.get(name) if name else previous
         if source is not None and (value := source.value(expression)) is not None:
             is_text = type(slots.values_of(step).get(slot)) is str if "/" in slot else False
             step = slots.with_value(step, slot, str(value) if is_text else value)
+        elif name:
+            return None
     return step
 
 

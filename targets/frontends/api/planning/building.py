@@ -7,6 +7,7 @@ import dataclasses
 import functools
 import itertools
 import random
+import re
 import string
 from collections.abc import Sequence
 from typing import Any, Final
@@ -27,6 +28,7 @@ _KEPT: Final = 6
 """The number of successful requests that are kept for each operation."""
 _MAX_DEPTH: Final = 5
 _MOST_USED: Final = 200_000
+_SMALL: Final = re.compile(r"[1-9]\d{0,4}")
 
 
 class Builder:
@@ -88,6 +90,9 @@ class Builder:
         """Return the step with a name that no other step has."""
         return dataclasses.replace(step, name=next(self._names))
 
+    def _unless_named(self, step: Step) -> Step:
+        return step if step.name else self.named(step)
+
     def extended(self, sequence: Steps, step: Step | None, needing: Sequence[str] = ()) -> Steps:
         """Return a sequence that ends with the step, after any further requests that it needs.
 
@@ -95,11 +100,34 @@ class Builder:
         """
         if step is None:
             return sequence
+        free = [k for k, it in slots.values_of(step).items() if type(it) not in (dict, list)]
+        sequence, links = self._linked(sequence, step, free, needing)
+        return [*sequence, self.named(dataclasses.replace(step, links=links))]
+
+    def anchored(self, sequence: Sequence[Step]) -> Steps:
+        """Return the sequence with a link for each small number that stands for an object.
+
+        Another input may have created that object, and a fresh server would lack it.
+        """
+        found: Steps = []
+        for step in map(self._unless_named, tidy(sequence)):
+            loose = [
+                slot
+                for slot, value in slots.values_of(step).items()
+                if slot not in step.links and _SMALL.fullmatch(str(value)[:9])
+                if any(it.score >= SURE for it in self.flows.sources(step.operation, slot)[:1])
+            ]
+            found, links = self._linked(found, step, loose, ())
+            found.append(dataclasses.replace(step, links=step.links | links) if links else step)
+        return found
+
+    def _linked(
+        self, sequence: Steps, step: Step, free: Sequence[str], needing: Sequence[str]
+    ) -> tuple[Steps, dict[str, str]]:
+        """Return the sequence with the requests that these slots need, and their links."""
         links: dict[str, str] = {}
         needing = (*needing, step.operation)
-        for slot, value in slots.values_of(step).items():
-            if type(value) in (dict, list):
-                continue
+        for slot in free:
             source = self._source(step, slot, sequence, needing)
             if source is None:
                 continue
@@ -113,7 +141,7 @@ class Builder:
             if names:
                 name = names[-1] if self._rng.random() < 0.8 else self._rng.choice(names)
                 links[slot] = steps.link_to(name, source.expression)
-        return [*sequence, self.named(dataclasses.replace(step, links=links))]
+        return sequence, links
 
     def _source(
         self, step: Step, slot: str, sequence: Steps, needing: Sequence[str]

@@ -151,11 +151,16 @@ class Examples:
         return math.ceil(value) if is_whole else value
 
     def _text(self, schema: dict[str, Any], slot: str) -> str:
+        plain, pattern = self._plain_text(schema, slot), schema.get("pattern")
+        sample = regex_samples.sampler(pattern) if pattern else None
+        if sample is None or re.search(pattern or "", plain):
+            return plain
+        least, most = schema.get("minLength", 1), schema.get("maxLength", 100)
+        texts = sorted((sample(self._rng) for _ in range(8)), key=lambda it: abs(len(it) - 7))
+        return next((it for it in texts if least <= len(it) <= most), texts[0])
+
+    def _plain_text(self, schema: dict[str, Any], slot: str) -> str:
         rng = self._rng
-        if sample := "pattern" in schema and regex_samples.sampler(schema["pattern"]):
-            least, most = schema.get("minLength", 1), schema.get("maxLength", 100)
-            texts = [sample(rng) for _ in range(8)]
-            return next((it for it in texts if least <= len(it) <= most), texts[0])
         size = min(max(7, schema.get("minLength", 0)), schema.get("maxLength", 7000), 7000)
         name = word(rng, size)
         like = (kind for kind, it in _LIKE.items() if re.search(it, slot.rpartition("/")[2]))

@@ -98,7 +98,14 @@ class Mutator:
         return [*sequence[:at], *copies, *sequence[at:]]
 
     def _remove(self, sequence: Steps, index: int) -> Steps:
-        return [*sequence[:index], *sequence[index + 1 :]] or sequence
+        """Remove a step, and those that take their values from it."""
+        gone, kept = {sequence[index].name}, sequence[:index]
+        for step in sequence[index + 1 :]:
+            if gone.isdisjoint(steps.source_of(it)[0] for it in step.links.values()):
+                kept.append(step)
+            else:
+                gone.add(step.name)
+        return kept or sequence
 
     def _relink(self, sequence: Steps, index: int) -> Steps:
         given = [k for k, it in slots.values_of(sequence[index]).items() if type(it) in (str, int)]

@@ -59,8 +59,10 @@ class Planner:
     def propose(self) -> Proposal:
         """Return the next input."""
         order = self._next()
-        sequence = building.tidy(self._builder.fresh(order.steps))
-        if sequence and not (order.is_trial or order.is_shrunk) and self._failures:
+        builder, is_exact = self._builder, order.is_trial or order.is_shrunk
+        given = order.steps if is_exact else builder.anchored(order.steps)
+        sequence = building.tidy(builder.fresh(given))
+        if sequence and not is_exact and self._failures:
             sequence[-1] = dataclasses.replace(sequence[-1], report=self._rng.randrange(4))
         self._is_trial = order.is_trial
         return Proposal(steps.write(sequence), order.is_trial, order.is_shrunk)
@@ -155,7 +157,6 @@ class Planner:
     def _keep(self, run: Run, outcome: Outcome) -> None:
         sequence = run.steps[: len(run.history)]
         parts = (it for one in run.history[-3:] for _, it in slots.parts_of(one.json, most_items=1))
-        self._pool.append(_Entry(sequence, [it for it in parts if type(it) in (str, int)][:40]))
         self._waiting.appendleft(self._stages.match_operands(sequence, outcome.operands))
         # Reads and rejected writes leave the state as it was.
         writes = [it.is_success and not it.step.is_read for it in run.history]
@@ -163,6 +164,8 @@ class Planner:
         state = [
             it for it, wrote in zip(sequence, writes, strict=True) if wrote or it.name in sources
         ]
+        short = [it for it in sequence if it in state or it.query or it is sequence[-1]]
+        self._pool.append(_Entry(short, [it for it in parts if type(it) in (str, int)][:40]))
         if any(writes):
             self._waiting.append(self._stages.go_on(state))
 

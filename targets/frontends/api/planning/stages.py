@@ -104,9 +104,7 @@ class Stages:
         for slot, value in changes:
             changed = with_literal(sequence, last, slot, value)
             if changed != sequence:
-                run = yield Order(changed)
-                if run.has_succeeded and not step.is_read:
-                    yield Order(self.with_uses(changed))
+                yield Order(changed if step.is_read else self.with_uses(changed))
 
     def with_uses(self, sequence: Steps) -> Steps:
         """Return the sequence followed by some of the requests that can use its objects."""
@@ -115,7 +113,7 @@ class Stages:
         writes = [it for it in writes if it != sequence[-1].operation and it[:6] != "DELETE"]
         for label in self._rng.sample(writes, min(2, len(writes))):
             sequence = builder.extended(sequence, builder.ordinary(label, 0.9))
-        return self.with_reads(sequence)
+        return self.with_reads(sequence, 3)
 
     def go_on(self, sequence: Steps) -> Task:
         """Read after the sequence, repeat its last write, and try each write that can follow.
@@ -130,9 +128,7 @@ class Stages:
         writes = [it for it in builder.related(sequence) if not Step(it).is_read]
         for label in self._rng.sample(writes, min(MOST_NEXT, len(writes))):
             longer = builder.extended(sequence, builder.ordinary(label, 0.9))
-            run = yield Order(longer)
-            if run.has_succeeded:
-                yield Order(self.with_reads(longer))
+            yield Order(self.with_reads(longer, 3))
 
     def match_operands(self, sequence: Steps, operands: Sequence[tuple[Any, Any]]) -> Task:
         """Replace each value that the server has compared with the value that it expected."""
