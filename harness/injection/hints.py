@@ -27,12 +27,15 @@ class Hints(Steering):
         self._offer = offer
 
     def reached(self, key: Hashable, sink: Sink, values: Values) -> None:
-        """Offer the canaries in place of the longest such words, and after them."""
+        """Offer the canaries in place of the longest such words, and after them.
+
+        Without any such word, the sink may have received an empty value.
+        """
         if not sink.canaries or self.is_proven(key):
             return
         data = b"\0".join(as_bytes(it) for it in values if isinstance(it, str | bytes))
         words = {it for it in _WORD.findall(as_bytes(sink.text[:_MOST_TEXT])) if it in data}
-        for word in sorted(words, key=lambda it: (-len(it), it))[:_MOST_WORDS]:
+        for word in sorted(words, key=lambda it: (-len(it), it))[:_MOST_WORDS] or [b""]:
             for canary in sink.canaries:
                 self._offer(word, canary)
                 self._offer(word, word + canary)

@@ -44,7 +44,7 @@ class ServerWatch(Watch):
 
     def _offer(self, word: bytes, replacement: bytes) -> None:
         self._channel.compared(hash(word), word, replacement)
-        if not replacement.startswith(word) and replacement not in self._offered:
+        if not (word and replacement.startswith(word)) and replacement not in self._offered:
             self._offered.add(replacement)
             self._channel.add_words([replacement])
 

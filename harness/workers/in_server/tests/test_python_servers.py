@@ -166,6 +166,8 @@ def test_wire_finds_what_only_guidance_reaches_and_coverage_shows_the_lines(tmp_
     command = json.dumps(write_server(tmp_path, "asyncio"))
     entry = f'[tool.fuzzfarm.servers.vault]\ntarget = "wire"\ncommand = {command}\n'
     (tmp_path / "pyproject.toml").write_text(entry)
+    (tmp_path / ".fuzzfarm/wire/seeds/vault").mkdir(parents=True)
+    (tmp_path / ".fuzzfarm/wire/seeds/vault/hello.jsonl").write_text('{"send": "hello world\\n"}')
     farm = Farm(tmp_path / "home", tmp_path)
     done = farm.fuzz("run", "wire@vault", "--executions", "8000", "--jobs", "1")
     assert "unguided" not in done.stdout
