@@ -134,7 +134,7 @@ def _forms(pair: tuple[bytes, bytes]) -> tuple[tuple[bytes, bytes], ...]:
         if len(left) > 1:
             forms.append((left[::-1], right[::-1]))
         one, other = (int.from_bytes(side, "little") for side in pair)
-        if not _TEXT.fullmatch(left) and max(one, other) > _SMALL:
+        if not all(map(_TEXT.fullmatch, pair)) and max(one, other) > _SMALL:
             forms.append((b"%d" % one, b"%d" % other))
     forms += [form[::-1] for form in forms]
     # A server that reads past the end of a short word finds a terminator there.

@@ -33,7 +33,8 @@ def send_guarded(
     if exchange is None or not exchange.is_success:
         return exchange
     if step.user == steps.NOBODY and label in api.operations.protected:
-        raise _violation(label, "a protected operation succeeds without credentials")
+        fix = "if that is intended, correct its `security` in the document, or list it in `public`"
+        raise _violation(label, "a protected operation succeeds without credentials", fix)
     after = send(reading) if reading else None
     if before and _view(before[0]) and _view(before[0]) == _view(before[1]) != _view(after):
         raise _violation(label, "a user can change a private object of another user")
@@ -43,8 +44,8 @@ def send_guarded(
     return exchange
 
 
-def _violation(label: str, what: str) -> Violation:
-    return Violation(f"{label}: {what}", key=f"{label}: unauthorized: {what}")
+def _violation(label: str, what: str, detail: str = "") -> Violation:
+    return Violation(f"{label}: {what}", detail, key=f"{label}: unauthorized: {what}")
 
 
 def _owner(step: Step, earlier: Mapping[str, Exchange]) -> str | None:

@@ -146,7 +146,9 @@ class Examples:
 
         step = 1 if is_whole else 0.01
         low, high = bound("minimum", step, -math.inf), bound("maximum", -step, math.inf)
-        value = self._rng.choice((1, 1, 2, 3, 5, 10, 50) if is_whole else (1, 2.5, 9.99, 20, 100))
+        value: float = self._rng.choice(
+            (1, 1, 2, 3, 5, 10, 50) if is_whole else (1, 2.5, 9.99, 20, 100)
+        )
         value = min(max(value * schema.get("multipleOf", 1), low), high)
         return math.ceil(value) if is_whole else value
 
