@@ -62,7 +62,11 @@ def command(selections: tuple[str, ...], as_json: bool) -> None:
         "\n".join([heading, *(f"  {it['kind']:8}  {it['command']}" for it in records)])
         for heading, records in (
             ("your packages", [it for it in code if it["kind"] == "package"]),
-            ("your harnesses and functions", [it for it in code if it["kind"] != "package"]),
+            (
+                "your harnesses and functions",
+                [it for it in code if it["kind"] in ("harness", "function")],
+            ),
+            ("your applications", [it for it in code if it["kind"] == "application"]),
             ("your Hypothesis tests", tests),
             ("your servers", servers),
             ("your clusters", clusters),

@@ -21,6 +21,7 @@ from fuzzfarm.targets.discovery.patterns import names_in, parse
 from fuzzfarm.targets.discovery.project_functions import TABLE, as_settings, entries_in
 from fuzzfarm.targets.discovery.registry import FRONTENDS, discover
 from fuzzfarm.targets.discovery.selection import Selected, select
+from fuzzfarm.targets.discovery.server_subjects import APPLICATION
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.project import find_project
 from fuzzfarm.targets.support.settings_tables import as_strings
@@ -52,7 +53,7 @@ class Own:
     name: str
     """The function's name, or the harness's path relative to the working directory."""
     kind: str
-    """`package`, `function` or `harness`."""
+    """`package`, `function`, `application` or `harness`."""
     selections: tuple[str, ...]
     arguments: tuple[str, ...]
     """The arguments with which `fuzz run` runs it alone."""
@@ -134,6 +135,7 @@ def named(text: str) -> list[Own]:
         return [own for path in _at(pathlib.Path(text)) for own in _harnesses(path, None)]
     selections = recognized(text)
     kind = "function" if front_ends.of(selections[0]).generates_calls else "harness"
+    kind = "application" if parse(selections[0]).subject == APPLICATION else kind
     return [Own(text, kind, selections, (text,))]
 
 

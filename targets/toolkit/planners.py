@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import Any, NamedTuple, Protocol
 
 
@@ -26,8 +26,11 @@ class Outcome(NamedTuple):
     """Whether the input has passed and has reached new coverage."""
     failure: str | None
     """The fingerprint of its failure, or None."""
-    operands: Sequence[tuple[Any, Any]] = ()
-    """The values that the subject has compared, if `is_new`. A server reports all as bytes."""
+    operands: Callable[[], Sequence[tuple[Any, Any]]] = tuple
+    """A function that returns the values that the subject has compared, until the next execution.
+
+    A server reports all of them as bytes.
+    """
 
 
 class Planner(Protocol):

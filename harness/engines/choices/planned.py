@@ -50,13 +50,13 @@ class Planned:
         around.recorder.takes_smaller = may_replace
         is_new = self._explorer.replay(choices) is not None
         failure = around.recorder.latest if self._explorer.failed else None
-        operands: list[tuple[Any, Any]] = []
-        if is_new:
-            guide = around.context.server
-            operands = [*self._canaries, *around.feedback.operands]
-            operands += guide.comparisons() if guide else ()
-        self._planner.observe(Outcome(data, is_new, failure, operands))
+        self._planner.observe(Outcome(data, is_new, failure, self._operands))
         return is_new
+
+    def _operands(self) -> list[tuple[Any, Any]]:
+        guide = self._around.context.server
+        of_server = guide.comparisons() if guide else ()
+        return [*self._canaries, *self._around.feedback.operands, *of_server]
 
     def _try(self, data: bytes) -> str | None:
         """Run an input, and return the fingerprint of its failure without recording that."""

@@ -32,7 +32,8 @@ def start(log: pathlib.Path, files: Container[str]) -> None:
     def on_call(frame: FrameType, _event: str, _argument: object) -> _Tracer | None:
         code = frame.f_code
         if code.co_filename not in real_paths:
-            real_paths[code.co_filename] = os.path.realpath(code.co_filename)
+            name = code.co_filename
+            real_paths[name] = name if name.startswith("<") else os.path.realpath(name)
         file = real_paths[code.co_filename]
         outside = -code.co_firstlineno
         is_resumed = code.co_flags & _SUSPENDS and frame.f_lineno != code.co_firstlineno

@@ -57,7 +57,9 @@ class ServerWatch(Watch):
         self._late.clear()
         record, stack = {"withheld": str(outcome or "")}, ""
         if isinstance(outcome, Violation):
-            record = {"summary": outcome.summary, "detail": outcome.detail, "key": outcome.oracle}
+            location = outcome.oracle.removeprefix(outcome.summary)
+            detail = outcome.detail.replace("\n", f"{location}\n", 1)
+            record = {"summary": outcome.summary, "detail": detail, "key": outcome.oracle}
             stack = "".join(traceback.format_tb(outcome.__traceback__, -SHOWN_FRAMES))
         os.write(2, f"\n{DETECTED}{json.dumps(record)}\n{stack}".encode(errors="replace"))
         raise PermissionError("fuzzfarm stopped a call that the input controls")

@@ -372,12 +372,12 @@ ROWS = {
     ),
     "application": Row(
         {
-            "pyproject.toml": f'{PROJECT}\n[tool.fuzzfarm.servers.mine]\napp = "web:app"\n',
+            "pyproject.toml": f'{PROJECT}\n[tool.fuzzfarm.servers.web]\napp = "web:app"\n',
             "web.py": WEB_APPLICATION,
         },
         "web.py",
         "web:app",
-        "mine",
+        "web",
         "IndexError",
         executions=30,
         minimal_bytes=100,

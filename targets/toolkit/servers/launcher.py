@@ -217,6 +217,7 @@ class Launched(Server):
         slot = self._slot
         if slot is not None and slot.owner == os.getpid():
             slot.observed = None
+            starts.forget(self.settings.name)
             for tree in filter(None, (slot.tree, slot.backend)):
                 tree.kill()
 

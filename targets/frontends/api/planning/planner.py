@@ -22,7 +22,10 @@ GENERATED: Final = 0.25
 """The share of the other executions that end with a request from Schemathesis."""
 BUILT: Final = 0.15
 """The share of the other executions that are built anew, mostly for an operation that resists."""
+COMPARED: Final = 0.05
+"""The share of the executions without anything new whose comparisons are followed up."""
 MOST_WAITING: Final = 2000
+MOST_SLOTS: Final = 3000
 
 
 @dataclasses.dataclass(slots=True)
@@ -54,6 +57,7 @@ class Planner:
         self._answers: dict[Task, Run] = {}
         self._is_trial = False
         self._studied: set[str] = set()
+        self._sent: set[tuple[str, str]] = set()
         self._failures: collections.Counter[str] = collections.Counter()
 
     def propose(self) -> Proposal:
@@ -136,8 +140,16 @@ class Planner:
         self._study(run)
         if outcome.failure is not None:
             self._after_failure(run, outcome.failure)
-        elif outcome.is_new and run.history:
-            self._keep(run, outcome)
+            return
+        if outcome.is_new and run.history:
+            self._keep(run)
+        # An optional value is compared on the same branches as its default.
+        successes = (it.step for it in run.history if it.is_success)
+        sent = {(it.operation, slot) for it in successes for slot in slots.values_of(it)}
+        is_novel = not sent <= self._sent and len(self._sent) < MOST_SLOTS
+        if outcome.is_new or is_novel or self._rng.random() < COMPARED:
+            self._sent |= sent if is_novel else set()
+            self._waiting.appendleft(self._stages.match_operands(sequence, outcome.operands()))
 
     def _study(self, run: Run) -> None:
         """Begin the stages of each operation that has succeeded for the first time."""
@@ -154,10 +166,9 @@ class Planner:
                     stages.vary_values(_needed(start)),
                 )
 
-    def _keep(self, run: Run, outcome: Outcome) -> None:
+    def _keep(self, run: Run) -> None:
         sequence = run.steps[: len(run.history)]
         parts = (it for one in run.history[-3:] for _, it in slots.parts_of(one.json, most_items=1))
-        self._waiting.appendleft(self._stages.match_operands(sequence, outcome.operands))
         # Reads and rejected writes leave the state as it was.
         writes = [it.is_success and not it.step.is_read for it in run.history]
         sources = {steps.source_of(link)[0] for it in sequence for link in it.links.values()}

@@ -203,6 +203,7 @@ def test_a_run_finds_each_bug_and_each_replays_and_exports(tmp_path, start):
     )
     farm = Farm(tmp_path / "home", tmp_path)
     done = farm.fuzz("run", "api@shop", "--executions", "1500", "--jobs", "1")
+    assert "unguided" not in done.stdout
     titles = " ".join(it["title"] for it in farm.crashes.values())
     for word in ("ValueError", "KeyError", "ArithmeticError", "credentials", "can read"):
         assert word in titles

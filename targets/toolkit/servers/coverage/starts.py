@@ -19,6 +19,11 @@ def announce(name: str, coverage: Coverage | None) -> None:
         _listeners[name](_started[name])
 
 
+def forget(name: str) -> None:
+    """Record that the server with this name has stopped. Its next start may have a probe."""
+    _started.pop(name, None)
+
+
 def listen(name: str, listener: Listener) -> None:
     """Call `listener` after each start of a server, and at once if it has started already.
 
