@@ -60,8 +60,11 @@ def main(arguments: list[str]) -> int:
     """Trace the job, and answer how many inputs ran, or why none did."""
     import coverage
 
+    concurrency = None
     if importlib.util.find_spec("coverage.tracer"):
         os.environ["COVERAGE_CORE"] = "ctrace"  # the default core of Python 3.14 has no contexts
+        # Asynchronous SQLAlchemy switches between greenlets, which would mix up the lines.
+        concurrency = ["thread", "greenlet"] if importlib.util.find_spec("greenlet") else None
     limits.die_with_parent()
     limits.no_core_file()
     spec = read(pathlib.Path(arguments[0]))
@@ -71,6 +74,7 @@ def main(arguments: list[str]) -> int:
     tracer = coverage.Coverage(
         data_file=None if is_suite else arguments[1],
         branch=True,
+        concurrency=concurrency,
         source_pkgs=list(subject.instrument or subject.measured),
         config_file=False,
         messages=False,
