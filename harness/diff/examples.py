@@ -59,7 +59,9 @@ def pytest_file(found: Sequence[DifferenceFound]) -> str:
             end = example["test_after" if is_wanted else "test_before"] or example["code"][-1:]
             body = [it for it in example["code"][:-1] if not it.startswith(_IMPORTS)] + [*end]
             imports |= {it for it in example["code"] if it.startswith(_IMPORTS)}
-            imports |= {f"import {it}" for it in ("pytest", "time") if f" {it}." in " ".join(end)}
+            imports |= {
+                f"import {top}" for top in ("pytest", "time") if f" {top}." in " ".join(end)
+            }
             name = f"test_{group.difference.replace('-', '_')}_{number}"
             tests.append("\n    ".join((f"def {name}():", *body)))
     ordered = sorted(imports, key=lambda it: (it.startswith("from"), it))

@@ -31,6 +31,7 @@ from fuzzfarm.targets.frontends.pyfunction import package_names
 from fuzzfarm.targets.frontends.pyfunction.seeds.files import is_test
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
+from fuzzfarm.targets.toolkit import front_ends
 
 
 @dataclasses.dataclass(frozen=True)
@@ -83,7 +84,7 @@ class Diff:
         found = []
         for text in (it for one in self.request.selections for it in self.base.like(one)):
             texts = package_names.recognize(text, {}) or selected((text,), ())
-            if not all(it.startswith("pyfunction:") for it in texts):
+            if not all(front_ends.of(it).generates_calls for it in texts):
                 raise FarmError(
                     f"{text}: fuzz diff compares packages, modules, classes and functions: name "
                     "one of those, or use fuzz gate"

@@ -43,6 +43,8 @@ def to_json(job: Job) -> str:
         "uninstrumented": job.uninstrumented,
         "users_package": job.users_package,
         "recording": job.recording,
+        "focus": job.focus,
+        "comparison": job.comparison,
     }
     return json.dumps(record, default=str)
 
@@ -73,6 +75,8 @@ def from_json(text: str) -> Job:
             uninstrumented=tuple(record["uninstrumented"]),
             users_package=record.get("users_package", ""),
             recording=record.get("recording", ""),
+            focus=record.get("focus", ""),
+            comparison=record.get("comparison", ""),
         )
     except (ValueError, KeyError, TypeError, AttributeError) as error:
         cause = f"{type(error).__name__}: {one_line(error)}"

@@ -150,7 +150,8 @@ class Search:
         self._budget_s = min(BATCH_S, self.execution_s + (began_s - self._searched_s) / 40)
         turn.strategy.step(self._budget_s)
         clock.add(EXECUTION_S)  # a batch without executions must not be free
-        cost_s, executions = clock.searching_s() - began_s, self.subject.executions() - before
+        cost_s = max(clock.searching_s() - began_s, 0.0)
+        executions = self.subject.executions() - before
         if executions >= FEWEST:
             self.execution_s += (min(cost_s / executions, BATCH_S) - self.execution_s) / 8
         turn.account.executions += executions
@@ -227,7 +228,8 @@ class Search:
                 content, left = start, depth
         clock.add(count * (entry.work_s + len(data) * BYTE_S))
         ended_s = clock.searching_s()
-        cost_s = (ended_s - began_s) / count
+        # The clock subtracts measurements, so rounding can make a short visit negative.
+        cost_s = max(ended_s - began_s, 0.0) / count
         entry.cost_s = cost_s if entry.children < 8 else 0.7 * entry.cost_s + 0.3 * cost_s
         entry.children += count
         self.latest = data

@@ -32,7 +32,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 OWN_CODE = ("pytest", "pyharness", "pyfunction", "gofuzz", "libfuzzer")
 """The targets that run the user's own code. Each has a page of the manual instead."""
 BUILT_IN = [found for found in discover().found.values() if found.built_in]
-NOT_SETTINGS = {"name", "project"}
+NOT_SETTINGS = {"name", "port", "project"}
 """Fields of settings that are not keys in `pyproject.toml`."""
 LEADING = re.compile(r"^(?:\$ |sudo |uv run (?:--all-extras )?|run: )+")
 WORKFLOW_COMMAND = re.compile(r"^\s*(?:- )?(?:run: )?(uv run .+)$", re.MULTILINE)

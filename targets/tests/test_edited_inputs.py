@@ -81,8 +81,8 @@ def test_an_ambiguous_file_keeps_its_meaning_and_gets_a_warning():
     assert "sent as one message" in seed_files.review(b'{"sned": "a"}', is_seed=True)
     header = '\n{"operation": "GET /", "headers": {"A": "\u65e5"}}'.encode()
     assert steps.review(header).startswith("line 2: the header A is not sent")
-    five = b'{"operation": "GET /"}\n' * 4 + b"\xff"
-    assert (len(steps.read(five)), steps.review(five)[:6]) == (4, "line 5")
+    long = b'{"operation": "GET /"}\n' * 32 + b"\xff"
+    assert (len(steps.read(long)), steps.review(long)[:7]) == (32, "line 33")
 
 
 @pytest.mark.parametrize("last", ['{"operation": 1}', '{"method": "GET"}', "GET /"])

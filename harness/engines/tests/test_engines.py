@@ -179,6 +179,7 @@ def test_only_engines_and_front_ends_test_names():
         # These two parse the short form `cluster@NAME` of a selection.
         "reports/action/native.py": 1,
         "targets/discovery/selection.py": 1,
+        "targets/discovery/attached_servers.py": 1,  # an entry with `app` implies its target
         # These two look a name up in the tables of targets.
         "targets/discovery/registry.py": 1,
         "targets/toolkit/front_ends.py": 1,

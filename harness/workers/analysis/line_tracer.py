@@ -15,6 +15,7 @@ import os
 import pathlib
 import signal
 import sys
+import threading
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Final
 
@@ -106,6 +107,8 @@ def main(arguments: list[str]) -> int:
         if not arguments[3:]:
             _finish(tracer, loaded, arguments[1])
     answers.write(pathlib.Path(spec.folder), result)
+    if any(not it.daemon for it in threading.enumerate() if it is not threading.main_thread()):
+        os._exit(0)  # Python would wait for ever for a thread such as that of a database pool
     return 0
 
 

@@ -14,6 +14,7 @@ from fuzzfarm.targets.toolkit import injection
 from fuzzfarm.targets.toolkit.kinds import Described, Inputs, Subject
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
 
+_OF_APPS = ("apps", "lib", "src")
 _NO_CODE = frozenset({"test", "tests", "docs", "venv", "env", "setup", "conftest", "fuzzfarm"})
 
 
@@ -61,15 +62,18 @@ def _neighbours(module: locating.Module) -> list[str]:
     """Return the other modules in the application's folder, as Django's apps usually are."""
     if not module.folder:
         return []
-    paths = (it for it in pathlib.Path(module.folder).iterdir() if it.stem.isidentifier())
-    code = (it for it in paths if it.suffix == ".py" or any(it.glob("*.py")) or _has_apps(it))
-    found = {it.stem for it in code if not it.stem.startswith("test_")} - _NO_CODE
+    found = set[str]()
+    for path in pathlib.Path(module.folder).iterdir():
+        if not path.stem.isidentifier() or path.stem in _NO_CODE or path.stem.startswith("test_"):
+            continue
+        inner = [it.parent.name for it in path.glob("*/*.py") if it.parent.name.isidentifier()]
+        if path.suffix == ".py" or any(path.glob("*.py")) or any(path.glob("*/__init__.py")):
+            found.add(path.stem)
+        # The settings may put such a folder on the search path.
+        found.update(inner if path.name in _OF_APPS else ())
     # A folder that an installed package hides is never imported.
-    return sorted(it for it in found if getattr(locating.find(it, [module.folder]), "folder", ""))
-
-
-def _has_apps(folder: pathlib.Path) -> bool:
-    return any(folder.glob("*/__init__.py"))
+    modules = {it: locating.find(it, [module.folder]) for it in found - _NO_CODE}
+    return sorted(name for name, it in modules.items() if it is None or it.folder)
 
 
 def _checked_inputs(entry: ServerSettings, name: str) -> Inputs:

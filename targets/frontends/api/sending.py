@@ -194,7 +194,8 @@ def _send(api: Api, label: str, request: Request) -> Reply:
         raise
     except Exception as error:  # an application in this process may raise anything
         if api.settings.app:
-            raise _named(error, label, api.settings.app)  # noqa: B904 - the application's own chain must stay
+            named = _named(error, label, api.settings.app)
+            raise named  # noqa: B904 - the application's own chain must stay
         if not isinstance(error, OSError | http.client.HTTPException):
             raise
         raise Violation(

@@ -17,8 +17,8 @@ MOST_TRIALS: Final = 40
 def shrink(failing: Run, *, most_trials: int = MOST_TRIALS) -> Task:
     """Remove requests and values, and end with the smallest sequence that fails in the same way."""
     best = failing.steps[: len(failing.history) + 1]
-    # The server keeps what the writes have stored, so a read without links now fails without them.
-    keeps_writes = best[-1].is_read and not best[-1].links and not best[-1].query
+    # The server keeps what the writes have stored, so a read without values now fails without them.
+    keeps_writes = best[-1].is_read and not best[-1].path and not best[-1].query
     tried: set[bytes] = set()
     while most_trials:
         untried = (it for it in _smaller(best, keeps_writes) if steps.write(it) not in tried)
