@@ -92,9 +92,10 @@ class Watch:
             self._outcome = None
             try:
                 result = run(data, subject)
-            except BaseException:  # the code may turn a stopped call into any error
+            except BaseException as error:  # the code may turn a stopped call into any error
                 if not self._has_stopped():
                     raise
+                self._keep_notes(error)
                 result = None
             return result if self._outcome is None else self._conclude()
 
@@ -105,9 +106,10 @@ class Watch:
         self._input, self._outcome = lambda: tuple(values()), None
         try:
             test()
-        except BaseException:  # the code may turn a stopped call into any error
+        except BaseException as error:  # the code may turn a stopped call into any error
             if not self._has_stopped():
                 raise
+            self._keep_notes(error)
         if self._has_stopped():
             self._conclude()
 
@@ -117,6 +119,12 @@ class Watch:
 
     def _has_stopped(self) -> bool:
         return self._outcome is not None
+
+    def _keep_notes(self, error: BaseException) -> None:
+        """Move to the finding what a check has noted on its way out, such as its requests."""
+        if isinstance(self._outcome, Violation) and isinstance(error, Stopped | SystemExit):
+            for note in getattr(error, "__notes__", ()):
+                self._outcome.add_note(note)
 
     def _conclude(self) -> None:
         outcome, self._outcome = self._outcome, None

@@ -24,6 +24,7 @@ from fuzzfarm.triage.export.function_calls import Call, call_of
 from fuzzfarm.triage.text import direct_command
 
 _DETECTING = "fuzzfarm.harness.injection.standalone:detecting"
+_IN_SERVER = "fuzzfarm.harness.workers.server_probes:detecting"
 _HARNESS = "fuzzfarm.targets.frontends.pyharness.standalone"
 
 
@@ -79,7 +80,8 @@ class Case:
         """The functions that the test calls."""
         usual = () if self.call else (self.check.check, self.subject.adapter)
         late = [servers.SETTLE] * self.starts_server
-        return (*usual, *[_DETECTING] * bool(self.detector), *late)
+        detecting = _IN_SERVER if self.server and self.server.command else _DETECTING
+        return (*usual, *[detecting] * bool(self.detector), *late)
 
     @property
     def is_row(self) -> bool:
@@ -131,11 +133,6 @@ def case_of(crash: Crash, registry: Registry, home: Home | None) -> Case:
             f"replay {crash.id}', or store it as a regression input with 'triage keep {crash.id}'"
         )
     server = server_subjects.entry_named(pattern.argument) if is_server else None
-    if server and injection.detector_of(crash.example.failure.about):
-        raise FarmError(
-            f"{crash.id} shows only under the detectors that a run puts into the server, so it "
-            f"cannot be exported as a test: store it with 'triage keep {crash.id}'"
-        )
     if found.built_in and pattern.subject == server_subjects.APPLICATION and subject.describe:
         server = application_entry(pattern.argument)
     return Case(crash, pattern, found, cast("Fuzz | Wire", check), subject, server=server)

@@ -61,7 +61,7 @@ def check(data: bytes, api: Api) -> None:
             raise violations[history.pop().step.report % len(violations)]
     except (FarmError, Undecided):
         raise
-    except Exception as error:
+    except BaseException as error:  # a hang and a call that a detector has stopped are such
         api.untested = ""
         # Only a replay knows that the inputs before this one are needed for the failure.
         shown = len(api.transcript) if notes.is_recording() else api.requests

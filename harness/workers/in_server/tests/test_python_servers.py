@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import json
 import socket
+import subprocess
 import sys
 import types
 
@@ -174,6 +175,12 @@ def test_wire_finds_what_only_guidance_reaches_and_coverage_shows_the_lines(tmp_
     for title in ("LookupError", "command injection", "TypeError"):
         assert title in done.stdout
     assert {farm.fuzz("replay", it).code for it in named(done)} == {1}
+    (injection,) = [key for key, it in farm.crashes.items() if "injection" in it["title"]]
+    exported = farm.triage("export", injection, "--format", "pytest").stdout
+    (tmp_path / "test_crash.py").write_text(exported)
+    test = [sys.executable, "-m", "pytest", "-q", "test_crash.py"]
+    result = subprocess.run(test, cwd=tmp_path, capture_output=True, text=True, check=False)
+    assert (result.returncode, "not executed: os.system" in result.stdout) == (1, True)
     files = json.loads(farm.fuzz("coverage", "wire@vault", "--json").stdout)["files"]
     (logic,) = [it for it in files if it["name"].endswith("logic.py")]
     assert logic["lines"] == logic["all_lines"]
