@@ -92,7 +92,8 @@ class Stages:
         examples = self._builder.examples[step.operation]
         whole = examples.make(1.0)
         given = {**(slots.values_of(whole) if whole else {}), **slots.values_of(step)}
-        changes: list[tuple[str, Any]] = []
+        bodies: tuple[Any, ...] = ([], None, "a") if "body." in given else ()
+        changes: list[tuple[str, Any]] = [("body.", it) for it in bodies]
         for slot in [it for it in given if it != "body."][: 2 * MOST_SLOTS]:
             options, value = examples.options.get(slot, []), given[slot]
             cases = values.edge_cases(value)
