@@ -94,19 +94,20 @@ class Pool:
             self._picks = 20 + len(self.entries) // 3
             self._weigh()
         limits = self._limits
-        entry = self.entries[bisect.bisect_left(limits, self._random() * limits[-1])]
+        point = self._random() * limits[-1]
+        entry = self.entries[bisect.bisect_left(limits, point, hi=len(self.entries) - 1)]
         entry.picks += 1
         return entry
 
     def _weigh(self) -> None:
-        costs = sorted(entry.cost_s for entry in self.entries if entry.cost_s)
+        costs = sorted(entry.cost_s for entry in self.entries if entry.cost_s > 0)
         usual_s = costs[len(costs) // 2] if costs else 1.0
         rarest, rare = self._shared[0] & ~self._shared[1], self._shared[0] & ~self._shared[-1]
 
         def weight(entry: Entry) -> float:
             branches = entry.branches or entry.first
             rarity = 3 * (branches & rarest).bit_count() + (branches & rare).bit_count()
-            speed = usual_s / (entry.cost_s or usual_s)
+            speed = usual_s / entry.cost_s if entry.cost_s > 0 else 1.0
             # A pick of a fast entry runs more mutations, and one of a slow entry takes longer.
             fast: float = min(speed, 4.0) ** _SPEED if speed > 0.25 else 4 * speed * 0.25**_SPEED
             fresh = 1 + 4 * _FRESH / (_FRESH + entry.picks)
