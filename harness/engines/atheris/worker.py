@@ -193,7 +193,11 @@ class AtherisWorker:
             is_due = backlog is not None and backlog.is_due()
         if is_due and self._intake is not None:
             self._send_coverage(SEARCH)
-            self._intake.take(self._intake.backlog.portion())
+            portion = self._intake.backlog.portion()
+            if clock.is_counted and not self._intake.backlog.has_waiting:
+                with self._by_the_clock():  # the look for new inputs may use the subject's modules
+                    portion = iter([*portion])
+            self._intake.take(portion)
             self._send_coverage(IMPORTED)
 
     def _by_the_clock(self) -> contextlib.AbstractContextManager[None]:
