@@ -23,7 +23,7 @@ class Statement:
     scope: str
     """The qualified name of the innermost function or class, including that of a header."""
     block: str
-    """The depth and the kind of the enclosing block, which tell moved statements apart."""
+    """The depth and the kind of the enclosing block, which distinguish moved statements."""
     line: int
     runs: bool
     """Whether it executes in a call, and not while its module is imported."""

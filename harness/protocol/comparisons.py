@@ -31,7 +31,7 @@ class Side(NamedTuple):
     last: Sequence[str] = ()
     """The folders that come before and after all others in `sys.path`."""
     start: str = ""
-    """Its working directory, if that is not the command's."""
+    """The working directory, if it differs from that of the command."""
     replaces: Sequence[str] = ()
     """For the base, the folders from which the new version is imported."""
 

@@ -58,7 +58,7 @@ from fuzzfarm.targets.toolkit import deviations, remarks
 REPORT_S: Final = 0.5
 """The wall-clock seconds between two progress messages."""
 PATIENT_REPORT_S: Final = 2.0
-"""The same for a run that must repeat."""
+"""The seconds between two progress messages in a run that must repeat."""
 COVERAGE_S: Final = 0.1
 """The least effort between two messages about coverage, each of which wakes the supervisor."""
 LOOK_S: Final = 0.08

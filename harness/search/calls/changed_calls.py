@@ -82,7 +82,7 @@ class ChangedCalls:
         if is_direct and (entry.first or entry.nearness >= FIRST or not entry.unique):
             self._unswept.append((entry, itertools.chain(_lazy(program), self._variants(entry))))
         elif steps and not is_direct:
-            # Mutations of the later steps would tell little about the changed code.
+            # Mutations of the later steps would reveal little about the changed code.
             name = program.steps[last := max(steps)].key
             self._cut[name] += 1
             if self._cut[name] <= MOST_CUT or entry.nearness >= FIRST:

@@ -39,7 +39,7 @@ class Application(Server):
 
     @property
     def address(self) -> tuple[str, int]:
-        """The host and port that the application is told, on which nothing listens."""
+        """The host and port that the application receives, on which nothing listens."""
         return gateways.ADDRESS
 
     def examine(self, *, suspect: bool = False) -> None:

@@ -120,7 +120,7 @@ def _of_program(data: bytes, subject: Prepared, failed: Failed) -> Script:
 def _accepted(
     writer: Writer, rules: list[Rejections], failed: Failed, *, is_wide: bool
 ) -> tuple[str, str]:
-    """Return the classes that count as rejections, and an `if` that tells the bug from them."""
+    """Return the classes that count as rejections, and an `if` that singles out the bug."""
     classes = [*dict.fromkeys(kind for it in rules for kind in it.usual_classes(is_wide=is_wide))]
     classes = [
         it for it in classes if not any(it is not base and issubclass(it, base) for base in classes)

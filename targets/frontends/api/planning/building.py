@@ -32,7 +32,7 @@ _SMALL: Final = re.compile(r"[1-9]\d{0,4}")
 
 
 class Builder:
-    """What a search knows about an API's operations, and the sequences that follow from that."""
+    """The facts about an API's operations, and the sequences that are built from them."""
 
     def __init__(self, api: Api, rng: random.Random) -> None:
         self.labels = [*api.operations.by_label]

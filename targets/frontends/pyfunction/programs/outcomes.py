@@ -1,4 +1,4 @@
-"""What a caller sees of a program's last step, and the ways in which two versions differ in it."""
+"""The visible outcome of a program's last step, and the ways in which two versions differ."""
 
 from __future__ import annotations
 

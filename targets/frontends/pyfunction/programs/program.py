@@ -84,7 +84,7 @@ class Law(NamedTuple):
     """Whether that object is the last result, instead of the receiver of the last call."""
     evidence: str = ""
     cause: str = ""
-    """What sets this violation apart from an earlier one of the same property, if there is one."""
+    """The difference from an earlier violation of the same property, if there is one."""
 
 
 class Program(NamedTuple):
