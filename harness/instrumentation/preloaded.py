@@ -23,6 +23,7 @@ from fuzzfarm.harness.instrumentation import (
 from fuzzfarm.harness.instrumentation.import_hook import Finder, ProjectFinder
 from fuzzfarm.harness.instrumentation.patch_cache import Hooks
 from fuzzfarm.harness.instrumentation.variants import Source, sources
+from fuzzfarm.targets.support.effort import clock
 
 CHANGED: Final = (
     "a plugin or an import hook loaded such code before the farm did, and changed it; "
@@ -117,13 +118,15 @@ def _instrument(source: Source, hooks: Hooks, functions: list[Any]) -> list[str]
             if own.co_filename == path and (own.co_qualname, own.co_firstlineno) in locations:
                 changed.append(f"{name}.{own.co_qualname}")
             continue
+        # Swapping code slows a function down, and only a run that must repeat needs it for all.
+        is_swapped = clock.is_counted or not source.is_on_demand
+        if name.partition(".")[0] in sys.stdlib_module_names and is_swapped:
+            _shared.append((function, own))
         # A frozen module has no file name, and a replay must show the same frames.
         is_frozen = own.co_filename != path
         function.__code__ = patch_cache.renamed(code, own.co_filename) if is_frozen else code
         if is_frozen and not sys_monitoring.has_atheris():
             sys_monitoring.watch(function.__code__)
-        if name.partition(".")[0] in sys.stdlib_module_names and not source.is_on_demand:
-            _shared.append((function, own))
     return sorted(set(changed))
 
 

@@ -57,8 +57,6 @@ from fuzzfarm.targets.toolkit import deviations, remarks
 
 REPORT_S: Final = 0.5
 """The wall-clock seconds between two progress messages."""
-PATIENT_REPORT_S: Final = 2.0
-"""The seconds between two progress messages in a run that must repeat."""
 COVERAGE_S: Final = 0.1
 """The least effort between two messages about coverage, each of which wakes the supervisor."""
 LOOK_S: Final = 0.08
@@ -143,7 +141,6 @@ class AtherisWorker:
     def _start(self) -> None:
         """Switch on the limits and the monitors, and report that executions begin."""
         self._counters.begin()
-        self._reported_s = time.monotonic() if clock.is_counted else 0.0
         self._watch.start()
         self._channel.send_ready()
         limits.limit_memory(self._loaded.check.memory_mib)
@@ -221,16 +218,10 @@ class AtherisWorker:
         return min(doubled, self._limit + 1) if self._limit >= 0 else doubled
 
     def _on_tick(self) -> None:
-        self._has_ticked |= not clock.is_counted
-        # Each report could disturb a subject that uses the same modules.
-        self._report_after(PATIENT_REPORT_S if clock.is_counted else REPORT_S)
-
-    def _report_after(self, interval_s: float) -> None:
-        now_s = time.monotonic()
-        if now_s - self._reported_s >= interval_s and not self._channel.busy:
-            self._reported_s, self._has_ticked = now_s, True
-            with self._by_the_clock():
-                self.report()
+        self._has_ticked, now_s = True, time.monotonic()
+        if now_s - self._reported_s >= REPORT_S and not self._channel.busy:
+            self._reported_s = now_s
+            self.report()
 
     def _leave(self, _number: int, _frame: object) -> None:
         """Send the statistics and the pending verdicts, and exit immediately."""

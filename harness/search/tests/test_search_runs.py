@@ -104,7 +104,8 @@ import json
 
 def load(text: str):
     try:
-        return json.JSONDecoder().decode(text) if text[:1] != "#" else int(text[1:] or 0)
+        value = json.JSONDecoder().decode(text) if text[:1] != "#" else int(text[1:] or 0)
+        return json.dumps(value, sort_keys=True)  # the farm's own messages use this module too
     except (ValueError, RecursionError):
         return None
 """

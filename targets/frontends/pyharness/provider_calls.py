@@ -87,7 +87,8 @@ class Watcher:
             self._main = provider
         if provider is self._main and self._calls is not None and len(self._calls) < MOST_CALLS:
             ordinal = min(sum(it.site == (call.site, n) for it in self._calls for n in (0, 1)), 2)
-            self._calls.append(call._replace(site=(call.site, ordinal)))
+            # `_replace` would make `collections` look like a module that the input executes.
+            self._calls.append(Call(*call[:-1], (call.site, ordinal)))
 
     def _wrapped(self, name: str, method: Callable[..., object]) -> Callable[..., object]:
         is_sized = any(part in name for part in _SIZED)
