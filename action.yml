@@ -44,7 +44,7 @@ inputs:
     description: Create at most this many issues in one run, for the most severe groups of crashes. Later runs file the rest.
     default: "10"
   public-key:
-    description: In a public repository, encrypt private crashes to this age public key, so that you can download them. See docs/private-crashes.md.
+    description: In a public repository, encrypt private crashes to this age public key, so that you can download them. See docs/guides/keep-crashes-private.md.
     default: ""
 
 outputs:
@@ -55,7 +55,7 @@ outputs:
     description: "The state of the saved corpus: `restored`, `new` (no earlier corpus exists), `lost` (it could not be restored), `shrunk` (inputs are missing), or `none` (disabled)."
     value: ${{ steps.farm.outputs.corpus }}
   code:
-    description: The exit code of fuzzfarm. docs/cli.md lists the codes.
+    description: The exit code of fuzzfarm. docs/reference/cli.md lists the codes.
     value: ${{ steps.farm.outputs.code || steps.lookup.outputs.code }}
   home:
     description: The state directory, for running `triage` in later steps.

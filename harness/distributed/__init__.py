@@ -1,1 +1,1 @@
-"""Runs one run on many machines, with dask.distributed. See docs/distributed.md."""
+"""Runs one run on many machines, with dask.distributed. See docs/guides/use-many-machines.md."""

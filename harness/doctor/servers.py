@@ -68,7 +68,7 @@ def of_partitions() -> Finding:
 
     if obstacle := lans.obstacle():
         detail = f"not available, because {obstacle}; clusters get process faults only"
-        return Finding("partitions", "ok", detail, "see docs/clusters/network.md")
+        return Finding("partitions", "ok", detail, "see docs/reference/clusters.md")
     return Finding("partitions", "ok", "available; each node of a cluster gets a network namespace")
 
 

@@ -1,4 +1,4 @@
-"""The interface between the farm and a fuzzing engine; see docs/engines.md.
+"""The interface between the farm and a fuzzing engine; see .github/ENGINES.md.
 
 An engine is one `Engine` record. Runs, replay, the minimizer and corpus pruning ask this record,
 and never test which kind of check they have.

@@ -49,8 +49,8 @@ class Quoted:
 def documents(root: pathlib.Path) -> list[pathlib.Path]:
     """Return every README and the pages of `.github` and `docs`, but none that a tool left."""
     paths = [*root.glob("README.md"), *root.glob("[a-z]*/**/README.md")]
-    paths += [*root.glob(".github/*.md"), *root.glob("docs/**/*.md")]
-    return sorted(path for path in paths if "build" not in path.parts)
+    paths += [*root.glob(".github/*.md"), *root.glob("docs/**/*.md"), *root.glob("targets/*/*.md")]
+    return sorted({path for path in paths if "build" not in path.parts})
 
 
 def quoted(markdown: str) -> Iterator[Quoted]:
@@ -180,20 +180,20 @@ def test_every_command_and_option_has_help(program: str) -> None:
     ],
 )
 def test_every_setting_is_documented(page, keys) -> None:
-    text = (ROOT / "docs" / f"{page}.md").read_text(encoding="utf-8")
+    text = (ROOT / "docs/reference" / f"{page}.md").read_text(encoding="utf-8")
     names = {getattr(key, "name", key) for key in keys} - NOT_SETTINGS
     assert names - set(re.findall(r"`(\w+)`", text)) == set()
 
 
 def test_every_input_and_output_of_the_action_is_documented() -> None:
     action = yaml.safe_load((ROOT / "action.yml").read_text(encoding="utf-8"))
-    text = (ROOT / "docs" / "ci.md").read_text(encoding="utf-8")
+    text = (ROOT / "docs/reference/action.md").read_text(encoding="utf-8")
     assert [it for it in (*action["inputs"], *action["outputs"]) if f"| `{it}` |" not in text] == []
 
 
 @pytest.mark.parametrize("name", [it.name for it in BUILT_IN if it.name not in OWN_CODE])
 def test_every_target_has_a_page_with_the_same_layout(name: str) -> None:
-    text = (ROOT / "docs" / "targets" / f"{name}.md").read_text(encoding="utf-8")
+    text = (ROOT / "docs/reference/targets" / f"{name}.md").read_text(encoding="utf-8")
     introduction, *sections = text.split("\n## ")
     assert introduction.startswith(f"# {name}: ")
     assert any(command.whole for command in quoted(introduction))
@@ -214,7 +214,7 @@ def test_every_page_is_linked_from_another() -> None:
 
 def test_every_field_of_an_event_and_a_crash_is_documented() -> None:
     """Programs read these fields, and can rely only on documented ones."""
-    text = (ROOT / "docs" / "json.md").read_text(encoding="utf-8")
+    text = (ROOT / "docs/reference/json.md").read_text(encoding="utf-8")
     for name, kind in events.KINDS.items():
         (row,) = [line for line in text.splitlines() if line.startswith(f"| `{name}` |")]
         assert {*kind._fields} <= set(re.findall(r"`(\w+)`", row)), name
@@ -245,7 +245,7 @@ def test_every_package_has_a_readme() -> None:
 
 def test_exit_codes_are_those_of_the_code() -> None:
     """The table of exit codes matches what the programs return."""
-    text = (ROOT / "docs" / "cli.md").read_text(encoding="utf-8")
+    text = (ROOT / "docs/reference/cli.md").read_text(encoding="utf-8")
     table = dict(re.findall(r"^\| (\d+) \| (.+?) \|$", text, re.MULTILINE))
     codes = {0, 1, FarmError.exit_code, MissingError.exit_code}
     codes |= {

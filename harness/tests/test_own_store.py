@@ -12,7 +12,7 @@ import pytest
 from fuzzfarm.harness.tests.farm import Farm, write_project
 
 pytest.importorskip("detangle")
-MANUAL = pathlib.Path(__file__).parents[2] / "docs" / "targets" / "kv-own-store.md"
+MANUAL = pathlib.Path(__file__).parents[2] / "docs/guides/test-a-python-store.md"
 STORE = '''"""A store in memory, shared by all clients."""
 
 import threading

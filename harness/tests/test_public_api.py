@@ -16,7 +16,7 @@ import fuzzfarm
 from fuzzfarm.harness.gate.import_graph import Project
 from fuzzfarm.harness.tests.test_tidy import ROOT, own_files
 
-PAGE = (ROOT / "docs" / "api.md").read_text(encoding="utf-8")
+PAGE = (ROOT / "docs/reference/api.md").read_text(encoding="utf-8")
 MODULES = {
     module: re.findall(r"\w+", names)
     for module, names in re.findall(r"^\| `(fuzzfarm\.[\w.]+)` \| (.+?) \|", PAGE, re.MULTILINE)
@@ -47,7 +47,9 @@ def test_documents_and_templates_import_only_public_names() -> None:
         for name in imported(file.text)
     }
     assert ("harness/templates/parse.py.txt", "fuzzfarm.Violation") in used
-    old_forms = {("docs/upgrading.md", f"{top}targets.kinds.Target") for top in ("", "fuzzfarm.")}
+    old_forms = {
+        ("docs/reference/upgrading.md", f"{top}targets.kinds.Target") for top in ("", "fuzzfarm.")
+    }
     assert {(path, name) for path, name in used if name not in PUBLIC} == old_forms
 
 

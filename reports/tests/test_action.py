@@ -13,7 +13,9 @@ from fuzzfarm.reports.tests.player import ROOT, Github
 from fuzzfarm.triage.tests.github_server import TOKEN, serving
 
 WORKFLOW = re.search(
-    r"```yaml\n(.*?)```", (ROOT / "docs/ci.md").read_text(encoding="utf-8"), re.DOTALL
+    r"```yaml\n(.*?)```",
+    (ROOT / "docs/guides/fuzz-every-night.md").read_text(encoding="utf-8"),
+    re.DOTALL,
 )[1]
 PROJECT = """[project]
 name = "prices"

@@ -43,7 +43,11 @@ def test_workflows_fit_the_schemas() -> None:
 
 def test_workflows_are_safe(tmp_path: pathlib.Path) -> None:
     """This includes the workflow in the manual."""
-    shown = re.search(r"```yaml\n(.*?)```", (ROOT / "docs/ci.md").read_text("utf-8"), re.DOTALL)[1]
+    shown = re.search(
+        r"```yaml\n(.*?)```",
+        (ROOT / "docs/guides/fuzz-every-night.md").read_text("utf-8"),
+        re.DOTALL,
+    )[1]
     readme = tmp_path / ".github" / "workflows" / "readme.yml"
     readme.parent.mkdir(parents=True)
     readme.write_text(shown.replace("@COMMIT", f"@{'0' * 40}"), encoding="utf-8")

@@ -28,7 +28,7 @@ REJECTS: Final = (
 )
 NO_CANARIES: Final = (
     "requests that could not show a leak of files next to the root unless you planted canaries "
-    "(see docs/targets/path.md)"
+    "(see docs/reference/targets/path.md)"
 )
 UNAVAILABLE: Final = (502, 503, 504)
 STREAK: Final = 20

@@ -1,4 +1,4 @@
-"""The interface between the farm and a front end; see docs/engines.md.
+"""The interface between the farm and a front end; see .github/ENGINES.md.
 
 A front end is a built-in target that runs code which the user names, such as a harness or a Go
 package. Other code asks its `FrontEnd`, and never tests the name of a target.

@@ -14,7 +14,7 @@ import psutil
 from fuzzfarm.harness.tests import machines
 from fuzzfarm.harness.tests.farm import LIMIT_S, ROOT, Farm, finish, pause
 
-DEPLOYMENT = ROOT / "docs" / "distributed" / "deployment.md"
+DEPLOYMENT = ROOT / "docs/reference/distributed.md"
 DASK = (sys.executable, "-m", "dask")
 PRIVATE = ("--protocol", "tls", "--no-dashboard", "--dashboard-address", "127.0.0.1:0")
 

@@ -42,7 +42,9 @@ def entry_named(name: str) -> ClusterSettings:
 
     file, tables = cluster_tables.tables()
     if name not in tables:
-        add = f"describe it in [{TABLE}.{name}] in pyproject.toml (see docs/clusters.md)"
+        add = (
+            f"describe it in [{TABLE}.{name}] in pyproject.toml (see docs/guides/test-a-cluster.md)"
+        )
         fix = f"choose from {', '.join(tables)}" if tables else add
         raise FarmError(f"there is no cluster {name}: {fix}")
     where = f"{file}: [{TABLE}.{name}]"

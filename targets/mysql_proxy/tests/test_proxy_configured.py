@@ -28,7 +28,9 @@ def rig_of(**fields):
 @pytest.mark.parametrize("has_primary", [False, True])
 def test_the_haproxy_of_the_manual_passes_and_restarts(servers, monkeypatch, has_primary):
     need("haproxy")
-    page = (pathlib.Path(__file__).resolve().parents[3] / "docs/targets/mysql_proxy.md").read_text()
+    page = (
+        pathlib.Path(__file__).resolve().parents[3] / "docs/reference/targets/mysql_proxy.md"
+    ).read_text()
     text = re.search(r"```toml\n(.*?)```", page, re.DOTALL)[1]
     entry = tomllib.loads(text)["tool"]["fuzzfarm"]["servers"]["mine"]
     if has_primary:

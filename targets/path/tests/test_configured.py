@@ -53,7 +53,9 @@ def start(monkeypatch):
 def nginx(location):
     """Return the entry from the manual, with another location."""
     need("nginx")
-    page = (pathlib.Path(__file__).resolve().parents[3] / "docs/targets/path.md").read_text()
+    page = (
+        pathlib.Path(__file__).resolve().parents[3] / "docs/reference/targets/path.md"
+    ).read_text()
     text = re.search(r"```toml\n(.*?)```", page, re.DOTALL)[1]
     text = text.replace("location /assets/", f"location {location}")
     return tomllib.loads(text)["tool"]["fuzzfarm"]["servers"]["web"]

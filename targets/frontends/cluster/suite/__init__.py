@@ -1,4 +1,4 @@
-"""The fixed scenarios of the check `cluster:scenarios`; see docs/clusters/scenarios.md.
+"""The fixed scenarios of the check `cluster:scenarios`; see docs/reference/clusters.md.
 
 `registry` has the check. This module imports nothing, because the target reads `THRESHOLDS`.
 """

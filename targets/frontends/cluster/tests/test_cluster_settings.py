@@ -14,7 +14,7 @@ from fuzzfarm.targets.discovery.selection import select
 from fuzzfarm.targets.frontends.cluster import describing
 from fuzzfarm.targets.support.errors import FarmError
 
-PAGE = pathlib.Path(__file__).resolve().parents[4] / "docs" / "clusters.md"
+PAGE = pathlib.Path(__file__).resolve().parents[4] / "docs/guides/test-a-cluster.md"
 GOOD = {"command": '["./server"]', "client": '"resp://{address}:1"', "promises": '["durable"]'}
 
 

@@ -1,4 +1,4 @@
-"""The settings and the client in docs/clusters/etcd.md, against a real etcd."""
+"""The settings and the client in docs/reference/clusters/etcd.md, against a real etcd."""
 
 import re
 
@@ -10,7 +10,7 @@ from fuzzfarm.targets.frontends.cluster.promises.linearizable import STALE_READ
 from fuzzfarm.targets.frontends.cluster.tests.relays import need_namespaces
 from fuzzfarm.targets.mysql_proxy.tests.conftest import need
 
-PAGE = (ROOT / "docs/clusters/etcd.md").read_text(encoding="utf-8")
+PAGE = (ROOT / "docs/reference/clusters/etcd.md").read_text(encoding="utf-8")
 BLOCKS = dict(re.findall(r"^```(\w+)\n(.*?)^```", PAGE, re.MULTILINE | re.DOTALL))
 
 

@@ -1,4 +1,4 @@
-"""The settings in docs/clusters/serf.md, against real serf agents."""
+"""The settings in docs/reference/clusters/serf.md, against real serf agents."""
 
 import pytest
 
@@ -6,7 +6,7 @@ from fuzzfarm.harness.tests.farm import Farm
 from fuzzfarm.harness.tests.test_tidy import ROOT
 from fuzzfarm.targets.mysql_proxy.tests.conftest import need
 
-PAGE = (ROOT / "docs/clusters/serf.md").read_text(encoding="utf-8")
+PAGE = (ROOT / "docs/reference/clusters/serf.md").read_text(encoding="utf-8")
 SETTINGS = PAGE.partition("```toml\n")[2].partition("```")[0]
 
 

@@ -1,4 +1,4 @@
-"""The settings in docs/clusters/valkey.md, against real servers and Sentinels."""
+"""The settings in docs/reference/clusters/valkey.md, against real servers and Sentinels."""
 
 import re
 
@@ -9,7 +9,7 @@ from fuzzfarm.harness.tests.test_tidy import ROOT
 from fuzzfarm.targets.frontends.cluster.tests.relays import need_namespaces
 from fuzzfarm.targets.mysql_proxy.tests.conftest import need
 
-PAGE = (ROOT / "docs/clusters/valkey.md").read_text(encoding="utf-8")
+PAGE = (ROOT / "docs/reference/clusters/valkey.md").read_text(encoding="utf-8")
 BLOCKS = dict(re.findall(r"^```(\w*)\n(.*?)^```", PAGE, re.MULTILINE | re.DOTALL))
 
 

@@ -365,7 +365,7 @@ def test_the_example_of_the_manual_finds_its_bug() -> None:
 
     For brevity, the example does not close its connections.
     """
-    manual = (pathlib.Path(__file__).parents[4] / "docs" / "simulation.md").read_text(
+    manual = (pathlib.Path(__file__).parents[4] / "docs/guides/simulate-a-network.md").read_text(
         encoding="utf-8"
     )
     names: dict[str, type] = {}
