@@ -94,9 +94,7 @@ def test_the_machine_runs_by_address(runtime, monkeypatch):
 def test_the_commands_of_the_manual_work():
     if not all(map(shutil.which, ("curl", "openssl"))) and os.environ.get("FUZZ_REQUIRE") != "all":
         pytest.skip("the program curl or openssl is missing")
-    page = (
-        pathlib.Path(__file__).resolve().parents[3] / "docs/reference/targets/functions.md"
-    ).read_text()
+    page = (pathlib.Path(__file__).resolve().parents[1] / "README.md").read_text()
     page = page.partition("## Trying the reference with curl")[2]
     script = re.search(r"```sh\n(.*?)```", page, re.DOTALL)[1].replace("8000", str(free_port()))
     script = "export no_proxy=127.0.0.1\n" + script.replace("python", sys.executable)

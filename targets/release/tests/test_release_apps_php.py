@@ -33,7 +33,7 @@ def bring(name: str, here: pathlib.Path, *needed: str) -> None:
     missing = [one for one in needed if not (shutil.which(one) or pathlib.Path(one).exists())]
     if missing:
         # Only these nightly tests need these Debian packages.
-        pytest.skip(f"no {', '.join(missing)}: see docs/reference/targets/release.md")
+        pytest.skip(f"no {', '.join(missing)}: see targets/release/README.md")
     shutil.copytree(PROJECTS / name, here, dirs_exist_ok=True)
 
 
