@@ -42,17 +42,17 @@ def test_workflows_fit_the_schemas() -> None:
 
 
 def test_workflows_are_safe(tmp_path: pathlib.Path) -> None:
-    """This includes the workflow in the manual."""
-    shown = re.search(
-        r"```yaml\n(.*?)```",
-        (ROOT / "docs/guides/fuzz-every-night.md").read_text("utf-8"),
-        re.DOTALL,
-    )[1]
-    readme = tmp_path / ".github" / "workflows" / "readme.yml"
-    readme.parent.mkdir(parents=True)
-    readme.write_text(shown.replace("@COMMIT", f"@{'0' * 40}"), encoding="utf-8")
+    """This includes the workflows in the manual."""
+    folder = tmp_path / ".github" / "workflows"
+    folder.mkdir(parents=True)
+    shown = [folder / "fuzz-every-night.yml", folder / "check-pull-requests.yml"]
+    for path in shown:
+        page = (ROOT / "docs/guides" / f"{path.stem}.md").read_text("utf-8")
+        workflow = re.search(r"```yaml\n(.*?)```", page, re.DOTALL)[1]
+        path.write_text(workflow.replace("@COMMIT", f"@{'0' * 40}"), encoding="utf-8")
+    run("check-jsonschema", "--builtin-schema", "vendor.github-workflows", *shown)
     config = ROOT / ".github" / "zizmor.yml"
-    run("zizmor", "--offline", "--no-progress", "--config", config, ACTION, *WORKFLOWS, readme)
+    run("zizmor", "--offline", "--no-progress", "--config", config, ACTION, *WORKFLOWS, *shown)
 
 
 @pytest.mark.parametrize("path", [ACTION, *WORKFLOWS], ids=lambda path: path.name)
