@@ -1,7 +1,8 @@
 """A coverage-guided fuzzer for Python libraries, Hypothesis tests and network servers.
 
-This module is the public API (see docs/reference/api.md). It runs first in every process, so it imports
-nothing until a name is used. A new name goes into `__all__`, `_EXPORTS` and the typed imports.
+This module is the public API (see docs/reference/api.md). It runs first in every process, so it
+imports nothing until a name is used. A new name goes into `__all__`, `_EXPORTS` and the typed
+imports.
 """
 
 __all__ = [

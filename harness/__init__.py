@@ -2,6 +2,6 @@
 
 import sys
 
-if sys.platform != "linux":  # clearer than a traceback from the first import of `fcntl`
-    sys.stderr.write("fuzzfarm runs only on Linux: use WSL on Windows, or a container elsewhere\n")
+if sys.platform == "win32":  # clearer than a traceback from the first import of `fcntl`
+    sys.stderr.write("fuzzfarm does not run on Windows itself: install it inside WSL\n")
     raise SystemExit(3)

@@ -11,6 +11,7 @@ import os
 import sys
 
 from fuzzfarm.targets.support import descriptors
+from fuzzfarm.targets.support.platform import host
 
 CODE = (
     "import sys; from fuzzfarm.harness.workers.__main__ import main; sys.exit(main(sys.argv[1:]))"
@@ -19,6 +20,7 @@ CODE = (
 
 ROOT = __file__.removesuffix("/fuzzfarm/harness/early_start.py")
 """The folder from which fuzzfarm is imported."""
+_RANDOM = int.from_bytes(os.urandom(7)) | 1 << 56
 Started = tuple[int, _socket.socket, int]
 """A fork server's process ID, our end of its socket, and the descriptor of its startup output."""
 
@@ -30,6 +32,11 @@ def begin() -> None:
     """Start the first fork server, which does its imports while the run is being planned."""
     descriptors.open_closed_streams()
     first.append(start(sys.executable))
+
+
+def tag() -> int:
+    """Return the number that marks the descendants of this command; see `jobs.strays`."""
+    return _RANDOM ^ os.getpid()
 
 
 def names_program(arguments: list[str]) -> bool:
@@ -45,7 +52,7 @@ def end() -> None:
     """Kill the first fork server if no run has taken it over."""
     while first:
         pid, control, log_fd = first.pop()
-        os.killpg(pid, 9)  # SIGKILL; the `signal` module is slow to import
+        os.kill(pid, 9)  # SIGKILL; the `signal` module is slow to import
         os.waitpid(pid, 0)
         control.close()
         os.close(log_fd)
@@ -56,8 +63,8 @@ def start(python: str, more: dict[str, str] | None = None) -> Started:
 
     `more` are further environment variables.
     """
-    ours, theirs = _socket.socketpair(_socket.AF_UNIX, _socket.SOCK_SEQPACKET)
-    log_fd = descriptors.of_memory("log")
+    ours, theirs = _socket.socketpair(_socket.AF_UNIX, _socket.SOCK_STREAM)
+    log_fd = host.memory_file("log")
     os.set_inheritable(theirs.fileno(), True)
     pid = os.posix_spawn(
         python,
@@ -81,6 +88,7 @@ def variables(python: str) -> dict[str, str]:
     """
     found = {**os.environ, "PYTHONHASHSEED": "0", "PYTHONUNBUFFERED": "1"}
     found["FUZZ_COMMAND_PID"] = str(os.getpid())  # shared servers stop when this process exits
+    found |= host.child_variables(tag())
     theirs = found.pop("PYTHONPATH", "").split(os.pathsep)
     if python == sys.executable:
         # A child of the same interpreter imports fuzzfarm from the same folder as this process,

@@ -12,6 +12,7 @@ import sys
 import tempfile
 
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.platform import host
 from fuzzfarm.targets.support.project_folders import nearest
 
 DEFAULT = ".fuzz"
@@ -158,7 +159,7 @@ def write_atomic(path: pathlib.Path, data: bytes, durable: bool = True) -> None:
     try:
         with os.fdopen(descriptor, "wb") as file:
             # Replace the mode 0600 of mkstemp, because other users may read the state.
-            os.fchmod(descriptor, 0o666 & ~_umask())
+            os.fchmod(descriptor, 0o666 & ~host.umask())
             file.write(data)
             file.flush()
             if durable:
@@ -176,13 +177,6 @@ def _prove_writable(folder: pathlib.Path) -> None:
     finally:
         os.close(descriptor)
         pathlib.Path(name).unlink()
-
-
-def _umask() -> int:
-    """Return the umask. Unlike `os.umask`, this does not affect files of other threads."""
-    from fuzzfarm.targets.support.processes import procfs  # every command imports this module
-
-    return int(procfs.status_value("self", "Umask") or "022", 8)
 
 
 def _reason(error: Exception) -> str:

@@ -11,6 +11,7 @@ import time
 from typing import Final
 
 from fuzzfarm.harness import signals
+from fuzzfarm.targets.support.platform import host
 
 POLL_S: Final = 0.005
 QUIET_S: Final = 2.0
@@ -67,18 +68,9 @@ def acquire_briefly(descriptor: int, timeout_s: float, *, shared: bool = False) 
 
 def holder(descriptor: int) -> str:
     """Return a name for the process that has locked a file, such as `process 12 (suspended)`."""
-    from fuzzfarm.targets.support.processes import procfs  # few commands wait for a lock
-
-    status = os.fstat(descriptor)
-    file = f"{os.major(status.st_dev):02x}:{os.minor(status.st_dev):02x}:{status.st_ino}"
-    with contextlib.suppress(OSError):  # the holder has ended, or lives in another container
-        for line in pathlib.Path("/proc/locks").read_text(encoding="ascii").splitlines():
-            match line.split():
-                case [_, "FLOCK", _, _, pid, locked, *_] if locked == file:
-                    if stat := procfs.stat(int(pid)):
-                        return f"process {pid}{' (suspended)' if stat.state in 'Tt' else ''}"
-                case _:
-                    pass
+    pid = host.lock_holder(descriptor)
+    if pid and (found := host.status(pid)):  # or else it has ended, or lives in another container
+        return f"process {pid}{' (suspended)' if found.state in 'Tt' else ''}"
     return "another process"
 
 

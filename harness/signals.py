@@ -174,9 +174,7 @@ def _drop_if_blocked(descriptor: int) -> None:
     Python retries the write that the timer interrupted, and the write then succeeds.
     """
     now_s = time.monotonic()
-    poller = select.poll()
-    poller.register(descriptor, select.POLLOUT)
-    if poller.poll(0):
+    if select.select([], [descriptor], [], 0)[1]:  # `poll` does not support a terminal on macOS
         _state.writable_s[descriptor] = now_s
     elif now_s - _state.writable_s.setdefault(descriptor, now_s) > BLOCKED_S:
         os.dup2(os.open(os.devnull, os.O_WRONLY), descriptor)

@@ -55,6 +55,27 @@ jobs:
       - run: uv run fuzz run resp@reference --executions 2000 # other subjects have known bugs
       - run: uv run --extra dev pytest harness/engines/atheris/tests/test_without_atheris.py
 
+  portable:
+    runs-on: ${{ matrix.machine }}
+    timeout-minutes: 45
+    permissions:
+      contents: read
+    strategy:
+      fail-fast: false
+      matrix:
+        machine: [macos-15, macos-15-intel, ubuntu-24.04]
+    env:
+      UV_PYTHON: "3.13"
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - run: pipx install 'uv>=0.5,<1'
+      - name: Run the Python routes without atheris and without the features of Linux
+        run: >-
+          uv run --extra dev --extra triage pytest -m '' -k portable
+          reports/tests/journey harness/tests/test_portable.py targets/support/tests/test_platform.py
+
   audit:
     runs-on: ubuntu-24.04
     timeout-minutes: 10

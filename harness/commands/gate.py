@@ -41,6 +41,7 @@ from fuzzfarm.harness.subcommands import python_option
 from fuzzfarm.targets.discovery import harness_arguments, ignored
 from fuzzfarm.targets.discovery.registry import Registry, discover
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.platform import host
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.events.events import Event
@@ -143,7 +144,7 @@ def command(**given: Any) -> int:
             selections=texts,
             budget_s=limit_s,
             seed=SEED,
-            parallel=arguments.parallel or max(1, len(os.sched_getaffinity(0))),
+            parallel=arguments.parallel or len(host.cores()),
             command=shlex.join(["fuzz", *sys.argv[1:]]),
             elsewhere=True,
             executions=arguments.executions,

@@ -8,6 +8,7 @@ import click
 
 from fuzzfarm.harness.commands import help_texts
 from fuzzfarm.harness.subcommands import python_option
+from fuzzfarm.targets.support.platform import require_linux
 
 
 @click.command("instrument")
@@ -25,6 +26,7 @@ def command(packages: tuple[str, ...], remove: bool, home: pathlib.Path | None) 
     directory, and your environment is not changed. Runs and triage use it from then on, and build
     a folder again when its sources have changed.
     """
+    require_linux("fuzz instrument")
     from fuzzfarm.harness.home import Home, default_root, open_home
     from fuzzfarm.harness.jobs import instrumented_packages
 

@@ -10,6 +10,7 @@ import click
 
 from fuzzfarm.harness import signals
 from fuzzfarm.targets.support.errors import MissingError
+from fuzzfarm.targets.support.platform import require_linux
 
 if TYPE_CHECKING:
     from fuzzfarm.targets.frontends.wire.recording.saving import Saved
@@ -32,6 +33,7 @@ def command(name: str, client: tuple[str, ...], port: int | None) -> int:
     127.0.0.1. It finds the proxy through the placeholders {host}, {port} and {address} in its
     arguments, or through the variables FUZZ_HOST, FUZZ_PORT and FUZZ_ADDRESS.
     """
+    require_linux("fuzz record")
     from fuzzfarm.targets.frontends.wire import describing
     from fuzzfarm.targets.frontends.wire.recording import saving, session
     from fuzzfarm.targets.toolkit.servers.launcher import open_server

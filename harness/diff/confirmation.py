@@ -10,6 +10,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
 from fuzzfarm.harness.early_start import variables
+from fuzzfarm.harness.jobs import strays
 from fuzzfarm.harness.protocol.comparisons import Finding, Side
 from fuzzfarm.harness.workers.analysis import observer
 from fuzzfarm.targets.frontends.pyfunction.oracles import values
@@ -54,6 +55,7 @@ class Confirmed(NamedTuple):
 
 def start(side: Side, log: pathlib.Path, seed: str = "0") -> OtherVersion:
     """Start the process of one version, which writes its output to `log`."""
+    strays.expect()
     with log.open("ab") as output:
         environment = variables(side.python) | {"PYTHONHASHSEED": seed}
         return observer.start(side, environment, stderr=output, process_group=0)

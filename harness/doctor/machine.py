@@ -17,6 +17,7 @@ from fuzzfarm.harness.sandbox import landlock
 from fuzzfarm.targets.discovery import requirements
 from fuzzfarm.targets.support import install_advice
 from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.support.platform import host
 
 GIB = 1024**3
 MIN_DISK_BYTES = 1 * GIB
@@ -92,10 +93,10 @@ def _succeeds(program: str) -> bool:
 
 
 def _python() -> Finding:
-    ours = platform.python_implementation() == "CPython" and sys.platform == "linux"
+    ours = platform.python_implementation() == "CPython"
     detail = f"{platform.python_implementation()} {platform.python_version()} on "
     detail += f"{platform.system()} {platform.machine()}, in {sys.prefix}"
-    remedy = "" if ours else "fuzzfarm needs CPython on Linux"
+    remedy = "" if ours else "fuzzfarm needs CPython"
     return Finding("python", "ok" if ours else "missing", detail, remedy, required=True)
 
 
@@ -139,8 +140,8 @@ def _uv() -> Finding:
 
 
 def _machine() -> list[Finding]:
-    cores = len(os.sched_getaffinity(0))
-    memory = memory_bytes()
+    cores = len(host.cores())
+    memory = host.memory_bytes()
     enough = memory >= MIN_MEMORY_BYTES
     return [
         Finding("cores", "ok", f"{cores} available"),
@@ -151,14 +152,3 @@ def _machine() -> list[Finding]:
             "" if enough else f"a worker may need up to {MIN_MEMORY_BYTES / GIB:.0f} GiB",
         ),
     ]
-
-
-def memory_bytes(
-    limit_file: pathlib.Path = pathlib.Path("/sys/fs/cgroup/memory.max"),
-) -> int:
-    """Return the memory that this process may use: all of it, or the container's lower limit."""
-    memory = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
-    try:
-        return min(memory, int(limit_file.read_text(encoding="ascii")))
-    except (OSError, ValueError):  # there is no limit: the file is absent or contains `max`
-        return memory

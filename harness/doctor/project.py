@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import concurrent.futures
 import contextlib
-import os
 import pathlib
 import sys
 from collections.abc import Iterator, Sequence
@@ -23,6 +22,7 @@ from fuzzfarm.targets.discovery.selection import Selected, select
 from fuzzfarm.targets.frontends.cluster import describing as clusters
 from fuzzfarm.targets.support import install_advice
 from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.support.platform import host
 from fuzzfarm.targets.support.project import find_project
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 from fuzzfarm.targets.support.user_code import project_root
@@ -125,7 +125,7 @@ def _selected(texts: Sequence[str], registry: Registry, found: list[Finding]) ->
 
 def _of_jobs(kind: str, jobs: Sequence[Selected]) -> list[Finding]:
     """Return one finding for all targets of a kind that are ready, and one for each other."""
-    with concurrent.futures.ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
+    with concurrent.futures.ThreadPoolExecutor(len(host.cores())) as pool:
         errors = list(pool.map(_obstacle, map(_job, jobs)))
     failed = {_name(job): error for job, error in zip(jobs, errors, strict=True) if error}
     ready = [name for name in dict.fromkeys(map(_name, jobs)) if name not in failed]

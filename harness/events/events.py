@@ -375,7 +375,7 @@ class Example(TypedDict):
 
 
 class DifferenceFound(NamedTuple):
-    """A group of programs that behave differently on the base; see docs/guides/review-a-change.md."""
+    """A group of programs that behave differently on the base."""
 
     difference: str
     direction: str

@@ -13,6 +13,7 @@ from fuzzfarm.harness import early_start
 from fuzzfarm.harness.changes import commits
 from fuzzfarm.harness.failures.ownership import INSTALLED_FILE
 from fuzzfarm.harness.gate.changes import Changes
+from fuzzfarm.harness.jobs import strays
 from fuzzfarm.targets.discovery.registry import FARM
 from fuzzfarm.targets.support import git
 from fuzzfarm.targets.support.checkouts import import_path
@@ -40,6 +41,7 @@ def project_in(change: Changes, folder: pathlib.Path) -> pathlib.Path:
 
 def variables(change: Changes, folder: pathlib.Path) -> dict[str, str]:
     """Return the environment in which a copy of the base hides installations of the change."""
+    strays.expect()
     found = early_start.variables(sys.executable)
     farm, _, others = found["PYTHONPATH"].partition(os.pathsep)
     if INSTALLED_FILE.search(f"{farm}/"):

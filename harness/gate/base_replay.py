@@ -29,7 +29,8 @@ from fuzzfarm.harness.revisions.attempts import Attempt, Verdict, attempts
 from fuzzfarm.harness.revisions.project_revisions import Builder
 from fuzzfarm.targets.discovery.selection import Selected
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.support.processes import guardian
+from fuzzfarm.targets.support.platform import host
+from fuzzfarm.targets.support.processes import running
 from fuzzfarm.targets.toolkit.binaries.builds import BuildError
 
 GRACE_S: Final = 5.0
@@ -99,7 +100,7 @@ def _end(process: subprocess.Popen[bytes]) -> None:
     try:
         process.wait(GRACE_S)
     except subprocess.TimeoutExpired:
-        guardian.send([process.pid, *guardian.descendants(process.pid)], signal.SIGKILL)
+        running.send([process.pid, *host.descendants(process.pid)], signal.SIGKILL)
 
 
 def main(file: str) -> int:

@@ -42,9 +42,14 @@ _tracer: Any = None
 """The function for `sys.settrace`, on Python 3.11."""
 
 
+def _is_off() -> bool:
+    # A harness that is loaded without atheris puts a stand-in in its place.
+    return os.environ.get(VARIABLE) == "off" or hasattr(sys.modules.get("atheris"), "is_stand_in")
+
+
 def finds_atheris() -> bool:
     """Return whether atheris is installed and not switched off, without importing it."""
-    if os.environ.get(VARIABLE) == "off":
+    if _is_off():
         return False
     return sys.modules.get("atheris") is not None or importlib.util.find_spec("atheris") is not None
 
@@ -52,7 +57,7 @@ def finds_atheris() -> bool:
 @functools.cache
 def has_atheris() -> bool:
     """Return whether atheris can be imported."""
-    if os.environ.get(VARIABLE) == "off":
+    if _is_off():
         return False
     try:
         import atheris  # noqa: F401 - only tests the import

@@ -20,6 +20,7 @@ from fuzzfarm.harness.sandbox import advice, attempts, folders, policy
 from fuzzfarm.harness.sandbox.attempts import ALLOW_NETWORK, BLOCKED, CONNECT, Attempt
 from fuzzfarm.harness.sandbox.policy import ATTEMPTS, COPIED, SHARED, USED
 from fuzzfarm.targets.discovery.selection import Selected
+from fuzzfarm.targets.support.platform import host
 from fuzzfarm.targets.support.removal import remove_tree
 from fuzzfarm.targets.support.temporary_folders import own_folder
 
@@ -66,9 +67,7 @@ class _Command:
 
 def _groups_above(pid: int) -> Iterator[int]:
     """Yield the process groups of a process and its ancestors."""
-    from fuzzfarm.targets.support.processes import procfs  # few commands need it
-
-    while stat := procfs.stat(pid):
+    while stat := host.status(pid):
         yield stat.group
         pid = stat.parent
 

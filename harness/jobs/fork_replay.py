@@ -30,11 +30,12 @@ from fuzzfarm.harness.protocol.messages import (
 )
 from fuzzfarm.harness.workers import doubts
 from fuzzfarm.harness.workers.fork_watchdog import BEYOND_S
-from fuzzfarm.harness.workers.limits import SANITIZER_MIB
+from fuzzfarm.harness.workers.limits import SANITIZER_MIB, limit_signal
 from fuzzfarm.harness.workers.replay import NOTES, PROBE_LIMIT_S, PROGRAM, SMALLER
 from fuzzfarm.harness.workers.timing.import_time import SILENCE_S
 from fuzzfarm.harness.workers.timing.watchdog import SWALLOWED
-from fuzzfarm.targets.support.processes import procfs
+from fuzzfarm.targets.support.platform import host
+from fuzzfarm.targets.support.processes import running
 from fuzzfarm.targets.support.secrets.masking import mask
 from fuzzfarm.targets.toolkit import input_sequences, large_growth, notes
 
@@ -108,7 +109,7 @@ class ForkReplayer(Replayer):
         self._watchdog_limit_s = (SWALLOWED + 1) * limits.timeout_s
         """The CPU seconds after which the child's own watchdog has stopped trying to end a hang."""
         self._memory_bytes = 2 * limits.memory_mib << 20
-        if self._spec.variables:
+        if self._spec.memory_limit == "resident":
             self._memory_bytes = limits.memory_mib + SANITIZER_MIB << 20
 
     def poll_loaded(self) -> bool | None:
@@ -119,7 +120,7 @@ class ForkReplayer(Replayer):
         has_ended = worker.ended() is not None
         if any(isinstance(message, messages.Ready) for message in worker.messages()):
             return True
-        is_late = time.monotonic() - worker.heard_s - procfs.starved_s(worker.pid) > START_LIMIT_S
+        is_late = time.monotonic() - worker.heard_s - host.starved_s(worker.pid) > START_LIMIT_S
         return False if has_ended or is_late else None
 
     def prepare(self) -> Worker:
@@ -155,7 +156,7 @@ class ForkReplayer(Replayer):
         worker.request({**request, **job, "spare": self._spare})
         self._pid, self._outcome, self._used_too_much = None, None, False
         self._is_loading, self._loaded_s = False, 0.0
-        self._began_s, self._starved_s = time.monotonic(), procfs.starved_s(worker.pid)
+        self._began_s, self._starved_s = time.monotonic(), host.starved_s(worker.pid)
 
     def poll(self) -> Outcome | None:
         """Return the outcome, or None if there is none yet, without blocking."""
@@ -207,7 +208,7 @@ class ForkReplayer(Replayer):
         failure = outcome.failure
         if self._death_within_limit is not None or failure is None or failure.kind != "death":
             return False
-        if self._spec.variables:  # under a sanitizer, no allocation fails without a report
+        if self._spec.memory_limit == "resident":  # no allocation fails because of that limit
             return False
         if failure.type in EXTERNAL or self._pid == worker.pid:  # without a fork, the child is gone
             return False
@@ -265,8 +266,8 @@ class ForkReplayer(Replayer):
             case Loading(is_active=is_active):
                 self._is_loading = is_active
                 if self._pid is not None:
-                    self._began_s, self._starved_s = time.monotonic(), procfs.starved_s(self._pid)
-                    self._loaded_s = procfs.user_s(self._pid)
+                    self._began_s, self._starved_s = time.monotonic(), host.starved_s(self._pid)
+                    self._loaded_s = running.user_s(self._pid)
                     self._nudges = [*_NUDGES]
             case messages.Outcome(failure=None):
                 self._outcome = Outcome()
@@ -280,7 +281,7 @@ class ForkReplayer(Replayer):
     def _death(self, code: int, folder: pathlib.Path) -> Failure:
         hung = len(self._nudges) < 2
         failure = failure_in(folder, code, self._spec.sys_path, hung=hung)
-        if self._spec.variables and self._used_too_much:
+        if self._spec.memory_limit == "resident" and self._used_too_much:
             return dataclasses.replace(failure, kind="memory", type="MemoryError")
         return as_hang(failure) if hung else failure
 
@@ -296,7 +297,7 @@ class ForkReplayer(Replayer):
         passed_s = time.monotonic() - self._began_s
         if passed_s < limit_s:
             return
-        without_s = procfs.starved_s(self._pid or worker.pid)
+        without_s = host.starved_s(self._pid or worker.pid)
         if passed_s - (without_s - self._starved_s) < limit_s:
             return  # on a busy machine, time spent waiting for a CPU does not count
         if self._pid is None:
@@ -321,14 +322,13 @@ class ForkReplayer(Replayer):
 
     def _used_s(self, pid: int) -> float:
         """Return the CPU seconds that count against the time limit of the execution."""
-        return procfs.user_s(pid) - self._loaded_s
+        return running.user_s(pid) - self._loaded_s
 
     def _end_if_too_big(self, pid: int) -> None:
         """Kill the process if its resident memory is too large.
 
         This is the only memory limit for a process whose address space is unlimited.
         """
-        if procfs.resident_bytes(pid) > self._memory_bytes:
+        if host.resident_bytes(pid) > self._memory_bytes:
+            running.send([pid], signal.SIGKILL if self._used_too_much else limit_signal())
             self._used_too_much = True
-            with contextlib.suppress(ProcessLookupError):
-                os.kill(pid, signal.SIGKILL)

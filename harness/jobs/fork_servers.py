@@ -10,7 +10,6 @@ import contextlib
 import json
 import os
 import pathlib
-import select
 import signal
 import socket
 import subprocess
@@ -20,13 +19,16 @@ from typing import TYPE_CHECKING, Any
 
 from fuzzfarm.harness import early_start
 from fuzzfarm.harness.jobs import confinement, strays
+from fuzzfarm.harness.protocol.channel import SIZE_BYTES
 from fuzzfarm.harness.protocol.messages import Apart, Begun, Ended, Message
-from fuzzfarm.targets.support import descriptors
+from fuzzfarm.targets.support.platform import host
+from fuzzfarm.targets.support.processes import running
 from fuzzfarm.targets.support.secrets import masking
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.jobs.plan import Job
     from fuzzfarm.harness.jobs.worker import Begin
+    from fuzzfarm.targets.support.platform.interface import Exit
 
 
 class Prepared:
@@ -66,7 +68,8 @@ class Prepared:
 
     def ask(self, request: dict[str, Any], fds: tuple[int, ...] = ()) -> None:
         """Send a request; see `fuzzfarm.harness.workers.fork_server`."""
-        socket.send_fds(self._control, [json.dumps(request).encode()], fds)
+        data = json.dumps(request).encode()
+        socket.send_fds(self._control, [len(data).to_bytes(SIZE_BYTES) + data], fds)
 
     def early_words(self) -> bytes:
         """Return the output from before the first job, which explains a failure to start."""
@@ -74,8 +77,7 @@ class Prepared:
 
     def close(self) -> None:
         """Kill the fork server and all of its forks."""
-        with contextlib.suppress(ProcessLookupError):
-            os.killpg(self.pid, signal.SIGKILL)
+        running.send_group(self.pid, signal.SIGKILL)
         self._reap(0)
         confinement.remove_folders(self.pid)
         self._control.close()
@@ -96,7 +98,7 @@ class Fork:
         self._prepared = prepared
         self._number = number
         self._code: int | None = None
-        self._fd: int | None = None
+        self._exit: Exit | None = None
 
     def receive(self, message: Message) -> None:
         """Update the state of the process from a message."""
@@ -105,7 +107,7 @@ class Fork:
                 self._forget()
                 self.pid = pid
                 with contextlib.suppress(ProcessLookupError):  # a later message reports its exit
-                    self._fd = descriptors.of_process(self.pid)
+                    self._exit = host.exit_of(self.pid)
             case Ended(code=code):
                 self._code = code
             case Apart():  # the fork server accepts no more jobs
@@ -113,7 +115,7 @@ class Fork:
 
     def request(self, line: bytes) -> None:
         """Ask the fork server to fork this worker again, with the JSON settings in `line`."""
-        path = self._log.with_name("again.json")  # it may be longer than a datagram
+        path = self._log.with_name("again.json")  # it may not fit into the socket's buffer
         path.write_bytes(line)
         try:
             self._prepared.ask({"number": self._number, "again": str(path)})
@@ -134,11 +136,8 @@ class Fork:
 
         Raise subprocess.TimeoutExpired on timeout.
         """
-        if self._fd is not None:
-            ended = select.poll()
-            ended.register(self._fd, select.POLLIN)
-            if not ended.poll(None if timeout is None else timeout * 1000):
-                raise subprocess.TimeoutExpired("a worker", timeout or 0.0)
+        if self._exit is not None and not self._exit.wait(timeout):
+            raise subprocess.TimeoutExpired("a worker", timeout or 0.0)
         return self.poll() or 0
 
     def close(self) -> None:
@@ -148,9 +147,9 @@ class Fork:
         self._forget()
 
     def _forget(self) -> None:
-        if self._fd is not None:
-            os.close(self._fd)
-            self._fd = None
+        if self._exit is not None:
+            self._exit.close()
+            self._exit = None
 
 
 def subject_of(job: Job) -> Hashable:

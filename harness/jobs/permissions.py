@@ -19,6 +19,7 @@ from fuzzfarm.harness.sandbox.policy import Policy, is_within
 from fuzzfarm.targets.discovery.selection import Selected
 from fuzzfarm.targets.discovery.server_subjects import ADDRESS, entry_of
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.platform import IS_LINUX, lack_of_linux
 from fuzzfarm.targets.support.project import find_project
 from fuzzfarm.targets.support.settings_tables import read
 from fuzzfarm.targets.toolkit.permissions import Permissions
@@ -80,6 +81,8 @@ def lacks_landlock() -> str:
     """Return how to get the kernel's protection if the sandbox is on without it, or else ""."""
     if mode() == PYTHON_ONLY:
         return f"unset {VARIABLE}"
+    if mode() == ON and not IS_LINUX:
+        return lack_of_linux("Landlock")
     is_missing = mode() == ON and landlock.abi() < landlock.MINIMUM_ABI
     return "use Linux 5.19 or later with Landlock enabled" if is_missing else ""
 
@@ -155,7 +158,7 @@ def policy_of(selected: Selected, home: pathlib.Path | None, root: pathlib.Path)
         write=(*named, *system),
         protect=tuple(path for path in owned if not any(is_within(path, it) for it in named)),
         network=permissions.network,
-        kernel=mode() == ON,
+        kernel=mode() == ON and IS_LINUX,
         is_isolated=permissions.is_isolated and isolates(),
         has_closed_addresses=bool(closed_addresses()),
         loads_in_start=is_suite,  # pytest finds its root folder and settings from there

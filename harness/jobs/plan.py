@@ -20,6 +20,7 @@ from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.discovery.requirements import PROGRAM, installed, require
 from fuzzfarm.targets.discovery.selection import Selected, select
 from fuzzfarm.targets.frontends.cluster import describing as clusters
+from fuzzfarm.targets.support.platform import IS_LINUX
 from fuzzfarm.targets.toolkit import dictionaries, front_ends
 from fuzzfarm.targets.toolkit.front_ends import CommonSettings
 from fuzzfarm.targets.toolkit.kinds import (
@@ -194,7 +195,9 @@ class Job:
             focus=self.focus,
             comparison=self.comparison,
             waits_for_server=forking.waits_for_server,
-            memory_limit="resident" if variables else engine.capabilities.memory_limit,
+            memory_limit=engine.capabilities.memory_limit
+            if IS_LINUX and not variables
+            else "resident",
             extensions=self.extensions if variables else (),
             builds=tuple(str(build.folder) for build in self.environment.builds),
             variables=variables,

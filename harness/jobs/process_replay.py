@@ -18,7 +18,7 @@ from fuzzfarm.harness.jobs.worker import NUDGE_S, Worker
 from fuzzfarm.harness.protocol.messages import Begun, Ended, InternalError, Progress, Refused
 from fuzzfarm.harness.protocol.outlines import Outline
 from fuzzfarm.harness.protocol.spec import PASSED, UNLOADABLE
-from fuzzfarm.targets.support.processes import procfs
+from fuzzfarm.targets.support.platform import host
 
 
 class ProcessReplayer(Replayer):
@@ -107,7 +107,7 @@ class ProcessReplayer(Replayer):
     def _end_if_late(self, worker: Worker) -> None:
         """Abort a process that is past its deadline, and kill it if it still does not end."""
         # On a busy machine, time spent waiting for a CPU does not count.
-        late_s = time.monotonic() - procfs.starved_s(worker.pid) - self._deadline_s
+        late_s = time.monotonic() - host.starved_s(worker.pid) - self._deadline_s
         if late_s > NUDGE_S and self._is_late:
             worker.kill()
         elif late_s > 0 and not self._is_late:

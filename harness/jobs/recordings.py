@@ -14,7 +14,7 @@ from typing import Any, Final
 
 from fuzzfarm.harness.early_start import variables
 from fuzzfarm.harness.home import Home
-from fuzzfarm.harness.jobs import confinement
+from fuzzfarm.harness.jobs import confinement, strays
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.workers.analysis import call_recorder
 from fuzzfarm.targets.frontends.pyfunction import seeds
@@ -94,6 +94,7 @@ def _record(job: Job, task: dict[str, Any]) -> list[bytes]:
         (scratch / "task.json").write_text(json.dumps(task), encoding="utf-8")
         python = str(job.environment.python)
         command = [python, "-P", "-m", "fuzzfarm.harness.workers", call_recorder.__name__]
+        strays.expect()
         child = subprocess.Popen(
             [*command, str(scratch / "spec.json"), str(scratch / "task.json")],
             stdin=subprocess.DEVNULL,

@@ -10,6 +10,7 @@ from typing import Any, Final
 
 from fuzzfarm.harness.early_start import variables
 from fuzzfarm.harness.failures.exit_cause import EXTERNAL, cause_of
+from fuzzfarm.harness.jobs import strays
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.protocol import answers
 
@@ -35,6 +36,7 @@ def run(
     # A sandboxed child creates its own scratch folder, and test paths are relative to the working
     # directory. Both kinds of child therefore stay in the working directory.
     stays = spec.sandbox or spec.tests_project
+    strays.expect()
     try:
         ended = subprocess.run(
             [*command, str(scratch / "spec.json"), *task[1:]],

@@ -1,6 +1,6 @@
 """Ends the processes that the code under test leaves behind, wherever they have moved.
 
-Each child of the command gets a tag, which all of its descendants inherit; see `guardian.tag`.
+Each child of the command gets a tag, which all of its descendants inherit; see `Platform.tag`.
 """
 
 from __future__ import annotations
@@ -11,19 +11,19 @@ import os
 import subprocess
 import sys
 
-from fuzzfarm.targets.support.processes import guardian
+from fuzzfarm.harness import early_start
+from fuzzfarm.targets.support.platform import IS_LINUX, host
 
 
 class _Sweeper:
-    """The tag of this command, and a process that ends its bearers if the command is killed."""
+    """A process that ends the bearers of this command's tag if the command is killed."""
 
     def __init__(self) -> None:
-        self.tag = int.from_bytes(os.urandom(7)) | 1 << 56
-        self._owner = os.getpid()
+        self.tag, self._owner = early_start.tag(), os.getpid()
         # A shell waits for the pipe to close, because it costs much less than an interpreter.
-        script = ["/bin/sh", "-c", 'read _; exec "$@"', "sh", sys.executable, "-I", "-S"]
+        script = ["/bin/sh", "-c", 'read _; exec "$@"', "sh", sys.executable]
         self._process = subprocess.Popen(
-            [*script, guardian.__file__, guardian.SWEEP, str(self.tag)],
+            [*script, *host.sweeper(self.tag)],
             stdin=subprocess.PIPE,
             stdout=subprocess.DEVNULL,
             stderr=subprocess.DEVNULL,
@@ -33,7 +33,7 @@ class _Sweeper:
 
     def close(self) -> None:
         if os.getpid() == self._owner:
-            guardian.kill_tagged(self.tag)
+            host.kill_tagged(self.tag)
             self._process.kill()
             self._process.communicate()
 
@@ -43,7 +43,13 @@ _sweeper = functools.cache(_Sweeper)
 
 def watch(pid: int) -> None:
     """Make a new child and all that it starts end with this command."""
-    guardian.tag(pid, _sweeper().tag)
+    host.tag(pid, _sweeper().tag)
+
+
+def expect() -> None:
+    """Make the next children end with this command where they cannot die with their parent."""
+    if not IS_LINUX:
+        _sweeper()
 
 
 @atexit.register

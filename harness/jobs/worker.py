@@ -21,8 +21,9 @@ from fuzzfarm.harness.jobs.logs import Log
 from fuzzfarm.harness.jobs.pipe import Pipe
 from fuzzfarm.harness.protocol.messages import Begun, Environment, Limits, Message, from_line
 from fuzzfarm.harness.protocol.spec import Spec
-from fuzzfarm.harness.workers.limits import SANITIZER_MIB
-from fuzzfarm.targets.support.processes import procfs
+from fuzzfarm.harness.workers.limits import SANITIZER_MIB, limit_signal
+from fuzzfarm.targets.support.platform import host
+from fuzzfarm.targets.support.processes import running
 from fuzzfarm.targets.support.secrets import masking
 
 if TYPE_CHECKING:
@@ -189,7 +190,7 @@ class Worker:
                 masking.current().learn(message.variables.items(), message.folders)
         if received:
             self.heard_s = time.monotonic()
-            self._used_s = procfs.user_s(self._fork or self.pid)
+            self._used_s = running.user_s(self._fork or self.pid)
             self._nudged_s = None
         return [message for message in received if not isinstance(message, Environment)]
 
@@ -261,12 +262,12 @@ class Worker:
         if abort is None or self.paused or now - self.heard_s < limit_s:
             return
         # On a busy machine, the child may have to wait for a CPU before it can react.
-        starved = procfs.starved_s(self._fork or self.pid)
+        starved = host.starved_s(self._fork or self.pid)
         if self._nudged_s is not None:
             now -= starved - self._starved_s
         if self._nudged_s is None:
             self._nudged_s, self._starved_s = now, starved
-            was_busy = procfs.user_s(self._fork or self.pid) - self._used_s > DEAF_S
+            was_busy = running.user_s(self._fork or self.pid) - self._used_s > DEAF_S
             self._hung = was_busy or wake is None
             self.send(abort if was_busy or wake is None else wake)
         elif now - self._nudged_s > NUDGE_S and not self._hung:
@@ -279,8 +280,8 @@ class Worker:
         """Return for how long the executing process and its children have waited for a CPU."""
         executing = self._fork or self.pid
         # A native fuzzer or a server does the work in a child.
-        pids = [executing, *procfs.children(executing)]
-        return {pid: waited_s for pid in pids if (waited_s := procfs.starved_s(pid))}
+        pids = [executing, *host.children(executing)]
+        return {pid: waited_s for pid in pids if (waited_s := host.starved_s(pid))}
 
     def abort(self) -> None:
         """End the executing process, with a stack trace if the engine has a signal for that."""
@@ -291,9 +292,9 @@ class Worker:
         is_watched = self._spec.memory_limit == "resident"
         if self._limits.memory_mib:
             limit_mib = max(limit_mib, self._limits.memory_mib + SANITIZER_MIB)
-        if is_watched and procfs.resident_bytes(self._fork or self.pid) > limit_mib << 20:
+        if is_watched and host.resident_bytes(self._fork or self.pid) > limit_mib << 20:
+            self.send(signal.SIGKILL if self._used_too_much else limit_signal())
             self._used_too_much = True
-            self.send(signal.SIGKILL)
 
     def death(self, code: int) -> Failure | None:
         """Return the failure that ended the child, or None if it only asks to be restarted."""
@@ -319,5 +320,4 @@ class Worker:
 
     def _send_group(self, number: signal.Signals) -> None:
         if self.pid:
-            with contextlib.suppress(ProcessLookupError):
-                os.killpg(self.pid, number)
+            running.send_group(self.pid, number)

@@ -50,11 +50,14 @@ def replay_command(path: pathlib.Path, job: str) -> str:
 
 
 def unconfined(jobs: Sequence[Job]) -> Iterator[Noticed]:
-    """Yield a warning if native code or a server runs where only Python code can be confined."""
-    if (fix := permissions.lacks_landlock()) and any(map(_is_native, jobs)):
+    """Yield one warning if the sandbox protects files with the Python-level guard alone."""
+    fix = permissions.lacks_landlock()
+    if fix and any(confinement.restricts_files(job.sandbox()) for job in jobs):
+        has_native = any(map(_is_native, jobs))
+        free = "native code and servers" if has_native else "C extensions and subprocesses"
         yield Noticed(
-            "warning: without Landlock, the sandbox does not confine native code and servers, "
-            f"which can change your files; {fix}"
+            "warning: without Landlock, only the Python guard is active, "
+            f"so {free} can change your files; {fix}"
         )
 
 

@@ -35,6 +35,7 @@ from fuzzfarm.targets.discovery.project_targets import own_targets, own_tests
 from fuzzfarm.targets.discovery.registry import Registry, discover
 from fuzzfarm.targets.frontends.cluster import describing as clusters
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.platform import host
 from fuzzfarm.targets.support.project_folders import MIRROR
 from fuzzfarm.targets.toolkit.servers.settings import TABLE
 
@@ -90,7 +91,7 @@ def _plan(request: RunRequest, command: str, warn: Callable[[str], None], make: 
     given = {**flags, **code_options.options_of(request)}
     selections = selected(named, tuple(map(str, request.pytest)), given, warn, for_nodes)
     code_options.require_use(request, selections)
-    parallel = request.jobs or max(1, len(os.sched_getaffinity(0)))
+    parallel = request.jobs or len(host.cores())
     seeds = _seed_folders((*folders, *map(pathlib.Path, request.seeds)))
     home = open_home(default_root() if request.home is None else pathlib.Path(request.home))
     if request.fault is not None:

@@ -11,6 +11,8 @@ from typing import Final
 from fuzzfarm.harness.protocol.messages import Environment, Message, Ready, to_line
 from fuzzfarm.targets.support.unpatched import unpatched
 
+SIZE_BYTES = 4
+"""The bytes before each request to a fork server that give its size."""
 _inodes: Final[dict[int, int]] = {}
 """The inode of each channel's descriptor.
 

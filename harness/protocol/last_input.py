@@ -10,6 +10,7 @@ from __future__ import annotations
 import mmap
 import os
 import pathlib
+import weakref
 
 COUNT_AT = 8
 HEADER_BYTES = 16
@@ -17,6 +18,7 @@ NAME = "last-input"
 REPLACED = 71
 """The exit code with which a worker asks to be replaced, after it has called `forget`."""
 _created: list[mmap.mmap] = []
+_writable: weakref.WeakSet[mmap.mmap] = weakref.WeakSet()
 
 
 def create(folder: pathlib.Path, capacity_bytes: int) -> mmap.mmap:
@@ -25,7 +27,13 @@ def create(folder: pathlib.Path, capacity_bytes: int) -> mmap.mmap:
         size_bytes = HEADER_BYTES + capacity_bytes
         file.truncate(size_bytes)
         _created[:] = [mmap.mmap(file.fileno(), size_bytes)]
+    _writable.add(_created[0])
     return _created[0]
+
+
+def mappings() -> list[mmap.mmap]:
+    """Return the mappings from `create` that are still in use."""
+    return [memory for memory in _writable if not memory.closed]
 
 
 def running() -> bytes:

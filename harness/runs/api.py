@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import contextlib
 import json
-import mmap
 import os
 import signal
 import socket
@@ -25,8 +24,9 @@ from fuzzfarm.harness.exit_status import InternalError
 from fuzzfarm.harness.planning.request import RunRequest
 from fuzzfarm.harness.project_python.interpreter import probe
 from fuzzfarm.harness.project_python.switch import variables_for
-from fuzzfarm.targets.support import descriptors, temporary_folders
+from fuzzfarm.targets.support import temporary_folders
 from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.support.platform import host
 
 __all__ = ["Run", "RunRequest", "run"]
 
@@ -34,6 +34,7 @@ POLL_S: Final = 0.02
 """Interval between two checks for new events."""
 CLOSE_S: Final = 30.0
 """The time that a stopped run has to shut down gracefully before it is killed."""
+_NO_SIGPIPE: Final = getattr(socket, "MSG_NOSIGNAL", 0)
 _CHUNK_BYTES: Final = 1 << 16
 _PROGRAM: Final = """\
 import sys
@@ -118,7 +119,7 @@ class SupervisorProcess:
         self._finished = False
         python, variables, root = _interpreter(request)
         with contextlib.ExitStack() as stack:
-            self._events, self._log = map(descriptors.of_memory, ("events", "log"))
+            self._events, self._log = map(host.memory_file, ("events", "log"))
             stack.callback(os.close, self._events)
             stack.callback(os.close, self._log)
             self._control, theirs = socket.socketpair()
@@ -135,7 +136,7 @@ class SupervisorProcess:
                     process_group=0,  # the caller decides what Ctrl-C means
                 )
             with contextlib.suppress(ConnectionError):  # `next_event` reports the early exit
-                self._control.sendall(f"{request.to_json()}\n".encode(), socket.MSG_NOSIGNAL)
+                self._control.sendall(f"{request.to_json()}\n".encode(), _NO_SIGPIPE)
             self._resources = stack.pop_all()
 
     def next_event(self) -> dict[str, Any]:
@@ -208,11 +209,7 @@ class SupervisorProcess:
     def _release(self) -> None:
         """Free the memory of events that have been read, which would grow throughout a long run."""
         if (size := self._offset // _CHUNK_BYTES * _CHUNK_BYTES - self._released) > 0:
-            with (
-                contextlib.suppress(OSError),  # some file systems cannot make holes
-                mmap.mmap(self._events, size, offset=self._released) as view,
-            ):
-                view.madvise(mmap.MADV_REMOVE)
+            host.release(self._events, self._released, size)
             self._released += size
 
     def _death(self, code: int) -> InternalError:

@@ -41,7 +41,7 @@ from fuzzfarm.harness.protocol.messages import (
 from fuzzfarm.harness.runs.totals import Gain, Totals
 from fuzzfarm.harness.workers.limits import SANITIZER_MIB
 from fuzzfarm.harness.workers.timing.import_time import SILENCE_S
-from fuzzfarm.targets.support.processes import procfs
+from fuzzfarm.targets.support.platform import IS_LINUX, host
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.failures.failure import Failure
@@ -83,7 +83,7 @@ class RunningJob:
         self.subject = subject_of(job)
         self.reader = reader_of(job)
         """The name under which the job appears in the corpus indexes."""
-        self._sanitizer_mib = SANITIZER_MIB if job.extensions else 0
+        self._sanitizer_mib = SANITIZER_MIB if job.extensions or not IS_LINUX else 0
         self.totals = Totals()
         self.restarts = -1
         """The number of processes that started fuzzing after the first one."""
@@ -271,7 +271,7 @@ class RunningJob:
                 rest += self._take(message)
         limit_s = self.job.selected.check.timeout_s * 2 + 5 if self.ready else START_LIMIT_S
         if self._loading_starved_s is not None:
-            limit_s += SILENCE_S + procfs.starved_s(worker.pid) - self._loading_starved_s
+            limit_s += SILENCE_S + host.starved_s(worker.pid) - self._loading_starved_s
         worker.nudge_if_silent(limit_s)
         worker.limit_resident_memory(self.job.selected.check.memory_mib + self._sanitizer_mib)
         return rest
@@ -285,7 +285,7 @@ class RunningJob:
                 self.totals.begin_worker()
                 self._loading_starved_s = None
             case Loading(is_active=is_active) if self.worker is not None:
-                self._loading_starved_s = procfs.starved_s(self.worker.pid) if is_active else None
+                self._loading_starved_s = host.starved_s(self.worker.pid) if is_active else None
             case Suspicious():
                 self.is_suspicious = True
             case Test():

@@ -47,6 +47,7 @@ class Slots:
         self._options = options
         self._fork_servers = ForkServers(apart=options.deterministic)
         self._folder = home.run(options.run) / "jobs"
+        self._names: set[str] = set()
         self._corpora = Corpora(home, options.run)
         self._readers: dict[Corpus, set[str]] = {}
         self.jobs: list[RunningJob] = []
@@ -75,6 +76,9 @@ class Slots:
         name = re.sub(r"[^A-Za-z0-9_.=-]+", "-", job.name)
         if len(name) > LONGEST_NAME:  # the name includes the arguments of a harness
             name = f"{name[:LONGEST_NAME]}-{len(self.jobs)}"
+        if name.casefold() in self._names:  # a file system may ignore case
+            name += f"-{len(self.jobs)}"
+        self._names.add(name.casefold())
         folder = self._folder / name
         self.jobs.append(
             RunningJob(job, folder, self._corpus_of(job), options.seed + seed_offset, options)

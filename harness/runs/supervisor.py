@@ -15,7 +15,6 @@ However the loop ends, no child process remains, and the last event is `RunFinis
 from __future__ import annotations
 
 import math
-import os
 import select
 import shutil
 import time
@@ -64,6 +63,7 @@ from fuzzfarm.harness.runs.running_job import Death, RunningJob
 from fuzzfarm.harness.runs.searches import Searches
 from fuzzfarm.harness.runs.slots import Slots
 from fuzzfarm.harness.runs.steering import Steering
+from fuzzfarm.targets.support.platform import host
 
 LAST_S = 1.0
 """The grace period after the deadline in which a starting job may reach its first execution."""
@@ -221,7 +221,7 @@ class Supervisor:
         otherwise have to import it at that point.
         """
         begun = [running for running in self._jobs if running.started]
-        is_idle = len({running.subject for running in begun}) < len(os.sched_getaffinity(0))
+        is_idle = len({running.subject for running in begun}) < len(host.cores())
         if begun and is_idle and begun[0].job.selected.subject.package:
             self._trials.expect(begun[0].job)
 

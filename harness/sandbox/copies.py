@@ -21,6 +21,7 @@ from fuzzfarm.harness.sandbox import attempts, mounts
 from fuzzfarm.harness.sandbox.overlay import Overlay
 from fuzzfarm.harness.sandbox.policy import USED, Policy, Rules, is_within
 from fuzzfarm.targets.support.data_files import is_log_or_database
+from fuzzfarm.targets.support.platform import host
 
 MAX_FILES: Final = 500
 """The number of private files of a process, in case it derives their names from the input."""
@@ -170,11 +171,10 @@ class Copies:
     def _open_files(self) -> dict[int, str]:
         """Return the original path of each private file that is open, by descriptor."""
         found = {}
-        for name in os.listdir("/proc/self/fd"):
-            with contextlib.suppress(OSError):
-                path = os.readlink(f"/proc/self/fd/{name}")
-                if is_within(path, self._overlay.folder):
-                    found[int(name)] = self.original(path)
+        for descriptor in host.descriptors():
+            path = os.path.realpath(host.path_of(descriptor))
+            if is_within(path, self._overlay.folder):
+                found[descriptor] = self.original(path)
         return found
 
     def _place(self, path: str, *, follow: bool = True) -> _Location:

@@ -20,7 +20,7 @@ from fuzzfarm.harness.sandbox import addresses, advice, audit, isolation, mounts
 from fuzzfarm.harness.sandbox.attempts import ALLOW_NETWORK, BLOCKED, CONNECT, remedy
 from fuzzfarm.harness.sandbox.policy import Policy, Rules
 from fuzzfarm.harness.sandbox.redirection import WRITING, database_of
-from fuzzfarm.targets.support import private_networks
+from fuzzfarm.targets.support import platform, private_networks
 from fuzzfarm.targets.support.data_files import MAX_COPIED_BYTES
 from fuzzfarm.targets.support.unpatched import Patches
 
@@ -29,6 +29,7 @@ _REHEARSED: Final = (
     *("open", "os.truncate", "os.mkdir", "os.rename", "os.remove", "os.rmdir", "shutil.rmtree"),
     "sqlite3.connect",
 )
+_UNNAMED: Final = platform.host.UNNAMED_FILE
 _MAX_CHAIN: Final = 50
 _FILE, _FOLDER, _OTHER = range(3)
 """The scope of the setting that would allow an attempt: a file, a new folder, or a wider one."""
@@ -132,9 +133,9 @@ class Guard:
         if mode is None and not os.path.isabs(path) and _caller_uses_dir_fd():
             return
         real = _resolve(path, follow=not flags & (os.O_NOFOLLOW | os.O_EXCL))
-        if self._allows(real) or real.startswith((f"/proc/{os.getpid()}/fd/", "/memfd:")):
+        if self._allows(real) or platform.host.names_descriptor(real):
             return
-        if flags & os.O_TMPFILE == os.O_TMPFILE:
+        if _UNNAMED and flags & _UNNAMED == _UNNAMED:
             self._deny_entry("create", f"{real}/(temporary file)", _OTHER)
         elif not os.path.lexists(real):
             if flags & os.O_CREAT:
@@ -261,11 +262,11 @@ def _resolve(path: Any, folder: int | None = None, *, follow: bool) -> str:
 
     With `follow`, also resolve a final symbolic link.
     """
-    name: str = f"/proc/self/fd/{path}" if isinstance(path, int) else os.fsdecode(path)
+    name: str = platform.host.path_of(path) if isinstance(path, int) else os.fsdecode(path)
     if not name or "\0" in name:
         raise ValueError("not a path")
     if folder is not None and folder >= 0:
-        name = os.path.join(f"/proc/self/fd/{folder}", name)
+        name = os.path.join(platform.host.path_of(folder), name)
     head, tail = os.path.split(name.rstrip("/") or "/")
     # Strictly, as the kernel does: `missing/../x` is an error and not another name of `x`.
     real = os.path.join(os.path.realpath(head, strict=True), tail)

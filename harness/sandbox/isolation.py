@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from fuzzfarm.targets.support.processes import procfs
+from fuzzfarm.targets.support.platform import host
 
 SETTING: Final = "isolated = false"
 SIGNAL, START = "signal", "start"
@@ -12,7 +12,7 @@ SIGNAL, START = "signal", "start"
 
 def family(root: int) -> set[int]:
     """Return a process, the members of its group, and their descendants."""
-    stats = procfs.stats()
+    stats = [*filter(None, map(host.status, host.process_ids()))]
     found, size = {root, *(it.pid for it in stats if it.group == root)}, 0
     while size != len(found):
         size = len(found)
@@ -22,5 +22,4 @@ def family(root: int) -> set[int]:
 
 def is_own_server(root: int, address: int | str) -> bool:
     """Return whether only the family of `root` serves a port, or the path of a Unix socket."""
-    sockets = procfs.sockets_at(address)
-    return bool(sockets) and sockets <= procfs.open_files(family(root))
+    return host.serves_alone(family(root), address)

@@ -12,6 +12,7 @@ from typing import Final
 
 from fuzzfarm.harness.sandbox import libc
 from fuzzfarm.harness.sandbox.policy import Rules, is_within
+from fuzzfarm.targets.support.platform import IS_LINUX
 
 MINIMUM_ABI: Final = 2
 """The oldest usable Landlock version.
@@ -33,7 +34,7 @@ _SIGNALS, _SIGNALS_ABI = 1 << 1, 6
 def abi() -> int:
     """Return the kernel's Landlock version, or 0 if Landlock is absent or disabled."""
     try:
-        return libc.call("syscall", _CREATE_RULESET, None, 0, _ASK_VERSION)
+        return libc.call("syscall", _CREATE_RULESET, None, 0, _ASK_VERSION) if IS_LINUX else 0
     except OSError:
         return 0
 

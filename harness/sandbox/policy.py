@@ -7,6 +7,8 @@ import json
 from collections.abc import Iterable
 from typing import Final
 
+from fuzzfarm.targets.support.platform import IS_LINUX
+
 SHARED: Final = "shared"
 """The subfolder of `Policy.root` for servers that all workers of a command share."""
 ATTEMPTS: Final = "blocked"
@@ -76,6 +78,12 @@ def is_within(path: str, folder: str) -> bool:
     return path == folder or path.startswith(folder.rstrip("/") + "/")
 
 
+def _folded(path: str) -> str:
+    import unicodedata  # Linux does not need it
+
+    return unicodedata.normalize("NFD", path).casefold()
+
+
 class Rules:
     """A set of writable and protected paths.
 
@@ -84,12 +92,16 @@ class Rules:
 
     def __init__(self, write: Iterable[str], protect: Iterable[str] = ()) -> None:
         self._writable = dict.fromkeys(write, True) | dict.fromkeys(protect, False)
+        # Other file systems than Linux's usually ignore case, so any spelling must be protected.
+        self._folded = set() if IS_LINUX else {_folded(path) for path in self.protected()}
 
     def allows(self, path: str) -> bool:
         """Return whether the file or folder at this resolved path may be changed."""
         while path:
             if path in self._writable:
                 return self._writable[path]
+            if self._folded and _folded(path) in self._folded:
+                return False
             path = path.rpartition("/")[0]
         return self._writable.get("/", False)
 

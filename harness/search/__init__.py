@@ -1,1 +1,1 @@
-"""The search for inputs of bytes: a pool, named strategies and a scheduler; see docs/explanation/search.md."""
+"""The search for inputs of bytes: a pool, named strategies and a scheduler."""

@@ -1,4 +1,4 @@
-"""Generates the reference in docs/reference/cli.md from the commands' own help. Run it to update the page."""
+"""Generates docs/reference/cli.md from the commands' own help. Run it to update the page."""
 
 import importlib
 import inspect

@@ -1,8 +1,8 @@
 """The fork server: a process that imports a subject once and forks a worker for each job on it.
 
 The server starts without a subject, and imports the engine while the supervisor is still planning.
-Its first job determines the subject. A request is one datagram on its socket, with the `number` of
-a job and one of these:
+Its first job determines the subject. A request on its socket is a size followed by JSON, with the
+`number` of a job and one of these:
 
 - `spec`, the path of the job's specification, and `engine`, its worker module, with descriptors for
   events, statistics and the log. The server loads the job and forks a worker.
@@ -19,6 +19,7 @@ Jobs that cannot run here receive `Apart` and get a process of their own.
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import gc
 import importlib
@@ -31,13 +32,14 @@ import socket
 import traceback
 from typing import Any, Final, NoReturn
 
-from fuzzfarm.harness.protocol.channel import Channel
+from fuzzfarm.harness.protocol.channel import SIZE_BYTES, Channel
 from fuzzfarm.harness.protocol.messages import Apart, Died, Ended
 from fuzzfarm.harness.workers import confinement, limits
-from fuzzfarm.targets.support import descriptors
+from fuzzfarm.targets.support.platform import host
+from fuzzfarm.targets.support.platform.interface import Exit
 
-MOST_BYTES: Final = 1 << 20
-"""The maximum size of a request in bytes."""
+LOOK_MS: Final = 50
+"""The time between two looks at the forks, if their exit does not wake this process."""
 INTERNAL_ERROR: Final = 70
 
 
@@ -74,34 +76,41 @@ class Prepared:
         self._takes = True
         """Whether the server still accepts requests."""
         self._jobs: dict[int, _Job] = {}
-        self._forks: dict[int, int] = {}
-        """The job number of each running fork, keyed by the fork's process descriptor."""
+        self._forks: dict[int, Exit] = {}
+        """The exit of each running fork, by the number of its job."""
 
     def serve(self) -> int:
         """Handle requests and reap forks until the supervisor closes the socket."""
-        poller = select.poll()
-        poller.register(self._control, select.POLLIN)
         while self._takes or self._forks:
-            for fd, _ in poller.poll():
-                if fd in self._forks or not self._takes:
-                    poller.unregister(fd)
-                    if fd in self._forks:
-                        self._reap(fd)
-                    continue
-                request, fds, _, _ = socket.recv_fds(self._control, MOST_BYTES, 3)
-                if not request:
+            has_request = self._wait()
+            for number in [it for it, end in self._forks.items() if end.wait(0)]:
+                self._reap(number)
+            if has_request:
+                if (received := self._receive()) is None:
                     return 0
-                forked = self._take(json.loads(request), fds)
-                if forked is not None:
-                    poller.register(forked, select.POLLIN)
+                self._take(*received)
         return 0
 
-    def _take(self, request: dict[str, Any], fds: list[int]) -> int | None:
-        """Fork a worker for a request.
+    def _wait(self) -> bool:
+        """Wait for a request or the possible exit of a fork, and return whether it is a request."""
+        poller, control = select.poll(), self._control.fileno() if self._takes else None
+        descriptors = [end.descriptor for end in self._forks.values()]
+        for descriptor in (control, *descriptors):
+            if descriptor is not None:
+                poller.register(descriptor, select.POLLIN)
+        return control in dict(poller.poll(LOOK_MS if None in descriptors else None))
 
-        Return a descriptor that becomes readable when the worker exits, or None if no worker was
-        forked.
-        """
+    def _receive(self) -> tuple[dict[str, Any], list[int]] | None:
+        """Return the next request with its descriptors, or None if there is no further one."""
+        with contextlib.suppress(BlockingIOError):
+            size, fds, _, _ = socket.recv_fds(self._control, SIZE_BYTES, 3)
+            if size:
+                data = self._control.recv(int.from_bytes(size), socket.MSG_WAITALL)
+                return json.loads(data), fds
+        return None
+
+    def _take(self, request: dict[str, Any], fds: list[int]) -> None:
+        """Fork a worker for a request."""
         number = request["number"]
         if "again" in request:
             job = self._jobs[number]
@@ -114,8 +123,8 @@ class Prepared:
             job.loaded = self._load(job)
             if job.loaded is None:
                 self._end(number, 0)
-                return None
-        return self._fork(number, job)
+                return
+        self._fork(number, job)
 
     def _load(self, job: _Job) -> Any:
         """Load the job's check and subject.
@@ -129,7 +138,7 @@ class Prepared:
                 return other.loaded
         return lifecycle.load(lifecycle.drive_of(job.engine), job.spec, job.channel)
 
-    def _fork(self, number: int, job: _Job) -> int | None:
+    def _fork(self, number: int, job: _Job) -> None:
         if not confinement.can_fork():
             if self._takes:
                 self._stop_accepting()
@@ -137,47 +146,42 @@ class Prepared:
                 _work(job)
             del self._jobs[number]
             job.send_away()
-            return None
+            return
         pid = os.fork()
         if pid == 0:
             self._become_worker(job)
         job.pid = pid
-        fd = descriptors.of_process(pid)
-        self._forks[fd] = number
-        return fd
+        self._forks[number] = host.exit_of(pid)
 
     def _stop_accepting(self) -> None:
         """Stop accepting requests, and answer those that are already queued with `Apart`."""
         self._takes = False
-        self._control.shutdown(socket.SHUT_RD)  # queued requests can still be read
-        while True:
-            request, fds, _, _ = socket.recv_fds(self._control, MOST_BYTES, 3)
-            if not request:
-                return
-            fields = json.loads(request)
+        host.stop_receiving(self._control)
+        while received := self._receive():
+            fields, fds = received
             job = self._jobs.pop(fields["number"]) if "again" in fields else _job(fields, fds)
             job.send_away()
+        self._control.close()
 
     def _become_worker(self, job: _Job) -> None:
         """In a new fork, close everything that belongs to other jobs, and run this job's worker."""
         os.setpgid(0, 0)
         limits.die_with_parent()
         self._control.close()
-        for fd in self._forks:
-            os.close(fd)
+        for end in self._forks.values():
+            end.close()
         for other in self._jobs.values():
             if other is not job:
                 other.close()
         job.write_to_log()
         _work(job)
 
-    def _reap(self, fd: int) -> None:
+    def _reap(self, number: int) -> None:
         """Reap a fork that has exited and report its exit code.
 
         After a process crash, the job can continue in a new fork.
         """
-        os.close(fd)
-        number = self._forks.pop(fd)
+        self._forks.pop(number).close()
         job = self._jobs[number]
         _, status = os.waitpid(job.pid, 0)
         code = os.waitstatus_to_exitcode(status)

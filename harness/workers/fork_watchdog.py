@@ -6,12 +6,13 @@ other cases: sleeping code, in which a signal raises a hang, and C code, which c
 
 from __future__ import annotations
 
+import contextlib
 import os
-import select
 import signal
 
-from fuzzfarm.targets.support import descriptors
-from fuzzfarm.targets.support.processes import guardian, procfs
+from fuzzfarm.harness.workers import limits
+from fuzzfarm.targets.support.platform import host
+from fuzzfarm.targets.support.processes import running
 
 BUSY = 0
 """The index in the shared counters of the running candidate's number.
@@ -55,6 +56,7 @@ class Vigil:
         self._busy = self._waits = 0
         self._began_s = 0.0
         self._looks = 0
+        self._is_too_big = False
         self._signals_sent: list[signal.Signals] = []
 
     def wait(self) -> tuple[int, bool]:
@@ -62,22 +64,17 @@ class Vigil:
 
         Return its exit code (negative for a signal) and whether it was aborted because it hung.
         """
-        fd = descriptors.of_process(self._pid)
-        ended = select.poll()
-        ended.register(fd, select.POLLIN)
-        look_s = 0.02 if self._memory_bytes else LOOK_S
-        try:
-            while not ended.poll(look_s * 1000):
+        with contextlib.closing(host.exit_of(self._pid)) as end:
+            while not end.wait(0.02 if self._memory_bytes else LOOK_S):
                 self._look()
-        finally:
-            os.close(fd)
         _, status = os.waitpid(self._pid, 0)
         return os.waitstatus_to_exitcode(status), signal.SIGABRT in self._signals_sent
 
     def _look(self) -> None:
-        if self._memory_bytes and procfs.resident_bytes(self._pid) > self._memory_bytes:
-            guardian.send([self._pid], signal.SIGKILL)
-        if (stat := procfs.stat(self._pid)) is None:
+        if self._memory_bytes and host.resident_bytes(self._pid) > self._memory_bytes:
+            running.send([self._pid], signal.SIGKILL if self._is_too_big else limits.limit_signal())
+            self._is_too_big = True
+        if (stat := host.status(self._pid)) is None:
             return
         busy = self._numbers[BUSY]
         if busy == 0 or busy != self._busy:
@@ -99,4 +96,4 @@ class Vigil:
         steps = [signal.SIGUSR1, signal.SIGABRT, signal.SIGKILL]
         last = steps.index(self._signals_sent[-1]) + 1 if self._signals_sent else 0
         self._signals_sent.append(steps[min(max(last, steps.index(mildest)), 2)])
-        guardian.send([self._pid], self._signals_sent[-1])
+        running.send([self._pid], self._signals_sent[-1])

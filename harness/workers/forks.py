@@ -125,19 +125,12 @@ def _unshare_last_input() -> None:
 
     Hypothesis writes to it on each draw, also in a fork, through references that we cannot reach.
     """
-    try:
-        fd = posix.open("/proc/self/maps", posix.O_RDONLY)
-    except OSError:  # no descriptor is left, so the fork cannot do much anyway
-        return
-    maps = b"".join(iter(lambda: posix.read(fd, 1 << 16), b""))
-    posix.close(fd)
     remap = ctypes.CDLL(None).mmap
     remap.argtypes = (ctypes.c_void_p, ctypes.c_size_t, *[ctypes.c_int] * 3, ctypes.c_long)
     flags = mmap.MAP_PRIVATE | mmap.MAP_ANONYMOUS | _MAP_FIXED
-    for line in maps.splitlines():
-        if line.endswith(f"/{last_input.NAME}".encode()):
-            start, end = (int(address, 16) for address in line.split()[0].split(b"-"))
-            remap(start, end - start, mmap.PROT_READ | mmap.PROT_WRITE, flags, -1, 0)
+    for memory in last_input.mappings():
+        start = ctypes.addressof(ctypes.c_char.from_buffer(memory))
+        remap(start, len(memory), mmap.PROT_READ | mmap.PROT_WRITE, flags, -1, 0)
 
 
 def _end_at_caller(frame: FrameType | None) -> None:

@@ -2,33 +2,34 @@
 
 from __future__ import annotations
 
-import ctypes
 import os
 import resource
 import signal
+import threading
+import time
 
-from fuzzfarm.targets.support.processes import procfs
+from fuzzfarm.targets.support.platform import IS_LINUX, host
 
-_PR_SET_PDEATHSIG = 1
+WATCH_S = 0.05
 SANITIZER_MIB = 256
-"""The resident memory that a Python process with AddressSanitizer has in addition to its limit."""
-_limits_address_space = True
+"""The resident memory that a Python process may have beyond a limit, as a sanitizer needs it."""
+_limits_address_space = IS_LINUX
 _resident_mib = 0
 
 
 def configure(memory_limit: str) -> None:
     """Choose the kind of memory limit. The supervisor enforces a `resident` one from outside."""
     global _limits_address_space  # noqa: PLW0603 - a limit applies to the whole process
-    _limits_address_space = memory_limit == "address-space"
+    _limits_address_space = memory_limit == "address-space" and IS_LINUX
 
 
 def die_with_parent() -> None:
-    """Ask Linux to kill this process when its parent dies.
+    """Have this process killed when its parent dies, or at the latest with the command.
 
     Exit if the parent dies during this call.
     """
     parent = os.getppid()
-    ctypes.CDLL(None, use_errno=True).prctl(_PR_SET_PDEATHSIG, signal.SIGKILL)
+    host.die_with_parent()
     # A supervisor that died earlier is noticed at the first message. A parent PID of 1 does not
     # prove its death, because in a container the supervisor is process 1.
     if os.getppid() != parent:
@@ -54,35 +55,53 @@ def no_core_file() -> None:
 
 def lift_memory_limit() -> None:
     """Undo `limit_memory`."""
-    hard = resource.getrlimit(resource.RLIMIT_AS)[1]
-    resource.setrlimit(resource.RLIMIT_AS, (hard, hard))
+    host.limit_address_space(None)
 
 
 def allocatable(limit_mib: int) -> int:
     """Return the bytes that fit into a memory limit. A sanitizer pads each block several times."""
-    return (limit_mib << 20) // (1 if _limits_address_space else 4)
+    return (limit_mib << 20) // (4 if IS_LINUX and not _limits_address_space else 1)
 
 
 def memory_left(used_bytes: int) -> int:
     """Return how many more bytes this process may allocate under `limit_memory`."""
     if _resident_mib:
         return allocatable(_resident_mib)
-    limit = resource.getrlimit(resource.RLIMIT_AS)[0]
-    return limit - used_bytes if limit >= 0 else 1 << 62
+    return host.address_space_left(used_bytes)
 
 
 def limit_memory(more_mib: int) -> None:
     """Limit the address space to its current size plus `more_mib` MiB. Allocations beyond that
     raise MemoryError.
-
-    Only the soft limit changes, so a server that this process starts can raise it.
     """
     global _resident_mib  # noqa: PLW0603 - a limit applies to the whole process
     if not _limits_address_space:
         _resident_mib = more_mib
         return
-    limit = procfs.address_space_bytes() + more_mib * 1024 * 1024
-    soft, hard = resource.getrlimit(resource.RLIMIT_AS)
-    if soft != resource.RLIM_INFINITY:
-        limit = min(limit, soft)
-    resource.setrlimit(resource.RLIMIT_AS, (limit, hard))
+    host.limit_address_space(more_mib << 20)
+
+
+def limit_unwatched_memory(more_mib: int) -> None:
+    """Call `limit_memory` in a process whose resident memory no supervisor watches.
+
+    Where the address space cannot be limited, a thread kills the process at the limit.
+    """
+    limit_memory(more_mib)
+    if not IS_LINUX:
+        limit = host.resident_bytes(os.getpid()) + (more_mib << 20)
+        threading.Thread(target=_watch, args=(limit,), daemon=True).start()
+
+
+def _watch(limit_bytes: int) -> None:
+    signal.pthread_sigmask(signal.SIG_BLOCK, signal.valid_signals())  # they must wake the subject
+    while host.resident_bytes(os.getpid()) <= limit_bytes:
+        time.sleep(WATCH_S)
+    os.abort()
+
+
+def limit_signal() -> signal.Signals:
+    """Return the first signal for a process with too much resident memory.
+
+    Where that is the usual limit, the process gets to write the stack that names the crash.
+    """
+    return signal.SIGKILL if IS_LINUX else signal.SIGABRT

@@ -227,7 +227,7 @@ class Warden:
     # Shared by both modes
 
     def _wait(self, pid: int, memory_bytes: int = 0) -> tuple[int, bool]:
-        if self._spec.variables:
+        if self._spec.memory_limit == "resident":
             memory_bytes = self._memory_mib + limits.SANITIZER_MIB << 20
         # A check may wait for a reply that never comes, and fail only then.
         asleep = max(self._asleep, int(self._want.limit_s / LOOK_S))

@@ -35,7 +35,7 @@ from fuzzfarm.harness.protocol import messages
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.targets.discovery.registry import open_target
 from fuzzfarm.targets.support.errors import MissingError
-from fuzzfarm.targets.support.processes import procfs
+from fuzzfarm.targets.support.platform import procfs
 from fuzzfarm.targets.toolkit.kinds import Inputs
 from fuzzfarm.targets.toolkit.references import load
 

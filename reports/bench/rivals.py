@@ -13,7 +13,7 @@ from typing import Any, Final
 
 from fuzzfarm.harness.early_start import ROOT
 from fuzzfarm.harness.workers import limits
-from fuzzfarm.targets.support.processes import procfs
+from fuzzfarm.targets.support.platform import procfs
 
 HYPOFUZZ: Final = ("hypofuzz>=25.11,<25.12", "hypothesis[cli]>=6.140,<6.158", "pytest>=8.3,<10")
 """The requirements of HypoFuzz.

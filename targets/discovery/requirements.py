@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 
 from fuzzfarm.targets.discovery.selection import Selected
 from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.support.platform import IS_LINUX, lack_of_linux
 from fuzzfarm.targets.toolkit.kinds import Subject
 
 if TYPE_CHECKING:
@@ -92,12 +93,26 @@ def has_engine(item: Selected) -> bool:
 
 def complaint(item: Selected, pinned: bool = False) -> str | None:
     """Return one line with a job's missing requirements and the fix, or None if it can run."""
+    if line := platform_line(item):
+        return line
     if not has_engine(item):
         return engine_line(item)
     missing = check_requirements(item.subject, pinned=pinned or item.version is not None)
     if not missing:
         return None
     return line_of(item.subject_name, item.found.name, missing, installer(item.is_users))
+
+
+def platform_line(item: Selected) -> str:
+    """Return the line for a job that needs Linux on another platform, or else ""."""
+    if IS_LINUX:
+        return ""
+    from fuzzfarm.targets.discovery.server_subjects import entry_of  # Linux does not need it
+
+    if (server := entry_of(item.subject)) and server.command:
+        return lack_of_linux(f"starting the server {item.subject_name}")
+    check = f"check {item.check_name} of {item.found.name}"
+    return lack_of_linux(check) if item.check.needs_linux else ""
 
 
 def installer(is_users: bool) -> Install:

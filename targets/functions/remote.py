@@ -15,7 +15,7 @@ from fuzzfarm.targets.discovery import attached_servers
 from fuzzfarm.targets.functions import tokens
 from fuzzfarm.targets.functions.runtime import Runtime
 from fuzzfarm.targets.support.errors import FarmError, ServerGoneError
-from fuzzfarm.targets.support.processes import procfs
+from fuzzfarm.targets.support.platform import host
 from fuzzfarm.targets.toolkit import faults
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.servers import liveness
@@ -89,7 +89,7 @@ class Remote(Runtime):
     def memory_bytes(self) -> int | None:
         """Return the resident memory of the runtime's process in bytes, or None if it is
         unknown."""
-        return None if self._pid is None else procfs.resident_bytes(self._pid)
+        return None if self._pid is None else host.resident_bytes(self._pid)
 
     def close(self) -> None:
         """Close the idle connections."""

@@ -25,6 +25,7 @@ import socket
 from collections.abc import Mapping
 from typing import Final
 
+from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.support.temporary_folders import LOCK, own_folder
 
 PREFIX: Final = "fuzzfarm-path-"
@@ -195,9 +196,15 @@ def _fill_root(root: pathlib.Path, **folders: str) -> None:
     (root / "odd").mkdir()
     for name, target in LINKS.items():
         (root / name).symlink_to(target.format(**folders))
-    _write(pathlib.Path(os.fsdecode(os.fsencode(root / "odd" / "bytes") + b"\xff.txt")), b"odd\n")
-    with socket.socket(socket.AF_UNIX) as listener:
-        listener.bind(str(root / "odd" / "socket"))
+    if (root / "upper.txt").exists():
+        raise MissingError(
+            "target path needs a file system that distinguishes case: set TMPDIR to a folder on one"
+        )
+    # The path of a socket may have only about 100 bytes.
+    with contextlib.chdir(root / "odd"), socket.socket(socket.AF_UNIX) as listener:
+        listener.bind("socket")
+        with contextlib.suppress(OSError):  # macOS accepts only names in UTF-8
+            pathlib.Path(os.fsdecode(b"bytes\xff.txt")).write_bytes(b"odd\n")
 
 
 def _fill_host(root: pathlib.Path, host: str) -> None:

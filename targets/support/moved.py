@@ -60,7 +60,7 @@ MOVED = {
     "streams": "support.output_streams",
     "tables": "support.settings_tables",
     "toolkit.processes": "support.processes",
-    "toolkit.processes.activity": "support.processes.procfs",
+    "toolkit.processes.activity": "support.platform.procfs",
     "toolkit.processes.forks": "frontends.cluster.forks",
     "twists": "toolkit.text_mutations",
     "unpatched": "support.unpatched",

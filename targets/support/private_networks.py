@@ -4,10 +4,13 @@ from __future__ import annotations
 
 import contextlib
 import ctypes
+import errno
 import os
 import socket
 from collections.abc import Iterator
 from typing import Final
+
+from fuzzfarm.targets.support.platform import IS_LINUX, lack_of_linux
 
 NETWORK: Final = "198.51.100"
 """The prefix of all host addresses. The range is reserved for documentation, so it is unused."""
@@ -22,6 +25,7 @@ def isolate() -> None:
 
     Without the privilege for that, it also gets a user namespace. Raise OSError if both fail.
     """
+    _require_linux()
     if _LIBC.unshare(_NEW_NETWORK) == 0:
         return
     user, group = os.geteuid(), os.getegid()
@@ -37,6 +41,7 @@ def isolate() -> None:
 
 def current() -> int:
     """Return a new descriptor of this thread's network namespace."""
+    _require_linux()
     return os.open(_HERE, os.O_RDONLY)
 
 
@@ -57,6 +62,8 @@ def entered(namespace: int | None) -> Iterator[None]:
 
 def identity(descriptor: int | None = None) -> bytes:
     """Return the ID of a socket's namespace, or else of this thread's. It is empty if unknown."""
+    if not IS_LINUX:
+        return b""
     if descriptor is None:
         with socket.socket(socket.AF_UNIX) as probe:
             return identity(probe.fileno())
@@ -64,6 +71,11 @@ def identity(descriptor: int | None = None) -> bytes:
     cookie, size = ctypes.create_string_buffer(8), ctypes.c_uint32(8)
     option = (socket.SOL_SOCKET, _SO_NETNS_COOKIE)
     return b"" if _LIBC.getsockopt(descriptor, *option, cookie, ctypes.byref(size)) else cookie.raw
+
+
+def _require_linux() -> None:
+    if line := lack_of_linux("a network namespace"):
+        raise OSError(errno.ENOSYS, line)
 
 
 def _check(result: int) -> None:

@@ -5,8 +5,9 @@ from __future__ import annotations
 import contextlib
 import os
 import pathlib
-import stat
 from collections.abc import Iterator
+
+from fuzzfarm.targets.support.platform import host
 
 
 def remove_tree(folder: pathlib.Path, last: str = "") -> bool:
@@ -25,7 +26,7 @@ def remove_tree(folder: pathlib.Path, last: str = "") -> bool:
 
 def _empty(folder: pathlib.Path, spared: str) -> None:
     """Remove the content of a folder, using neither recursion nor one descriptor for each level."""
-    current = _enter(folder, None)
+    current = host.enter_folder(os.fspath(folder), None)
     above: list[tuple[os.stat_result, str, Iterator[str]]] = []
     try:
         names: Iterator[str] = (name for name in _names(current) if name != spared)
@@ -40,10 +41,10 @@ def _empty(folder: pathlib.Path, spared: str) -> None:
                 continue
             try:
                 os.unlink(name, dir_fd=current)
-            except IsADirectoryError:
+            except (IsADirectoryError, PermissionError):  # macOS raises the second for a folder
                 with contextlib.suppress(OSError):
                     here = os.fstat(current)
-                    current = _replace(current, _enter(name, current))
+                    current = _replace(current, host.enter_folder(name, current))
                     above.append((here, name, names))
                     names = iter(())  # in case the folder cannot be listed
                     names = _names(current)
@@ -51,21 +52,6 @@ def _empty(folder: pathlib.Path, spared: str) -> None:
                 continue
     finally:
         os.close(current)
-
-
-def _enter(name: str | pathlib.Path, parent: int | None) -> int:
-    """Open a folder for listing and removing, and give its owner the permissions for that."""
-    handle = os.open(name, os.O_PATH | os.O_DIRECTORY | os.O_NOFOLLOW, dir_fd=parent)
-    try:
-        status = os.fstat(handle)
-        if parent is not None and status.st_dev != os.fstat(parent).st_dev:
-            raise OSError("another file system is mounted there")
-        if status.st_mode & stat.S_IRWXU != stat.S_IRWXU:
-            # The descriptor names the folder itself, even if a link has replaced it by now.
-            pathlib.Path(f"/proc/self/fd/{handle}").chmod(status.st_mode | stat.S_IRWXU)
-        return os.open(".", os.O_RDONLY, dir_fd=handle)
-    finally:
-        os.close(handle)
 
 
 def _names(folder: int) -> Iterator[str]:

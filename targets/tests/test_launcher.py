@@ -11,7 +11,8 @@ import sys
 import pytest
 
 from fuzzfarm.targets.support.errors import MissingError
-from fuzzfarm.targets.support.processes import guardian, procfs, waits
+from fuzzfarm.targets.support.platform import guardian, procfs
+from fuzzfarm.targets.support.processes import waits
 from fuzzfarm.targets.support.processes.tree import ProcessTree
 from fuzzfarm.targets.toolkit.servers import failures, launcher, reports, starting
 from fuzzfarm.targets.toolkit.servers.failures import ServerFailure

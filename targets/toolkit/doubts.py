@@ -1,4 +1,4 @@
-"""Reads from a failing input whether it shows only a possible bug; see docs/guides/fuzz-a-package.md.
+"""Reads from a failing input whether it shows only a possible bug.
 
 The search writes that into a program, so it travels with the input to every store and machine.
 """

@@ -190,6 +190,8 @@ class Check:
 
     engine: ClassVar[str]
     """The name of the engine that runs checks of this kind, or a reference to an `Engine`."""
+    needs_linux: ClassVar[bool] = False
+    """Whether the engine uses features that only Linux has."""
     needs_full_name: ClassVar[bool] = False
     """Whether a run includes the check only when its name is written out."""
     detects_by_default: ClassVar[bool] = False
@@ -379,6 +381,7 @@ class GoFuzz(Check):
     """A check that Go's own fuzzer performs on a Fuzz function. Inputs are Go's corpus files."""
 
     engine = "go"
+    needs_linux = True
 
     summary: str
 
@@ -435,6 +438,7 @@ class Schedules(Check):
     """A check whose inputs are fault schedules, which are played against a real cluster."""
 
     engine = "schedules"
+    needs_linux = True
 
     check: Reference
     """A reference to a function `check(data: bytes, subject)` that replays one schedule."""
@@ -456,6 +460,7 @@ class Wire(Check):
     """
 
     engine = "wire"
+    needs_linux = True
 
     graph: Reference
     """A reference to a function `graph(session)` that connects requests to a boofuzz session, as in

@@ -16,7 +16,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from fuzzfarm.targets.support.errors import MissingError
-from fuzzfarm.targets.support.processes import procfs
+from fuzzfarm.targets.support.platform import host
 
 NOT_MEASURED: Final = "machine too busy to measure"
 REASON: Final = "the machine was too busy to measure times: run the suite on an idle machine"
@@ -73,7 +73,7 @@ class Load:
 
 def probe(seconds: float) -> Load:
     """Run a busy loop for `seconds` on each of a few cores, and return their average load."""
-    allowed = sorted(os.sched_getaffinity(0))
+    allowed = host.cores()
     loads = []
     for core in random.SystemRandom().sample(allowed, min(len(allowed), MOST_CORES)):
         with _pinned(core):
@@ -95,26 +95,21 @@ def _spin(seconds: float, core: int) -> Load:
     return Load(max(wall_s / max(cpu_s, 1e-4), 1.0), stall_s)
 
 
-def _descendants(pid: int, core: int) -> Iterator[tuple[str, float]]:
+def _descendants(pid: int, core: int) -> Iterator[tuple[int, float]]:
     """Yield the ID and CPU seconds of each descendant's thread that last ran on this core."""
-    for member in procfs.descendants(pid):
-        for thread in procfs.threads(member):
-            used_s = procfs.running_s(member, thread)
-            if (stat := procfs.stat(member, thread)) and stat.core == core:
-                yield str(thread), used_s
+    for member in host.descendants(pid):
+        yield from host.used_on(member, core).items()
 
 
 @contextlib.contextmanager
 def _pinned(core: int) -> Iterator[None]:
     """Pin this thread to one core. Otherwise the kernel would move the probe to an idle core."""
-    allowed = os.sched_getaffinity(0)
-    with contextlib.suppress(OSError):  # a container may forbid it
-        os.sched_setaffinity(0, {core})
+    allowed = host.cores()
+    host.pin([core])
     try:
         yield
     finally:
-        with contextlib.suppress(OSError):  # as above
-            os.sched_setaffinity(0, allowed)
+        host.pin(allowed)
 
 
 def _average(loads: Sequence[Load]) -> Load:

@@ -9,6 +9,7 @@ from typing import cast
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.engines.registry import engine_of
 from fuzzfarm.harness.home import Home, default_root, open_home
+from fuzzfarm.harness.instrumentation.sys_monitoring import finds_atheris
 from fuzzfarm.targets.discovery import harness_arguments, server_subjects
 from fuzzfarm.targets.discovery.own_code import named_in
 from fuzzfarm.targets.discovery.patterns import Pattern, parse
@@ -147,5 +148,6 @@ def _named_case(crash: Crash, pattern: Pattern, registry: Registry, home: Home |
         return Case(crash, pattern, item.found, check, item.subject, call=call)
     name = "time_harness" if large_growth.requested(crash.example.data) else "call_harness"
     check = dataclasses.replace(check, check=f"{_HARNESS}:{name}")
-    subject = dataclasses.replace(item.subject, adapter=f"{_HARNESS}:load_harness")
+    load = "load_harness" if finds_atheris() else "load_harness_anywhere"
+    subject = dataclasses.replace(item.subject, adapter=f"{_HARNESS}:{load}")
     return Case(crash, pattern, item.found, check, subject, named_in(item.name)[0])

@@ -67,7 +67,7 @@ def promise(crash: Crash) -> str:
 
 def modules(kind: str) -> list[str]:
     """Return the modules that the test for this kind of crash imports."""
-    more = {"hang": ["signal", "time", "traceback"], "memory": ["pathlib", "traceback"]}
+    more = {"hang": ["signal", "time", "traceback"], "memory": ["pathlib", "signal", "traceback"]}
     return [*MODULES, *more.get(kind, ["traceback"] if kind == "death" else [])]
 
 
@@ -152,9 +152,19 @@ signal.setitimer(signal.ITIMER_VIRTUAL, {timeout_s}, 1.0)
 cpu_s = int(time.process_time() + {timeout_s}) + 3
 resource.setrlimit(resource.RLIMIT_CPU, (cpu_s, cpu_s))""",
     "memory": """\
-pages = int(pathlib.Path("/proc/self/statm").read_text().split()[0])
-limit = pages * resource.getpagesize() + {memory_mib} * 2**20
-resource.setrlimit(resource.RLIMIT_AS, (limit, limit))""",
+if sys.platform == "linux":
+    pages = int(pathlib.Path("/proc/self/statm").read_text().split()[0])
+    limit = pages * resource.getpagesize() + {memory_mib} * 2**20
+    resource.setrlimit(resource.RLIMIT_AS, (limit, limit))
+else:  # macOS ignores that limit, and reports resident memory in bytes
+    limit = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss + {memory_mib} * 2**20
+
+    def look(*_: object) -> None:
+        if resource.getrusage(resource.RUSAGE_SELF).ru_maxrss > limit:
+            raise MemoryError
+
+    signal.signal(signal.SIGPROF, look)
+    signal.setitimer(signal.ITIMER_PROF, 0.01, 0.01)""",
 }
 _HANG: Final = '''\
 class Hang(BaseException):

@@ -24,7 +24,7 @@ Any other decorator may register the object that it decorates.
 """
 _STANDARD = sys.stdlib_module_names | {"__future__"}
 
-_PROGRAMS = frozenset({"fuzzfarm.targets.support.processes.guardian"})
+_PROGRAMS = frozenset({"fuzzfarm.targets.support.platform.guardian"})
 """The modules that copied code runs as programs, which need their `__main__` block."""
 
 

@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
-import os
 import pathlib
 import time
 from collections.abc import Callable, Iterator, Sequence
@@ -20,6 +19,7 @@ from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Outcome
 from fuzzfarm.harness.protocol.batches import CAPACITY, Want
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.platform import host
 from fuzzfarm.targets.support.stored_choices import bound_of
 from fuzzfarm.targets.toolkit import dictionaries, doubts, input_sequences
 from fuzzfarm.targets.toolkit.references import load
@@ -56,7 +56,7 @@ class Options:
     """The settings of a minimization. `seconds` is wall-clock time and includes the replays."""
 
     seconds: float = 60.0
-    parallel: int = dataclasses.field(default_factory=lambda: len(os.sched_getaffinity(0)))
+    parallel: int = dataclasses.field(default_factory=lambda: len(host.cores()))
     replays: int = REPLAYS
     """The number of replays of the minimized input."""
     resume: bytes | None = None

@@ -20,6 +20,7 @@ from fuzzfarm.harness.distributed.coordinator.address import LOCAL, Address, par
 from fuzzfarm.harness.distributed.coordinator.nodes import Nodes
 from fuzzfarm.harness.planning.request import RunRequest
 from fuzzfarm.targets.support.errors import FarmError, MissingError, one_line
+from fuzzfarm.targets.support.platform import host, require_linux
 
 if TYPE_CHECKING:
     from distributed import Security
@@ -41,10 +42,11 @@ def connect(request: RunRequest) -> Iterator[Nodes]:
     make a sufficient request. Raise FarmError for a wrong option, and MissingError if the cluster
     cannot be used.
     """
+    require_linux("a distributed run")
     with contextlib.ExitStack() as stack:
         stack.enter_context(_quiet())
         if request.cluster == LOCAL:
-            count = request.jobs or len(os.sched_getaffinity(0))
+            count = request.jobs or len(host.cores())
             address, security = stack.enter_context(local_cluster.started(count))
         else:
             address, security = _secured(parse(request.cluster or ""), request)

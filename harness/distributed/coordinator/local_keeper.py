@@ -21,7 +21,7 @@ from typing import Any, Final
 from fuzzfarm.harness.workers import limits
 from fuzzfarm.targets.support import farm_packages, temporary_folders
 from fuzzfarm.targets.support.errors import one_line
-from fuzzfarm.targets.support.processes import guardian
+from fuzzfarm.targets.support.platform import guardian
 
 _CONFIGURATION: Final = {
     # By default, dask samples itself many times a second, which would take time from the fuzzers.

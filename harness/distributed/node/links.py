@@ -17,7 +17,7 @@ from typing import Final
 from fuzzfarm.harness import early_start
 from fuzzfarm.harness.distributed.messages import NodeError, Order, decode, decode_order
 from fuzzfarm.harness.distributed.node import frames, isolation, lease
-from fuzzfarm.targets.support import descriptors
+from fuzzfarm.targets.support.platform import host
 
 REPLY_S: Final = 60.0
 """The time that a session may take for a report, in addition to the slice."""
@@ -67,7 +67,7 @@ class _Link:
         self._lock = threading.Lock()
         self._number, self._reply = -1, b""
         guarded = json.dumps(isolation.of_dask_worker())
-        self._log = descriptors.of_memory("log")
+        self._log = host.memory_file("log")
         self._socket, theirs = socket.socketpair()
         with theirs:
             arguments = (early_start.ROOT, theirs.fileno(), os.getpid(), folder, workspace, cores)

@@ -23,7 +23,7 @@ from fuzzfarm.harness.distributed.node.entry import explain
 from fuzzfarm.harness.distributed.node.session import CHECK_S, Session
 from fuzzfarm.harness.distributed.project.workspace import open_workspace
 from fuzzfarm.targets.support import temporary_folders
-from fuzzfarm.targets.support.processes import guardian
+from fuzzfarm.targets.support.platform import guardian
 
 ORPHANS_S: Final = 1.0
 """The time that the processes of a killed supervisor have to clean up before they are killed."""

@@ -21,7 +21,7 @@ from fuzzfarm.harness.runs.time_slices import Turns
 from fuzzfarm.harness.sandbox import landlock
 from fuzzfarm.harness.tests.examples import CLEAN, SLOW
 from fuzzfarm.harness.tests.farm import LIMIT_S, Example, Farm, check_journal, pause, write_project
-from fuzzfarm.targets.support.processes.guardian import status
+from fuzzfarm.targets.support.platform.guardian import status
 
 FAILS = """
     def make():

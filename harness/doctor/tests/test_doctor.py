@@ -15,6 +15,7 @@ from fuzzfarm.harness.doctor import examination, machine, toolchains
 from fuzzfarm.targets.discovery.registry import Broken, Found, Registry
 from fuzzfarm.targets.support import install_advice
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.platform import linux
 from fuzzfarm.targets.toolkit.kinds import Fuzz, Subject, Target
 
 TARGET = Target(
@@ -90,11 +91,12 @@ def test_a_home_that_cannot_be_written_is_reported(tmp_path: pathlib.Path) -> No
     assert "--home or FUZZ_HOME" in wrong.remedy
 
 
-def test_a_containers_limit_is_the_memory(tmp_path: pathlib.Path) -> None:
+def test_a_containers_limit_is_the_memory(tmp_path: pathlib.Path, monkeypatch) -> None:
     """A limit below the machine's memory counts. An absent or unreadable limit does not."""
     whole = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
     file = tmp_path / "memory.max"
-    assert machine.memory_bytes(file) == whole
+    monkeypatch.setattr(linux, "MEMORY_LIMIT_FILE", str(file))
+    assert linux.memory_bytes() == whole
     for text, expected in (("max\n", whole), ("1048576\n", 1 << 20), (f"{1 << 60}\n", whole)):
         file.write_text(text, encoding="ascii")
-        assert machine.memory_bytes(file) == expected
+        assert linux.memory_bytes() == expected

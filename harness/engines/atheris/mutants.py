@@ -7,7 +7,6 @@ writes the results that are no longer to `MUTANTS`, one in hex on each line, and
 from __future__ import annotations
 
 import contextlib
-import importlib
 import json
 import os
 import pathlib
@@ -22,6 +21,7 @@ from fuzzfarm.harness.protocol.spec import read
 from fuzzfarm.harness.search.byte_mutations import ByteMutator
 from fuzzfarm.harness.workers import confinement, limits
 from fuzzfarm.harness.workers.loading import load_job
+from fuzzfarm.targets.frontends.pyharness.stand_in import atheris_or_stand_in
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit.binaries import companions
 
@@ -70,13 +70,13 @@ def main(arguments: list[str]) -> int:
     folder, rng = pathlib.Path(spec.folder).absolute(), random.Random()
     confinement.begin_loading(spec)
     try:
-        vars(importlib.import_module("atheris"))["Mutate"] = _shortening(rng)
+        atheris_or_stand_in().Mutate = _shortening(rng)
         loaded = load_job(spec, instrumented=False)
     except FarmError as error:
         channel.send(Refused(str(error), error.exit_code))
         return 0
     confinement.begin_executing(spec, folder)
-    limits.limit_memory(loaded.check.memory_mib)
+    limits.limit_unwatched_memory(loaded.check.memory_mib)
     for line in os.fdopen(orders, encoding="utf-8"):
         rng.seed(seed := json.loads(line)["seed"])
         mutants = set(_mutants(loaded.adapter, (folder / PARENT).read_bytes(), rng))

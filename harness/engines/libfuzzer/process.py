@@ -15,7 +15,7 @@ from fuzzfarm.harness.engines.libfuzzer.preload import Event, Kind, Mode, Preloa
 from fuzzfarm.harness.engines.libfuzzer.stacks import Modules
 from fuzzfarm.harness.workers import limits
 from fuzzfarm.targets.support.errors import MissingError
-from fuzzfarm.targets.support.processes import procfs
+from fuzzfarm.targets.support.platform import procfs
 
 POLL_S: Final = 0.02
 """The interval at which a process is examined. Reading at every write would slow the fuzzer."""

@@ -20,7 +20,7 @@ from fuzzfarm.harness.failures.exit_cause import cause_of
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.targets.discovery.harness_arguments import HOW_TO_PASS
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.support.processes import procfs
+from fuzzfarm.targets.support.platform import procfs
 
 START_LIMIT_S: Final = 60.0
 """The time that a binary has to initialize itself."""

@@ -10,7 +10,7 @@ import os
 import time
 from typing import Final
 
-from fuzzfarm.targets.support.processes import procfs
+from fuzzfarm.targets.support.platform import procfs
 
 PINNED_S: Final = 0.9
 FREE_S: Final = 0.1

@@ -26,8 +26,8 @@ from fuzzfarm.harness.jobs.worker import Worker
 from fuzzfarm.harness.protocol.messages import INITIAL, Begun, Coverage, InternalError, Message
 from fuzzfarm.harness.protocol.spec import Spec, read
 from fuzzfarm.harness.tests.farm import ROOT, pause
-from fuzzfarm.targets.support import descriptors
-from fuzzfarm.targets.support.processes import procfs
+from fuzzfarm.targets.support.platform import host
+from fuzzfarm.targets.support.processes import running
 
 LIMIT_S = 10.0
 Start = Callable[[str], Worker]
@@ -111,13 +111,11 @@ def open_fds() -> list[str]:
 def gone(pid: int, within_s: float) -> bool:
     """Return whether a process ends in time. It need not be our child."""
     try:
-        fd = descriptors.of_process(pid)
+        end = host.exit_of(pid)
     except ProcessLookupError:
         return True
-    try:
-        return bool(select.select([fd], [], [], within_s)[0])
-    finally:
-        os.close(fd)
+    with contextlib.closing(end):
+        return end.wait(within_s)
 
 
 def state(pid: int) -> str:
@@ -345,8 +343,8 @@ def test_a_busy_child_is_not_woken(start: Start, monkeypatch: pytest.MonkeyPatch
     monkeypatch.setattr(module, "DEAF_S", 0.05)
     worker = start("signal.signal(signal.SIGUSR1, lambda *_: say())\nsay()\nwhile True: pass")
     receive(worker)
-    before_s = procfs.user_s(worker.pid)
-    while procfs.user_s(worker.pid) <= before_s + 0.1:
+    before_s = running.user_s(worker.pid)
+    while running.user_s(worker.pid) <= before_s + 0.1:
         assert worker.ended() is None
         pause(0.02)
     worker.nudge_if_silent(-1.0)

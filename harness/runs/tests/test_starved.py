@@ -10,7 +10,7 @@ import pytest
 
 from fuzzfarm.harness.runs import health
 from fuzzfarm.harness.tests.farm import Farm, finish, pause
-from fuzzfarm.targets.support.processes.procfs import starved_s
+from fuzzfarm.targets.support.platform.procfs import starved_s
 
 SPIN = "import os; os.sched_setaffinity(0, {int(os.environ['CPU'])})\nwhile True: pass"
 SLEEP = "import time; print(flush=True); time.sleep(60)"

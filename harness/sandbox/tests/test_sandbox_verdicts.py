@@ -104,15 +104,16 @@ def test_a_job_whose_child_is_always_blocked_is_not_healthy(tmp_path):
 
 
 @pytest.mark.nightly
-def test_a_run_of_a_server_warns_once_without_landlock(tmp_path):
+def test_a_run_warns_once_without_landlock(tmp_path):
     project = write_project(tmp_path, {"one": "pass"})
     words = "-m http.server -b 127.0.0.1 -d mine {port}"
     with (project.folder / "pyproject.toml").open("a") as file:
         file.write("[tool.fuzzfarm.servers.own]\ntarget = 'wire'\nseeds = 'mine/corpus/seeds'\n")
         file.write(f"command = {[sys.executable, *words.split()]}\n")
-    for selection, count in (("wire@own", 1), ("mine", 0)):
+    for selection, free in (("wire@own", "servers"), ("mine", "C extensions")):
         run = project.run(selection, FUZZ_SANDBOX="python")
-        assert sum("without Landlock" in it["message"] for it in run.of("Noticed")) == count
+        (warning,) = (it["message"] for it in run.of("Noticed") if "Landlock" in it["message"])
+        assert ("only the Python guard is active" in warning, free in warning) == (True, True)
 
 
 DAEMON = """

@@ -88,7 +88,7 @@ def main(arguments: list[str]) -> int:
             try:
                 limits.die_with_parent()
                 confinement.begin_executing(spec, pathlib.Path(spec.folder))
-                limits.limit_memory(MEMORY_MIB)
+                limits.limit_unwatched_memory(MEMORY_MIB)
                 task.run(work)
             finally:
                 os._exit(0)

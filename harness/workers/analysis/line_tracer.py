@@ -136,7 +136,7 @@ def _run(spec: Spec, loaded: Loaded, limit_s: float) -> int:
         inputs = [(number, data) for number, data in inputs if test_of(data) in tests]
     memory = last_input.create(folder, max((len(data) for _, data in inputs), default=0))
     signal.signal(signal.SIGVTALRM, _interrupt)
-    limits.limit_memory(loaded.check.memory_mib)
+    limits.limit_unwatched_memory(loaded.check.memory_mib)
     with (folder / POSITION).open("wb") as position:
         for number, data in inputs:
             last_input.write(memory, data)

@@ -110,7 +110,7 @@ class _Version:
 
     def begin(self) -> None:
         confinement.begin_executing(self._spec, pathlib.Path(self._spec.folder))
-        limits.limit_memory(self._check.memory_mib)
+        limits.limit_unwatched_memory(self._check.memory_mib)
         self._observer = Observer(self._runner, self._settings.own, self._side.replaces)
 
     def answer(self, request: tuple[Sequence[tuple[bytes, float]], dict[str, str], bool]) -> Any:

@@ -153,7 +153,7 @@ class _Study:
     def run(self) -> None:
         """Give the corpus and each crash a portion of executions in turn, until time is up."""
         request = self._request
-        limits.limit_memory(self._load(self._spec.check).check.memory_mib)
+        limits.limit_unwatched_memory(self._load(self._spec.check).check.memory_mib)
         tasks = collections.deque([("", self._corpus())])
         tasks += [(failing.crash, self._examine(failing)) for failing in request.failing]
         saved_s = time.monotonic()

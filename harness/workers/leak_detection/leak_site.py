@@ -4,11 +4,9 @@ from __future__ import annotations
 
 import collections
 import contextlib
-import ctypes
 import gc
 import itertools
 import linecache
-import os
 import sys
 import sysconfig
 import time
@@ -19,6 +17,7 @@ from typing import Any, Final, NamedTuple
 
 from fuzzfarm.harness.failures.failure import Frame
 from fuzzfarm.harness.workers import sanitizer
+from fuzzfarm.targets.support.platform import host
 
 WINDOW_S: Final = 3.0
 """The wall-clock seconds after which one series of traced executions ends."""
@@ -36,7 +35,7 @@ _TOOLS: Final = (
     ),
     *("/_pytest/", "/pluggy/", "/hypothesis/"),
 )
-_FOLDERS: Final = {"descriptors": "/proc/self/fd", "threads": "/proc/self/task"}
+_HANDLES: Final = {"descriptors": host.descriptors, "threads": host.threads}
 
 Line = tuple[str, int]
 
@@ -48,24 +47,12 @@ class Site(NamedTuple):
     data: bytes
 
 
-class _MallocInfo(ctypes.Structure):
-    """The `struct mallinfo2` of glibc."""
-
-    _fields_ = (("values", ctypes.c_size_t * 10),)
-
-
-_mallinfo: Final[Any] = getattr(ctypes.CDLL(None), "mallinfo2", None)
-if _mallinfo is not None:
-    _mallinfo.restype = _MallocInfo
 _sanitizer_heap: Final = sanitizer.heap_meter()
 
 
 def malloc_bytes() -> int:
     """Return the bytes in use from `malloc`, or 0 if the C library does not report them."""
-    if _sanitizer_heap is not None:
-        return _sanitizer_heap()
-    values = _mallinfo().values if _mallinfo is not None else [0] * 10
-    return int(values[4] + values[7])  # mapped blocks, and blocks on the heap
+    return host.malloc_bytes() if _sanitizer_heap is None else _sanitizer_heap()
 
 
 def allocated_bytes() -> int:
@@ -95,8 +82,8 @@ class Finder:
 
         Return None if no line of the code under test accounts for the growth.
         """
-        if name in _FOLDERS:
-            found = self._of_handles(_FOLDERS[name])
+        if name in _HANDLES:
+            found = self._of_handles(_HANDLES[name])
         else:
             # A list grows by an eighth at a time, and only that shows the line that appends to it.
             found = self._of_objects(executions // 6 + 1) or self._of_malloc(
@@ -181,17 +168,17 @@ class Finder:
                 return line, inputs[line]
         return None
 
-    def _of_handles(self, folder: str) -> tuple[Line, bytes] | None:
+    def _of_handles(self, handles: Callable[[], set[int]]) -> tuple[Line, bytes] | None:
         """Return the line that created the most leaked descriptors or threads, and an input that
         runs it.
         """
-        known = _entries(folder, set())
-        origins: dict[str, tuple[Line, bytes]] = {}
+        known = handles()
+        origins: dict[int, tuple[Line, bytes]] = {}
         data = b""
 
         def finished(line: Line | None) -> None:
             nonlocal known
-            now = _entries(folder, known)
+            now = handles()
             for name in known - now:
                 origins.pop(name, None)
             if line is not None:
@@ -265,12 +252,6 @@ def _release(allocations: list[tuple[Line | None, int]], size: int) -> None:
         size -= allocated
         if size < 0:
             allocations.append((line, -size))
-
-
-def _entries(folder: str, known: set[str]) -> set[str]:
-    """Return the names in a folder of /proc, without the descriptor of the listing itself."""
-    names = os.listdir(folder)  # noqa: PTH208 - it runs for each line, and pathlib is slower
-    return {name for name in names if name in known or os.path.lexists(f"{folder}/{name}")}
 
 
 @contextlib.contextmanager

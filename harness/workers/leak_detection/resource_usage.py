@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import os
 import resource
 from typing import Final, NamedTuple
 
 from fuzzfarm.harness.workers import sanitizer
+from fuzzfarm.targets.support.platform import host
 
 MAX_THREADS: Final = 256
 MAX_DESCRIPTORS: Final = 2048
@@ -31,29 +31,19 @@ class Usage(NamedTuple):
 
 
 class Meter:
-    """A reader of resource usage.
-
-    It keeps its descriptors open, because a leak may leave none free.
-    """
+    """A reader of resource usage."""
 
     def __init__(self) -> None:
-        # A test may replace the module `os` with a fake file system.
-        self._pread, self._fstat, self._listdir = os.pread, os.fstat, os.listdir
-        self._heap = sanitizer.heap_meter()
-        self._status = os.open("/proc/self/stat", os.O_RDONLY)
-        self._descriptors = os.open("/proc/self/fd", os.O_RDONLY)
+        self._heap, self._read = sanitizer.heap_meter(), host.usage_meter()
+        self._latest = Usage(0, 0, 0)
 
     def read(self) -> Usage:
         """Return the current usage."""
-        fields = self._pread(self._status, 1024, 0).rpartition(b")")[2].split()
-        memory = int(fields[20]) if self._heap is None else self._heap()
-        return Usage(int(fields[17]), self._count_descriptors(), memory)
-
-    def _count_descriptors(self) -> int:
-        try:  # Linux reports their number as the size of the folder from version 6.2 on
-            return self._fstat(self._descriptors).st_size or len(self._listdir(self._descriptors))
-        except OSError:  # listing needs one more descriptor
-            return resource.getrlimit(resource.RLIMIT_NOFILE)[0]
+        try:
+            usage = self._latest = Usage(*self._read())
+        except OSError:  # counting needs one more descriptor
+            usage = self._latest._replace(descriptors=resource.getrlimit(resource.RLIMIT_NOFILE)[0])
+        return usage if self._heap is None else usage._replace(memory=self._heap())
 
 
 def room(base: Usage, memory_bytes: int) -> Usage:

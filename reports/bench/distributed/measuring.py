@@ -122,7 +122,7 @@ def _run(shipment: Shipment, nodes: _Metered, count: int) -> Load:
 
 def _scheduler_s() -> float:
     """Return the CPU seconds of the scheduler, which is the first process that the keeper forks."""
-    import psutil  # type: ignore[import-untyped]  # dask requires it
+    import psutil  # dask requires it
 
     (keeper,) = psutil.Process().children()
     times = min(keeper.children(), key=lambda child: (child.create_time(), child.pid)).cpu_times()

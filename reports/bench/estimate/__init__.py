@@ -1,1 +1,1 @@
-"""The check of the estimate: pairs of a run and its continuation; see docs/guides/reach-more-code.md."""
+"""The check of the estimate: pairs of a run and its continuation."""

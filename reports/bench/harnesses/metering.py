@@ -20,7 +20,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
 from fuzzfarm.harness.workers import limits
-from fuzzfarm.targets.support.processes import guardian, procfs
+from fuzzfarm.targets.support.platform import guardian, procfs
 
 POLL_S: Final = 0.2
 """The longest wall time between two measurements."""

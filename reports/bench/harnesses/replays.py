@@ -19,7 +19,7 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Any, Final, NamedTuple
 
 from fuzzfarm.harness.workers import limits
-from fuzzfarm.targets.support.processes import procfs
+from fuzzfarm.targets.support.platform import procfs
 
 HANG_S: Final = 5
 """The CPU seconds after which an input counts as a hang. This is the farm's default limit."""

@@ -30,7 +30,7 @@ from fuzzfarm.reports.bench.choices.race import Result, change
 from fuzzfarm.reports.bench.suites.cases import Case, Suite
 from fuzzfarm.reports.command import fuzz
 from fuzzfarm.targets.support.errors import MissingError
-from fuzzfarm.targets.support.processes import guardian, procfs
+from fuzzfarm.targets.support.platform import guardian, procfs
 from fuzzfarm.targets.support.uv_program import uv
 
 OURS: Final = "ours"

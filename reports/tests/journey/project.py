@@ -13,7 +13,7 @@ import subprocess
 import sys
 import time
 
-from fuzzfarm.harness.tests import farm
+from fuzzfarm.harness.tests import farm, portable
 from fuzzfarm.harness.tests.farm import Done, git
 from fuzzfarm.harness.tests.lean import FEW_PLUGINS
 from fuzzfarm.reports.tests.journey.rows import Row
@@ -75,6 +75,9 @@ class Project:
         """Run a command line in the project."""
         path = f"{pathlib.Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"
         inherited = {name: os.environ[name] for name in _TOOLS if name in os.environ}
+        scratch = self.folder.parent
+        if self.row.is_portable:
+            variables |= portable.variables(scratch)
         process = subprocess.Popen(
             ["sh", "-c", command],
             cwd=self.folder,
@@ -87,6 +90,7 @@ class Project:
         )
         done = farm.finish(process, time.monotonic())
         print(f"$ {command}\n{done.stderr}{done.stdout[:5000]}[exit code {done.code}]")
+        assert portable.linux_calls(scratch) == []
         return done
 
     def type(self, command: str, *codes: int, **variables: str) -> Done:

@@ -39,6 +39,8 @@ class Row:
     """The columns that cannot apply, each with the reason that the command gives in one line."""
     is_quick: bool = False
     """Whether the row is part of the default test run."""
+    is_portable: bool = False
+    """Whether the commands run without atheris and without the features of Linux."""
 
 
 PROJECT = '[project]\nname = "pairs"\nversion = "1.0"\n'
@@ -345,4 +347,10 @@ ROWS = {
         minimal_bytes=40,
         exceptions={"bare_run": "this project has no targets"},
     ),
+}
+ROWS |= {
+    f"portable-{name}": dataclasses.replace(
+        ROWS[name], is_portable=True, is_quick=name == "package"
+    )
+    for name in ("function", "class", "package", "harness", "hypothesis", "target", "built-in")
 }

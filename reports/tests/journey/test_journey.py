@@ -67,7 +67,8 @@ def test_list(project):
 def test_doctor(project):
     lines = project.type("fuzz doctor").stdout.splitlines()
     assert 0 < len(lines) <= 24
-    assert not [line for line in lines if line.startswith("missing")]
+    missing = [line.split()[1] for line in lines if line.startswith("missing")]
+    assert missing == (["sandbox"] if project.row.is_portable else [])
 
 
 def test_bare_run(project):

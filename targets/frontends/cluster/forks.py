@@ -16,8 +16,8 @@ import traceback
 from collections.abc import Callable
 from typing import Any, Final, NoReturn, TypeVar
 
-from fuzzfarm.targets.support import descriptors
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.platform import host
 from fuzzfarm.targets.support.processes import waits
 from fuzzfarm.targets.toolkit import remarks
 from fuzzfarm.targets.toolkit.oracles import Violation
@@ -46,7 +46,7 @@ def call(function: Callable[[], T], seconds: float) -> T:
     for stream in (sys.stdout, sys.stderr):
         with contextlib.suppress(OSError, ValueError, AttributeError):
             stream.flush()
-    with os.fdopen(descriptors.of_memory("fork-result"), "r+b") as file:
+    with os.fdopen(host.memory_file("fork-result"), "r+b") as file:
         parent, (ended, alive) = os.getpid(), os.pipe()
         pid = os.fork()
         if pid == 0:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import dataclasses
-import os
 from typing import Final
 
 from fuzzfarm.targets.frontends.cluster import evidence
@@ -13,6 +12,7 @@ from fuzzfarm.targets.frontends.cluster.schedules import CUTS, Schedule, read
 from fuzzfarm.targets.frontends.cluster.settings import ClusterSettings
 from fuzzfarm.targets.frontends.cluster.trials import run_trial
 from fuzzfarm.targets.support.errors import MissingError
+from fuzzfarm.targets.support.platform import host
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 NO_NAMESPACES: Final = "this machine does not allow network namespaces (see `fuzz doctor --all`)"
@@ -54,5 +54,5 @@ def trials_at_once(settings: ClusterSettings) -> int:
     """Return how many trials may run at the same time. They mostly wait."""
     if not can_partition():
         return 1  # a node that listens on all addresses would meet that of another trial
-    usual = min(len(os.sched_getaffinity(0)) + 1, MOST_NODES_AT_ONCE // settings.nodes)
+    usual = min(len(host.cores()) + 1, MOST_NODES_AT_ONCE // settings.nodes)
     return settings.parallel or max(usual, 1)

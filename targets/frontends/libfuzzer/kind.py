@@ -12,6 +12,7 @@ class Binary(Check):
     """A check whose inputs are bytes, which a libFuzzer binary generates and runs by itself."""
 
     engine = "libfuzzer"
+    needs_linux = True
 
     summary: str
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 import contextlib
 import dataclasses
 import errno
-import importlib
 import pathlib
 import sys
 import time
@@ -18,11 +17,12 @@ from fuzzfarm.targets.frontends.pyharness import (
     provider_calls,
     setup_flags,
     source,
+    stand_in,
     start_errors,
     suspending,
 )
 from fuzzfarm.targets.frontends.pyharness.settings import HarnessSettings
-from fuzzfarm.targets.support.errors import MissingError, one_line
+from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.toolkit import large_growth
 from fuzzfarm.targets.toolkit.callbacks import Callback
 from fuzzfarm.targets.toolkit.generation.fields import Field
@@ -38,7 +38,7 @@ def load(record: Mapping[str, Any]) -> Callback:
     """
     settings = HarnessSettings.of(record)
     path = pathlib.Path(settings.path)
-    atheris = _atheris(path)
+    atheris = stand_in.atheris_or_stand_in()
     tree = source.parse(path)
     module = types.ModuleType("__main__")
     module.__file__ = str(path)
@@ -174,13 +174,3 @@ class _Recorder:
 
 
 _recorders: list[_Recorder] = []
-
-
-def _atheris(path: pathlib.Path) -> Any:
-    try:
-        return importlib.import_module("atheris")
-    except (ImportError, RuntimeError) as error:  # atheris rejects a Python that it does not know
-        raise MissingError(
-            f"{path.name} needs atheris, which cannot be imported ({one_line(error)}): install it, "
-            "or choose a Python that it supports with --python"
-        ) from error

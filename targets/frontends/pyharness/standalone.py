@@ -10,6 +10,7 @@ import types
 from collections.abc import Callable
 from typing import Any
 
+from fuzzfarm.targets.frontends.pyharness.stand_in import atheris_or_stand_in
 from fuzzfarm.targets.frontends.pyharness.suspending import Suspended, execute
 from fuzzfarm.targets.toolkit import large_growth
 
@@ -58,6 +59,12 @@ def load_harness(name: str, test_file: str, *arguments: str) -> Callable[[bytes]
         _kept.append(stop)  # its frames hold the local variables of the harness's `main`
         return callbacks[-1]
     raise RuntimeError(f"{name} ended without calling atheris.Fuzz")
+
+
+def load_harness_anywhere(name: str, test_file: str, *arguments: str) -> Callable[[bytes], object]:
+    """Call `load_harness`, with a stand-in for atheris if that is not installed."""
+    atheris_or_stand_in()
+    return load_harness(name, test_file, *arguments)
 
 
 def call_harness(data: bytes, callback: Callable[[bytes], object]) -> None:

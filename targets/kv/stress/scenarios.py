@@ -13,7 +13,7 @@ from fuzzfarm.targets.kv.stress import guards, owned, supplied
 from fuzzfarm.targets.kv.stress.ends import ends
 from fuzzfarm.targets.kv.stress.storm import storm
 from fuzzfarm.targets.support.errors import FarmError, MissingError, one_line
-from fuzzfarm.targets.support.processes import procfs
+from fuzzfarm.targets.support.platform import procfs
 from fuzzfarm.targets.toolkit import scenario
 from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
 from fuzzfarm.targets.toolkit.wire.resp_client import Closed, Hung, Refusal

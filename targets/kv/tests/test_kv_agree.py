@@ -21,7 +21,8 @@ from fuzzfarm.targets.kv.dialog import Send, parse, write
 from fuzzfarm.targets.kv.reference.faults import FAULTS
 from fuzzfarm.targets.kv.sendable import SendableStep, sendable
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.support.processes import procfs, waits
+from fuzzfarm.targets.support.platform import procfs
+from fuzzfarm.targets.support.processes import waits
 from fuzzfarm.targets.toolkit import faults, remarks, resource
 from fuzzfarm.targets.toolkit.drawing import from_random
 from fuzzfarm.targets.toolkit.oracles import Violation

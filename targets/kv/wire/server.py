@@ -22,6 +22,7 @@ from fuzzfarm.targets.kv.started import Started
 from fuzzfarm.targets.kv.wire import PASSWORD
 from fuzzfarm.targets.kv.wire.requests import LOGIN
 from fuzzfarm.targets.support.errors import MissingError
+from fuzzfarm.targets.support.platform import host
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.servers import liveness
 from fuzzfarm.targets.toolkit.wire.resp_client import Closed, Hung, Malformed, Refusal, Talk, encode
@@ -84,7 +85,7 @@ class Watched(Talk):
         if not data:
             raise Closed("")
         if self._slow:
-            self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_QUICKACK, 1)
+            host.acknowledge_at_once(self._socket)
         self.feed(data)
 
 

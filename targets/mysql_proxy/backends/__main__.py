@@ -20,7 +20,7 @@ from fuzzfarm.targets.mysql_proxy.backends.mariadb import NAME, Servers
 from fuzzfarm.targets.mysql_proxy.backends.shared import Backends, is_ours
 from fuzzfarm.targets.support import connects
 from fuzzfarm.targets.support.errors import MissingError
-from fuzzfarm.targets.support.processes import guardian, procfs
+from fuzzfarm.targets.support.platform import guardian, procfs
 from fuzzfarm.targets.support.temporary_folders import own_folder
 
 LOOK_S = 0.05

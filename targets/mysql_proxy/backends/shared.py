@@ -15,6 +15,7 @@ from collections.abc import Sequence
 from typing import Final
 
 from fuzzfarm.targets.support.errors import MissingError
+from fuzzfarm.targets.support.platform import require_linux
 from fuzzfarm.targets.toolkit.world.process import python_variables
 
 OWNER: Final = "FUZZ_COMMAND_PID"
@@ -46,6 +47,7 @@ def backends() -> Backends:
 
     Raise MissingError if that fails.
     """
+    require_linux("starting MariaDB")
     owner = os.environ.get(OWNER) or str(os.getpid())
     name = f"\0fuzzfarm-mariadb-{os.getuid()}-{owner}"
     for _ in range(TRIES):

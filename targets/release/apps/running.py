@@ -17,7 +17,8 @@ from fuzzfarm.targets.release.apps.settings import TABLE, App
 from fuzzfarm.targets.release.project import Project
 from fuzzfarm.targets.release.steps import LIMIT_S, SHOWN_LINES, environment
 from fuzzfarm.targets.support.errors import MissingError
-from fuzzfarm.targets.support.processes import procfs, waits
+from fuzzfarm.targets.support.platform import procfs
+from fuzzfarm.targets.support.processes import waits
 from fuzzfarm.targets.support.processes.tree import ProcessTree
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 from fuzzfarm.targets.toolkit import machine_load

@@ -1,4 +1,4 @@
-"""Runs a command to its end, and kills all that it has started if it takes too long."""
+"""Runs a command to its end within a time limit, and signals processes that may be gone."""
 
 from __future__ import annotations
 
@@ -6,9 +6,9 @@ import contextlib
 import os
 import signal
 import subprocess
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 
-from fuzzfarm.targets.support.processes import guardian
+from fuzzfarm.targets.support.platform import host
 
 
 class Finished:
@@ -58,13 +58,31 @@ def run(
             stdout, stderr = process.communicate(timeout=timeout_s)
         except BaseException:
             if process.returncode is None:
-                guardian.send([process.pid, *guardian.descendants(process.pid)], signal.SIGKILL)
+                send([process.pid, *host.descendants(process.pid)], signal.SIGKILL)
             if own_group:
-                with contextlib.suppress(ProcessLookupError):
-                    os.killpg(process.pid, signal.SIGKILL)
+                send_group(process.pid, signal.SIGKILL)
             process.wait()  # the pipes are not drained, as a daemon may keep them open forever
             raise
     return Finished(process.returncode, stdout or b"", stderr or b"")
+
+
+def send(pids: Iterable[int], number: int) -> None:
+    """Send a signal to processes, except those that have exited or changed their user."""
+    for pid in pids:
+        with contextlib.suppress(OSError):
+            os.kill(pid, number)
+
+
+def send_group(leader: int, number: int) -> None:
+    """Send a signal to a process group, unless all of its members have exited."""
+    # macOS denies the permission if they are all zombies.
+    with contextlib.suppress(ProcessLookupError, PermissionError):
+        os.killpg(leader, number)
+
+
+def user_s(pid: int) -> float:
+    """Return the user-mode CPU seconds of a process, or 0 if it is gone."""
+    return found.user_s if pid and (found := host.status(pid)) else 0.0
 
 
 def _text(data: bytes) -> str:

@@ -18,8 +18,8 @@ import weakref
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
-from fuzzfarm.targets.support import descriptors
-from fuzzfarm.targets.support.processes import guardian, waits
+from fuzzfarm.targets.support.platform import guardian, host, require_linux
+from fuzzfarm.targets.support.processes import waits
 from fuzzfarm.targets.support.processes.log import Log
 
 MEMORY_MIB: Final = 4096
@@ -44,8 +44,9 @@ class ProcessTree:
         grace_s: float = 0.0,
         keeps_earlier: bool = False,
     ) -> None:
+        require_linux("starting a server")
         self._log_file, self._keeps_earlier = log_file, keeps_earlier
-        output = descriptors.of_memory("server-log")
+        output = host.memory_file("server-log")
         fcntl.fcntl(output, fcntl.F_SETFL, os.O_APPEND)
         self.log = Log(output)
         self._socket, theirs = socket.socketpair(type=socket.SOCK_SEQPACKET)

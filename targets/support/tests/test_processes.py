@@ -10,7 +10,8 @@ import subprocess
 import pytest
 
 from fuzzfarm.targets.support import processes
-from fuzzfarm.targets.support.processes import procfs, waits
+from fuzzfarm.targets.support.platform import procfs
+from fuzzfarm.targets.support.processes import waits
 from fuzzfarm.targets.support.processes.running import run
 
 PACKAGE = pathlib.Path(processes.__file__).resolve().parent

@@ -8,7 +8,8 @@ import weakref
 from collections.abc import Sequence
 from typing import Final
 
-from fuzzfarm.targets.support.processes import procfs, waits
+from fuzzfarm.targets.support.platform import procfs
+from fuzzfarm.targets.support.processes import waits
 from fuzzfarm.targets.support.processes.log import Log
 from fuzzfarm.targets.support.processes.tree import ProcessTree
 from fuzzfarm.targets.toolkit.servers import failures, reports

@@ -21,7 +21,7 @@ _SOURCES: Final = 250
 _PORT_RETRIES: Final = 700
 """The number of retries without a free port. They outlast the minute that a port stays in use."""
 _NOW: Final = int(socket.MSG_DONTWAIT)
-_QUIETLY_NOW: Final = int(socket.MSG_DONTWAIT | socket.MSG_NOSIGNAL)
+_QUIETLY_NOW: Final = int(socket.MSG_DONTWAIT | getattr(socket, "MSG_NOSIGNAL", 0))
 
 
 class Connection:

@@ -12,6 +12,8 @@ import weakref
 from collections.abc import Sequence
 from typing import Final
 
+from fuzzfarm.targets.support.platform import host
+
 PATIENCE_S: Final = 5.0
 """The wall-clock seconds without any data after which a server counts as hung."""
 _READ_BYTES: Final = 1 << 18
@@ -233,7 +235,7 @@ class Talk(Replies):
         try:
             data = self._socket.recv(_READ_BYTES)
             # A server that sends each reply separately would wait 40 ms for a delayed ACK.
-            self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_QUICKACK, 1)
+            host.acknowledge_at_once(self._socket)
         except TimeoutError:
             raise Hung("no reply") from None
         except OSError as error:

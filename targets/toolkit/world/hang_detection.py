@@ -6,7 +6,7 @@ import os
 import threading
 from typing import Final
 
-from fuzzfarm.targets.support.processes import procfs
+from fuzzfarm.targets.support.platform import host
 from fuzzfarm.targets.toolkit import remarks
 
 BUSY_S: Final = 0.5
@@ -75,11 +75,11 @@ class Patience:
         """
         # A forking server works in its children. A server may also be a thread of this process,
         # whose children are unrelated, and whose polling thread is left out.
-        pids = [self._pid, *(procfs.descendants(self._pid) if self._pid != os.getpid() else ())]
-        if not procfs.is_alive(self._pid):
+        pids = [self._pid, *(host.descendants(self._pid) if self._pid != os.getpid() else ())]
+        if not host.states([self._pid]) - {"Z", "X"}:
             return ""
-        used_s = procfs.cpu_s(pids)
-        states = procfs.states(pids, str(threading.get_native_id())) - {"Z"}
+        used_s = sum(found.cpu_s for pid in pids if (found := host.status(pid)))
+        states = host.states(pids, threading.get_native_id()) - {"Z"}
         more_s = 0.0 if self._last_s is None else used_s - self._last_s
         self._last_s = used_s
         # Cap each step, because a pause of a virtual machine is charged to the running process.

@@ -8,7 +8,7 @@ from collections.abc import Mapping, Sequence
 from typing import Final
 
 from fuzzfarm.targets.frontends.cluster.settings import ClusterSettings
-from fuzzfarm.targets.support.processes import procfs
+from fuzzfarm.targets.support.platform import procfs
 from fuzzfarm.targets.support.processes.tree import ProcessTree
 from fuzzfarm.targets.toolkit.servers import failures, reports, starting
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings

@@ -17,7 +17,7 @@ from fuzzfarm.targets.frontends.cluster.tests.relays import (
     need_namespaces,
     settings,
 )
-from fuzzfarm.targets.support.processes import guardian, procfs
+from fuzzfarm.targets.support.platform import guardian, procfs
 
 IMPORTS = """
 from fuzzfarm.targets.frontends.cluster.running import with_cluster

@@ -17,7 +17,8 @@ from fuzzfarm.targets.frontends.cluster.tests.relays import (
     starts,
 )
 from fuzzfarm.targets.support.errors import MissingError
-from fuzzfarm.targets.support.processes import procfs, waits
+from fuzzfarm.targets.support.platform import procfs
+from fuzzfarm.targets.support.processes import waits
 from fuzzfarm.targets.toolkit import remarks
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.servers.failures import ServerFailure

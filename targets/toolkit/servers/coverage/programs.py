@@ -8,7 +8,7 @@ import pathlib
 from collections.abc import Iterator
 from typing import Final, NamedTuple
 
-from fuzzfarm.targets.support.processes import procfs
+from fuzzfarm.targets.support.platform import procfs
 from fuzzfarm.targets.toolkit.binaries import constants, elf
 
 AFL: Final = "AFL++"

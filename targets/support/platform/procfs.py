@@ -8,7 +8,7 @@ import pathlib
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
-from fuzzfarm.targets.support.processes import guardian
+from fuzzfarm.targets.support.platform import guardian
 
 threads: Final = guardian.threads
 children: Final = guardian.children
@@ -61,11 +61,6 @@ def states(pids: Iterable[int], without: str = "") -> set[str]:
 def cpu_s(pids: Iterable[int]) -> float:
     """Return the user and system CPU seconds that these processes have used."""
     return sum(int(ticks) for pid in pids for ticks in guardian.status(str(pid))[11:13]) / _TICKS
-
-
-def user_s(pid: int) -> float:
-    """Return the user-mode CPU seconds of a process, or 0 if it is gone."""
-    return found.user_s if (found := stat(pid)) else 0.0
 
 
 def running_s(pid: int, thread: int) -> float:

@@ -1,0 +1,207 @@
+"""Python code is fuzzed without atheris and without the features of Linux.
+
+The journey's portable rows run the ordinary commands. These tests cover what replaces the kernel.
+"""
+
+import ast
+import contextlib
+import os
+import re
+import subprocess
+import sys
+
+import psutil
+import pytest
+
+from fuzzfarm.harness.sandbox import policy
+from fuzzfarm.harness.tests import portable
+from fuzzfarm.harness.tests.farm import ROOT, Farm, finish
+from fuzzfarm.targets.support.processes import waits
+
+LINUX_ONLY = re.compile(
+    r"""^/(proc|sys)\b|\b(prctl|memfd_create|pidfd_open|sched_[gs]etaffinity|O_TMPFILE|O_PATH|pipe2
+    |epoll|EpollSelector|eventfd|prlimit|RLIMIT_AS|RUSAGE_THREAD|MADV_REMOVE|SOCK_SEQPACKET|waitid
+    |SO_PEERCRED|TCP_QUICKACK|F_SETPIPE_SZ|mallinfo2|fallocate|unshare|setns|syscall|shmget|getxattr
+    |procfs|guardian)$""",
+    re.VERBOSE,
+)
+HINT = re.compile(LINUX_ONLY.pattern.replace("^", "").replace("$", ""), re.VERBOSE)
+FOR_LINUX = {
+    "the platform interface": ("targets/support/platform/",),
+    "the kernel's part of the sandbox, which `landlock.abi` switches off": (
+        *(f"harness/sandbox/{name}.py" for name in ("landlock", "mounts", "rehearsal", "seccomp")),
+        "harness/sandbox/libc.py",
+    ),
+    "features that are rejected elsewhere": (
+        *("harness/distributed/", "harness/engines/libfuzzer/", "harness/engines/wire/"),
+        *("targets/frontends/cluster/", "targets/support/private_networks.py"),
+    ),
+    "servers, which `ProcessTree` refuses to start elsewhere": (
+        *("targets/support/processes/tree.py", "targets/toolkit/servers/", "targets/kv/stress/"),
+        *("targets/toolkit/wire/activity.py", "targets/mysql_proxy/backends/", "targets/release/"),
+    ),
+    "names that are only compared": (
+        *("harness/sandbox/redirection.py", "targets/frontends/pyfunction/recording/encoding.py"),
+        *("targets/support/moved.py", "triage/export/statements.py"),
+    ),
+    "benchmarks for developers": ("reports/bench/",),
+}
+
+
+def linux_names(source):
+    """Return the attributes, imported names and strings in a module that only Linux has."""
+    if not HINT.search(source):  # parsing every file takes seconds
+        return []
+    found = []
+    for node in ast.walk(ast.parse(source)):
+        match node:
+            case ast.Attribute(attr=name) | ast.alias(name=name) | ast.ImportFrom(module=str(name)):
+                found.append(name)
+            case ast.Constant(value=str(text) | bytes(text)) if len(text.split()) == 1:
+                found.append(os.fsdecode(text))
+    return sorted({name for name in found if LINUX_ONLY.search(name)})
+
+
+def test_only_code_for_linux_uses_its_features():
+    allowed = tuple(prefix for prefixes in FOR_LINUX.values() for prefix in prefixes)
+    found = {
+        name: linux_names(path.read_text(encoding="utf-8"))
+        for package in ("corpus", "targets", "harness", "triage", "reports")
+        for path in (ROOT / package).rglob("*.py")
+        if "/tests/" not in (name := path.relative_to(ROOT).as_posix())
+    }
+    users = {name: names for name, names in found.items() if names}
+    assert {name: users[name] for name in users if not name.startswith(allowed)} == {}
+    assert [it for it in allowed if not any(name.startswith(it) for name in users)] == []
+
+
+@pytest.mark.parametrize(
+    "source",
+    ["open(f'/proc/{pid}/stat')", "os.sched_getaffinity(0)", "from a.platform import procfs"],
+)
+def test_a_feature_of_linux_is_noticed(source):
+    assert linux_names(source)
+
+
+@pytest.fixture
+def farm(tmp_path):
+    (tmp_path / "project").mkdir()
+    (tmp_path / "project" / "pyproject.toml").write_text("[project]\nname = 'shop'\n")
+    variables = portable.variables(tmp_path)
+    variables["PYTHONPATH"] += f":{ROOT}"
+    yield Farm(tmp_path / "home", tmp_path / "project", variables=variables)
+    assert portable.linux_calls(tmp_path) == []
+
+
+def processes_of(farm):
+    found = []
+    for process in psutil.process_iter():
+        with contextlib.suppress(psutil.Error, OSError):
+            if process.environ().get("FUZZ_HOME") == str(farm.home):
+                found.append(process)
+    return found
+
+
+LINGERING = """
+import os, pathlib, tempfile, time
+
+def wait(text: str):
+    if os.fork() == 0:
+        os.setsid()
+        pathlib.Path(tempfile.gettempdir(), "detached").touch()
+    time.sleep(600)
+"""
+
+
+def test_killing_the_command_leaves_no_process(farm, tmp_path):
+    (farm.project / "shop.py").write_text(LINGERING)
+    command = farm.start("run", "shop:wait", "--jobs", "1")
+    try:
+        assert any(any(tmp_path.glob("private/**/detached")) for _ in waits.polls(120))
+        assert len(processes_of(farm)) >= 4
+    finally:
+        command.kill()
+    assert any(not processes_of(farm) for _ in waits.polls(60))
+    finish(command, 0.0)
+
+
+GREEDY = """
+import time
+
+def hoard(text: str):
+    rows = []
+    while text.startswith("#") and len(rows) < 400:
+        rows.append(b"x" * 10_000_000)
+        time.sleep(0.001)
+"""
+
+
+@pytest.mark.parametrize("minimizes", [False, pytest.param(True, marks=pytest.mark.nightly)])
+def test_resident_memory_is_limited_and_the_crash_names_its_function(farm, minimizes):
+    (farm.project / "shop.py").write_text(GREEDY)
+    done = farm.hunt("run", "shop:hoard", "--jobs", "1", "--minutes", "3", crashes=1)
+    ((name, crash),) = farm.crashes.items()
+    assert (crash["kind"], crash["state"], done.code) == ("memory", "confirmed", 1)
+    assert "MemoryError in shop.hoard" in crash["title"]
+    assert done.stderr.count("only the Python guard is active") == 1
+    if minimizes:
+        assert farm.triage("minimize", name).code == 0
+
+
+def test_the_guard_protects_the_project(farm):
+    (farm.project / "shop.py").write_text(
+        f"import os\ndef drop(text: str):\n    os.remove({str(farm.project / 'shop.py')!r})\n"
+    )
+    done = farm.fuzz("run", "shop:drop", "--jobs", "1", "--executions", "20")
+    assert ((farm.project / "shop.py").exists(), "blocked" in done.stdout) == (True, True)
+
+
+def test_a_protected_folder_is_protected_in_any_spelling(monkeypatch):
+    monkeypatch.setattr(policy, "IS_LINUX", False)
+    rules = policy.Rules(["/private/tmp"], ["/private/tmp/Caf\xe9"])
+    assert (rules.allows("/private/tmp/x"), rules.allows("/private/tmp/cafE\u0301/x")) == (
+        True,
+        False,
+    )
+
+
+@pytest.mark.parametrize("command", ["run wire@mine", "run kv@mine", "instrument hiredis"])
+def test_a_feature_that_needs_linux_is_rejected_in_one_line(farm, command):
+    target = "kv" if "kv" in command else "wire"
+    entry = f"[tool.fuzzfarm.servers.mine]\ntarget = '{target}'\ncommand = ['true', '{{port}}']\n"
+    (farm.project / "pyproject.toml").write_text(entry)
+    done = farm.fuzz(*command.split())
+    assert (done.code, "needs Linux" in done.line) == (3, True)
+
+
+@pytest.mark.parametrize(
+    "selection",
+    [
+        "path:total@reference",
+        *(
+            pytest.param(f"{name}@reference", marks=pytest.mark.nightly)
+            for name in (
+                "resp",
+                "sql",
+                "path",
+                "mysql",
+                "wasm",
+                "formats",
+                "kv:machine",
+                "scheduler",
+            )
+        ),
+    ],
+)
+def test_a_built_in_target_runs_in_process(farm, selection):
+    assert farm.fuzz("run", selection, "--executions", "20").code == 0
+    assert min(it["executions"] for it in farm.said("JobFinished")) >= 20
+
+
+@pytest.mark.nightly
+def test_a_project_needs_no_psutil_in_its_environment(farm):
+    subprocess.run(
+        [sys.executable, "-m", "venv", "--without-pip", ".venv"], cwd=farm.project, check=True
+    )
+    (farm.project / "shop.py").write_text("def first(text: str):\n    return text[0]\n")
+    assert farm.fuzz("run", "shop:first", "--executions", "200").code == 1

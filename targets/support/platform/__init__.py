@@ -1,0 +1,43 @@
+"""Chooses how the farm asks the operating system about processes, descriptors and memory.
+
+Code that runs on every platform uses `host`, and no feature of Linux's own. `interface.Platform`
+describes it. This package is imported before the first child starts, so it imports very little.
+"""
+
+from __future__ import annotations
+
+import os
+import sys
+
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from fuzzfarm.targets.support.platform.interface import Platform
+
+VARIABLE, PORTABLE = "FUZZ_PLATFORM", "portable"
+"""The variable and its value that select the portable implementation on Linux, too."""
+IS_LINUX = sys.platform == "linux" and os.environ.get(VARIABLE) != PORTABLE
+"""Whether Linux's own features may be used."""
+
+host: Platform
+if IS_LINUX:
+    from fuzzfarm.targets.support.platform import linux
+
+    host = linux
+else:
+    from fuzzfarm.targets.support.platform import portable
+
+    host = portable
+
+
+def lack_of_linux(feature: str) -> str:
+    """Return the line with which a feature that needs Linux is rejected, or "" on Linux."""
+    fix = f"unset {VARIABLE}" if sys.platform == "linux" else "use a Linux container or machine"
+    return "" if IS_LINUX else f"{feature} needs Linux: {fix}"
+
+
+def require_linux(feature: str) -> None:
+    """Raise MissingError unless Linux's own features may be used."""
+    if line := lack_of_linux(feature):
+        from fuzzfarm.targets.support.errors import MissingError
+
+        raise MissingError(line)
