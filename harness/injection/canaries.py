@@ -9,14 +9,14 @@ from __future__ import annotations
 import binascii
 from typing import Final
 
-from fuzzfarm.targets.support.platform import host
+from fuzzfarm.targets.support.platform import UNWRITABLE_FILE
 
 NAME: Final = "fzmark"
 CALL: Final = f"{NAME}()()"
 """Python code with two calls, because generated code may call a name from the input once."""
 CLIMB: Final = f"../{NAME}/{NAME}"
 """A path with two names, because the code may join a base name to a folder that ends in `..`."""
-EXISTING: Final = host.UNWRITABLE_FILE
+EXISTING: Final = UNWRITABLE_FILE
 """A harmless file for code that opens only what exists, because `os.stat` raises no audit event."""
 MARSHALLED: Final = b"a" + len(NAME).to_bytes(4, "little") + NAME.encode()
 """The name in the format of `marshal`, in a long form that `marshal.dumps` does not write."""

@@ -18,7 +18,7 @@ NAME = "last-input"
 REPLACED = 71
 """The exit code with which a worker asks to be replaced, after it has called `forget`."""
 _created: list[mmap.mmap] = []
-_writable: weakref.WeakSet[mmap.mmap] = weakref.WeakSet()
+_mapped: weakref.WeakSet[mmap.mmap] = weakref.WeakSet()
 
 
 def create(folder: pathlib.Path, capacity_bytes: int) -> mmap.mmap:
@@ -27,13 +27,13 @@ def create(folder: pathlib.Path, capacity_bytes: int) -> mmap.mmap:
         size_bytes = HEADER_BYTES + capacity_bytes
         file.truncate(size_bytes)
         _created[:] = [mmap.mmap(file.fileno(), size_bytes)]
-    _writable.add(_created[0])
+    _mapped.add(_created[0])
     return _created[0]
 
 
 def mappings() -> list[mmap.mmap]:
-    """Return the mappings from `create` that are still in use."""
-    return [memory for memory in _writable if not memory.closed]
+    """Return the mappings of such files that are still in use."""
+    return [memory for memory in _mapped if not memory.closed]
 
 
 def running() -> bytes:
@@ -42,9 +42,10 @@ def running() -> bytes:
 
 
 def attach(folder: pathlib.Path) -> mmap.mmap:
-    """Return an additional, read-only mapping of the file that `create` made."""
-    with (folder / NAME).open("rb") as file:
-        return mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ)
+    """Return an additional mapping of the file that `create` made."""
+    with (folder / NAME).open("r+b") as file:
+        _mapped.add(memory := mmap.mmap(file.fileno(), 0))
+    return memory
 
 
 def of(memory: mmap.mmap) -> bytes | None:

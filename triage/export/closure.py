@@ -12,9 +12,12 @@ import functools
 from collections.abc import Iterable
 
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.platform import IS_LINUX
 from fuzzfarm.triage.export.dependencies import Needs, Reach, mentioned
 from fuzzfarm.triage.export.module_cache import Shelf
 from fuzzfarm.triage.export.statements import Import, Module
+
+_PORTABLE = "fuzzfarm.targets.support.platform.portable"
 
 
 class Library:
@@ -77,6 +80,7 @@ class Closure:
         return {
             name
             for module in self.modules
+            if not IS_LINUX or module.name != _PORTABLE  # Linux never imports it
             for piece in module.pieces
             for name in mentioned(piece)
             if not self.embeds(name)

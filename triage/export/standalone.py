@@ -289,7 +289,9 @@ def _promise(case: Case, closure: Closure) -> str:
 def _needed(case: Case, closure: Closure) -> list[str]:
     """Return the pip requirements of the environment in which the crash occurred."""
     subject, with_ = case.subject, case.crash.example.requirements
-    needed = ["pytest", *(["atheris"] if case.harness else _others(case, closure).values())]
+    has_stand_in = case.subject.adapter.endswith("_anywhere")
+    needed = ["pytest", *_others(case, closure).values()]
+    needed += ["atheris"] if case.harness and not has_stand_in else []
     if subject.package is not None:
         needed[1:1] = wanted_requirements(subject, case.pattern.version, with_) or [subject.package]
     else:

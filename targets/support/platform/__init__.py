@@ -17,16 +17,22 @@ VARIABLE, PORTABLE = "FUZZ_PLATFORM", "portable"
 """The variable and its value that select the portable implementation on Linux, too."""
 IS_LINUX = sys.platform == "linux" and os.environ.get(VARIABLE) != PORTABLE
 """Whether Linux's own features may be used."""
+UNWRITABLE_FILE = (
+    "/System/Library/CoreServices/SystemVersion.plist"
+    if sys.platform == "darwin"
+    else "/proc/version"
+)
+"""A file of the system that not even its administrator can change."""
 
 host: Platform
 if IS_LINUX:
-    from fuzzfarm.targets.support.platform import linux
+    from fuzzfarm.targets.support.platform import linux as _linux
 
-    host = linux
+    host = _linux
 else:
-    from fuzzfarm.targets.support.platform import portable
+    from fuzzfarm.targets.support.platform import portable as _portable
 
-    host = portable
+    host = _portable
 
 
 def lack_of_linux(feature: str) -> str:

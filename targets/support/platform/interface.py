@@ -35,8 +35,6 @@ class Exit(Protocol):
 class Platform(Protocol):
     """The services of the operating system that POSIX does not define."""
 
-    UNWRITABLE_FILE: str
-    """A file of the system that not even its administrator can change."""
     UNNAMED_FILE: int
     """The flags of `os.open` that create a file without a name in a folder, or 0."""
 

@@ -16,7 +16,6 @@ if TYPE_CHECKING:
 
     from fuzzfarm.targets.support.platform.procfs import Stat
 
-UNWRITABLE_FILE = "/proc/version"
 UNNAMED_FILE = getattr(os, "O_TMPFILE", 0)
 MEMORY_LIMIT_FILE = "/sys/fs/cgroup/memory.max"
 _PIDFD_OPEN = 434

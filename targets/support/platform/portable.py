@@ -21,9 +21,13 @@ import time
 from collections.abc import Callable, Collection, Iterable, Iterator
 from typing import Final
 
-import psutil
+try:
+    import psutil
+except ModuleNotFoundError as error:  # an exported test has this code, but needs it only off Linux
+    raise ModuleNotFoundError(
+        "this needs psutil on systems other than Linux: install it"
+    ) from error
 
-UNWRITABLE_FILE = "/System/Library/CoreServices/SystemVersion.plist"
 UNNAMED_FILE = 0
 TAGS: Final = "FUZZ_COMMAND_TAGS"
 """The internal variable with the tags of the commands that a process descends from."""
@@ -234,10 +238,7 @@ def _tagged(tag: str) -> Iterator[int]:
 
 
 def sweeper(tag: int) -> list[str]:
-    folders = [
-        __file__.removesuffix("/fuzzfarm/targets/support/platform/portable.py"),
-        psutil.__file__.removesuffix("/psutil/__init__.py"),
-    ]
+    folders = [os.path.dirname(sys.modules[name].__path__[0]) for name in ("fuzzfarm", "psutil")]
     program = f"import sys, time; time.sleep({SWEEP_DELAY_S}); sys.path += sys.argv[1:]; "
     return ["-I", "-S", "-c", f"{program}import {__name__} as it; it.kill_tagged({tag})", *folders]
 

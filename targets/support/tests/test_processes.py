@@ -22,9 +22,6 @@ PROCESS_DATA = re.compile(
 )
 OWN_READERS = {
     "harness/sandbox/seccomp.py": "It needs the reason for which a read fails.",
-    "harness/workers/forks.py": "It bypasses `os`, which the code under test may have patched.",
-    "harness/workers/leak_detection/leak_site.py": "It lists threads like file descriptors.",
-    "harness/workers/leak_detection/resource_usage.py": "A leak may leave it no free descriptor.",
     "reports/bench/size.py": "The code runs in the program that is measured.",
     "targets/toolkit/servers/observation.py": "It keeps a file open to read it in each execution.",
     "targets/toolkit/wire/activity.py": "It keeps files open to read them in each execution.",
@@ -33,13 +30,14 @@ OWN_READERS = {
 
 
 def modules_with(pattern: str | re.Pattern[str]) -> set[str]:
-    """Return the source files outside the package that match a pattern."""
+    """Return the source files outside the platform package that match a pattern."""
     layers = ("fuzzfarm", "harness", "reports", "targets", "triage")
     return {
         str(path.relative_to(ROOT))
         for layer in layers
         for path in (ROOT / layer).rglob("*.py")
-        if "tests" not in path.relative_to(ROOT).parts and path.parent != PACKAGE
+        if "tests" not in path.relative_to(ROOT).parts
+        and path.parent != PACKAGE.with_name("platform")
         if re.search(pattern, path.read_text(encoding="utf-8"))
     }
 

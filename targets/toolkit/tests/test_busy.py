@@ -141,11 +141,11 @@ def test_a_probe_sees_a_process_on_its_core(monkeypatch) -> None:
     with subprocess.Popen(command, stdout=subprocess.PIPE) as loop:
         try:
             loop.stdout.readline()
-            before = dict(machine_load._descendants(os.getpid(), core))[str(loop.pid)]
+            before = dict(machine_load._descendants(os.getpid(), core))[loop.pid]
             with monkeypatch.context() as foreign, machine_load._pinned(core):
                 foreign.setattr(machine_load, "_descendants", lambda *_: ())
                 load = machine_load.probe(0.3)
-            after = dict(machine_load._descendants(os.getpid(), core))[str(loop.pid)]
+            after = dict(machine_load._descendants(os.getpid(), core))[loop.pid]
         finally:
             loop.kill()
     assert load.slowdown >= machine_load.QUIET
