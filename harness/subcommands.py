@@ -10,6 +10,8 @@ from typing import Any
 
 import click
 
+from fuzzfarm.harness.help_pages import GroupedCommands
+
 python_option = click.option(
     "--python",
     metavar="PATH",
@@ -20,7 +22,7 @@ python_option = click.option(
 """Shows `--python` in a command's help. `project_python` takes it before click sees it."""
 
 
-class Verbs(click.Group):
+class Verbs(GroupedCommands):
     """A group that loads the subcommand `list` from the module `<package>.list`.
 
     For a Python keyword such as `import`, the module name ends in `_`. Other packages can add
@@ -40,8 +42,7 @@ class Verbs(click.Group):
 
         `aliases` maps earlier names, which the help does not list, to the current ones.
         """
-        usual = {"help_option_names": ["-h", "--help"]}  # the subcommands inherit this setting
-        super().__init__(*args, context_settings=usual, **settings)
+        super().__init__(*args, **settings)
         self._package = package
         self._verbs = verbs
         self._offers = offers

@@ -15,6 +15,7 @@ from fuzzfarm.harness.crashes.crash import Crash, to_json
 from fuzzfarm.harness.crashes.store import Problem, crashes
 from fuzzfarm.harness.events.events import CrashesGrouped
 from fuzzfarm.harness.grouping.groups import groups_of
+from fuzzfarm.harness.help_pages import GroupedCommands
 from fuzzfarm.harness.home import Home, default_root, find_home, home_option, write_atomic
 from fuzzfarm.harness.output.group_description import described
 from fuzzfarm.reports import benchmark
@@ -29,10 +30,16 @@ if TYPE_CHECKING:
     from fuzzfarm.reports.pages.page import Page
 
 
-@click.group(name="reports", context_settings={"help_option_names": ["-h", "--help"]})
+@click.group(name="reports", cls=GroupedCommands)
 @click.version_option(package_name="fuzzfarm")
 def reports() -> None:
-    """Build reports about fuzzing runs and the crashes that they found."""
+    """Build reports about fuzzing runs and the crashes that they found.
+
+    \b
+    Examples:
+      reports build  # print the latest run as Markdown
+      reports serve  # watch the runs in a browser
+    """
 
 
 @reports.command("build")
@@ -52,6 +59,11 @@ def build(
     run: str | None, home: pathlib.Path | None, form: str, output: pathlib.Path | None, public: bool
 ) -> None:
     """Build a report about RUN, which is a run's name or a unique prefix of it.
+
+    \b
+    Examples:
+      reports build                                     # print the latest run as Markdown
+      reports build --format html --output report.html  # write a page about all runs
 
     Without RUN, a Markdown or JSON report covers the latest run, and an HTML report covers all runs
     in the state directory.
@@ -94,7 +106,13 @@ def build(
     help="Also serve Prometheus metrics on this loopback port.",
 )
 def serve(home: pathlib.Path | None, port: int, metrics_port: int | None) -> None:
-    """Serve the HTML report on 127.0.0.1 until Ctrl-C. The page updates while runs are active."""
+    """Serve the HTML report on 127.0.0.1 until Ctrl-C. The page updates while runs are active.
+
+    \b
+    Examples:
+      reports serve           # watch the runs in a browser
+      reports serve --port 0  # use any free port
+    """
     from fuzzfarm.reports.pages import live
 
     store = find_home(home or default_root())
@@ -136,7 +154,13 @@ def _of_run(home: Home, run: Run, form: str, option: str) -> str:
 @reports.command("bench")
 @click.argument("results", type=pathlib.Path)
 def bench(results: pathlib.Path) -> None:
-    """Print the results file of `fuzz bench bugs` or `fuzz bench choices` as Markdown."""
+    """Print the results file of `fuzz bench bugs` or `fuzz bench choices` as Markdown.
+
+    \b
+    Examples:
+      reports bench results.json               # print the tables
+      reports bench results.json > results.md  # save them
+    """
     click.echo(benchmark.markdown(benchmark.read(results)), nl=False)
 
 

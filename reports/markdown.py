@@ -16,9 +16,11 @@ from fuzzfarm.harness.events.events import (
     RunStarted,
 )
 from fuzzfarm.harness.output import outlook
-from fuzzfarm.harness.output.summary import OLD, counted, more_members
+from fuzzfarm.harness.output.findings import OLD, more_members
+from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.harness.planning.options import ENDLESS_S
 from fuzzfarm.reports.fold import Job, Run
+from fuzzfarm.targets.discovery.own_code import short_form
 from fuzzfarm.triage.markup import code, fence, group_items, inline
 
 NOTICES_SHOWN = 20
@@ -84,7 +86,7 @@ def _summary(run: Run) -> Iterator[str]:
         started = run.started
         yield f"- Command: {code(started.command)}"
         yield (
-            f"- Selected: {', '.join(map(code, started.selections))}; "
+            f"- Selected: {', '.join(code(short_form(it)) for it in started.selections)}; "
             f"{', '.join(_limits(started))}, {counted(started.parallel, 'worker')}, "
             f"seed {started.seed}"
         )
@@ -126,7 +128,7 @@ def _jobs(run: Run) -> Iterator[str]:
 
 def _cells(job: Job, total_s: float) -> list[str]:
     totals = job.totals
-    first = [code(job.name, cell=True), inline(", ".join(job.versions)) or "–"]
+    first = [code(short_form(job.name), cell=True), inline(", ".join(job.versions)) or "–"]
     if totals is None:
         return [*first, *["–"] * 11]
     share = totals.share if isinstance(totals, JobFinished) else totals.active_s / (total_s or 1.0)
@@ -154,7 +156,7 @@ def _outlook(totals: JobFinished | Progress) -> tuple[str, str]:
 
 
 def _remarks(job: Job) -> Iterator[str]:
-    name = code(job.name)
+    name = code(short_form(job.name))
     if job.not_tested is not None:
         yield f"- {name} did not test its subject: {inline(job.not_tested)}"
     elif job.refused is not None:
@@ -210,7 +212,7 @@ def _crash(
     yield (
         f"  {code(found.crash)}, {_age(found, run)}, {inline(found.state)}{tried}, "
         f"{inline(found.kind)}, {found.size_bytes} bytes, "
-        f"in {', '.join(map(code, jobs.get(found.crash, []))) or '–'}  "
+        f"in {', '.join(code(short_form(it)) for it in jobs.get(found.crash, [])) or '–'}  "
     )
     if found.doubt:
         yield f"  It is only a possible bug, because {inline(found.doubt)}.  "

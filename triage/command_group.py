@@ -10,9 +10,24 @@ VERBS = (
     *("list", "show", "fingerprint", "explain", "verify", "minimize", "group", "bisect"),
     *("keep", "accept", "merge", "split", "export", "import", "file"),
 )
+SECTIONS = {
+    "Inspect": ("list", "show", "explain", "fingerprint"),
+    "Investigate": ("verify", "minimize", "bisect", "group"),
+    "Decide": ("keep", "accept", "merge", "split"),
+    "Share": ("file", "export", "import"),
+}
 
 
-@click.group(name="triage", cls=Verbs, package="fuzzfarm.triage.commands", verbs=VERBS)
+@click.group(
+    name="triage", cls=Verbs, package="fuzzfarm.triage.commands", verbs=VERBS, sections=SECTIONS
+)
 @click.version_option(package_name="fuzzfarm")
 def triage() -> None:
-    """Inspect, minimize, bisect, export and file the crashes that fuzzing runs have found."""
+    """Inspect, minimize, bisect, export and file the crashes that fuzzing runs have found.
+
+    \b
+    Examples:
+      triage list                # list the crashes, the most severe first
+      triage show crash-123      # explain one
+      triage minimize crash-123  # reduce its input
+    """

@@ -8,6 +8,7 @@ from collections.abc import Iterator, Sequence
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.failures import unnamed
 from fuzzfarm.harness.failures.failure import Failure
+from fuzzfarm.harness.output.tracebacks import from_tested_code
 from fuzzfarm.targets.support.moved import current_name
 from fuzzfarm.targets.support.secrets.masking import mask
 from fuzzfarm.targets.toolkit import injection, notes
@@ -75,7 +76,7 @@ def stack(failure: Failure) -> str:
     is_shown = len(sent) <= MAX_LINES and all(len(line) <= MAX_LINE for line in sent)
     text = rest if is_shown and failure.evidence is None else failure.short_text
     if text.strip():
-        return text.strip("\n").rstrip()
+        return from_tested_code(text).strip("\n").rstrip()
     frames = [f"{frame.file}:{frame.line} in {frame.function}" for frame in failure.frames]
     return "\n".join(frames) or "(none: the process ended without printing a stack)"
 

@@ -48,6 +48,11 @@ def command(
 ) -> None:
     """Remove old runs, unused environments and temporary files.
 
+    \b
+    Examples:
+      fuzz clean --dry-run                # show what would be removed
+      fuzz clean --older-than 0 --keep 5  # remove all but the five latest runs
+
     This includes the temporary folders of killed commands and servers, and expired files of the
     code cache. Crashes, the corpus and anything that a running or suspended command uses are never
     removed.
@@ -92,7 +97,7 @@ def _home(given: pathlib.Path | None) -> Home | None:
 
 
 def _lines(items: Sequence[Item], dry_run: bool) -> Iterator[str]:
-    from fuzzfarm.harness.output.summary import counted
+    from fuzzfarm.harness.output.wording import counted
 
     if not items:
         yield "nothing to remove"

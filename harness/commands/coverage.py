@@ -70,6 +70,11 @@ def command(
 ) -> int:
     """Report the coverage of the corpus, and where the search is stuck.
 
+    \b
+    Examples:
+      fuzz coverage mylib               # show what the corpus does not reach
+      fuzz coverage mylib --html pages  # also write annotated source code
+
     Each SELECTION is TARGET[:CHECK][@SUBJECT[==VERSION]], a path or a function, as for `fuzz run`.
     The seeds, stored inputs and crashes of the selected checks run once under coverage.py, or
     under the coverage tools of C, C++, Rust or Go. Use `fuzz run` first, or only the seeds are

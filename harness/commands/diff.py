@@ -22,6 +22,7 @@ from fuzzfarm.harness.diff.versions import base_of
 from fuzzfarm.harness.durations import MINUTES, SECONDS
 from fuzzfarm.harness.events.event_log import NAME
 from fuzzfarm.harness.events.events import DifferenceFound, from_json
+from fuzzfarm.harness.help_pages import GroupedOptions
 from fuzzfarm.harness.home import Home, default_root, home_option, open_home
 from fuzzfarm.harness.planning.request import RunRequest
 from fuzzfarm.harness.subcommands import python_option
@@ -35,7 +36,7 @@ ACCEPT = "Accept a difference that an earlier run has shown, and do not fuzz. Ca
 EXPORT = "Print a difference of an earlier run as a pytest file, and do not fuzz. Can be repeated."
 
 
-@click.command("diff")
+@click.command("diff", cls=GroupedOptions)
 @click.argument("base", required=False, metavar="[BASE]")
 @click.argument("selections", nargs=-1, metavar="[PACKAGE...]")
 @click.option("--minutes", type=MINUTES, help="Search for this many minutes (default: 1).")
@@ -67,14 +68,15 @@ def command(
 ) -> int:
     """Show the calls that behave differently than in an earlier version.
 
+    \b
+    Examples:
+      fuzz diff main                        # compare the working tree with a branch
+      fuzz diff mylib==1.4                  # compare it with a release
+      fuzz diff main --fail-on differences  # check a pure refactoring
+
     BASE is a branch, a tag, a commit, or a release as PACKAGE==VERSION. The default is the base of
     `fuzz gate`. Each PACKAGE is a package, a module, MODULE:NAME or a release, and the default is
     the project's packages.
-
-    \b
-        fuzz diff main
-        fuzz diff mylib==1.4
-        fuzz diff main --fail-on differences
 
     Exits with code 1 for a new crash or hang.
     """

@@ -9,10 +9,11 @@ import click
 
 from fuzzfarm.harness.commands import help_texts
 from fuzzfarm.harness.commands.distributed_options import connection_options
+from fuzzfarm.harness.help_pages import GroupedCommands
 from fuzzfarm.harness.subcommands import python_option
 
 
-@click.group("distributed")
+@click.group("distributed", cls=GroupedCommands)
 def command() -> None:
     """Examine the machines of a distributed run."""
 
@@ -27,6 +28,11 @@ def command() -> None:
 @click.pass_context
 def check(context: click.Context, /, address: str, as_json: bool, **fields: Any) -> None:
     """List the nodes of the dask scheduler at ADDRESS, and what each can run.
+
+    \b
+    Examples:
+      fuzz distributed check local                 # examine a cluster on this machine
+      fuzz distributed check tls://scheduler:8786  # examine your own
 
     Each node is shown with its cores, platform, versions and sandbox. The jobs are those of the
     selections, or else of the project, or else all built-in ones. No file is sent.

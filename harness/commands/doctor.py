@@ -26,6 +26,11 @@ def command(
 ) -> None:
     """Check that this machine has everything that this project needs.
 
+    \b
+    Examples:
+      fuzz doctor        # check what this project needs
+      fuzz doctor --all  # also check every optional tool
+
     The checks cover Python, atheris, uv, cores, memory, the state directory and the sandbox, and
     then the project: its settings, the imports of its targets, harnesses, functions and Hypothesis
     tests, the toolchains of its native targets, and the commands of its servers and clusters.

@@ -108,6 +108,11 @@ def _sinks(as_json: bool, junit: pathlib.Path | None) -> list[Callable[[], Sink]
 def command(**given: Any) -> int:
     """Fuzz a code change deterministically, for pull requests.
 
+    \b
+    Examples:
+      fuzz gate              # fuzz what this branch has changed
+      fuzz gate --base v1.4  # fuzz what has changed since a tag
+
     The gate replays the regression inputs of all selected targets. Targets that the change affects
     then run their seeds, their corpus and a fixed number of new executions. The same files give the
     same result on any machine.

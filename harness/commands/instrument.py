@@ -19,6 +19,11 @@ from fuzzfarm.targets.support.platform import require_linux
 def command(packages: tuple[str, ...], remove: bool, home: pathlib.Path | None) -> None:
     """Build a package's C extensions with coverage and AddressSanitizer.
 
+    \b
+    Examples:
+      fuzz instrument .               # build this project's extensions
+      fuzz instrument hiredis==2.0.0  # build those of a release
+
     Name a source folder, a source archive, or a requirement such as hiredis==2.0.0. A name alone
     means the installed version. Without an argument, list the instrumented packages.
 

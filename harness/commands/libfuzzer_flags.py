@@ -10,6 +10,7 @@ from typing import Final
 
 import click
 
+from fuzzfarm.harness.help_pages import GroupedOptions
 from fuzzfarm.targets.discovery.harness_arguments import END_OF_FLAGS
 from fuzzfarm.targets.support.errors import FarmError
 
@@ -46,7 +47,7 @@ _UNSUPPORTED: Final = frozenset(
 """libFuzzer's other flags, which must not be taken for arguments of a harness."""
 
 
-class Command(click.Command):
+class Command(GroupedOptions):
     """A command that also accepts libFuzzer's flags, and the arguments of a harness after `--`."""
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:

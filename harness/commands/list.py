@@ -27,6 +27,11 @@ from fuzzfarm.targets.toolkit import front_ends
 def command(selections: tuple[str, ...], as_json: bool) -> None:
     """List the available targets, checks and subjects.
 
+    \b
+    Examples:
+      fuzz list       # show all that can be fuzzed
+      fuzz list resp  # show the checks and subjects of one target
+
     A target groups checks (properties to test, shown as :CHECK) and subjects (implementations under
     test, shown as @SUBJECT).
 

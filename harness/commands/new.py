@@ -19,6 +19,11 @@ import click
 def command(name: str, package: str) -> None:
     """Generate a working sample target in your project.
 
+    \b
+    Examples:
+      fuzz new rows                    # generate a target named rows
+      fuzz new rows --package fuzzing  # put it into the folder fuzzing
+
     NAME is the name of the new target: a lowercase letter followed by lowercase letters, digits or
     underscores. The target is registered in pyproject.toml, so that `fuzz run NAME` finds it.
     Replace the sample code with your own.

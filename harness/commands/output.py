@@ -28,11 +28,12 @@ def _junit(path: pathlib.Path) -> Sink:
     return Junit(path)
 
 
-def run_console(*, every_crash: bool = False) -> Sink:
+def run_console(*, is_verbose: bool = False, every_crash: bool = False) -> Sink:
     """Return the console of `fuzz run`. With `every_crash`, its summary has no groups."""
     from fuzzfarm.harness.output.console import Console
+    from fuzzfarm.harness.output.findings import Layout
 
-    return Console(every_crash=every_crash)
+    return Console(Layout(is_verbose, every_crash))
 
 
 class _JsonLines:

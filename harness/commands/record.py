@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 import click
 
 from fuzzfarm.harness import signals
+from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.support.platform import require_linux
 
@@ -28,6 +29,11 @@ if TYPE_CHECKING:
 )
 def command(name: str, client: tuple[str, ...], port: int | None) -> int:
     """Record a client's traffic as seeds for `fuzz run wire@NAME`.
+
+    \b
+    Examples:
+      fuzz record mine -- python client.py {port}   # record a script
+      fuzz record mine -- pytest tests/integration  # record tests that read FUZZ_PORT
 
     NAME is a server in pyproject.toml. The command CLIENT runs once, and must connect to a proxy on
     127.0.0.1. It finds the proxy through the placeholders {host}, {port} and {address} in its
@@ -50,8 +56,9 @@ def command(name: str, client: tuple[str, ...], port: int | None) -> int:
     if recording.seeds:
         known = f" ({saved.known} more were there already)" if saved.known else ""
         click.echo(
-            f"recorded {recording.messages:,} messages on {recording.connections:,} connections, "
-            f"and saved {saved.new} seeds in {os.path.relpath(folder)}{known}; "
+            f"recorded {counted(recording.messages, 'message')} "
+            f"on {counted(recording.connections, 'connection')}, "
+            f"and saved {counted(saved.new, 'seed')} in {os.path.relpath(folder)}{known}; "
             f"next: fuzz run {describing.selection_of(entry)}"
         )
     if signals.received():

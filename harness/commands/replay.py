@@ -22,6 +22,7 @@ from fuzzfarm.harness.jobs import input_files, replay_cases
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Outcome
 from fuzzfarm.harness.jobs.replay_cases import Case
+from fuzzfarm.harness.output.tracebacks import from_tested_code
 from fuzzfarm.harness.subcommands import python_option
 from fuzzfarm.targets.discovery.own_code import selection_of, short_form
 from fuzzfarm.targets.discovery.registry import Registry, discover
@@ -60,6 +61,11 @@ def command(
     as_json: bool,
 ) -> int:
     """Replay a stored crash, input files or folders of inputs in clean processes.
+
+    \b
+    Examples:
+      fuzz replay crash-123              # replay a stored crash
+      fuzz replay input.bin mylib:parse  # run a function on one file
 
     CRASH-ID names a stored crash, which runs on the subject and version that it was found on. Each
     PATH is a file with one input, or a folder that is searched recursively. SELECTION is
@@ -185,7 +191,7 @@ def _print_outcome(job: Job, case: Case, outcome: Outcome) -> None:
         click.echo(f"{name}: did not fail")
         return
     failure = masked(outcome.failure, Scope(own=_own(job)))
-    click.echo(failure.short_text.rstrip())
+    click.echo(from_tested_code(failure.short_text).rstrip())
     click.echo(f"{name}: {failure.kind}: {title(failure, _own(job))}")
     if case.fingerprint is not None:
         same = case.is_shown_by(outcome)

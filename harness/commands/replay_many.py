@@ -17,7 +17,7 @@ from fuzzfarm.harness.jobs import input_files, replay_cases
 from fuzzfarm.harness.jobs.input_files import Input
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Outcome
-from fuzzfarm.harness.output.summary import counted
+from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.targets.discovery.own_code import short_form
 from fuzzfarm.targets.support.errors import FarmError
 

@@ -42,7 +42,7 @@ YES = "Allow the run to write to a server that you started yourself."
 MINUTES_HELP = (
     "Stop the run after this many minutes (default: 1). Durations such as 90s or 1h30m also work."
 )
-SECONDS_HELP = "Stop the run after this many seconds. Use this instead of --minutes."
+SECONDS_HELP = "Stop the run after this many seconds."
 SEED = "Set the random seed to an integer, or to any text such as a commit hash (default: random)."
 SEEDS = "Also use the files in DIR as seed inputs. Can be repeated."
 LIBFUZZER = (
@@ -61,6 +61,7 @@ ROOT = "Report input that makes a function or harness open a path outside DIR. C
 NO_DETECT = "Turn off an injection detector: shell, eval, pickle, path or all. Can be repeated."
 FAULT = "Inject the bug NAME into the target's reference implementation, to test the fuzzer."
 ALL = "List every crash in the summary, instead of one for each group."
+VERBOSE = "Also print whole values, statistics, rejected inputs and the chance of a new branch."
 METRICS = "Serve Prometheus metrics on 127.0.0.1:PORT during the run."
 
 
@@ -93,6 +94,7 @@ METRICS = "Serve Prometheus metrics on 127.0.0.1:PORT during the run."
 @click.option("--yes", "consent", is_flag=True, help=YES)
 @click.option("--json", "as_json", is_flag=True, help=help_texts.JSON_EVENTS)
 @click.option("--all", "every_crash", is_flag=True, help=ALL)
+@click.option("-v", "--verbose", "is_verbose", is_flag=True, help=VERBOSE)
 @click.option("--junit", type=pathlib.Path, metavar="FILE", help=help_texts.JUNIT)
 @click.option("--fail-on", default="new,regressed", show_default=True, metavar="KINDS", help=FAIL)
 @click.option("--metrics-port", type=click.IntRange(1, 65535), metavar="PORT", help=METRICS)
@@ -102,31 +104,33 @@ METRICS = "Serve Prometheus metrics on 127.0.0.1:PORT during the run."
 @summarized(sinks)
 def command(
     as_json: bool,
-    every_crash: bool,
     junit: pathlib.Path | None,
     metrics_port: int | None,
     fail_on: str,
     **fields: Any,
 ) -> int:
-    """Fuzz packages, targets, harnesses, functions or tests.
+    """Fuzz Python code, fuzz targets in Rust, C, C++ or Go, servers or clusters.
 
-    Each SELECTION is TARGET[:CHECK][@SUBJECT[==VERSION]] and may contain globs, for example resp or
-    'resp:*@hiredis'; `fuzz list` shows the names. A SELECTION can also be your own code: a
-    package, an atheris harness (followed by corpus folders, as for libFuzzer), a folder of
-    harnesses, a function as MODULE:FUNCTION, or a file of Hypothesis tests. The default is all
-    targets, harnesses, saved functions and Hypothesis tests of the project, or else its packages.
+    \b
+    Examples:
+      fuzz run mylib               # fuzz a Python package for one minute
+      fuzz run fuzz/ --minutes 10  # fuzz harnesses, a cargo-fuzz folder or a Go package
+      fuzz run wire@mine           # fuzz a server that pyproject.toml describes
 
-    With -runs=0, each input of the folders, the seeds and the corpus runs once, and nothing is
-    mutated. Files after a harness run alone. A harness receives the arguments after --.
+    A SELECTION is a Python package, MODULE:FUNCTION, a web application, a file of Hypothesis tests,
+    an atheris harness, a libFuzzer binary, a cargo-fuzz folder, a Go package, or
+    TARGET[:CHECK][@SUBJECT[==VERSION]] from `fuzz list`, with globs. The default is all that the
+    project defines, or else its packages. As in libFuzzer, corpus folders may follow a harness,
+    and -runs=0 only replays. The words after -- go to the harness.
 
-    The run continues after a crash and ends with a summary. It exits with code 1 if it found a new
-    or regressed crash (see --fail-on).
+    The run continues after a crash. It exits with code 1 if it found a new or regressed one.
     """
+    shown = {name: fields.pop(name) for name in ("is_verbose", "every_crash")}
     request = RunRequest(fail_on=_kinds(fail_on), **fields)
     line = shlex.join(["fuzz", *sys.argv[1:]])
 
     def outputs() -> list[Callable[[], Sink]]:
-        chosen = sinks(as_json, junit, lambda: run_console(every_crash=every_crash))
+        chosen = sinks(as_json, junit, lambda: run_console(**shown))
         return chosen + _metrics(metrics_port)
 
     if request.cluster is not None:

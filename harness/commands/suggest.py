@@ -41,6 +41,11 @@ LIMIT: Final = 8
 def command(package: str | None, limit: int, write: bool, as_json: bool) -> None:
     """Suggest functions to fuzz, each with its command.
 
+    \b
+    Examples:
+      fuzz suggest                # suggest functions of this project
+      fuzz suggest mylib --write  # save them in pyproject.toml
+
     PACKAGE is an import name, a distribution name or a path. The default is the packages of your
     project. Their source code is read, but never imported or called.
 

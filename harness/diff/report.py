@@ -8,7 +8,9 @@ from typing import Final
 
 from fuzzfarm.harness.events.events import DifferenceFound, DiffFinished, Envelope, RunFinished
 from fuzzfarm.harness.output.console import Console
-from fuzzfarm.harness.output.summary import RunRecord, counted, shortcomings
+from fuzzfarm.harness.output.run_record import RunRecord
+from fuzzfarm.harness.output.summary import shortcomings
+from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.targets.support.escaping import for_terminal
 
 IN_FULL, LISTED = 10, 8

@@ -15,14 +15,12 @@ from fuzzfarm.harness.events.events import (
     WorkerDied,
 )
 from fuzzfarm.harness.exit_status import INTERRUPTED
-from fuzzfarm.harness.output.summary import (
-    RunRecord,
-    blocked_attempts,
-    counted,
-    crash_line,
-    crashes,
-    shortcomings,
-)
+from fuzzfarm.harness.output import fitting
+from fuzzfarm.harness.output.findings import Layout, blocked_attempts, crash_line, crashes
+from fuzzfarm.harness.output.job_names import shortened
+from fuzzfarm.harness.output.run_record import RunRecord
+from fuzzfarm.harness.output.summary import shortcomings
+from fuzzfarm.harness.output.wording import counted
 
 _ENDS: Final = {
     "interrupted": "no verdict: the gate was interrupted",
@@ -63,13 +61,14 @@ class GateConsole:
             is_flaky = found.state != "unconfirmed"
             reason = "flaky, so it does not fail the gate" if is_flaky else "not replayed in time"
             _print_stderr(f"{reason}: {crash_line(found)}")
-        for line in crashes(record, run._replace(flaky_crashes=())):
-            print(line)
+        width = fitting.columns()
+        lines = [*crashes(record, run._replace(flaky_crashes=()), Layout(width=width))]
         for line in blocked_attempts(record):
             _print_stderr(line)
+        names = shortened([*record.finished])
         for job, end in sorted(record.finished.items()):
-            print(f"{job}: {counted(end.executions, 'execution')}")
-        for line in shortcomings(record):
+            lines.append(f"{names[job]}: {counted(end.executions, 'execution')}")
+        for line in fitting.fitted([*lines, *shortcomings(record)], width):
             print(line)
         print(_verdict(run), flush=True)
         _print_stderr(f"{run.wall_s:.1f} s")

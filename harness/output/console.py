@@ -24,11 +24,15 @@ from fuzzfarm.harness.events.events import (
     RunStarted,
     WorkerDied,
 )
+from fuzzfarm.harness.output import fitting
+from fuzzfarm.harness.output.findings import Layout, crash_line
 from fuzzfarm.harness.output.job_names import shortened
 from fuzzfarm.harness.output.node_counts import NodeCounts
 from fuzzfarm.harness.output.outlook import duration
+from fuzzfarm.harness.output.run_record import RunRecord
 from fuzzfarm.harness.output.suite_counts import together
-from fuzzfarm.harness.output.summary import RunRecord, counted, crash_line, slowest, summary
+from fuzzfarm.harness.output.summary import summary
+from fuzzfarm.harness.output.wording import counted, slowest
 from fuzzfarm.harness.planning.options import ENDLESS_S
 from fuzzfarm.targets.support import descriptors
 
@@ -46,8 +50,8 @@ _TERMINAL_VARIABLES: Final = ("FORCE_COLOR", "TTY_COMPATIBLE")
 class Console:
     """The event sink that writes to the console. It closes the live table at `RunFinished`."""
 
-    def __init__(self, *, every_crash: bool = False, summarizes: bool = True) -> None:
-        self._every_crash, self._summarizes = every_crash, summarizes
+    def __init__(self, layout: Layout | None = None, *, summarizes: bool = True) -> None:
+        self._layout, self._summarizes = layout or Layout(), summarizes
         self._screen: Screen | None = None
         self._record = RunRecord()
         self._progress: dict[str, Progress] = {}
@@ -168,7 +172,8 @@ class Console:
             return
         self._plain_s[job] = now_s
         left = "" if self._end_s is None else self._passed()
-        self._line(", ".join(filter(None, (f"{job}: {_progress_text(progress)}", left))))
+        text = _progress_text(progress, is_verbose=self._layout.is_verbose)
+        self._line(", ".join(filter(None, (f"{job}: {text}", left))))
 
     def _passed(self) -> str:
         """Return the remaining time as text, or the elapsed time if the run has no time budget."""
@@ -182,8 +187,9 @@ class Console:
     def _summary(self, run: RunFinished) -> None:
         record = self._record
         record.tests = together(record.tests)
-        *lines, last = summary(record, run, self._idle(run), every_crash=self._every_crash)
-        for line in (*lines, *([self._nodes.summary()] if self._nodes else []), last):
+        remarks = [*filter(None, (self._idle(run), self._nodes.summary() if self._nodes else ""))]
+        layout = self._layout._replace(width=fitting.columns())
+        for line in summary(record, run, layout, remarks):
             sys.stdout.write(line + "\n")
         sys.stdout.flush()
 
@@ -204,10 +210,15 @@ class Console:
         )
 
 
-def _progress_text(progress: Progress) -> str:
+def _progress_text(progress: Progress, *, is_verbose: bool) -> str:
     if progress.scenario:
         crashes = counted(progress.crashes, "crash", "es")
         return f"scenario {progress.scenario}, {crashes}, {progress.active_s:.0f} s active"
+    if not is_verbose:
+        return (
+            f"{counted(progress.executions, 'execution')}, "
+            f"{counted(progress.edges, 'branch', 'es')}, {counted(progress.crashes, 'crash', 'es')}"
+        )
     return (
         f"{counted(progress.executions, 'execution')}, {progress.executions_per_s:,.0f}/s, "
         f"{counted(progress.edges, 'branch', 'es')}, {counted(progress.corpus, 'input')}, "

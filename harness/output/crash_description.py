@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pathlib
 import re
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from typing import Final
 
 from fuzzfarm.harness.crashes.crash import Crash
@@ -14,6 +14,8 @@ from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.fingerprint import blamed, title
 from fuzzfarm.harness.failures.origin import causes, with_group_calls
 from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.output import fitting
+from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.targets.support.moved import current_name
 from fuzzfarm.targets.support.secrets.masking import hidden
 from fuzzfarm.targets.toolkit import front_ends, injection, input_sequences, notes
@@ -32,6 +34,9 @@ _MACHINERY: Final = (
     "fuzzfarm.targets.toolkit.",
     "fuzzfarm.targets.frontends.pyfunction.",
 )
+_CALL, _IMPORTS = "call: ", ("from ", "import ")
+_VALUE: Final = re.compile(r""".*?: +(?:b?['"]|[\[({<…]|[\w.]+\(|\S*$)""")
+"""The beginning of a line that shows a value after a label."""
 _PACKAGES: Final = re.compile(r".*[/\\](?:site|dist)-packages[/\\]")
 
 
@@ -176,30 +181,60 @@ def _cut(text: str) -> str:
 
 
 def lines(found: CrashTold, state: str) -> Sequence[str]:
-    """Return the lines that show a crash in the summary of a run."""
-    size = f"{found.size_bytes:,} byte" + ("" if found.size_bytes == 1 else "s")
-    what = [f"{found.crash}  {state}", *(f"  {line}" for line in (found.test, found.title) if line)]
+    """Return the lines that show a crash in a verbose summary."""
+    what = [f"{found.crash}  {state}", *_failure(found)]
+    what += [f"  {line}" for line in (*found.notes, *found.details)]
+    what += [f"  checked at {found.checked_at}"] if found.checked_at else []
+    what += [f"  {_attribution(found)}"] if found.whose else []
+    what += [f"  input of {counted(found.size_bytes, 'byte')}"] if found.notes else []
+    return [*what, *_inputs(found), f"  {found.replay}"]
+
+
+def brief_lines(found: CrashTold, state: str, width: int) -> Sequence[str]:
+    """Return the lines that show a crash with its reproducer, in which long values are cut."""
+    whose = f", found in {found.whose}" if found.whose else ""
+    what = [f"{found.crash}  {state}{whose}", *_failure(found)]
+    # A sentence is worth several lines, but a value is not.
+    notes = [*found.notes, *found.details]
+    for line, short in zip(notes, fitting.differing_parts(notes, width - 2), strict=True):
+        if line.startswith(_CALL):  # a reproducer stays whole if that takes only a few lines
+            what.append(f"  {fitting.without_middle(line, 2 * width)}")
+        else:
+            what.append(f"  {short if _VALUE.match(line) else line}")
+    if found.checked_at and "fuzzfarm/targets/" not in found.checked_at:
+        what.append(f"  checked at {found.checked_at}")
+    if advice := found.kind == "oracle" and injection.attribution(found.title, found.whose):
+        what.append(f"  {advice}")
+    return [*what, *_inputs(found), f"  {found.replay}"]
+
+
+def reproducer(found: CrashTold) -> str:
+    """Return the input of a crash as one line."""
+    if calls := [it.removeprefix(_CALL) for it in found.notes if it.startswith(_CALL)]:
+        return _CALL + "; ".join([it for it in calls if not it.startswith(_IMPORTS)] or calls)
+    steps = found.notes[:1] or [it.strip() for it in found.input if it != found.test]
+    return f"{'' if found.notes else 'input: '}{' '.join(steps)}" if steps else found.replay
+
+
+def _failure(found: CrashTold) -> list[str]:
+    what = [f"  {line}" for line in (found.test, found.title) if line]
     if found.place:
         what.append(f"  {found.place}" + (f": {found.code}" if found.code else ""))
     if found.causes not in ((), (found.title,)):
         what += ["  in its exception group:", *(f"    {line}" for line in found.causes)]
-    what += [f"  {line}" for line in (*found.notes, *found.details)]
-    if found.checked_at:
-        what.append(f"  checked at {found.checked_at}")
-    if found.whose:
-        what.append(f"  {_attribution(found)}")
-    if found.notes:  # the notes already show what the input means
-        what.append(f"  input of {size}")
-    elif len(found.input) == 1:
-        what.append(f"  input of {size}: {found.input[0]}")
-    elif found.input:
-        what += ["  test case:", *(f"    {line}" for line in found.input if line != found.test)]
+    return what
+
+
+def _inputs(found: CrashTold) -> Iterator[str]:
+    """Yield the input, unless the notes show what it means, and those that must precede it."""
+    if not found.notes and len(found.input) == 1:
+        yield f"  input of {counted(found.size_bytes, 'byte')}: {found.input[0]}"
+    elif not found.notes and found.input:
+        yield "  test case:"
+        yield from (f"    {line}" for line in found.input if line != found.test)
     if found.behind:
-        what += [
-            "  after these inputs, in the same process:",
-            *(f"    {line}" for line in found.behind),
-        ]
-    return [*what, f"  {found.replay}"]
+        yield "  after these inputs, in the same process:"
+        yield from (f"    {line}" for line in found.behind)
 
 
 def _attribution(found: CrashTold) -> str:
@@ -210,6 +245,6 @@ def _attribution(found: CrashTold) -> str:
         )
     if found.kind in ("hang", "memory", "leak", "oracle"):
         return f"found in {found.whose}"
-    if any(it.startswith("call: ") for it in found.notes):  # fuzzfarm has chosen the arguments
+    if any(it.startswith(_CALL) for it in found.notes):  # fuzzfarm has chosen the arguments
         return f"found in {found.whose}"
     return f"a bug in {found.whose}, not a problem with your installation"

@@ -7,6 +7,7 @@ import re
 from collections.abc import Sequence
 from typing import Final
 
+from fuzzfarm.targets.discovery.own_code import short_form
 from fuzzfarm.targets.toolkit import front_ends
 
 _OWN_CODE: Final = re.compile(
@@ -14,6 +15,7 @@ _OWN_CODE: Final = re.compile(
 )
 _OF_METHODS: Final = re.compile(r"^([^=#]+)")
 """The class in the short name of a job on its methods, which is shown as `mylib:Parser.*`."""
+_PREFIX: Final = re.compile(r"(?:api:\w+@app|pytest:tests@suite)://")
 _CONFIGURED: Final = re.compile(r"@(?:server|cluster)://")
 _IN_FOLDER: Final = re.compile(
     r"\w+:fuzz@(?:package|cargo)://([^?]+)\?(?:.*&)?(?:func|bin)=([\w-]+)[^#]*(#\d+)?"
@@ -25,7 +27,7 @@ def _is_of_methods(job: str) -> bool:
 
 
 def shortened(jobs: Sequence[str]) -> dict[str, str]:
-    """Return the name to show for each job. Jobs that differ only in options keep their names.
+    """Return the name to show for each job. Jobs that differ only in options show those.
 
     >>> shortened(["pyfunction:call@name://mylib:loads?format=toml&package=mylib==1.2#2"])
     {'pyfunction:call@name://mylib:loads?format=toml&package=mylib==1.2#2': 'mylib:loads==1.2#2'}
@@ -34,5 +36,13 @@ def shortened(jobs: Sequence[str]) -> dict[str, str]:
     short |= {job: _OF_METHODS.sub(r"\1.*", short[job]) for job in jobs if _is_of_methods(job)}
     short |= {job: it.expand(r"\1:\2\3") for job in jobs if (it := _IN_FOLDER.fullmatch(job))}
     short |= {job: _CONFIGURED.sub("@", job) for job in jobs if _CONFIGURED.search(job)}
+    short |= {job: job[it.end() :] for job in jobs if (it := _PREFIX.match(job))}
     counts = collections.Counter(short.values())
-    return {job: name if counts[name] == 1 else job for job, name in short.items()}
+    return {
+        job: name if counts[name] == 1 else _with_options(job, jobs) for job, name in short.items()
+    }
+
+
+def _with_options(job: str, jobs: Sequence[str]) -> str:
+    names = [short_form(it).replace(" #", "#") for it in (job, *jobs)]
+    return names[0] if names.count(names[0]) == 2 else job

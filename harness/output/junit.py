@@ -18,7 +18,7 @@ from fuzzfarm.harness.events.events import (
     RunFinished,
     SuiteTestFinished,
 )
-from fuzzfarm.harness.output.summary import OLD
+from fuzzfarm.harness.output.findings import OLD
 from fuzzfarm.targets.support.escaping import for_markup
 from fuzzfarm.targets.support.secrets.masking import mask
 

@@ -13,7 +13,8 @@ from rich.table import Table
 from rich.text import Text
 
 from fuzzfarm.harness.events.events import Progress
-from fuzzfarm.harness.output.summary import RunRecord, counted, slowest
+from fuzzfarm.harness.output.run_record import RunRecord
+from fuzzfarm.harness.output.wording import counted, slowest
 from fuzzfarm.targets.support.output_streams import printable, unguarded
 
 LATEST: Final = 5

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from fuzzfarm.harness.events.events import NodeJoined, NodeLeftOut, NodeLost
-from fuzzfarm.harness.output.summary import counted
+from fuzzfarm.harness.output.wording import counted
 
 JOINS_SHOWN: Final = 10
 """The number of nodes whose arrival is printed. Further ones are only counted."""

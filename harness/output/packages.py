@@ -7,6 +7,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
 from fuzzfarm.harness.events.events import CrashFound, JobFinished
+from fuzzfarm.harness.output.wording import counted
 
 MOST_POSSIBLE, MOST_NAMES, MOST_REASONS = 5, 4, 6
 _WIDTH: Final = 76
@@ -26,29 +27,40 @@ def possible_bugs(found: Sequence[CrashFound]) -> Iterator[str]:
     yield ""
 
 
+def reached(lanes: Sequence[JobFinished]) -> str:
+    """Return how much of a package the workers of one job have reached, or "" for other jobs."""
+    if not (reports := [it.api for it in lanes if it.api]):
+        return ""
+    api = max(reports, key=lambda it: it["reached"])
+    count = api["reached"] + len(api["unreached"]) - len(_unreached(lanes))
+    edges, total = max(it.edges for it in lanes), max(it["branches"] for it in reports)
+    branches = f" and {min(edges / total, 1):.0%} of {total:,} branches" if total else ""
+    return f"{count:,} of {api['public']:,} public callables{branches}"
+
+
+def _unreached(lanes: Sequence[JobFinished]) -> list[str]:
+    names = [set(it.api["unreached"]) for it in lanes if it.api]
+    return sorted(set.intersection(*names)) if names else []
+
+
 def reach(lanes: Sequence[JobFinished]) -> Iterator[str]:
     """Yield what the workers of one job have called, and what they have left out."""
-    reports = [it.api for it in lanes if it.api]
-    if not reports:
+    if not (reports := [it.api for it in lanes if it.api]):
         return
     api = max(reports, key=lambda it: it["reached"])
-    unreached = sorted(set.intersection(*(set(it["unreached"]) for it in reports)))
-    reached, edges = (
-        api["reached"] + len(api["unreached"]) - len(unreached),
-        max(it.edges for it in lanes),
-    )
-    total = max(it["branches"] for it in reports)
-    branches = f" and {min(edges / total, 1):.0%} of {total:,} branches" if total else ""
-    yield f"  reached {reached:,} of {api['public']:,} public callables{branches}"
-    learned = (
-        f"{api['recorded']:,} calls in tests and examples" if api["recorded"] else "signatures"
-    )
+    yield f"  reached {reached(lanes)}"
+    calls = f"{counted(api['recorded'], 'call')} in tests and examples"
     count = len(api["properties"])
-    yield f"  learned from {learned}; checked {count:,} propert{'y' if count == 1 else 'ies'}"
-    reasons = collections.defaultdict(list, {"no valid arguments were found": unreached})
-    for name, reason in {
-        it["name"]: it["reason"] for api in reports for it in api["left_out"]
-    }.items():
+    checked = f"checked {count:,} propert{'y' if count == 1 else 'ies'}"
+    yield f"  learned from {calls if api['recorded'] else 'signatures'}; {checked}"
+    yield from left_out(lanes)
+
+
+def left_out(lanes: Sequence[JobFinished]) -> Iterator[str]:
+    """Yield a line for each reason why the workers of one job have left out callables."""
+    reasons = collections.defaultdict(list, {"no valid arguments were found": _unreached(lanes)})
+    given = (it for end in lanes if end.api for it in end.api["left_out"])
+    for name, reason in {it["name"]: it["reason"] for it in given}.items():
         reasons[reason].append(name)
     lines = [f"  left out: {_some(names)}: {reason}" for reason, names in reasons.items() if names]
     yield from lines[:MOST_REASONS]

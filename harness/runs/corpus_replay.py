@@ -31,7 +31,7 @@ from fuzzfarm.harness.jobs import input_files, replay_cases
 from fuzzfarm.harness.jobs.input_files import Input
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Outcome
-from fuzzfarm.harness.output.summary import counted
+from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.harness.planning.options import Options, Stop
 from fuzzfarm.harness.runs.results import run_started
 from fuzzfarm.harness.runs.run_status import cause_of, sorted_crashes

@@ -1,4 +1,4 @@
-"""Estimates the chance that more fuzzing reaches a new branch; see docs/guides/reach-more-code.md.
+"""Estimates the chance that more fuzzing reaches a new branch (see README.md).
 
 A search that found branches in its latest doublings of effort tends to find more in the next ones.
 Each discovery is therefore weighted by how late it came, and the sum gives the rate of a Poisson

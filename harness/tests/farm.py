@@ -169,7 +169,7 @@ class Farm:
                 "PATH": os.environ["PATH"],
                 "PYTHONPATH": str(ROOT),
                 "FUZZ_HOME": str(self.home),
-                "COLUMNS": "80",
+                "COLUMNS": "2000",  # so that no sentence of a summary is wrapped
                 **FEW_PLUGINS,
                 **bytecode_settings(),
                 **self.variables,

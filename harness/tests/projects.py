@@ -58,6 +58,7 @@ class Project:
         """Run `fuzz` or `triage` in the project; `before` is a command that starts it."""
         environment = {
             "PATH": os.environ["PATH"],
+            "COLUMNS": "2000",  # so that no sentence of a summary is wrapped
             "PYTHONPATH": str(ROOT),
             "HOME": str(self.folder.with_name("user")),
             "TMPDIR": str(self.temporary),

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import inspect
 import pathlib
 import re
 import shlex
@@ -10,6 +11,7 @@ import tomllib
 from collections.abc import Iterator
 
 import click
+import click.testing
 import pytest
 import yaml
 
@@ -17,6 +19,7 @@ from fuzzfarm.harness import exit_status
 from fuzzfarm.harness.commands import libfuzzer_flags
 from fuzzfarm.harness.crashes.crash import Bisection, Crash, Example, Issue, Seen, Trial
 from fuzzfarm.harness.events import events
+from fuzzfarm.harness.help_pages import OPTION_GROUPS
 from fuzzfarm.harness.jobs import permissions
 from fuzzfarm.harness.tests import cli_page
 from fuzzfarm.harness.tests.cli_page import GROUPS, group
@@ -166,6 +169,26 @@ def test_every_command_and_option_has_help(program: str) -> None:
         options = [it for it in command.params if isinstance(it, click.Option) and not it.hidden]
         assert [option.name for option in options if not option.help] == [], path
     assert "-h" in group(program).context_settings["help_option_names"]
+
+
+@pytest.mark.parametrize("program", GROUPS)
+def test_every_help_begins_with_examples_that_are_valid(program: str) -> None:
+    for path, command in [(program, group(program)), *cli_page.commands(group(program), program)]:
+        _, title, *examples = inspect.cleandoc(command.help).split("\n\n")[1].splitlines()
+        assert (title, len(examples) in (2, 3)) == ("Examples:", True), path
+        found = [it for line in examples for it in commands(line.partition(" > ")[0], whole=True)]
+        assert [*map(objection, found)] == [None] * len(examples), path
+
+
+@pytest.mark.parametrize("program", GROUPS)
+def test_no_summary_of_a_command_is_cut_off(program: str) -> None:
+    text = click.testing.CliRunner().invoke(group(program), ["--help"]).output
+    assert [line for line in text.splitlines()[1:] if line.endswith("...")] == []
+
+
+def test_every_option_of_a_run_is_in_a_group() -> None:
+    text = click.testing.CliRunner().invoke(group("fuzz"), ["run", "--help"]).output
+    assert re.findall(r"(?m)^([\w ]+):$", text.partition("Examples:")[2]) == [*OPTION_GROUPS]
 
 
 @pytest.mark.parametrize(

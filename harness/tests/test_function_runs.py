@@ -35,7 +35,7 @@ def events(done, kind):
 
 
 def test_a_run_finds_the_bug_and_lists_the_rejections(farm, tmp_path):
-    done = farm.fuzz("run", "pairs:read", *BRIEFLY)
+    done = farm.fuzz("run", "pairs:read", "--verbose", *BRIEFLY)
     assert done.code == 1
     assert "call: from pairs import read; read(" in done.stdout
     assert "\npairs:read: 1,500 executions" in done.stdout
@@ -61,7 +61,7 @@ def test_an_option_of_functions_needs_a_function(farm):
     assert "--inverse applies only to a function" in done.stderr
 
 
-def test_jobs_that_differ_only_in_options_keep_their_names():
+def test_jobs_that_differ_only_in_options_show_them():
     jobs = ["pyfunction:call@name://a:f", "pyfunction:call@name://a:f?format=json", "resp:parse"]
-    assert list(shortened(jobs).values()) == jobs
+    assert list(shortened(jobs).values()) == ["a:f", "a:f --format json", "resp:parse"]
     assert shortened(jobs[1:])[jobs[1]] == "a:f"

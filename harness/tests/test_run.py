@@ -104,7 +104,7 @@ def test_an_event_log_has_a_beginning_and_an_end(canary: Canary) -> None:
 def test_three_jobs_share_one_worker(farm: Farm) -> None:
     """Each job gets repeated time slices and its share of the time. Only one runs at once."""
     began_s = time.monotonic()
-    process = farm.start("run", *THREE, "--jobs", "1", "--seconds", "50")
+    process = farm.start("run", "-v", *THREE, "--jobs", "1", "--seconds", "50")
     turns: list[str] = []
     active_s: dict[str, float] = {}
     tried: dict[str, int] = {}

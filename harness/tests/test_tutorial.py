@@ -7,6 +7,7 @@ import subprocess
 import sys
 
 from fuzzfarm.harness.tests.farm import LIMIT_S
+from fuzzfarm.harness.tests.lean import FEW_PLUGINS
 
 PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs" / "tutorial.md"
 BLOCK = re.compile(r'^```(\w+)(?: title="(.+?)")?\n(.*?)^```', re.MULTILINE | re.DOTALL)
@@ -15,10 +16,14 @@ BLOCK = re.compile(r'^```(\w+)(?: title="(.+?)")?\n(.*?)^```', re.MULTILINE | re
 def shell(line, folder):
     variables = {name: value for name, value in os.environ.items() if name != "FUZZ_HOME"}
     variables["PATH"] = f"{pathlib.Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"
+    variables |= {
+        f"GIT_{who}_{what}": "x" for who in ("AUTHOR", "COMMITTER") for what in ("NAME", "EMAIL")
+    }
+    line = line.replace("--seconds 5", "--executions 3000")  # a busy machine does less in that time
     done = subprocess.run(
         ["sh", "-c", line.replace("fuzz run ", "fuzz run --seed 1 ")],
         cwd=folder,
-        env=variables,
+        env=variables | FEW_PLUGINS,
         capture_output=True,
         text=True,
         timeout=LIMIT_S,
@@ -33,12 +38,12 @@ def test_the_tutorial_leads_from_nothing_to_a_fixed_bug(tmp_path):
     printed = ""
     for language, name, content in BLOCK.findall(PAGE.read_text(encoding="utf-8")):
         if name:
-            (tmp_path / name).parent.mkdir(exist_ok=True)
+            (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
             (tmp_path / name).write_text(content, encoding="utf-8")
         elif language == "sh":
             printed = "".join(shell(line, tmp_path) for line in content.splitlines())
         else:
             assert [line for line in content.splitlines() if line not in printed] == [], printed
-    (kept,) = (tmp_path / "fuzz_durations/corpus/regressions/parse").iterdir()
-    assert len(kept.read_bytes()) == 2
+    guide = (PAGE.parent / "guides" / "check-pull-requests.md").read_text(encoding="utf-8")
+    assert (tmp_path / ".github/workflows/fuzz-gate.yml").read_text(encoding="utf-8") in guide
     assert '"state": "fixed"' in shell("triage list --json", tmp_path)

@@ -23,8 +23,10 @@ from fuzzfarm.harness.crashes.scrubbing import scrub
 from fuzzfarm.harness.events.events import RunFinished, RunStarted
 from fuzzfarm.harness.exit_status import SHRUNK
 from fuzzfarm.harness.home import Home, open_home
+from fuzzfarm.harness.output.findings import Layout
+from fuzzfarm.harness.output.run_record import RunRecord
 from fuzzfarm.harness.output.suite_counts import together
-from fuzzfarm.harness.output.summary import RunRecord, summary
+from fuzzfarm.harness.output.summary import summary
 from fuzzfarm.harness.protocol.spec import NO_DATABASE
 from fuzzfarm.reports.action import history, public_corpus, public_events
 from fuzzfarm.reports.action.action_inputs import PULL_REQUESTS, ActionInputs
@@ -87,7 +89,9 @@ def work(inputs: ActionInputs, environment: Mapping[str, str]) -> Outcome:
     else:
         ran = _run(inputs, earlier, "--junit", str(inputs.shown / "junit.xml"))
     collected, finished = _read_events(ran.journal)
-    text = "\n".join(summary(collected, finished)) if finished else ran.last
+    text = (
+        "\n".join(summary(collected, finished, Layout(is_verbose=True))) if finished else ran.last
+    )
     is_hunt = inputs.mode == "hunt"
     save_code = keep(inputs, home, saved, prune=bool(privacy.crashes)) if is_hunt else 0
     if is_hunt and inputs.coverage and ran.journal and not signals.received():

@@ -8,7 +8,7 @@ import sys
 from collections.abc import Mapping
 from typing import Final
 
-from fuzzfarm.harness.output.summary import counted
+from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.reports.action.action_inputs import ActionInputs
 from fuzzfarm.reports.action.step import Outcome
 from fuzzfarm.targets.support.escaping import for_terminal

@@ -16,6 +16,7 @@ from fuzzfarm.harness import signals
 from fuzzfarm.harness.commands import help_texts
 from fuzzfarm.harness.commands.distributed_options import distributed_options
 from fuzzfarm.harness.commands.sandbox_option import sandbox_argument
+from fuzzfarm.harness.help_pages import GroupedOptions
 from fuzzfarm.harness.home import default_root, open_home, write_atomic
 from fuzzfarm.harness.planning.request import LARGEST_SCALE, LEAST_PLATEAU_S, RunRequest
 from fuzzfarm.reports.nightly import table
@@ -26,7 +27,7 @@ from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.errors import FarmError
 
 
-@click.command("nightly")
+@click.command("nightly", cls=GroupedOptions)
 @click.option(
     "--job", "names", multiple=True, metavar="NAME", help="Run only this job. Can be repeated."
 )
@@ -56,6 +57,11 @@ def nightly(
     **fields: Any,
 ) -> int:
     """Run the jobs that [tool.fuzzfarm.nightly] selects, one after another.
+
+    \b
+    Examples:
+      fuzz nightly --list       # show the jobs and their budgets
+      fuzz nightly --scale 0.1  # run them for a tenth of the time
 
     The jobs run on this machine, or each on all nodes of --distribute.
     At the end, print a table of thresholds and measured values. Exit with code 1 if a job failed, 3
@@ -112,7 +118,13 @@ def _require_cluster(request: RunRequest) -> None:
     help="Multiply the time budgets by this factor.",
 )
 def matrix(as_json: bool, scale: float) -> None:
-    """List the nightly jobs, so that a CI system can run each on its own machine."""
+    """List the nightly jobs, so that a CI system can run each on its own machine.
+
+    \b
+    Examples:
+      fuzz matrix         # list the jobs
+      fuzz matrix --json  # print a matrix for CI
+    """
     jobs = plan(discover(), settings(), scale)
     if as_json:
         click.echo(json.dumps({"include": [record(job) for job in _within_limit(jobs)]}))

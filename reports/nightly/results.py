@@ -5,7 +5,7 @@ from __future__ import annotations
 import dataclasses
 from collections.abc import Iterator
 
-from fuzzfarm.harness.output.summary import counted
+from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.reports.fold import Run
 from fuzzfarm.reports.nightly.jobs import Job
 from fuzzfarm.targets.toolkit import machine_load

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from types import MappingProxyType
 
-from fuzzfarm.harness.output.summary import counted
+from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.reports.nightly.results import FAILED, NOT_MEASURED, PASSED, Result, Row
 from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.triage.markup import code, inline

@@ -24,7 +24,7 @@ from fuzzfarm.harness.crashes.crash import AS, Crash
 from fuzzfarm.harness.grouping.groups import SEVERITIES, groups_of
 from fuzzfarm.harness.output.crash_description import preview
 from fuzzfarm.harness.output.group_description import described
-from fuzzfarm.harness.output.summary import counted
+from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.reports.fold import Run
 from fuzzfarm.reports.pages import charts, runs
 from fuzzfarm.reports.pages.bugs import URGENCY, Bug, Membership, place

@@ -8,7 +8,8 @@ from fuzzfarm.harness import exit_status
 from fuzzfarm.harness.events import events
 from fuzzfarm.harness.grouping.groups import Group, SuspiciousLine
 from fuzzfarm.harness.home import open_home
-from fuzzfarm.harness.output import group_description, summary
+from fuzzfarm.harness.output import findings, group_description
+from fuzzfarm.harness.output.run_record import RunRecord
 from fuzzfarm.harness.tests import leaky
 from fuzzfarm.reports.action import public_events
 from fuzzfarm.reports.cli import reports
@@ -46,13 +47,13 @@ def finished(new, known=(), flaky=()):
 
 
 def summarized(run, groups, **options):
-    record = summary.RunRecord()
+    record = RunRecord()
     for name in (*run.new_crashes, *run.known_crashes):
         record.note(JOB, found(name, new=name in run.new_crashes))
         record.note(JOB, description_of(name))
     for group in groups:
         record.note("", group)
-    return "\n".join(summary.crashes(record, run, **options))
+    return "\n".join(findings.crashes(record, run, findings.Layout(is_verbose=True, **options)))
 
 
 def test_a_summary_shows_the_simplest_crash_of_each_group(home, ids):

@@ -112,7 +112,9 @@ def short_form(selection: str) -> str:
     """
     found = _OWN.fullmatch(selection) or _IN_FOLDER.fullmatch(selection)
     if found is None:
-        return re.sub(r"^api(?::\w+)?@app://", "", selection).replace("@server://", "@")
+        return re.sub(r"^(?:api(?::\w+)?@app|pytest:tests@suite)://", "", selection).replace(
+            "@server://", "@"
+        )
     from fuzzfarm.targets.toolkit.binaries.companions import FLAGS
 
     name, options = split_options(found[1])

@@ -49,6 +49,11 @@ def command(
 ) -> None:
     """Mark a crash as known and tolerated.
 
+    \b
+    Examples:
+      triage accept crash-123 --reason "fixed upstream"  # stop failing runs for it
+      triage accept crash-123 --undo                     # fail for it again
+
     The decision and the crash's input are stored in the repository.
 
     An accepted crash is still counted, but it does not make a run exit with code 1 and is not

@@ -80,7 +80,12 @@ class _Options:
 @click.option("--json", "as_json", is_flag=True, help="Print the result as one JSON object.")
 @no_sandbox
 def command(crash_id: str, **options: Any) -> int:
-    """Find the package versions that introduced and fixed a crash.
+    """Find the commit or the releases that introduced and fixed a crash.
+
+    \b
+    Examples:
+      triage bisect crash-123              # find the commit or release
+      triage bisect crash-123 --good v1.4  # start from a version that passes
 
     The search covers all released versions and installs each tried version in its own environment.
     With --git, it covers the first-parent history of a checkout, up to --bad or HEAD. Versions that

@@ -29,6 +29,11 @@ from fuzzfarm.triage.tracebacks.files import failure_in
 def command(a: str, b: str, home: pathlib.Path | None, as_json: bool) -> int:
     """Explain why A and B do or do not count as the same crash.
 
+    \b
+    Examples:
+      triage explain crash-123 crash-456   # compare two stored crashes
+      triage explain crash-123 server.log  # compare a crash with a log
+
     A and B are each a crash ID or a file that contains a traceback. The output compares the parts
     of their fingerprints, and lists the stack frames that were ignored, with the reason.
 

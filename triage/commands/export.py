@@ -60,6 +60,11 @@ def command(
 ) -> int:
     """Export crashes as tests or as a report.
 
+    \b
+    Examples:
+      triage export crash-123 --format pytest -o test_crash.py  # write a regression test
+      triage export --format sarif -o crashes.sarif             # write a report of all
+
     Without a CRASH-ID, all stored crashes are exported.
 
     The pytest format is a test that fails until the bug is fixed and needs only the subject and

@@ -63,6 +63,11 @@ SHOWN_BYTES = 40
 def command(targets: tuple[str, ...], only: str, as_json: bool, **given: Any) -> int:
     """Test whether the checks of each TARGET find the bugs that can be injected into its reference.
 
+    \b
+    Examples:
+      fuzz faults resp              # inject each bug of a target
+      fuzz faults sql --seconds 60  # search longer for each
+
     Each bug is injected in turn and fuzzed with the checks that must find it. The output shows the
     check that found it, the time that took, and the minimized input.
 

@@ -23,8 +23,9 @@ from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.store import load
 from fuzzfarm.harness.extras import needed
 from fuzzfarm.harness.grouping.groups import groups_of
+from fuzzfarm.harness.help_pages import GroupedOptions
 from fuzzfarm.harness.home import Home, default_root, find_home, open_home
-from fuzzfarm.harness.output.summary import counted
+from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.targets.discovery.registry import Registry, discover
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.toolkit.kinds import spelled
@@ -70,7 +71,15 @@ class Request:
     as_json: bool
 
 
-@click.command("file")
+@click.command(
+    "file",
+    cls=GroupedOptions,
+    groups={
+        "Issues": "all-new separately limit cap close-after",
+        "GitHub": "repo api timeout pace",
+        "Safety": "show yes private-ok",
+    },
+)
 @click.argument("crash_ids", nargs=-1, metavar="[CRASH-ID]...", shell_complete=completion.crashes)
 @click.option(
     "--all-new",
@@ -152,6 +161,11 @@ class Request:
 @click.option("--json", "as_json", is_flag=True, help="Print the result as one JSON object.")
 def command(**given: Any) -> int:
     """File one GitHub issue for each group of crashes, and keep it up to date.
+
+    \b
+    Examples:
+      triage file crash-123 --repo owner/name --show  # preview an issue
+      triage file --all-new --repo owner/name --yes   # file all new crashes
 
     A new crash is added to the issue of its group. A crash that is given by its ID is filed alone,
     unless an issue already lists it.

@@ -32,6 +32,11 @@ from fuzzfarm.triage.tracebacks.files import end
 def command(files: tuple[pathlib.Path, ...], died: str | None) -> int:
     """Print the fingerprint of the last failure in each FILE.
 
+    \b
+    Examples:
+      triage fingerprint server.log       # name the last failure in a log
+      triage fingerprint one.txt two.txt  # compare two tracebacks
+
     A file holds a traceback, a Rust or Go panic, or a report of a sanitizer, libFuzzer or
     faulthandler, possibly inside a log. Each output line has the file's name, a tab and the
     fingerprint, in the order of the arguments. With --died, a log without a report is fingerprinted

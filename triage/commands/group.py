@@ -35,6 +35,11 @@ from fuzzfarm.triage.text import safe
 def command(seconds: float, home: pathlib.Path | None) -> int:
     """Find the lines that only failing inputs execute, to improve the groups of crashes.
 
+    \b
+    Examples:
+      triage group                # analyse all stored crashes
+      triage group --seconds 300  # allow more time
+
     Each crash's input, variants of it and inputs of the corpus run under a line tracer. A run does
     part of this work itself. `triage list` shows the groups.
 

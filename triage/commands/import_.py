@@ -65,6 +65,11 @@ def command(
 ) -> int:
     """Import crashes from other machines or other fuzzers.
 
+    \b
+    Examples:
+      triage import crashes.json                        # import the export of another machine
+      triage import artifacts/ --on fuzz/fuzz_parse.py  # import another fuzzer's inputs
+
     Each PATH is a state directory, a crash folder, a zip or tar archive of either, a JSON export,
     crash files of libFuzzer, atheris, ClusterFuzz or AFL, or a log with a failure report. The type
     is detected automatically, and PATH is never changed. Crash files of other fuzzers, and the

@@ -36,6 +36,11 @@ from fuzzfarm.triage.text import safe
 def command(crash_ids: tuple[str, ...], home: pathlib.Path | None) -> None:
     """Store crash inputs in the repository as regression tests.
 
+    \b
+    Examples:
+      triage keep crash-123            # keep one input
+      triage keep crash-123 crash-456  # keep several
+
     Every later run of the crash's check replays the input first, on any subject. The contract test
     also replays it. The input of a harness or function is replayed only on that one.
     """

@@ -13,8 +13,9 @@ import click
 from fuzzfarm.harness.crashes.crash import STATES, Crash, to_json
 from fuzzfarm.harness.grouping.groups import Group, groups_of
 from fuzzfarm.harness.home import default_root, find_home, home_option
+from fuzzfarm.harness.output.findings import BRIEF, evidence_lines, more_members
 from fuzzfarm.harness.output.group_description import described
-from fuzzfarm.harness.output.summary import BRIEF, counted, evidence_lines, more_members
+from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.targets.discovery.own_code import named_in, selections_of
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.triage import damaged_folders
@@ -47,6 +48,11 @@ def command(
     target: str, state: str | None, every_crash: bool, home: pathlib.Path | None, as_json: bool
 ) -> int:
     """List the stored crashes in groups by probable cause, the most severe first.
+
+    \b
+    Examples:
+      triage list                          # list one crash of each group
+      triage list --all --state confirmed  # list every confirmed crash
 
     Each group is shown as its simplest crash with the replay command, followed by the number of
     other crashes, the evidence and the most suspicious lines.

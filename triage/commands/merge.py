@@ -34,6 +34,11 @@ def command(
 ) -> None:
     """Merge crashes that are the same bug into the first one.
 
+    \b
+    Examples:
+      triage merge crash-123 crash-456 --reason "one bug"  # count both as the first
+      triage merge crash-456 --undo                        # separate them again
+
     Past and future occurrences of the other crashes count towards the first. The decision is stored
     in the repository, and the old IDs keep working.
     """

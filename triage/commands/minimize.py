@@ -57,6 +57,11 @@ def command(
 ) -> int:
     """Reduce a crash's input while it fails in the same way.
 
+    \b
+    Examples:
+      triage minimize crash-123                # reduce the input
+      triage minimize crash-123 --seconds 300  # allow more time
+
     The input runs on the version in which the crash was found. At the time limit or on Ctrl-C, the
     smallest input so far is saved, and the next call continues from it.
 

@@ -16,8 +16,9 @@ from fuzzfarm.harness.crashes.crash import AS, Crash, to_json
 from fuzzfarm.harness.crashes.store import load
 from fuzzfarm.harness.grouping.groups import Group, groups_of
 from fuzzfarm.harness.home import Home, default_root, find_home
+from fuzzfarm.harness.output.findings import evidence_lines
 from fuzzfarm.harness.output.group_description import described
-from fuzzfarm.harness.output.summary import evidence_lines
+from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.targets.discovery.own_code import named_in, short_form
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.frontends.pyfunction.programs import source
@@ -41,6 +42,11 @@ MAX_MEMBERS = 20
 @click.option("--json", "as_json", is_flag=True, help="Print the result as one JSON object.")
 def command(crash_id: str, every_crash: bool, home: pathlib.Path | None, as_json: bool) -> None:
     """Show a crash's explanation, group, history, stack and input.
+
+    \b
+    Examples:
+      triage show crash-123         # explain a crash
+      triage show crash-123 --json  # print its record
 
     CRASH-ID may be any unique prefix of the ID.
     """
@@ -95,6 +101,7 @@ def _lines(
     accepted = entry.accepted
     label = front_ends.named(crash.target).command_label
     runs = {run.partition(AS)[0] for run in crash.runs}
+    is_own = bool(named_in(example.selection)[0])
     yield f"{crash.id}  {safe(crash.title)}"
     yield ""
     yield from finding.explanation(entry, pathlib.Path.cwd())
@@ -106,14 +113,14 @@ def _lines(
         "doubt": crash.doubt,
         "accepted": f"{accepted.reason} {accepted.upstream}".strip() if accepted else "",
         "aliases": ", ".join(crash.aliases),
-        "fuzzed": short_form(example.selection) if named_in(example.selection)[0] else "",
-        "target": crash.target,
-        "checks": ", ".join(crash.checks),
-        "subjects": ", ".join(crash.subjects),
+        "fuzzed": short_form(example.selection) if is_own else "",
+        "target": "" if is_own else crash.target,
+        "checks": "" if is_own else ", ".join(crash.checks),
+        "subjects": "" if is_own else ", ".join(crash.subjects),
         "package": f"{crash.package} {', '.join(crash.versions)}".strip(),
-        "failed on": example.selection,
+        "failed on": "" if is_own else example.selection,
         "with": ", ".join(example.requirements),
-        "seen": f"{crash.count} times in {len(runs)} runs",
+        "seen": f"{counted(crash.count, 'time')} in {counted(len(runs), 'run')}",
         "first seen": moment(crash.first_s),
         "last seen": moment(crash.last_s),
         "issues": ", ".join(issue.url for issue in crash.issues.values()),

@@ -42,6 +42,11 @@ def command(
 ) -> None:
     """Take a crash out of its group, or split a crash that covers two different bugs.
 
+    \b
+    Examples:
+      triage split crash-123 --reason "another cause"  # take it out of its group
+      triage split crash-123 --undo                    # put it back
+
     Without --where, the crash belongs to no group from then on.
 
     With --where, the occurrences whose message or stack contains TEXT become a separate crash. Of

@@ -51,6 +51,11 @@ def command(
 ) -> int:
     """Replay crashes in fresh processes and update their states.
 
+    \b
+    Examples:
+      triage verify crash-123  # check a fix
+      triage verify --all      # replay every stored crash
+
     Each crash runs on the version in which it was found, and also on the installed version if that
     differs. Its state becomes confirmed, flaky (with the suspected reason), fixed or regressed.
 

@@ -16,7 +16,7 @@ from collections.abc import Sequence
 from fuzzfarm.harness.crashes.crash import Crash, Trial
 from fuzzfarm.harness.grouping.groups import Group
 from fuzzfarm.harness.output.group_description import described
-from fuzzfarm.harness.output.summary import counted
+from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.targets.discovery.own_code import named_in, short_form
 from fuzzfarm.targets.support.user_code import project_root
 from fuzzfarm.triage import finding

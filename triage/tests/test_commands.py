@@ -114,7 +114,7 @@ def test_show_prints_everything(home: Home, capsys: pytest.CaptureFixture[str]) 
         crash.example.sha256,
         "confirmed, failed in 3/3 replays",
         "resp:parse@redis-py==8.1.0",
-        "3 times in 1 runs",
+        "3 times in 1 run\n",
         "  \tValueError: bad \\x1b[31m number",
         "00000000  3a 31 00 ff 0d 0a                                 |:1....|",
         r"b':1\x00\xff\r\n'",

@@ -11,6 +11,8 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
+import pytest
+
 from fuzzfarm.harness.crashes.crash import Bisection, Crash, Issue, Trial, tried
 from fuzzfarm.harness.crashes.store import change, record
 from fuzzfarm.harness.failures.failure import Failure, Frame
@@ -86,6 +88,7 @@ def _put(record: Any, way: tuple[Any, ...], rng: random.Random) -> None:
         return  # the other change removed this path
 
 
+@pytest.mark.nightly
 def test_no_value_breaks_a_subcommand(tmp_path: Path) -> None:
     """For any `crash.json`, no subcommand crashes, prints invalid JSON or prints raw text."""
     project = write_project(tmp_path / "project", {"once": EXAMPLES["once"]})

@@ -19,6 +19,11 @@ from fuzzfarm.harness.home import default_root, open_home
 def command(homes: tuple[pathlib.Path, ...], home: pathlib.Path | None, as_json: bool) -> None:
     """Merge the corpora of other state directories into this one.
 
+    \b
+    Examples:
+      fuzz corpus merge ../other/.fuzz  # add the inputs of another checkout
+      fuzz corpus merge jobs/1 jobs/2   # add those of two CI jobs
+
     Each HOME is a state directory, such as a copy of another machine's .fuzz. Its inputs and their
     coverage results are copied, and HOME itself is not modified. Merging twice has no further
     effect. To merge crashes, use `triage import`.

@@ -31,6 +31,11 @@ if TYPE_CHECKING:
 def command(selections: tuple[str, ...], home: pathlib.Path | None, as_json: bool) -> None:
     """Remove corpus inputs that add no coverage.
 
+    \b
+    Examples:
+      fuzz corpus prune       # prune the corpus of every check
+      fuzz corpus prune resp  # prune that of one target
+
     Each SELECTION is TARGET[:CHECK][@SUBJECT], a path or a function, as for `fuzz run`. The
     selected subjects run all inputs again. The default is every subject that has used the corpus.
 

@@ -27,6 +27,11 @@ FIRST = "Accept an empty REMOTE. Use this before the first push."
 def command(remotes: tuple[str, ...], first: bool, home: pathlib.Path | None, as_json: bool) -> int:
     """Download the corpus from a folder or an S3 bucket.
 
+    \b
+    Examples:
+      fuzz corpus pull ../corpus           # download from a folder
+      fuzz corpus pull s3://bucket/corpus  # download from a bucket
+
     REMOTE is a folder or s3://BUCKET/PREFIX that `fuzz corpus push` has written to. Further remotes
     are fallbacks: they are tried in order until one has a complete corpus.
 

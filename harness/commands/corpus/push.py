@@ -25,6 +25,11 @@ PRUNE = (
 def command(place: str, prune: bool, home: pathlib.Path | None, as_json: bool) -> None:
     """Upload the corpus to a folder or an S3 bucket.
 
+    \b
+    Examples:
+      fuzz corpus push ../corpus                   # upload to a folder
+      fuzz corpus push s3://bucket/corpus --prune  # remove redundant inputs first
+
     REMOTE is a folder or s3://BUCKET/PREFIX. Only new inputs are uploaded, and several machines can
     push at the same time.
 

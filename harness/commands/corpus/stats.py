@@ -27,6 +27,11 @@ if TYPE_CHECKING:
 def command(selections: tuple[str, ...], home: pathlib.Path | None, as_json: bool) -> None:
     """Show the size and age of each check's corpus.
 
+    \b
+    Examples:
+      fuzz corpus stats       # show every check
+      fuzz corpus stats resp  # show one target
+
     For each subject, also show how many inputs add coverage, are not yet measured, or are excluded
     because they failed. Each SELECTION is as for `fuzz run`; the default is every corpus.
     """

@@ -69,7 +69,7 @@ def test_the_path_of_a_file_of_tests_is_a_suite(own: Farm) -> None:
     for text in ("tests/test_add.py", "tests/test_add.py::test_add"):
         done = own.fuzz("run", text, "--executions", "20")
         assert done.code == 0, done.stderr
-        assert done.stdout.startswith("tests/test_add.py::test_add: ")
+        assert done.stdout.startswith(f"{text}: ")
 
 
 def test_names_are_case_insensitive(own: Farm) -> None:

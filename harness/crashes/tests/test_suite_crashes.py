@@ -56,7 +56,7 @@ def ran(tmp_path_factory: pytest.TempPathFactory) -> tuple[Farm, Done]:
             kept = b"".join(path.read_bytes() for path in farm.home.glob("corpus/pytest/tests/*"))
         return b"test_dearest" in kept and b"test_share" in kept
 
-    return farm, farm.hunt("run", "test_stock.py", "--jobs", "1", until=all_have_failed)
+    return farm, farm.hunt("run", "-v", "test_stock.py", "--jobs", "1", until=all_have_failed)
 
 
 def seen_in(crash: Crash, function: str) -> Occurrence:

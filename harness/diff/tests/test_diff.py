@@ -94,6 +94,7 @@ def test_the_report_of_the_run_can_be_built(run):
 LOOSE = {"words.py": "def clean(text: str):\n    return text.strip()\n"}
 
 
+@pytest.mark.nightly
 def test_an_accepted_difference_passes_until_its_code_changes_again(tmp_path):
     farm = repository(tmp_path, LOOSE)
     edit(farm, "words.py", {"strip": "lstrip"})

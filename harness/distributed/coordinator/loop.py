@@ -41,7 +41,7 @@ from fuzzfarm.harness.events.events import (
     RunFinished,
     RunStarted,
 )
-from fuzzfarm.harness.output.summary import counted
+from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.harness.planning.options import Stop
 from fuzzfarm.harness.runs.results import run_started
 from fuzzfarm.harness.runs.run_status import cause_of

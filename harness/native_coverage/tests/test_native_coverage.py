@@ -20,7 +20,7 @@ from fuzzfarm.targets.frontends.libfuzzer.tests import rust_server
 from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import repository, require
 
 EXACT = ("-fprofile-instr-generate", "-fcoverage-mapping")
-HINT = "`fuzz coverage` with the same selection"
+HINT = "next: fuzz coverage"
 PARSER = """\
 #include <unistd.h>
 volatile int state;
@@ -240,7 +240,8 @@ def test_a_run_leads_to_one_view_of_python_and_c(tmp_path):
     (farm.project / "twice.py").write_text("def twice(text: str):\n    return text * 2\n")
     (farm.project / "parser.c").write_text(PARSER.replace("pause();", ""))
     compile_in(farm, "-g", "harness.c", "parser.c", "-o", "fuzz")
-    assert HINT in farm.fuzz("run", "./fuzz", "--executions", "3000", "--jobs", "1").stdout
+    assert HINT in farm.fuzz("run", "./fuzz", "--executions", "2", "--jobs", "1").stdout
+    assert farm.fuzz("run", "./fuzz", "--executions", "3000", "--jobs", "1").code == 1
     record, files = measured(farm, "./fuzz", "twice:twice")
     assert set(files) == {"harness.c", "parser.c", "twice.py"}
     assert files["parser.c"][18] == 1  # only the input of the crash reaches this line

@@ -7,6 +7,7 @@ import os
 import pty
 import re
 import select
+import shlex
 import struct
 import subprocess
 import sys
@@ -15,6 +16,7 @@ import time
 from collections.abc import Iterable
 
 import pytest
+import rich.cells
 
 from fuzzfarm.harness.events.events import (
     CrashFound,
@@ -32,6 +34,7 @@ from fuzzfarm.harness.events.events import (
     WorkerDied,
 )
 from fuzzfarm.harness.output.console import DEATHS_SHOWN, Console
+from fuzzfarm.harness.output.findings import Layout
 from fuzzfarm.harness.tests.farm import ROOT
 
 JOB = "resp:parse"
@@ -69,7 +72,7 @@ def no_wishes(monkeypatch: pytest.MonkeyPatch) -> None:
     """Ignore this machine's terminal preferences."""
     for name in ("FORCE_COLOR", "NO_COLOR", "TTY_COMPATIBLE", "TTY_INTERACTIVE"):
         monkeypatch.delenv(name, raising=False)
-    monkeypatch.setenv("COLUMNS", "80")
+    monkeypatch.setenv("COLUMNS", "120")
 
 
 def test_plain_lines_off_a_terminal(capsys: pytest.CaptureFixture[str]) -> None:
@@ -85,8 +88,7 @@ def test_plain_lines_off_a_terminal(capsys: pytest.CaptureFixture[str]) -> None:
     assert not re.search(r"[\x00-\x09\x0b-\x1f\x7f]", captured.out + captured.err)
     start, progress, noticed = captured.err.splitlines()
     assert start == "2 jobs for 60 s, 1 at a time, seed 7"
-    assert progress.startswith(f"{JOB}: 12,345 executions, 679/s, 41 branches, 17 inputs")
-    assert "2 crashes, slowest 60 ms, 3 s active" in progress
+    assert progress.startswith(f"{JOB}: 12,345 executions, 41 branches, 2 crashes, ")
     assert progress.endswith("s left")
     assert noticed == f"{JOB}: {long}"
     assert captured.out.splitlines() == [
@@ -129,6 +131,7 @@ def test_crash_lines_end_with_the_replay(capsys: pytest.CaptureFixture[str]) -> 
         *lines,
         "",
         "1 new crash, 1 known, 2 flaky; stopped after 61.0 s because the time budget was used up",
+        "next: triage show crash-1",
     ]
 
 
@@ -142,11 +145,10 @@ def test_the_summary_begins_with_what_a_user_needs(capsys: pytest.CaptureFixture
     )
     end = finished(new=("crash-2",), known=("crash-1",))
     receive([crash("crash-1", new=False), crash("crash-2"), bytes_of, case, end])
-    assert capsys.readouterr().out.splitlines()[:-1] == [
-        "crash-2  new, confirmed (reproduced 1/1)",
+    assert capsys.readouterr().out.splitlines()[:-2] == [
+        "crash-2  new, confirmed (reproduced 1/1), found in c 2.0",
         "  KeyError in c.d",
         "  c/d.py:9",
-        "  a bug in c 2.0, not a problem with your installation",
         "  test case:",
         "    f(n=1)",
         "    g()",
@@ -160,9 +162,52 @@ def test_the_summary_begins_with_what_a_user_needs(capsys: pytest.CaptureFixture
     ]
 
 
-def test_the_summary_of_jobs(capsys: pytest.CaptureFixture[str]) -> None:
+def test_each_job_has_one_line_and_the_next_command_comes_last(capsys) -> None:
+    console, job = Console(), "pyfunction:call@name://json:loads"
+    started = RunStarted((job,), (job, f"{job}#2"), 60.0, 7, 2, "fuzz run json:loads --home 'a b'")
+    for name, event in ((None, started), (job, END), (f"{job}#2", END), (None, finished())):
+        console.receive(Envelope("r", 0.0, name, event))
+    assert capsys.readouterr().out.splitlines() == [
+        "json:loads: 24,690 executions in 10.0 s, 41 branches",
+        "0 new crashes, 0 known; stopped after 61.0 s because the time budget was used up",
+        "next: fuzz coverage json:loads --home 'a b'",
+    ]
+
+
+@pytest.mark.parametrize("width", [40, 60, 100])
+def test_a_summary_fits_the_terminal_and_shows_where_values_differ(capsys, monkeypatch, width):
+    monkeypatch.setenv("COLUMNS", str(width))
+    values = (
+        f"{label}: {[*range(60), last, *range(30)]}" for label, last in (("a", 777), ("b", 888))
+    )
+    replay = f"fuzz replay crash-1 --home '/some folder/{'x' * 150}'"
+    told = CrashTold(
+        "crash-1", "word \u6f22\u5b57 " * 30, "", "", "", (), 1, replay, notes=(*values,)
+    )
+    receive([crash("crash-1"), told, END, finished(new=("crash-1",))])
+    out = capsys.readouterr().out
+    assert max(map(rich.cells.cell_len, out.splitlines())) <= width
+    assert ("59, 777, 0" in out, "59, 888, 0" in out, "30, 31" in out) == (True, True, False)
+    command = re.search(r"(?ms)^  fuzz replay.*?[^\\]$", out)[0]
+    echoed = subprocess.check_output(["sh", "-c", f"printf '%s\\n' {command}"], text=True)
+    assert echoed.splitlines() == shlex.split(replay)
+
+
+def test_later_crashes_are_brief_but_keep_their_reproducers(capsys) -> None:
+    names = [f"crash-{number}" for number in range(7)]
+    calls = ("call: import shop", *["call: cart.add(1)"] * 8, "call: cart.pay()")
+    told = [
+        CrashTold(it, "KeyError", "", "", "", (), 1, "fuzz replay", notes=calls) for it in names
+    ]
+    receive([*map(crash, names), *told, END, finished(new=tuple(names))])
+    lines = capsys.readouterr().out.splitlines()
+    assert (len(lines) <= 40, lines.count("  call: cart.pay()")) == (True, 2)
+    assert lines[lines.index("crash-6  new: KeyError in a.b[0]") + 1].startswith("  call: cart.add")
+
+
+def test_the_verbose_summary_of_jobs(capsys: pytest.CaptureFixture[str]) -> None:
     """It shows rates, shares, restarts and the chance of more finds, or a job's rejection."""
-    console = Console()
+    console = Console(Layout(is_verbose=True))
     unknown = JobFinished(0, 0, 0, 0, 0, 0.0, 0.0, 0.0, None, 0, 0)
     for job, event in (
         (JOB, WorkerDied(5, "SIGSEGV", None)),
@@ -182,8 +227,8 @@ def test_the_summary_of_jobs(capsys: pytest.CaptureFixture[str]) -> None:
         "  reached 0 branches, kept 0 inputs; slowest execution < 40 ms",
         "  no input was run: the worker was still starting after 0 s; give it more time",
         "kv:third: did not run: needs module absent",
-        "`fuzz coverage` with the same selection shows where the search is stuck",
         "0 new crashes, 0 known; stopped after 61.0 s because the time budget was used up",
+        "next: reports build",
     ]
     assert f"{JOB}: worker 5 ended (SIGSEGV); restarted" in captured.err
     assert captured.err.count("cannot run: needs module absent") == 1

@@ -44,6 +44,7 @@ def test_every_option_is_a_field_or_chooses_the_output() -> None:
     assert {option.name for option in command.params if option.name != "alias"} ^ FIELDS == {
         "as_json",
         "every_crash",
+        "is_verbose",
         "junit",
         "metrics_port",
     }

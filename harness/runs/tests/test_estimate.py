@@ -9,7 +9,9 @@ from fuzzfarm.harness.corpora.history import Discovery, History
 from fuzzfarm.harness.distributed.results.job_totals import JobTotals, Lane
 from fuzzfarm.harness.events.events import JobFinished, Progress, RunFinished
 from fuzzfarm.harness.output import outlook
-from fuzzfarm.harness.output.summary import RunRecord, summary
+from fuzzfarm.harness.output.findings import Layout
+from fuzzfarm.harness.output.run_record import RunRecord
+from fuzzfarm.harness.output.summary import summary
 from fuzzfarm.harness.runs import estimate
 from fuzzfarm.harness.tests.projects import write_target
 
@@ -65,7 +67,9 @@ def test_the_lanes_of_a_check_get_one_line():
     end, record = estimate.estimated(END, history(20_000, 4000)), RunRecord()
     for job in ("a:b", "a:c", "a:b#2"):
         record.note(job, end if "b" in job else END._replace(edges=0, no_estimate="of this"))
-    lines = list(summary(record, RunFinished("budget", 0, (), (), (), 1.0)))
+    lines = list(
+        summary(record, RunFinished("budget", 0, (), (), (), 1.0), Layout(is_verbose=True))
+    )
     assert [line.split(": ")[0] for line in lines[:5:2]] == ["a:b", "a:b#2", "  last new branch"]
     assert lines[4].startswith("  last new branch: 16 s ago; chance of a new branch: about ")
     assert lines[4].endswith(" in another 60 s (20 s so far, with 2 workers and any earlier runs)")

@@ -7,7 +7,9 @@ import xml.etree.ElementTree as ET
 import pytest
 
 from fuzzfarm.harness.events.events import LeftOut, RunFinished, SuiteTestFinished
-from fuzzfarm.harness.output.summary import RunRecord, summary
+from fuzzfarm.harness.output.findings import Layout
+from fuzzfarm.harness.output.run_record import RunRecord
+from fuzzfarm.harness.output.summary import summary
 from fuzzfarm.harness.runs import health
 from fuzzfarm.harness.tests.projects import write_target
 
@@ -112,7 +114,9 @@ def test_omissions_are_named_once_for_each_reason():
         record.note("job", SuiteTestFinished(f"t{number}", 0, 0.0, 0, (), "skipped: no GPU"))
     for job in ("job", "job#2"):
         record.note(job, LeftOut("package", ("fast",), "it is compiled"))
-    lines = list(summary(record, RunFinished("budget", 3, (), (), (), 1.0)))
+    lines = list(
+        summary(record, RunFinished("budget", 3, (), (), (), 1.0), Layout(is_verbose=True))
+    )
     assert [line for line in lines if "GPU" in line or "compiled" in line] == [
         "10 tests were left out (t0, t1, t2, t3, t4, t5, t6, t7 and 2 more): skipped: no GPU",
         "1 package was not instrumented (fast): it is compiled",

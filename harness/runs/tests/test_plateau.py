@@ -71,5 +71,5 @@ def test_every_test_of_a_suite_runs_before_the_suite_stops(tmp_path):
     (project.folder / "test_slow.py").write_text(text + "".join(map(test.format, range(8))))
     done = project.command("run", "test_slow.py", "--until-plateau", "1", "--jobs", "1")
     assert "ran no test case" not in done.stdout
-    assert "  stopped at a plateau: no new " in done.stdout
-    assert done.stdout.endswith("because each job had reached a plateau or its end\n")
+    assert ", stopped at a plateau\n" in done.stdout
+    assert "because each job had reached a plateau or its end\n" in done.stdout

@@ -1,6 +1,6 @@
 """Ranks a program's failure: as a likely bug, as a possible bug with a reason, or as a rejection.
 
-The rules are listed in docs/guides/fuzz-a-package.md.
+The rules are listed in docs/reference/python-code.md.
 """
 
 from __future__ import annotations

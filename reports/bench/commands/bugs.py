@@ -83,6 +83,11 @@ def command(
 ) -> int:
     """Measure how fast a regression set of real bugs is rediscovered.
 
+    \b
+    Examples:
+      fuzz bench bugs              # use the usual sizes
+      fuzz bench bugs --seconds 5  # use a short time limit
+
     These bugs were known when the generators were written, which contain values from them such as
     325, R/0 and Asia/Hebron. The results do not predict how many unknown bugs are found.
 

@@ -70,6 +70,11 @@ def command(
 ) -> int:
     """Compare the CPU time that the choices engine and other tools need to find deep bugs.
 
+    \b
+    Examples:
+      fuzz bench choices              # use the usual sizes
+      fuzz bench choices --seconds 5  # use a short time limit
+
     All tools run the same Hypothesis tests, one process at a time. Starting Python, importing and
     collecting tests are not timed. A baseline is stopped after ten times fuzzfarm's median time.
 

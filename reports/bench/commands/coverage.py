@@ -74,6 +74,11 @@ class Row:
 def command(seconds: float, seeds: int, only: str) -> int:
     """Compare branch coverage with plain atheris on sqlparse, PyMySQL and redis-py.
 
+    \b
+    Examples:
+      fuzz bench coverage              # use the usual sizes
+      fuzz bench coverage --seconds 5  # use a short time limit
+
     Exit with code 1 if the median ratio of the branches reached is below 1.3.
     """
     if seconds < 3 or seeds < 1:

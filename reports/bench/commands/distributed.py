@@ -42,6 +42,11 @@ SPARE_S = 180.0
 def command(selections: tuple[str, ...], nodes: tuple[int, ...], seconds: float) -> int:
     """Measure the coordinator's CPU, memory and traffic with dask nodes that replay a real run.
 
+    \b
+    Examples:
+      fuzz bench distributed              # use the usual sizes
+      fuzz bench distributed --seconds 5  # use a short time limit
+
     Exit with code 1 if it uses half a core or 1 GB, or if a node's traffic grows by more than half.
     """
     if seconds < 3:

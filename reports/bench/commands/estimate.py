@@ -46,6 +46,11 @@ def command(
 ) -> int:
     """Check the estimated chance of a new branch against real continuations of runs.
 
+    \b
+    Examples:
+      fuzz bench estimate              # use the usual sizes
+      fuzz bench estimate --seconds 5  # use a short time limit
+
     Exit with code 1 if the estimate is no better than the base rate.
     """
     known = checks.FITTING if fit else checks.SCORING

@@ -79,6 +79,11 @@ def command(
 ) -> int:
     """Score how well fuzzfarm's fingerprint and simpler rules group crashes by bug.
 
+    \b
+    Examples:
+      fuzz bench fingerprint           # use the usual sizes
+      fuzz bench fingerprint --seed 2  # use another seed
+
     The crashes come from bugs injected into released packages. This data set is built on first use.
     Exit with code 1 if fuzzfarm's pairwise F1 score is below 0.93.
     """

@@ -43,6 +43,11 @@ def command(
 ) -> None:
     """Count the groups of one injected bug, and the pairs of bugs that share a group.
 
+    \b
+    Examples:
+      fuzz bench groups                    # use the usual sizes
+      fuzz bench groups --executions 1000  # search briefly
+
     Each bug is fuzzed alone. For a pair, the crashes of two such runs are grouped together.
     """
     registry = discover()

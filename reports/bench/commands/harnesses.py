@@ -90,6 +90,11 @@ from fuzzfarm.targets.support.errors import FarmError, MissingError
 def command(folder: pathlib.Path, **options: Any) -> int:
     """Compare `fuzz run` with plain atheris on the harnesses in FOLDER, at equal CPU time.
 
+    \b
+    Examples:
+      fuzz bench harnesses harnesses/              # use the usual sizes
+      fuzz bench harnesses harnesses/ --seconds 5  # use a short time limit
+
     Both tools get the same seeds, dictionary and options. atheris continues from a fork after each
     crash. One referee counts the branches of all corpora under plain Python, distinguishes the
     crashes by exception and line, and checks the reports of slowness, hangs and leaks.

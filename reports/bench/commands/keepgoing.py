@@ -31,6 +31,11 @@ from fuzzfarm.targets.support.errors import FarmError
 def command(seeds: int, seconds: float) -> int:
     """Compare continuing after a crash with restarting plain atheris, on twelve injected bugs.
 
+    \b
+    Examples:
+      fuzz bench keepgoing              # use the usual sizes
+      fuzz bench keepgoing --seconds 5  # use a short time limit
+
     Exit with code 1 if fuzzfarm misses a bug with any seed.
     """
     if seeds < 1 or seconds < 5:

@@ -205,6 +205,11 @@ def _reference(reduced: Reduced) -> str:
 def command(seconds: float, only: tuple[str, ...], rounds: int) -> int:
     """Compare fuzzfarm's minimizer with ddmin, Hypothesis and libFuzzer on 16 injected bugs.
 
+    \b
+    Examples:
+      fuzz bench minimize             # use the usual sizes
+      fuzz bench minimize --rounds 1  # measure only once
+
     Each line shows the result's size in bytes and the time in seconds. The columns for libFuzzer's
     -minimize_crash show its smallest size with the same bug, its final size, how many of its steps
     slipped to another bug, when it saved its last input, and when it ended. The last columns show

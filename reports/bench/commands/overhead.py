@@ -26,6 +26,11 @@ from fuzzfarm.targets.support.errors import FarmError
 def command(rounds: int, only: str) -> int:
     """Compare executions per CPU second with plain atheris on the same checks.
 
+    \b
+    Examples:
+      fuzz bench overhead             # use the usual sizes
+      fuzz bench overhead --rounds 1  # measure only once
+
     The first ratio is measured with grammars off, so that both tools use libFuzzer's mutations.
     The second has the check's grammar on, as in `fuzz run`. Exit with code 1 if the median ratio
     with grammars off is below the check's goal.

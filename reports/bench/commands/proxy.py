@@ -32,7 +32,13 @@ from fuzzfarm.targets.support.errors import MissingError
 )
 def command(rounds: int, queries: int) -> int:
     """Measure one PyMySQL client's queries per second on MariaDB, directly and through two
-    proxies."""
+    proxies.
+
+    \b
+    Examples:
+      fuzz bench proxy             # use the usual sizes
+      fuzz bench proxy --rounds 1  # measure only once
+    """
     missing = [it for it in ("program:mariadbd", "program:haproxy") if not requirements.is_met(it)]
     if missing:
         raise MissingError(requirements.line_of("haproxy", "mysql_proxy", missing))

@@ -40,6 +40,11 @@ EXECUTIONS = {"resp:parse": 30_000, "sql:total@sqlparse": 2_000, SAMPLE: 300_000
 def command(rounds: int, scale: float) -> int:
     """Compare executions per CPU second with and without the sandbox.
 
+    \b
+    Examples:
+      fuzz bench sandbox             # use the usual sizes
+      fuzz bench sandbox --rounds 1  # measure only once
+
     Both sides run at the same time on one core. Exit with code 1 if a median ratio is below 0.97.
     """
     click.echo(f"{'check':32} {'with/s':>10} {'without/s':>10} {'ratio':>6}  range")

@@ -26,6 +26,11 @@ from fuzzfarm.targets.support.temporary_folders import temporary_folder
 def command(crashes: int, modules: int) -> None:
     """Measure triage, grouping, reports and `fuzz suggest` on generated data of two sizes.
 
+    \b
+    Examples:
+      fuzz bench size                # use the usual sizes
+      fuzz bench size --crashes 100  # use less data
+
     The smaller size is a tenth of the larger one, so a ratio above 10 is more than linear growth.
     """
     with temporary_folder("fuzzfarm-size-") as scratch:

@@ -21,6 +21,11 @@ USUAL = ("resp:parse", "resp:parse@redis-py", "sql:documented@sqlglot-parse")
 def command(selections: tuple[str, ...], rounds: int) -> int:
     """Compare the wall time from the command to the first execution with plain atheris.
 
+    \b
+    Examples:
+      fuzz bench start             # use the usual sizes
+      fuzz bench start --rounds 1  # measure only once
+
     Exit with code 1 if a run takes more than 1.7 times as long with an existing state directory, or
     more than 4 times as long with a new one.
     """

@@ -60,6 +60,11 @@ def command(
 ) -> int:
     """Compare `fuzz run` with repeated pytest runs on bugs injected into real packages.
 
+    \b
+    Examples:
+      fuzz bench suites              # use the usual sizes
+      fuzz bench suites --seconds 5  # use a short time limit
+
     Both tools run the package's own Hypothesis tests, and their CPU times are compared. First, each
     suite is fuzzed without an injected bug for the whole time budget.
 

@@ -34,6 +34,11 @@ from fuzzfarm.targets.toolkit.kinds import BOOFUZZ
 def command(rounds: int, seconds: float) -> int:
     """Compare the message sequences per second that fuzzfarm and default boofuzz send to Valkey.
 
+    \b
+    Examples:
+      fuzz bench wire             # use the usual sizes
+      fuzz bench wire --rounds 1  # measure only once
+
     Exit with code 1 if fuzzfarm's median is below 1,000 sequences per second.
     """
     if rounds < 1 or seconds < 1:

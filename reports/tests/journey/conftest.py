@@ -2,7 +2,10 @@
 
 import pytest
 
-SLOW_CELLS = ("test_bisect[function]", "test_minimize[libfuzzer]", "test_gate[libfuzzer]")
+SLOW_CELLS = (
+    *("test_bisect[function]", "test_minimize[libfuzzer]", "test_gate[libfuzzer]"),
+    *("test_bisect[portable-package]", "test_gate[wire]", "test_bisect[wire]"),
+)
 
 
 def pytest_itemcollected(item):

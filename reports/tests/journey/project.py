@@ -22,8 +22,8 @@ from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import commit, repos
 IGNORED = ".fuzz\n.hypothesis\n.pytest_cache\n__pycache__\nbuild\ntarget\nfuzz/Cargo.lock\n"
 _PROGRAM = r"(?:fuzz|triage|reports) [a-z]+"
 _RECOMMENDED = re.compile(
-    rf"`({_PROGRAM}[^`\n\\]*)\\?`( with the same selection)?|'({_PROGRAM}[^'\n]*)'"
-    rf"|(?:^|  |: )({_PROGRAM} crash-[^\n`|<]*)",
+    rf"`({_PROGRAM}[^`\n\\]*)\\?`|'({_PROGRAM}[^'\n]*)'"
+    rf"|(?:^|  |: )({_PROGRAM} crash-[^\n`|<]*|(?<=^next: ){_PROGRAM}.*)",
     re.MULTILINE,
 )
 _TOOLS = ("HOME", "CARGO_HOME", "RUSTUP_HOME", "GOCACHE", "GOROOT", "SSL_CERT_FILE")
@@ -103,8 +103,7 @@ class Project:
     def follow(self, output: str) -> None:
         """Run each command that an output recommends, once. None of them may be rejected."""
         for match in _RECOMMENDED.finditer(output):
-            command = (match[1] or match[3] or match[4]).strip()
-            command += f" {self.row.selection}" if match[2] else ""
+            command = (match[1] or match[2] or match[3]).strip()
             if command.split()[:2] == ["fuzz", "run"]:  # it must not add a run to this project
                 command += f" --executions {min(self.row.executions, 50)} --home ../recommended"
             if command not in self.followed:

@@ -76,7 +76,10 @@ def test_bare_run(project):
     done = project.first_run
     assert f"{project.crash}  new, confirmed" in done.stdout
     assert project.row.title in done.stdout
-    assert done.stdout.splitlines()[-1].startswith("1 new crash, 0 known;")
+    *_, total, advice = done.stdout.splitlines()
+    assert total.startswith("1 new crash, 0 known;")
+    assert advice == f"next: triage show {project.crash}"
+    assert max(map(len, done.stdout.splitlines())) <= 100
     assert git(project.folder, "status", "--porcelain") == ""
     project.follow(done.stdout + done.stderr)
 

@@ -6,6 +6,7 @@ import enum
 import random
 from typing import Any
 
+import pytest
 from hypothesis import HealthCheck, settings
 from hypothesis import strategies as st
 from hypothesis.stateful import Bundle, RuleBasedStateMachine, get_state_machine_test, rule
@@ -107,6 +108,7 @@ def test_an_attribute_with_many_values_is_data() -> None:
     assert states.features(machine) == [Fact("on", "True")]
 
 
+@pytest.mark.nightly
 def test_a_code_is_entered_key_by_key() -> None:
     """No branch reveals how many keys were right, but the machine's state does."""
 

@@ -77,7 +77,7 @@ def fuzzed(tmp_path_factory: pytest.TempPathFactory) -> tuple[Farm, Done]:
     write_suite(project)
     share_tables(project)
     farm = Farm(project / ".fuzz", project)
-    arguments = ("run", "--pytest", "tests/test_own.py", "--seconds", "600", "--jobs", "1")
+    arguments = ("run", "-v", "--pytest", "tests/test_own.py", "--seconds", "600", "--jobs", "1")
 
     def pids(name: str) -> list[str]:
         """Return the process IDs that were recorded under this name."""
@@ -261,7 +261,7 @@ def test_code_beside_the_tests_is_found(farm: Farm, monkeypatch: pytest.MonkeyPa
         "@given(st.integers())\ndef test_even(n):\n    assert beside.double(n) % 2 == 0\n",
         encoding="utf-8",
     )
-    done = farm.fuzz("run", "tests/test_x.py", "--executions", "20", "--jobs", "1")
+    done = farm.fuzz("run", "-v", "tests/test_x.py", "--executions", "20", "--jobs", "1")
     assert (done.code, "test_even: " in done.stdout) == (0, True), done.stderr
     monkeypatch.setenv("PYTHONPATH", f"here{os.pathsep}{os.pathsep}{early_start.ROOT}")
     here = pathlib.Path.cwd() / "here"

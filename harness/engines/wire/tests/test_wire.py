@@ -59,6 +59,7 @@ def farm(tmp_path: pathlib.Path) -> Farm:
     return Farm(tmp_path / "home", project)
 
 
+@pytest.mark.nightly
 def test_a_process_crash_is_found_minimized_and_replayed(farm: Farm) -> None:
     done = farm.hunt("run", "shop", "--seconds", "50", "--jobs", "1", "--seed", "1", crashes=1)
     assert done.code == 1, done.stdout + done.stderr

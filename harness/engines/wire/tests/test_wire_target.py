@@ -65,7 +65,7 @@ def test_recorded_traffic_leads_to_a_crash(tmp_path):
     farm = project(tmp_path, command=COMMAND)
     done = farm.fuzz(*record())
     assert done.code == 0, done.stderr
-    assert "recorded 3 messages on 1 connections, and saved 1 seeds" in done.stdout
+    assert "recorded 3 messages on 1 connection, and saved 1 seed" in done.stdout
     done = farm.hunt("run", "wire@desk", "--seconds", "90", "--jobs", "1", "--seed", "1", crashes=1)
     (crash,) = named(done)
     assert "the drawer is full" in farm.fuzz("replay", crash).stdout

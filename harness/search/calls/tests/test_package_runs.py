@@ -37,7 +37,7 @@ def titled(farm, words):
 @pytest.fixture(scope="module")
 def run(tmp_path_factory):
     farm = farm_with(tmp_path_factory.mktemp("shop"), shop.FILES, SHOP_API_TOKEN=SECRET)
-    return farm, farm.fuzz("run", *BRIEFLY, "15000")
+    return farm, farm.fuzz("run", "--verbose", *BRIEFLY, "15000")
 
 
 @pytest.mark.parametrize(

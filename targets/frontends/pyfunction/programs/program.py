@@ -1,4 +1,4 @@
-"""A program and its stored form, which is JSON; see docs/guides/fuzz-a-package.md.
+"""A program and its stored form, which is JSON.
 
 Steps name their callables, so a stored program keeps its meaning when the package is edited.
 Programs are never changed in place, because mutants share their steps and values.

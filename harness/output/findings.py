@@ -1,0 +1,195 @@
+"""The part of a summary that shows the crashes, the most important first."""
+
+from __future__ import annotations
+
+import sys
+from collections import Counter
+from collections.abc import Collection, Iterator, Sequence
+from typing import Final, NamedTuple
+
+from fuzzfarm.harness.events.events import (
+    PRIVATE,
+    CrashesGrouped,
+    CrashFound,
+    RunFinished,
+)
+from fuzzfarm.harness.output import blocked, fitting, packages
+from fuzzfarm.harness.output.crash_description import brief_lines, lines, reproducer
+from fuzzfarm.harness.output.run_record import RunRecord
+from fuzzfarm.harness.output.wording import counted
+
+OLD: Final = "old (the base has it too)"
+WHOLE: Final = 5
+"""The number of groups that are shown with location and input. Further ones are shown briefly."""
+LISTED: Final = 15
+"""The number of groups that are shown at all, unless the user asks for every crash."""
+BRIEF: Final = 3
+"""The number of sentences of evidence, and of suspicious lines, in a summary or a list."""
+
+
+class Layout(NamedTuple):
+    """The user's choices for a summary."""
+
+    is_verbose: bool = False
+    every_crash: bool = False
+    """Whether crashes are listed one by one instead of in groups."""
+    width: int = sys.maxsize
+
+
+def crash_line(found: CrashFound, old: Collection[str] = ()) -> str:
+    """Format a crash as one line, for logs. `old` are the crashes that the base has too."""
+    if found.kind == PRIVATE:
+        return f"{found.crash} {_state(found, old)}: {found.title}"
+    size = counted(found.size_bytes, "byte")
+    state = _state(found, old)
+    return f"{found.crash} {state}, {found.kind}, {size}: {found.title}  {found.replay}"
+
+
+def _age(found: CrashFound, old: Collection[str]) -> str:
+    if found.crash in old:
+        return OLD
+    age = "new" if found.new else "accepted" if found.accepted else "known"
+    return "regressed" if found.regressed else age
+
+
+def _state(found: CrashFound, old: Collection[str]) -> str:
+    replays = f" (reproduced {found.reproduced})" if found.reproduced else ""
+    return f"{_age(found, old)}, {found.state}{replays}"
+
+
+def crashes(
+    record: RunRecord,
+    run: RunFinished,
+    layout: Layout,
+    most_lines: int = sys.maxsize,
+) -> Iterator[str]:
+    """Yield the lines that describe the groups of crashes, or else every crash.
+
+    Groups after the first are shown briefly if the lines would otherwise exceed `most_lines`.
+    """
+    groups, every_crash = _ranked(record, run), layout.every_crash
+    possible = (
+        [] if every_crash else [it for it in groups if record.found[it.crashes[0]].is_optional]
+    )
+    groups = [it for it in groups if it not in possible]
+    total = sum(len(group.crashes) for group in groups)
+    if every_crash:
+        groups = [CrashesGrouped((crash,)) for group in groups for crash in group.crashes]
+    shown = groups if every_crash else groups[:LISTED]
+    ending = [""] if groups else []
+    ending += packages.possible_bugs([record.found[it.crashes[0]] for it in possible])
+    if len(shown) < (total if layout.is_verbose else len(groups)):
+        first = record.found[groups[0].crashes[0]]
+        option = first.replay.partition(first.crash)[2]
+        left = len(groups) - len(shown)
+        hidden = f", of which the last {left:,} are not shown" if left else ""
+        listing = f"`triage list --all{option}` lists every crash"
+        ending.insert(0, f"{total:,} crashes in {counted(len(groups), 'group')}{hidden}; {listing}")
+    parts = [[*_briefly(record, it, run.old_crashes, layout)] for it in shown]
+    for number, group in enumerate(shown[:WHOLE]):
+        whole = [*fitting.fitted(_whole(record, group, run.old_crashes, layout), layout.width)]
+        size = sum(map(len, parts)) - len(parts[number]) + len(whole) + len(ending)
+        if number and size > most_lines:
+            break
+        parts[number] = whole or parts[number]
+    yield from (line for part in (*parts, ending) for line in part)
+
+
+def _whole(
+    record: RunRecord, group: CrashesGrouped, old: Collection[str], layout: Layout
+) -> Iterator[str]:
+    """Yield the description of a group, or nothing if its first crash has none."""
+    first, *others = (record.found[crash] for crash in group.crashes)
+    if (told := record.descriptions.get(first.crash)) is None:
+        return
+    state = _state(first, old)
+    *description, replay = (
+        lines(told, state) if layout.is_verbose else brief_lines(told, state, layout.width)
+    )
+    yield from description
+    yield from [f"  only a possible bug, because {first.doubt}"] if first.doubt else ()
+    if others:
+        yield f"  {_others(first, others, old)}"
+    if others and layout.is_verbose:
+        yield from (f"    {line}" for line in evidence_lines(group, BRIEF))
+    yield replay
+
+
+def _briefly(
+    record: RunRecord, group: CrashesGrouped, old: Collection[str], layout: Layout
+) -> Iterator[str]:
+    first, *others = (record.found[crash] for crash in group.crashes)
+    told = record.descriptions.get(first.crash)
+    if layout.is_verbose or told is None:
+        yield crash_line(first, old)
+        yield from [f"  {_others(first, others, old)}"] if others else ()
+        return
+    more = f" (and {len(others)} more)" if others else ""
+    yield fitting.cut(f"{first.crash}  {_age(first, old)}{more}: {first.title}", layout.width)
+    yield fitting.cut(f"  {reproducer(told)}", layout.width)
+
+
+def most_urgent(record: RunRecord, run: RunFinished) -> CrashFound | None:
+    """Return the first crash of a summary that has not been accepted, if there is one."""
+    found = (record.found[crash] for group in _ranked(record, run) for crash in group.crashes)
+    return next((it for it in found if not it.accepted and it.kind != PRIVATE), None)
+
+
+def _ranked(record: RunRecord, run: RunFinished) -> list[CrashesGrouped]:
+    """Return the groups with new or regressed crashes, then known, flaky and possible ones.
+
+    Each part keeps the order by severity. A crash that no event has grouped is a group of its own.
+    """
+    ranks = dict.fromkeys((*run.new_crashes, *run.regressed_crashes), 0)
+    for rank, names in enumerate((run.known_crashes, run.flaky_crashes), 1):
+        ranks |= {crash: rank for crash in names if crash not in ranks}
+    left = {crash for crash in ranks if crash in record.found}
+    groups = []
+    for group in (*record.groups, *(CrashesGrouped((crash,)) for crash in ranks)):
+        if members := tuple(crash for crash in group.crashes if crash in left):
+            left.difference_update(members)
+            likely_first = sorted(members, key=lambda it: bool(record.found[it].doubt))
+            groups.append(group._replace(crashes=tuple(likely_first)))
+
+    def order(group: CrashesGrouped) -> tuple[bool, int]:
+        return bool(record.found[group.crashes[0]].doubt), min(
+            map(ranks.__getitem__, group.crashes)
+        )
+
+    return sorted(groups, key=order)
+
+
+def _others(first: CrashFound, others: Sequence[CrashFound], old: Collection[str]) -> str:
+    """Count the other members of a group. If `first` is known, name one that is not."""
+    text = more_members([_age(found, old) for found in others], _age(first, old))
+    urgent = [it for it in (first, *others) if (it.new or it.regressed) and it.crash not in old]
+    if urgent and urgent[0] is not first:
+        return f"{text}, such as the {_age(urgent[0], old)} {urgent[0].crash}"
+    return text
+
+
+def more_members(states: Sequence[str], usual: str) -> str:
+    """Count the other members of a group, and their states unless all have the `usual` one.
+
+    >>> more_members(["new", "known", "new"], "new")
+    'and 3 more crashes with the same probable cause (2 new, 1 known)'
+    """
+    text = f"and {counted(len(states), 'more crash', 'es')} with the same probable cause"
+    counts = ", ".join(f"{count:,} {state}" for state, count in Counter(states).most_common())
+    return text if set(states) == {usual} else f"{text} ({counts})"
+
+
+def evidence_lines(group: CrashesGrouped, most: int | None = None) -> Iterator[str]:
+    """Yield a group's evidence and its suspicious lines, at most `most` of each."""
+    yield from group.evidence[:most]
+    yield from (f"suspicious: {line}" for line in group.suspicious[:most])
+
+
+def blocked_attempts(record: RunRecord) -> Iterator[str]:
+    """Yield the attempts that the sandbox blocked, and crashes that it may have caused."""
+    for job, attempt in record.blocked:
+        yield from blocked.lines(job, attempt)
+    doubts = [line for found in record.found.values() if (line := blocked.doubt(found))]
+    yield from doubts
+    if record.blocked or doubts:
+        yield ""

@@ -1,0 +1,99 @@
+"""Fits lines to the terminal: prose is wrapped, commands are continued, and values are cut."""
+
+from __future__ import annotations
+
+import itertools
+import re
+import shutil
+import textwrap
+import unicodedata
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Final
+
+USUAL_COLUMNS, FEWEST_COLUMNS = 100, 30
+"""The width of output that does not go to a terminal, and the smallest width that is kept to."""
+LEAST_VALUE: Final = 24
+"""The fewest characters that are shown of a value, even if its label fills the line."""
+_COMMAND: Final = re.compile(r"\s*(?:next: )?(?:fuzz|triage|reports) [a-z]+(?: |$)")
+
+
+def columns() -> int:
+    """Return the width of stdout's terminal, or that in the variable COLUMNS."""
+    return max(shutil.get_terminal_size((USUAL_COLUMNS, 0)).columns, FEWEST_COLUMNS)
+
+
+def fitted(lines: Iterable[str], width: int) -> Iterator[str]:
+    r"""Yield the lines, with those that are too wide divided. A command can still be pasted.
+
+    >>> [*fitted(["  one two three four", "fuzz replay crash-1 --home here"], 16)]
+    ['  one two three', '    four', 'fuzz replay \\', 'crash-1 \\', '--home here']
+    """
+    for line in (part for text in lines for part in text.split("\n")):
+        # Text with double-width characters is given a width that fits even if all of them are.
+        room = width if _cells(line) == len(line) else width // 2
+        if _cells(line) <= width:
+            yield line
+        elif _COMMAND.match(line):
+            yield from _continued(line, room)
+        else:
+            indent = " " * (len(line) - len(line.lstrip(" ")) + 2)
+            yield from textwrap.wrap(
+                line, room, subsequent_indent=indent[: room // 2], break_on_hyphens=False
+            )
+
+
+def _cells(text: str) -> int:
+    if text.isascii():
+        return len(text.expandtabs())
+    return sum(1 + (unicodedata.east_asian_width(it) in "WF") for it in text.expandtabs())
+
+
+def _continued(command: str, width: int) -> Iterator[str]:
+    """Divide a command with backslashes. The shell would keep one inside single quotes."""
+    while len(command) > width:
+        end = command.rfind(" ", len(command) - len(command.lstrip()), width - 2) + 1 or width - 2
+        quote = "'" * (command[:end].count("'") % 2)
+        yield f"{command[:end]}{quote}\\"
+        command = quote + command[end:]
+    yield command
+
+
+def cut(text: str, width: int) -> str:
+    """Return the text, or its beginning and `…` if it is too long."""
+    return text if len(text) <= width else f"{text[: max(width - 1, 0)]}…"
+
+
+def without_middle(text: str, width: int) -> str:
+    """Return the text, with `…` for its middle if it is too long."""
+    head = width // 3
+    return text if len(text) <= width else f"{text[:head]}…{text[head + 1 - width :]}"
+
+
+def differing_parts(lines: Sequence[str], width: int) -> list[str]:
+    """Cut lines of the form `label: value`. Of two similar values, the differing part remains.
+
+    >>> differing_parts(["is:  " + "a" * 40 + "x" + "b" * 40, "not: " + "a" * 40 + "y"], 30)
+    ['is:  …aaaaaaaaxbbbbbbbbbbbbbb…', 'not: …aaaaaaaay']
+    """
+    labels = [found[0] if (found := re.match(r".*?: +", line)) else "" for line in lines]
+    values = [line[len(label) :] for line, label in zip(lines, labels, strict=True)]
+    shown = []
+    for index, (label, value) in enumerate(zip(labels, values, strict=True)):
+        near = range(max(index - 1, 0), min(index + 2, len(lines)))
+        neighbours = [at for at in near if labels[at] != label]
+        same, other = max(((_same(value, values[at]), at) for at in neighbours), default=(0, index))
+        # Both lines of a pair are cut at the same character, so that they can be compared.
+        room = max(width - max(len(label), len(labels[other]) if same else 0), LEAST_VALUE)
+        is_long = max(len(value), len(values[other]) if same else 0) > room
+        start = same - room // 3 if is_long and same > 2 * room // 3 else 0
+        room = max(width - len(label), LEAST_VALUE)
+        if start or same:
+            shown.append(label + cut(f"…{value[start:]}" if start else value, room))
+        else:
+            shown.append(label + without_middle(value, room))
+    return shown
+
+
+def _same(one: str, other: str) -> int:
+    """Return the length of the common beginning of two different values."""
+    return 0 if one == other else len([*itertools.takewhile(bool, map(str.__eq__, one, other))])

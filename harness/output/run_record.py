@@ -1,0 +1,81 @@
+"""The events of a run that its summary needs."""
+
+from __future__ import annotations
+
+import dataclasses
+from collections import Counter
+
+from fuzzfarm.harness.events.events import (
+    AttemptBlocked,
+    CrashesGrouped,
+    CrashFound,
+    CrashTold,
+    Event,
+    JobFinished,
+    JobNotTested,
+    JobRefused,
+    JobStarted,
+    LeftOut,
+    RunStarted,
+    SuiteTestFinished,
+)
+from fuzzfarm.harness.output.omissions import Omissions
+
+
+@dataclasses.dataclass(slots=True)
+class RunRecord:
+    """The events of a run that the summary needs, by job or by crash."""
+
+    selections: tuple[str, ...] = ()
+    command: str = ""
+    finished: dict[str, JobFinished] = dataclasses.field(default_factory=dict)
+    found: dict[str, CrashFound] = dataclasses.field(default_factory=dict)
+    crashes: Counter[str] = dataclasses.field(default_factory=Counter)
+    """The number of crashes that each job found."""
+    descriptions: dict[str, CrashTold] = dataclasses.field(default_factory=dict)
+    groups: list[CrashesGrouped] = dataclasses.field(default_factory=list)
+    refused: dict[str, str] = dataclasses.field(default_factory=dict)
+    deaths: dict[str, int] = dataclasses.field(default_factory=dict)
+    references: set[str] = dataclasses.field(default_factory=set)
+    """The jobs whose subject is a built-in reference implementation."""
+    tests: list[SuiteTestFinished] = dataclasses.field(default_factory=list)
+    blocked: list[tuple[str, AttemptBlocked]] = dataclasses.field(default_factory=list)
+    omissions: Omissions = dataclasses.field(default_factory=Omissions)
+    not_tested: dict[str, JobNotTested] = dataclasses.field(default_factory=dict)
+    has_lost_guidance: bool = False
+    full_names: dict[str, str] = dataclasses.field(default_factory=dict)
+    """The full name of each job that is recorded under a shorter one."""
+
+    def note(self, job: str, event: Event) -> None:
+        """Record an event if the summary needs it."""
+        match event:
+            case RunStarted() as started:
+                self.selections, self.command = started.selections, started.command
+            case JobStarted(reference=True):
+                self.references.add(job)
+            case CrashFound() as found:
+                self.crashes[job] += found.crash not in self.found
+                self.found[found.crash] = found
+            case CrashTold() as descriptions:
+                self.descriptions[descriptions.crash] = descriptions
+            case CrashesGrouped() as group:
+                self.groups.append(group)
+            case AttemptBlocked() as attempt:
+                self.blocked.append((job, attempt))
+            case LeftOut(kind=kind, names=names, reason=reason):
+                self.has_lost_guidance |= kind == "guidance"
+                self.omissions.add(kind, names, reason)
+            case JobNotTested() as problem:
+                self.not_tested[job] = problem
+            case JobRefused(message=message):
+                self.refused[job] = message
+            case SuiteTestFinished() as test:
+                self.tests.append(test)
+            case JobFinished() as finished:
+                self.finished[job] = finished
+            case _:
+                pass
+
+    def refusals(self) -> dict[str, str]:
+        """Return the reason for each job that did not run. Parallel workers count as one job."""
+        return {job.partition("#")[0]: message for job, message in self.refused.items()}

@@ -1,0 +1,17 @@
+"""Formats counts and durations for the console and the reports."""
+
+from __future__ import annotations
+
+
+def counted(count: int, thing: str, ending: str = "s") -> str:
+    """Return a count followed by a noun in the singular or plural.
+
+    >>> counted(1, "branch", "es"), counted(2000, "branch", "es")
+    ('1 branch', '2,000 branches')
+    """
+    return f"{count:,} {thing}{'' if count == 1 else ending}"
+
+
+def slowest(slowest_s: float) -> str:
+    """Format the duration of the slowest execution, or an upper bound if none was measured."""
+    return f"{slowest_s * 1000:.0f} ms" if slowest_s else "< 40 ms"
