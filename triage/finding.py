@@ -97,7 +97,7 @@ def _sent(crash: Crash) -> Sequence[str]:
     """Return the last notes or steps of the test case; without either, the input itself."""
     if evidence := crash.example.failure.evidence:
         return ["schedule:", *(f"  {line}" for line in evidence.schedule)]
-    lines = _split(crash.example.failure)[0]
+    lines = _split(crash.example.failure)[0] or notes.of_failure(crash.example.failure.text)
     if len(lines) > MAX_LINES:
         return [f"… {len(lines) - MAX_LINES} earlier lines", *lines[-MAX_LINES:]]
     return lines or [f"input: {literal(crash.example.shown, crash.target)}"]

@@ -279,7 +279,10 @@ def load(home: Home, prefix: str) -> Crash:
     if len(named) == 1 or start in named:
         return named[start] if start in named else next(iter(named.values()))
     if not named:
-        raise FarmError(f"no crash {prefix!r} in {home.root}: {_nearest(digits, known)}")
+        of_gate = home.root / "gate"
+        is_there = digits and any(it.startswith(start) for it in _ids(Home(of_gate)))
+        fix = f"the gate found it, so add --home {of_gate}" if is_there else _nearest(digits, known)
+        raise FarmError(f"no crash {prefix!r} in {home.root}: {fix}")
     shared = set.intersection(*(set(crash.aliases) for crash in named.values()))
     if any(name.startswith(start) for name in shared) and not found:
         # A newer fingerprint version divided one crash into several. The oldest keeps the old ID.

@@ -19,6 +19,7 @@ from fuzzfarm.harness.gate.import_graph import Project, Reach, names_of
 from fuzzfarm.targets.discovery.registry import Found
 from fuzzfarm.targets.discovery.selection import Selected
 from fuzzfarm.targets.support.user_code import split_options
+from fuzzfarm.targets.toolkit import front_ends
 from fuzzfarm.targets.toolkit.front_ends import CommonSettings
 from fuzzfarm.targets.toolkit.kinds import spelled
 
@@ -143,6 +144,9 @@ def _choice(name: str, group: Sequence[Selected], changed: Changed, project: Pro
         return Choice(name, runs=True, why=f"its program may use {_listed(files)}, which changed")
     if changed.code or changed.data:
         modules = {*_modules(group), *(name for top in _WORKERS for name in project.below(top))}
+        for one in group:  # a run of a package calls its modules, even if nothing imports them
+            if one.check_name == front_ends.named(one.found.name).package_check:
+                modules.update(it for top in one.subject.instrument for it in project.within(top))
         reach = project.reach(modules, (*_tests(group, project), *_files(group, project)))
         touching = [file for file in changed.code if _is_imported(file, changed.root, reach)]
         touching += [

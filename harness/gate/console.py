@@ -21,6 +21,7 @@ from fuzzfarm.harness.output.job_names import shortened
 from fuzzfarm.harness.output.run_record import RunRecord
 from fuzzfarm.harness.output.summary import shortcomings
 from fuzzfarm.harness.output.wording import counted
+from fuzzfarm.targets.discovery.own_code import short_form
 
 _ENDS: Final = {
     "interrupted": "no verdict: the gate was interrupted",
@@ -39,6 +40,7 @@ class GateConsole:
         """Show one event."""
         job = envelope.job or ""
         self._record.note(job, envelope.event)
+        job = short_form(job) if job else ""
         match envelope.event:
             case Compared() as compared:
                 print(_compared(compared), flush=True)

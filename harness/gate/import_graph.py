@@ -166,6 +166,11 @@ class Project:
             return [package]
         return [package, *(f"{package}.{item.name}" for item in pkgutil.iter_modules(inner))]
 
+    def within(self, package: str) -> list[str]:
+        """Return the package's name, and all modules inside it if it belongs to the project."""
+        _, *inner = self.below(package)
+        return [package, *(name for module in inner for name in self.within(module))]
+
     def _ending(self, name: str) -> list[tuple[pathlib.Path, str]]:
         """Return the project files that could be this module with a different `sys.path`."""
         if self._by_end is None:

@@ -34,7 +34,7 @@ _MACHINERY: Final = (
     "fuzzfarm.targets.toolkit.",
     "fuzzfarm.targets.frontends.pyfunction.",
 )
-_CALL, _IMPORTS = "call: ", ("from ", "import ")
+_CALL, _REQUEST, _IMPORTS = "call: ", "Request: ", ("from ", "import ")
 _VALUE: Final = re.compile(r""".*?: +(?:b?['"]|[\[({<…]|[\w.]+\(|\S*$)""")
 """The beginning of a line that shows a value after a label."""
 _PACKAGES: Final = re.compile(r".*[/\\](?:site|dist)-packages[/\\]")
@@ -68,10 +68,14 @@ def describe(crash: Crash, job: Job, suffix: str = "") -> CrashTold:
         kind=crash.kind,
         notes=(*details, *of_cluster)
         if of_cluster
-        else tuple(map(_cut_line, notes.split(example.failure.text)[0][-MOST_LINES:])),
+        else tuple(map(_cut_line, _notes(example.failure, details)[-MOST_LINES:])),
         details=() if of_cluster else details,
         checked_at="" if location or of_cluster else _checked_at(example.failure),
     )
+
+
+def _notes(failure: Failure, details: Sequence[str]) -> list[str]:
+    return [line for line in notes.of_failure(failure.text) if line not in details]
 
 
 def _about_samples(crash: Crash, suffix: str) -> tuple[str, ...]:
@@ -197,7 +201,9 @@ def brief_lines(found: CrashTold, state: str, width: int) -> Sequence[str]:
     # A sentence is worth several lines, but a value is not.
     notes = [*found.notes, *found.details]
     for line, short in zip(notes, fitting.differing_parts(notes, width - 2), strict=True):
-        if line.startswith(_CALL):  # a reproducer stays whole if that takes only a few lines
+        if line.startswith(
+            (_CALL, _REQUEST)
+        ):  # a reproducer stays whole if that takes only a few lines
             what.append(f"  {fitting.without_middle(line, 2 * width)}")
         else:
             what.append(f"  {short if _VALUE.match(line) else line}")
@@ -212,7 +218,10 @@ def reproducer(found: CrashTold) -> str:
     """Return the input of a crash as one line."""
     if calls := [it.removeprefix(_CALL) for it in found.notes if it.startswith(_CALL)]:
         return _CALL + "; ".join([it for it in calls if not it.startswith(_IMPORTS)] or calls)
-    steps = found.notes[:1] or [it.strip() for it in found.input if it != found.test]
+    requests = [it for it in found.notes if it.startswith(_REQUEST)]
+    steps = (
+        requests[-1:] or found.notes[:1] or [it.strip() for it in found.input if it != found.test]
+    )
     return f"{'' if found.notes else 'input: '}{' '.join(steps)}" if steps else found.replay
 
 

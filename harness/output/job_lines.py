@@ -23,9 +23,11 @@ def brief(record: RunRecord) -> Iterator[str]:
         ends = [record.finished[job] for job in lanes]
         if not _is_scenarios(record, ends[0]):
             yield f"{check}: {', '.join(_totals(record, lanes))}"
-        notes = dict.fromkeys(line for end in ends for line in end.note.splitlines())
-        left_out = (line.strip() for line in packages.left_out(ends))
-        remarks += [f"{check}: {line}" for line in (*notes, *left_out)]
+        notes: dict[str, str] = {}
+        for job, end in zip(lanes, ends, strict=True):
+            notes = dict.fromkeys(end.note.splitlines(), job) | notes
+        remarks += [f"{job}: {line}" for job in lanes for line in notes if notes[line] == job]
+        remarks += [f"{check}: {line.strip()}" for line in packages.left_out(ends)]
     # The results of scenarios are what their suite is run for.
     has_scenarios = any(_is_scenarios(record, end) for end in record.finished.values())
     yield from _tests(record.tests, is_complete=has_scenarios)

@@ -47,3 +47,9 @@ def split(text: str) -> tuple[list[str], str]:
         return [], text
     block, _, rest = text.partition("\n\n")
     return [line.strip() for line in block.splitlines()[1:]], rest
+
+
+def of_failure(text: str) -> list[str]:
+    """Return the notes in a failure's text, or else the HTTP exchanges at its end."""
+    labels = ("Login:    curl ", "Request:  curl ", "Response: ")
+    return split(text)[0] or [line for line in text.splitlines() if line.startswith(labels)]

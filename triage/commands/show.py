@@ -118,7 +118,7 @@ def _lines(
         "checks": "" if is_own else ", ".join(crash.checks),
         "subjects": "" if is_own else ", ".join(crash.subjects),
         "package": f"{crash.package} {', '.join(crash.versions)}".strip(),
-        "failed on": "" if is_own else example.selection,
+        "failed on": "" if is_own else short_form(example.selection),
         "with": ", ".join(example.requirements),
         "seen": f"{counted(crash.count, 'time')} in {counted(len(runs), 'run')}",
         "first seen": moment(crash.first_s),

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 import pathlib
 import sys
 from collections.abc import Iterator, Mapping
@@ -12,6 +13,7 @@ from fuzzfarm.harness.changes.file_kinds import Kind, kind_of
 from fuzzfarm.harness.gate.affected import choose
 from fuzzfarm.harness.gate.changes import changes
 from fuzzfarm.harness.tests.farm import git
+from fuzzfarm.targets.discovery.own_code import selections_of
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.discovery.selection import select
 from fuzzfarm.targets.support.errors import FarmError
@@ -119,6 +121,15 @@ def test_a_change_affects_the_targets_that_use_it(
     finally:
         git(shop, "checkout", "--quiet", ".")
         git(shop, "clean", "-qfd")
+
+
+def test_a_package_is_affected_by_a_module_that_nothing_imports(shop, monkeypatch) -> None:
+    monkeypatch.chdir(shop)
+    selected = select(selections_of("goods"), discover(shop))
+    changed = dataclasses.replace(changes(shop, "HEAD", {}), files=(shop / "goods/words/deep.py",))
+    assert [it.why for it in choose(selected, [], changed)] == [
+        "it uses goods/words/deep.py, which changed"
+    ]
 
 
 def test_a_deleted_file_affects_its_importers(

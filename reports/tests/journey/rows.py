@@ -345,7 +345,7 @@ ROWS = {
         "path",
         "IndexError",
         minimal_bytes=40,
-        exceptions={"bare_run": "this project has no targets"},
+        exceptions={"bare_run": ""},  # it would fuzz the module as a package
     ),
 }
 ROWS |= {

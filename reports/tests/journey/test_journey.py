@@ -49,7 +49,7 @@ def fixed(project):
 
 def is_rejected(project, column, command):
     """Return whether the cell cannot apply. The command must then give the reason in one line."""
-    if column not in project.row.exceptions:
+    if not project.row.exceptions.get(column):
         return False
     done = project.type(command, 2)
     assert (done.stdout, project.row.exceptions[column] in done.line) == ("", True)
@@ -231,6 +231,9 @@ def test_gate_with_an_old_bug(project, tmp_path):
 def test_diff(project):
     selection = shlex.quote(project.row.selection)
     command = f"fuzz diff {project.good} {selection} --executions 3000 --seed 1"
+    if selection == "fuzz_pairs":  # the target's package has no function that shows the bug
+        assert "no input" in project.clone("review").type(command).stdout
+        return
     if not re.fullmatch(r"pairs(:\w+)?", selection):
         assert "fuzz diff compares packages" in project.type(command, 2).line
         return
