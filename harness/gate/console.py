@@ -64,7 +64,7 @@ class GateConsole:
             reason = "flaky, so it does not fail the gate" if is_flaky else "not replayed in time"
             _print_stderr(f"{reason}: {crash_line(found)}")
         width = fitting.columns()
-        lines = [*crashes(record, run._replace(flaky_crashes=()), Layout(width=width))]
+        lines = [*crashes(record, run._replace(flaky_crashes=()), Layout(terminal=width))]
         for line in blocked_attempts(record):
             _print_stderr(line)
         names = shortened([*record.finished])

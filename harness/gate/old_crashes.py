@@ -27,7 +27,8 @@ class Base:
         if self.change.unknown:
             return _comparison(failing, [], {it.crash: self.change.unknown for it in failing})
         if not self.change.files:
-            return Comparison([it.crash for it in failing])
+            # Only regression inputs have run, and there is no change that they could fail unjustly.
+            return Comparison([])
         old: list[str] = []
         reasons: dict[str, str] = {}
         try:

@@ -19,8 +19,12 @@ _MACHINERY: Final = (
 """The modules whose calls are never examined. The last two generate code from validated names."""
 _WATCH: Final = "fuzzfarm.harness.injection.watch"
 """The module whose frame begins an execution."""
-_WORKERS: Final = ("fuzzfarm.harness.search.own_mutators", "fuzzfarm.harness.workers.loading")
-"""The modules that call a user's code outside of executions."""
+_WORKERS: Final = (
+    "fuzzfarm.harness.search.own_mutators",
+    "fuzzfarm.harness.workers.loading",
+    "fuzzfarm.targets.support.platform.portable",
+)
+"""The modules that call a user's code or psutil outside of executions."""
 _CALLEE: Final = "fuzzfarm.targets.frontends.pyfunction.callee"
 """The module that calls a function that the user has named."""
 _MAX_FRAMES: Final = 100

@@ -188,7 +188,7 @@ class Console:
         record = self._record
         record.tests = together(record.tests)
         remarks = [*filter(None, (self._idle(run), self._nodes.summary() if self._nodes else ""))]
-        layout = self._layout._replace(width=fitting.columns())
+        layout = self._layout._replace(terminal=fitting.columns())
         for line in summary(record, run, layout, remarks):
             sys.stdout.write(line + "\n")
         sys.stdout.flush()

@@ -33,7 +33,13 @@ class Layout(NamedTuple):
     is_verbose: bool = False
     every_crash: bool = False
     """Whether crashes are listed one by one instead of in groups."""
-    width: int = sys.maxsize
+    terminal: int | None = None
+    """The number of columns that no line may exceed."""
+
+    @property
+    def width(self) -> int:
+        """The number of columns for a finding."""
+        return self.terminal or fitting.USUAL_COLUMNS
 
 
 def crash_line(found: CrashFound, old: Collection[str] = ()) -> str:
@@ -87,7 +93,7 @@ def crashes(
         ending.insert(0, f"{total:,} crashes in {counted(len(groups), 'group')}{hidden}; {listing}")
     parts = [[*_briefly(record, it, run.old_crashes, layout)] for it in shown]
     for number, group in enumerate(shown[:WHOLE]):
-        whole = [*fitting.fitted(_whole(record, group, run.old_crashes, layout), layout.width)]
+        whole = [*fitting.fitted(_whole(record, group, run.old_crashes, layout), layout.terminal)]
         size = sum(map(len, parts)) - len(parts[number]) + len(whole) + len(ending)
         if number and size > most_lines:
             break
@@ -106,7 +112,7 @@ def _whole(
     *description, replay = (
         lines(told, state) if layout.is_verbose else brief_lines(told, state, layout.width)
     )
-    yield from description
+    yield from description if layout.is_verbose else fitting.fitted(description, layout.width)
     yield from [f"  only a possible bug, because {first.doubt}"] if first.doubt else ()
     if others:
         yield f"  {_others(first, others, old)}"

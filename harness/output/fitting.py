@@ -11,29 +11,33 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
 USUAL_COLUMNS, FEWEST_COLUMNS = 100, 30
-"""The width of output that does not go to a terminal, and the smallest width that is kept to."""
+"""The width of findings that do not go to a terminal, and the smallest width that is kept to."""
 LEAST_VALUE: Final = 24
 """The fewest characters that are shown of a value, even if its label fills the line."""
 _COMMAND: Final = re.compile(r"\s*(?:next: )?(?:fuzz|triage|reports) [a-z]+(?: |$)")
 
 
-def columns() -> int:
-    """Return the width of stdout's terminal, or that in the variable COLUMNS."""
-    return max(shutil.get_terminal_size((USUAL_COLUMNS, 0)).columns, FEWEST_COLUMNS)
+def columns() -> int | None:
+    """Return the width of stdout's terminal, or that in the variable COLUMNS, if there is one."""
+    found = shutil.get_terminal_size((0, 0)).columns
+    return max(found, FEWEST_COLUMNS) if found else None
 
 
-def fitted(lines: Iterable[str], width: int) -> Iterator[str]:
+def fitted(lines: Iterable[str], width: int | None) -> Iterator[str]:
     r"""Yield the lines, with those that are too wide divided. A command can still be pasted.
+
+    Without a width, lines stay whole, so that a log can be searched.
 
     >>> [*fitted(["  one two three four", "fuzz replay crash-1 --home here"], 16)]
     ['  one two three', '    four', 'fuzz replay \\', 'crash-1 \\', '--home here']
     """
     for line in (part for text in lines for part in text.split("\n")):
+        if width is None or _cells(line) <= width:
+            yield line
+            continue
         # Text with double-width characters is given a width that fits even if all of them are.
         room = width if _cells(line) == len(line) else width // 2
-        if _cells(line) <= width:
-            yield line
-        elif _COMMAND.match(line):
+        if _COMMAND.match(line):
             yield from _continued(line, room)
         else:
             indent = " " * (len(line) - len(line.lstrip(" ")) + 2)

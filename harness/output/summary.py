@@ -35,9 +35,9 @@ def summary(
     lines += [*shortcomings(record), *remarks, *_references(record, layout), _last(run)]
     if command := _next_command(record, run):
         lines.append(f"next: {command}")
-    lines = [*fitting.fitted(lines, layout.width)]
+    lines = [*fitting.fitted(lines, layout.terminal)]
     most = sys.maxsize if layout.is_verbose else SCREEN_LINES - len(lines)
-    yield from fitting.fitted(findings.crashes(record, run, layout, most), layout.width)
+    yield from fitting.fitted(findings.crashes(record, run, layout, most), layout.terminal)
     yield from lines
 
 
@@ -64,7 +64,7 @@ def _next_command(record: RunRecord, run: RunFinished) -> str:
     home = re.search(r" --home[ =](?:'[^']*'|\S+)", record.command)
     guided = (record.full_names.get(job, job) for job, end in record.finished.items() if end.edges)
     if 0 < len(record.selections) <= MOST_SELECTIONS and any(map(_is_coverable, guided)):
-        return " ".join(["fuzz coverage", *map(_typed, record.selections)]) + (
+        return " ".join(["fuzz coverage", *dict.fromkeys(map(_typed, record.selections))]) + (
             home[0] if home else ""
         )
     return f"reports build{home[0] if home else ''}"

@@ -330,7 +330,9 @@ def test_an_incomplete_fix_fails_and_so_does_the_option(tmp_path):
     assert finder.triage("keep", crash).code == 0
     assert_new(gate(farm), f"{crash} is part of the change")
     commit(farm.project, "Keep")
-    assert_old(gate(farm))  # nothing differs
+    assert gate(farm).code == 1  # without any change, a regression input is a test like any other
+    (farm.project / "README.md").write_text("An unrelated change.\n")
+    assert_old(gate(farm))
     assert_new(gate(farm, "--fail-on-old"))
 
 

@@ -187,6 +187,8 @@ APPLICATION = """\
 def application(environ, start_response):
     fields = environ["PATH_INFO"].split("/")
     name = fields[1] if len(fields) == 2 else ""
+    if name.startswith("@@"):  # no seed takes this branch, so the corpus gets an input
+        name = ""
     status = "403 Forbidden" if name.startswith(".") else "404 Not Found"
     start_response(status, [("Content-Length", "0")])
     return [b""]

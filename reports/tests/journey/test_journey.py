@@ -232,7 +232,7 @@ def test_diff(project):
     selection = shlex.quote(project.row.selection)
     command = f"fuzz diff {project.good} {selection} --executions 3000 --seed 1"
     if selection == "fuzz_pairs":  # the target's package has no function that shows the bug
-        assert "no input" in project.clone("review").type(command).stdout
+        assert "no difference" in project.clone("review").type(command).stdout
         return
     if not re.fullmatch(r"pairs(:\w+)?", selection):
         assert "fuzz diff compares packages" in project.type(command, 2).line
