@@ -109,6 +109,7 @@ def test_the_gate_follows_a_name_to_its_module_only(tmp_path: pathlib.Path, sour
 
 
 @pytest.mark.parametrize("source", ["from fuzzfarm import *", "import fuzzfarm as farm"])
+@pytest.mark.nightly
 def test_the_gate_assumes_all_names_if_it_cannot_see_which(
     tmp_path: pathlib.Path, source: str
 ) -> None:

@@ -118,6 +118,7 @@ def test_a_pull_request_without_credentials_starts_from_the_seeds(project, tmp_p
 
 
 @pytest.mark.parametrize(("private", "sign"), [("true", "an ordinary bug"), ("false", " 1 crash,")])
+@pytest.mark.nightly
 def test_a_cancelled_run_saves_its_results_in_time(project, tmp_path, private, sign) -> None:
     step = start(project, tmp_path / "job", select="word", repository_private=private)
     while sign not in step.log:

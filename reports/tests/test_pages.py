@@ -90,6 +90,7 @@ def test_a_link_unfolds_its_crash_and_its_command_is_copied(browser, usual):
 
 
 @pytest.mark.parametrize(("width", "scheme"), [(1280, "light"), (390, "dark")])
+@pytest.mark.nightly
 def test_all_parts_fit_and_are_accessible(browser, usual, width, scheme):
     address, ids = usual
     browser.open(f"{address}#{ids[30]}", width, scheme)

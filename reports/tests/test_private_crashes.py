@@ -272,6 +272,7 @@ def test_a_private_crash_that_the_base_has_too_is_old_and_stays_private(tmp_path
 
 
 @pytest.mark.parametrize("mode", ["merge", "publish"])
+@pytest.mark.nightly
 def test_later_jobs_clean_what_another_job_left_readable(readable, project, tmp_path, mode) -> None:
     for name in ("kept", "reports"):
         arrived = tmp_path / "fuzzfarm" / "arrived" / "fuzzfarm-image"

@@ -152,6 +152,7 @@ TABLE = "[tool.fuzzfarm]\n"
         (TABLE, ["-p", "fuzzfarm.targets.pytest_plugin"], True),
     ],
 )
+@pytest.mark.nightly
 def test_the_plugin_acts_only_in_a_project_of_the_farm(
     tmp_path: pathlib.Path, settings: str | None, options: list[str], served: bool
 ) -> None:

@@ -100,6 +100,7 @@ def ran(capsys: pytest.CaptureFixture[str], *args: str) -> tuple[int, str, str]:
     return code, shown.out, shown.err
 
 
+@pytest.mark.nightly
 def test_names_the_release_that_brought_a_bug_and_the_one_that_fixed_it(
     home: Home, project: pathlib.Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

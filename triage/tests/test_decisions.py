@@ -202,6 +202,7 @@ def test_an_accepted_crash_ends_no_run_with_1(farm: Farm, hunted: Path) -> None:
     assert farm.triage("accept", number.id, "--undo").code == 2
 
 
+@pytest.mark.nightly
 def test_a_user_can_merge_and_split_crashes(farm: Farm, hunted: Path) -> None:
     """Merges and splits apply from then on, also in runs."""
     home, number, key = found(farm, hunted)

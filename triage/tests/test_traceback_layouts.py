@@ -143,6 +143,7 @@ def test_any_text_is_harmless(lines: list[str]) -> None:
     "part",
     ['"\\"', "\\\\", "E   x\n", "> x = 1\n", "a.py:1: \n", "    ^^\n", "'", "def f(\n", "{[("],
 )
+@pytest.mark.nightly
 def test_hostile_text_costs_little(part: str) -> None:
     """Megabytes of text that resembles the start of a traceback are parsed quickly."""
     header = "(most recent call last):\\n"

@@ -5,6 +5,8 @@ import pathlib
 import subprocess
 import sys
 
+import pytest
+
 from fuzzfarm.harness.confirmation.preceding_inputs import MOST_TRIES, inputs, shortest
 from fuzzfarm.harness.tests.farm import Example, Farm, write_project
 from fuzzfarm.targets.toolkit import input_sequences
@@ -89,6 +91,7 @@ def test_the_newest_inputs_of_a_corpus_come_first(tmp_path: pathlib.Path) -> Non
     assert inputs(corpus, recent) == [b"1", b"2", b"3"]
 
 
+@pytest.mark.nightly
 def test_a_crash_that_needs_earlier_inputs(tmp_path: pathlib.Path) -> None:
     """The crash is found, stored with those inputs, shown, replayed, verified and minimized."""
     farm = Farm(tmp_path / "home", write_project(tmp_path / "project", {"forgetful": FORGETFUL}))

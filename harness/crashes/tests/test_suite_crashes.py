@@ -153,6 +153,7 @@ def test_the_summary_starts_with_the_test_and_lists_the_causes(ran: tuple[Farm, 
         ("--pytest", "test_stock.py -k share", "--no-sandbox"),
     ],
 )
+@pytest.mark.nightly
 def test_coverage_measures_the_project_and_not_its_tests(
     ran: tuple[Farm, Done], selection: tuple[str, ...], tmp_path: pathlib.Path
 ) -> None:

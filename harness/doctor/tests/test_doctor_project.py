@@ -108,6 +108,7 @@ def test_each_kind_of_python_code_reports_its_missing_import(project):
     assert all("absent_q" in line and not line.startswith("ok") for line in lines)
 
 
+@pytest.mark.nightly
 def test_many_test_files_are_collected_together(project):
     project("", {f"test_{number}.py": TEST.format("json") for number in range(9)})
     assert examined() == (0, ["ok tests 9 test files"])

@@ -109,6 +109,7 @@ def binary(farm):
 
 
 @pytest.mark.parametrize("variables", [{}, {"FUZZ_NO_PRELOAD": "1"}], ids=["library", "plain"])
+@pytest.mark.nightly
 def test_a_native_crash_that_is_being_replayed_is_confirmed(farm, binary, variables):
     farm = dataclasses.replace(farm, variables=variables)
     done = run_until_marked(farm, binary)
@@ -118,6 +119,7 @@ def test_a_native_crash_that_is_being_replayed_is_confirmed(farm, binary, variab
     assert farm.said("RunFinished")[0]["reason"] == "budget"
 
 
+@pytest.mark.nightly
 def test_a_native_crash_without_time_for_a_replay_is_stored_under_its_real_name(farm, binary):
     done = run_until_marked(farm, binary, overtime_s=0)
     assert done.code == 1, done.stdout + done.stderr
@@ -154,6 +156,7 @@ def test_a_known_crash_without_a_replay_leaves_no_verdict(changes, fail_on, unju
     assert sorted_crashes({"crash-1": found._replace(**changes)}, options).unjudged == unjudged
 
 
+@pytest.mark.nightly
 def test_a_hang_that_began_before_the_end_is_found(farm):
     selection = harness(farm, "time.sleep(1.5)\nMARK.touch()\nwhile True: pass")
     done = run_until_marked(farm, selection, "-timeout=2")

@@ -5,6 +5,8 @@ from __future__ import annotations
 import pathlib
 import re
 
+import pytest
+
 from fuzzfarm.harness.runs.run_status import exit_code
 from fuzzfarm.harness.tests.examples import CLEAN
 from fuzzfarm.harness.tests.farm import Example, Farm, write_project
@@ -16,6 +18,7 @@ SLOW = f"""
 MANY = 12
 
 
+@pytest.mark.nightly
 def test_a_job_that_begins_gets_to_work(tmp_path: pathlib.Path) -> None:
     """If the budget cannot start every job, the rest are named once and the run succeeds."""
     examples = {f"slow{number}": Example(SLOW) for number in range(MANY)}
@@ -57,6 +60,7 @@ def test_the_reason_decides_before_the_jobs() -> None:
     assert exit_code("budget", [], [], is_healthy=True) == 3
 
 
+@pytest.mark.nightly
 def test_a_suite_is_never_paused_for_another(tmp_path: pathlib.Path) -> None:
     """A suite's thresholds are in wall-clock seconds, which a pause would inflate."""
     farm = Farm(tmp_path / "home", tmp_path)

@@ -241,6 +241,7 @@ def test_a_killed_run_is_resumed(backlog: Backlog) -> None:
     assert needed_ends() <= left
 
 
+@pytest.mark.nightly
 def test_two_runs_at_once_measure_nothing_twice(backlog: Backlog) -> None:
     """Each run takes the shares of the corpus that the other does not hold."""
     backlog.fill(stored(MANY))
@@ -311,6 +312,7 @@ def test_a_damaged_input_is_not_run_but_named(backlog: Backlog) -> None:
     assert name_of(b"stored rotten") not in backlog.runs()
 
 
+@pytest.mark.nightly
 def test_every_worker_gets_the_needed_inputs(backlog: Backlog) -> None:
     """Only one worker measures the inputs, and the other loads the useful ones."""
     needed = [data for data in stored(STORED) if b" n" in data]

@@ -181,6 +181,7 @@ def test_clean_processes_know_nothing_of_each_other(child: Child) -> None:
 
 @pytest.mark.parametrize("apart", [False, True])
 @pytest.mark.parametrize("case", [b"loop", b"sum"])
+@pytest.mark.nightly
 def test_a_hang_ends_at_the_limit_that_was_given(child: Child, case: bytes, apart: bool) -> None:
     """A hang does not block later candidates, and has one fingerprint to search for.
 

@@ -4,7 +4,7 @@ import pytest
 
 SLOW_CELLS = (
     *("test_bisect[function]", "test_minimize[libfuzzer]", "test_gate[libfuzzer]"),
-    *("test_bisect[portable-package]", "test_gate[wire]", "test_bisect[wire]"),
+    "test_bisect[portable-package]",
 )
 
 

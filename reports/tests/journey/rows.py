@@ -187,7 +187,7 @@ APPLICATION = """\
 def application(environ, start_response):
     fields = environ["PATH_INFO"].split("/")
     name = fields[1] if len(fields) == 2 else ""
-    if name.startswith("@@"):  # no seed takes this branch, so the corpus gets an input
+    if fields[-1].startswith("@"):  # no seed takes this branch, so the corpus gets an input
         name = ""
     status = "403 Forbidden" if name.startswith(".") else "404 Not Found"
     start_response(status, [("Content-Length", "0")])
@@ -290,7 +290,6 @@ ROWS = {
         "IndexError",
         executions=300,
         minimal_bytes=20,
-        is_quick=True,
     ),
     "api": Row(
         {

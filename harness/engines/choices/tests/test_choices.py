@@ -51,6 +51,7 @@ def stored(farm: Farm) -> bytes:
     return path.read_bytes()
 
 
+@pytest.mark.nightly
 def test_nested_comparisons_are_solved(farm: Farm) -> None:
     """Four numbers depend on each other.
 

@@ -110,6 +110,7 @@ def test_a_test_that_is_not_fuzzed_in_full_has_a_note(inner: tuple[Farm, Done]) 
     assert not any(test["idle"] for test in tests.values())
 
 
+@pytest.mark.nightly
 def test_a_test_that_skips_every_test_case_is_named_as_skipped(tmp_path: pathlib.Path) -> None:
     """The run ends by itself, because no test is left."""
     (tmp_path / "test_x.py").write_text(

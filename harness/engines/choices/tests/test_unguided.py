@@ -310,6 +310,7 @@ def test_a_process_crash_is_confirmed_and_never_called_fixed(
 
 
 @pytest.mark.parametrize("selection", ["test_library.py::TestParser", "sums:value"])
+@pytest.mark.nightly
 def test_a_mismatch_in_the_middle_of_a_run_ends_only_guidance(
     selection: str, tmp_path: pathlib.Path
 ) -> None:

@@ -127,6 +127,7 @@ class Eager:
 
 
 @pytest.mark.parametrize("is_killed_first", [False, True])
+@pytest.mark.nightly
 def test_whenever_a_world_ends_all_of_its_sockets_are_closed(
     monkeypatch, kind, is_killed_first
 ) -> None:
