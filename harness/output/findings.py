@@ -106,13 +106,15 @@ def _whole(
 ) -> Iterator[str]:
     """Yield the description of a group, or nothing if its first crash has none."""
     first, *others = (record.found[crash] for crash in group.crashes)
-    if (told := record.descriptions.get(first.crash)) is None:
+    if (description := record.descriptions.get(first.crash)) is None:
         return
     state = _state(first, old)
-    *description, replay = (
-        lines(told, state) if layout.is_verbose else brief_lines(told, state, layout.width)
+    *shown, replay = (
+        lines(description, state)
+        if layout.is_verbose
+        else brief_lines(description, state, layout.width)
     )
-    yield from description if layout.is_verbose else fitting.fitted(description, layout.width)
+    yield from shown if layout.is_verbose else fitting.fitted(shown, layout.width)
     yield from [f"  only a possible bug, because {first.doubt}"] if first.doubt else ()
     if others:
         yield f"  {_others(first, others, old)}"
@@ -125,14 +127,14 @@ def _briefly(
     record: RunRecord, group: CrashesGrouped, old: Collection[str], layout: Layout
 ) -> Iterator[str]:
     first, *others = (record.found[crash] for crash in group.crashes)
-    told = record.descriptions.get(first.crash)
-    if layout.is_verbose or told is None:
+    description = record.descriptions.get(first.crash)
+    if layout.is_verbose or description is None:
         yield crash_line(first, old)
         yield from [f"  {_others(first, others, old)}"] if others else ()
         return
     more = f" (and {len(others)} more)" if others else ""
     yield fitting.cut(f"{first.crash}  {_age(first, old)}{more}: {first.title}", layout.width)
-    yield fitting.cut(f"  {reproducer(told)}", layout.width)
+    yield fitting.cut(f"  {reproducer(description)}", layout.width)
 
 
 def most_urgent(record: RunRecord, run: RunFinished) -> CrashFound | None:

@@ -35,6 +35,8 @@ def reached(lanes: Sequence[JobFinished]) -> str:
     count = api["reached"] + len(api["unreached"]) - len(_unreached(lanes))
     edges, total = max(it.edges for it in lanes), max(it["branches"] for it in reports)
     branches = f" and {min(edges / total, 1):.0%} of {total:,} branches" if total else ""
+    if edges and not total:  # without atheris, and for a class, the total is not known
+        branches = f" and {counted(edges, 'branch', 'es')}"
     return f"{count:,} of {api['public']:,} public callables{branches}"
 
 

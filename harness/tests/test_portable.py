@@ -7,6 +7,7 @@ import ast
 import contextlib
 import os
 import re
+import signal
 import subprocess
 import sys
 
@@ -146,6 +147,27 @@ def test_resident_memory_is_limited_and_the_crash_names_its_function(farm, minim
     assert done.stderr.count("only the Python guard is active") == 1
     if minimizes:
         assert farm.triage("minimize", name).code == 0
+
+
+UNWATCHED = """
+import sys, threading
+from fuzzfarm.harness.workers import limits
+
+limits.limit_unwatched_memory(10)
+if sys.argv[1] == "lifted":
+    limits.lift_memory_limit()
+limits.no_core_file()
+data = b"x" * 50_000_000
+for thread in set(threading.enumerate()) - {threading.current_thread()}:
+    thread.join()
+"""
+
+
+@pytest.mark.parametrize(("state", "code"), [("limited", -signal.SIGABRT), ("lifted", 0)])
+def test_a_helper_process_limits_its_own_memory_until_the_limit_is_lifted(farm, state, code):
+    command = [sys.executable, "-c", UNWATCHED, state]
+    done = subprocess.run(command, env=os.environ | farm.variables, timeout=120, check=False)
+    assert done.returncode == code
 
 
 def test_the_guard_protects_the_project(farm):

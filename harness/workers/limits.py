@@ -6,7 +6,6 @@ import os
 import resource
 import signal
 import threading
-import time
 
 from fuzzfarm.targets.support.platform import IS_LINUX, host
 
@@ -15,6 +14,7 @@ SANITIZER_MIB = 256
 """The resident memory that a Python process may have beyond a limit, as a sanitizer needs it."""
 _limits_address_space = IS_LINUX
 _resident_mib = 0
+_is_lifted = threading.Event()
 
 
 def configure(memory_limit: str) -> None:
@@ -55,6 +55,7 @@ def no_core_file() -> None:
 
 def lift_memory_limit() -> None:
     """Undo `limit_memory`."""
+    _is_lifted.set()
     host.limit_address_space(None)
 
 
@@ -88,15 +89,16 @@ def limit_unwatched_memory(more_mib: int) -> None:
     """
     limit_memory(more_mib)
     if not IS_LINUX:
+        _is_lifted.clear()
         limit = host.resident_bytes(os.getpid()) + (more_mib << 20)
         threading.Thread(target=_watch, args=(limit,), daemon=True).start()
 
 
 def _watch(limit_bytes: int) -> None:
     signal.pthread_sigmask(signal.SIG_BLOCK, signal.valid_signals())  # they must wake the subject
-    while host.resident_bytes(os.getpid()) <= limit_bytes:
-        time.sleep(WATCH_S)
-    os.abort()
+    while not _is_lifted.wait(WATCH_S):
+        if host.resident_bytes(os.getpid()) > limit_bytes:
+            os.abort()
 
 
 def limit_signal() -> signal.Signals:

@@ -33,9 +33,11 @@ from fuzzfarm.harness.events.events import (
     RunStarted,
     WorkerDied,
 )
+from fuzzfarm.harness.output import packages
 from fuzzfarm.harness.output.console import DEATHS_SHOWN, Console
 from fuzzfarm.harness.output.findings import Layout
 from fuzzfarm.harness.tests.farm import ROOT
+from fuzzfarm.targets.toolkit import notes
 
 JOB = "resp:parse"
 """A job name with a colon. With another colon after it, `:parse:` looks like an emoji code."""
@@ -181,10 +183,10 @@ def test_a_summary_fits_the_terminal_and_shows_where_values_differ(capsys, monke
         f"{label}: {[*range(60), last, *range(30)]}" for label, last in (("a", 777), ("b", 888))
     )
     replay = f"fuzz replay crash-1 --home '/some folder/{'x' * 150}'"
-    told = CrashTold(
+    description = CrashTold(
         "crash-1", "word \u6f22\u5b57 " * 30, "", "", "", (), 1, replay, notes=(*values,)
     )
-    receive([crash("crash-1"), told, END, finished(new=("crash-1",))])
+    receive([crash("crash-1"), description, END, finished(new=("crash-1",))])
     out = capsys.readouterr().out
     assert max(map(rich.cells.cell_len, out.splitlines())) <= width
     assert ("59, 777, 0" in out, "59, 888, 0" in out, "30, 31" in out) == (True, True, False)
@@ -196,13 +198,23 @@ def test_a_summary_fits_the_terminal_and_shows_where_values_differ(capsys, monke
 def test_later_crashes_are_brief_but_keep_their_reproducers(capsys) -> None:
     names = [f"crash-{number}" for number in range(7)]
     calls = ("call: import shop", *["call: cart.add(1)"] * 8, "call: cart.pay()")
-    told = [
+    description = [
         CrashTold(it, "KeyError", "", "", "", (), 1, "fuzz replay", notes=calls) for it in names
     ]
-    receive([*map(crash, names), *told, END, finished(new=tuple(names))])
+    receive([*map(crash, names), *description, END, finished(new=tuple(names))])
     lines = capsys.readouterr().out.splitlines()
     assert (len(lines) <= 40, lines.count("  call: cart.pay()")) == (True, 2)
     assert lines[lines.index("crash-6  new: KeyError in a.b[0]") + 1].startswith("  call: cart.add")
+
+
+def test_a_package_without_a_total_of_branches_shows_their_count() -> None:
+    api = {"public": 4, "reached": 3, "unreached": [], "branches": 0}
+    assert packages.reached([END._replace(api=api)]) == "3 of 4 public callables and 41 branches"
+
+
+def test_the_requests_after_a_traceback_are_its_notes() -> None:
+    exchange = ["Request:  curl -i -X GET http://localhost/a", "Response: 500"]
+    assert notes.of_failure("\n".join(["Traceback", "KeyError: 1", *exchange])) == exchange
 
 
 def test_the_verbose_summary_of_jobs(capsys: pytest.CaptureFixture[str]) -> None:

@@ -81,7 +81,7 @@ def status(pid: int) -> _Status | None:
                 found.user_s, found.cpu_s = times.user, times.user + times.system
     except _GONE:
         return None
-    # macOS reports a sleeping process as running, so the CPU time has to tell them apart.
+    # macOS reports a sleeping process as running, so the CPU time has to distinguish them.
     if state == "R" and _has_rested(pid, found.cpu_s):
         found.state = "S"
     return found
