@@ -264,6 +264,7 @@ class SuiteTestFinished(NamedTuple):
 
     `failures` are fingerprints. `note` explains why the test got no (further) time, or is empty.
     `idle` means that the test was set up but ran no test case, although the suite does not skip it.
+    `has_died` means that the test killed a worker process, whose last counts are then missing.
     """
 
     test: str
@@ -273,6 +274,7 @@ class SuiteTestFinished(NamedTuple):
     failures: tuple[str, ...]
     note: str
     idle: bool = False
+    has_died: bool = False
 
 
 class RejectionCount(TypedDict):

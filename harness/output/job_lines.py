@@ -113,7 +113,7 @@ def _rejections(record: RunRecord, job: str) -> tuple[list[RejectionCount], int]
 
 def _is_idle(test: SuiteTestFinished) -> bool:
     """Return whether a test neither ran nor failed. It can fail before its first test case."""
-    return test.executions == 0 and not test.failures
+    return not (test.executions or test.failures or test.has_died)
 
 
 def _tests(tests: list[SuiteTestFinished], *, is_complete: bool) -> Iterator[str]:
@@ -132,6 +132,9 @@ def _tests(tests: list[SuiteTestFinished], *, is_complete: bool) -> Iterator[str
                 alike.add("test", [test.test], reason)
             continue
         if not (is_complete or test.note):
+            continue
+        if test.has_died and not test.executions:  # its process could not report the count
+            yield f"{test.test}: {test.note}"
             continue
         failing = len(test.failures)
         yield (

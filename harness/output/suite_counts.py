@@ -33,6 +33,7 @@ class Tally:
             failures=report.failures,
             note=report.note,
             idle=report.idle,
+            has_died=report.has_died,
         )
 
     def forget(self, fingerprint: str, *, notes: bool) -> None:
@@ -62,6 +63,7 @@ def together(tests: Iterable[SuiteTestFinished]) -> list[SuiteTestFinished]:
                 failures=tuple(sorted({*before.failures, *test.failures})),
                 note=test.note or before.note,
                 idle=test.idle and before.idle,
+                has_died=test.has_died or before.has_died,
             )
         )
     return list(found.values())

@@ -239,6 +239,7 @@ class Test(NamedTuple):
     failures: tuple[str, ...]
     note: str
     idle: bool
+    has_died: bool = False
 
 
 class Outcome(NamedTuple):

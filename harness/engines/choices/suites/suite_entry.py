@@ -106,4 +106,5 @@ class Tested:
             failures=tuple(sorted(failures)),
             note=self.note or "; ".join(notes),
             idle=bool(self.turns and not self.executions and not failures and not self.meant),
+            has_died=self.has_died,
         )

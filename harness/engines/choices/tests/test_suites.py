@@ -153,8 +153,8 @@ def test_every_test_is_named_in_the_summary(fuzzed: tuple[Farm, Done]) -> None:
         assert summaries[test].endswith(", 1 distinct failure"), summaries
     assert re.fullmatch(r"[\d,]+ executions in [\d.]+ s, \d+ features", summaries["test_holds"])
     assert summaries["test_of_nothing"].endswith("rejected every test case")
-    idle = sum(not re.match(r"[\d,]+ executions", line) for line in summaries.values())
-    assert f"\n{idle} of {len(summaries)} tests ran no test case\n" in done.stdout
+    # The two tests that kill their workers did run, whether or not a count got out in time.
+    assert f"\n5 of {len(summaries)} tests ran no test case\n" in done.stdout
 
 
 def test_fixtures_are_torn_down(fuzzed: tuple[Farm, Done]) -> None:

@@ -52,6 +52,7 @@ class _Tested:
     meant: bool = False
     """Whether the test is left out on purpose."""
     over: bool = False
+    has_died: bool = False
 
     @property
     def executions(self) -> int:
@@ -97,6 +98,7 @@ class _Tested:
             failures=tuple(sorted(failures)),
             note=self.note,
             idle=self.over and not self.executions and not failures and not self.meant,
+            has_died=self.has_died,
         )
 
 
@@ -110,7 +112,7 @@ class SuiteWorker:
         deaths = suite_order.deaths(context.folder)
         self._process = rounds.Process(context)
         names = suite_order.ordered(suite.tests, spec.job, deaths)
-        self._tests = {name: _Tested(name) for name in names}
+        self._tests = {name: _Tested(name, has_died=name in deaths) for name in names}
         for name, test in self._tests.items():
             if deaths.get(name, 0) >= suite_order.DEATHS:
                 test.end(f"stopped after killing {deaths[name]} worker processes", meant=True)
