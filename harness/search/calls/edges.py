@@ -7,6 +7,7 @@ import itertools
 import random
 import re
 import string
+import types
 from collections.abc import Iterator
 from typing import Final
 
@@ -19,8 +20,11 @@ from fuzzfarm.targets.frontends.pyfunction.programs.program import (
     DICT,
     FILE,
     METHOD,
+    REF,
+    SET,
     Law,
     Program,
+    Step,
     Value,
     tag_of,
 )
@@ -28,6 +32,8 @@ from fuzzfarm.targets.frontends.pyfunction.programs.program import (
 MOST_PLACES, MOST_OPTIONS = 12, 24
 """The numbers of values and of optional parameters that are changed for one program."""
 MOST_NUMBERS, _OF_OPTION = 4, 3
+READ_EDGES, MOST_READS = 6, 8
+"""The number of a program's edges after which its object is read, and of the reads for each."""
 SWEEPS: Final = 4
 """The number of programs in which one parameter gets all special characters."""
 _SPECIALS: Final = (*string.punctuation, *string.whitespace, "é", "😀", "%20")
@@ -38,8 +44,7 @@ def edges_of(sample: Sample, knowledge: Knowledge) -> Iterator[Program]:
     """Yield the program with one value at an edge, one call repeated, or one more option."""
     program = Program(sample.program.steps)
     places = sorted(knowledge.places(sample), key=lambda it: (len(it.path), -it.path[0]))
-    for place in places[:MOST_PLACES]:
-        yield from (program.with_value(place.path, it) for it in _edges(place) if it != place.value)
+    yield from _at_edges(program, places)
     last, step = len(program.steps) - 1, program.steps[-1]
     for index in [at for at in range(last) if program.steps[at].kind == METHOD][-_OF_OPTION:]:
         yield program.inserted(last, [program.steps[index]])
@@ -47,6 +52,31 @@ def edges_of(sample: Sample, knowledge: Knowledge) -> Iterator[Program]:
     for site in known.signature.options(len(step.arguments) - known.offset)[:MOST_OPTIONS]:
         for value in _settings(site) if site.name not in step.keywords else ():
             yield program.with_step(last, step.with_slot(site.name, value))
+
+
+def reads_after(sample: Sample, knowledge: Knowledge, rng: random.Random) -> Iterator[Program]:
+    """Yield the program, also with a last argument at an edge, and then a read of its object.
+
+    A constructor or a method often stores a value without looking at it. The edge then reaches no
+    new code and is not kept, although a later call fails on it.
+    """
+    program, last = Program(sample.program.steps), len(sample.program.steps) - 1
+    step = program.steps[last]
+    is_made = isinstance(knowledge.of(step).member.function, type)
+    is_change = step.kind in (METHOD, SET) and sample.kinds[last] is types.NoneType
+    if not (is_made or (is_change and tag_of(step.arguments[0]) == REF)):
+        return
+    index = last if is_made else step.arguments[0][1]
+    reads = [
+        Step(it.member.kind, it.member.name, [[REF, index]])
+        for it in knowledge.of_class(sample.kinds[index])
+        if it.member.kind != SET
+        and not (it.signature.required or it.member.name in knowledge.left_out)
+    ]
+    places = sorted(knowledge.places(sample, last), key=lambda it: len(it.path))
+    for written in (program, *itertools.islice(_at_edges(program, places), READ_EDGES)):
+        for read in rng.sample(reads, min(len(reads), MOST_READS)):
+            yield Program([*written.steps, read])
 
 
 class Specials:
@@ -66,6 +96,11 @@ class Specials:
             for special in _SPECIALS if self._sweeps[key] <= SWEEPS and not site.is_option else ():
                 at = self._rng.randint(min(len(text), 1), max(len(text) - 1, min(len(text), 1)))
                 yield program.with_value(path, f"{text[:at]}{special}{text[at:] or 'a'}")
+
+
+def _at_edges(program: Program, places: list[Place]) -> Iterator[Program]:
+    for place in places[:MOST_PLACES]:
+        yield from (program.with_value(place.path, it) for it in _edges(place) if it != place.value)
 
 
 def _edges(place: Place) -> list[Value]:

@@ -13,7 +13,7 @@ from fuzzfarm.harness.changes.focus import NEAR
 from fuzzfarm.harness.instrumentation.comparing import Comparing
 from fuzzfarm.harness.search import literals
 from fuzzfarm.harness.search.calls.changed_calls import ChangedCalls
-from fuzzfarm.harness.search.calls.edges import Specials, edges_of
+from fuzzfarm.harness.search.calls.edges import Specials, edges_of, reads_after
 from fuzzfarm.harness.search.calls.fields import excerpt, fields_of
 from fuzzfarm.harness.search.calls.knowledge import EFFECTS, Sample
 from fuzzfarm.harness.search.calls.knowledge import Callable as Known
@@ -326,6 +326,8 @@ class CallSearch:
             steps = sample.program.steps
             if (entry.first or not entry.unique) and entry.nearness >= self._least_nearness:
                 self._unswept.append((entry, self._edges_of(sample)))
+                if len(self._knowledge.targets) > 1:
+                    self._unswept.append((entry, reads_after(sample, self._knowledge, self._rng)))
             self._unchecked += (
                 (entry, Program(steps, it)) for it in self._session.properties.of(sample)
             )

@@ -226,6 +226,25 @@ def test_a_class_is_fuzzed_with_programs(tmp_path):
     assert "Cart.count returns what list returns" in done.stdout
 
 
+SHELF = """
+class Shelf:
+    def __init__(self) -> None:
+        self.labels: list[str] = []
+
+    def put(self, label: str) -> None:
+        self.labels.append(label)
+
+    @property
+    def initials(self) -> list[str]:
+        return [it[0] for it in self.labels]
+"""
+
+
+def test_an_object_is_read_soon_after_it_has_stored_an_edge(tmp_path):
+    done = farm_with(tmp_path, {"shelf.py": SHELF}).fuzz("run", "shelf:Shelf", *BRIEFLY, "200")
+    assert "call: shelf.put('')\n  call: shelf.initials\n" in done.stdout
+
+
 LEDGER = """
 def ratio(values: list[int], *, exact: bool = False):
     return sum(values) / len(values) if exact else 0
