@@ -17,6 +17,7 @@ from fuzzfarm.harness.events.events import (
 )
 from fuzzfarm.harness.output import outlook
 from fuzzfarm.harness.output.findings import OLD, more_members
+from fuzzfarm.harness.output.job_names import full_name
 from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.harness.planning.options import ENDLESS_S
 from fuzzfarm.reports.fold import Job, Run
@@ -84,9 +85,10 @@ def _limits(started: RunStarted) -> Iterator[str]:
 def _summary(run: Run) -> Iterator[str]:
     if run.started is not None:
         started = run.started
+        selections = dict.fromkeys(map(short_form, started.selections))
         yield f"- Command: {code(started.command)}"
         yield (
-            f"- Selected: {', '.join(code(short_form(it)) for it in started.selections)}; "
+            f"- Selected: {', '.join(map(code, selections))}; "
             f"{', '.join(_limits(started))}, {counted(started.parallel, 'worker')}, "
             f"seed {started.seed}"
         )
@@ -128,7 +130,7 @@ def _jobs(run: Run) -> Iterator[str]:
 
 def _cells(job: Job, total_s: float) -> list[str]:
     totals = job.totals
-    first = [code(short_form(job.name), cell=True), inline(", ".join(job.versions)) or "–"]
+    first = [code(full_name(job.name), cell=True), inline(", ".join(job.versions)) or "–"]
     if totals is None:
         return [*first, *["–"] * 11]
     share = totals.share if isinstance(totals, JobFinished) else totals.active_s / (total_s or 1.0)
@@ -156,7 +158,7 @@ def _outlook(totals: JobFinished | Progress) -> tuple[str, str]:
 
 
 def _remarks(job: Job) -> Iterator[str]:
-    name = code(short_form(job.name))
+    name = code(full_name(job.name))
     if job.not_tested is not None:
         yield f"- {name} did not test its subject: {inline(job.not_tested)}"
     elif job.refused is not None:
@@ -212,7 +214,7 @@ def _crash(
     yield (
         f"  {code(found.crash)}, {_age(found, run)}, {inline(found.state)}{tried}, "
         f"{inline(found.kind)}, {found.size_bytes} bytes, "
-        f"in {', '.join(code(short_form(it)) for it in jobs.get(found.crash, [])) or '–'}  "
+        f"in {', '.join(code(full_name(it)) for it in jobs.get(found.crash, [])) or '–'}  "
     )
     if found.doubt:
         yield f"  It is only a possible bug, because {inline(found.doubt)}.  "

@@ -43,6 +43,16 @@ def shortened(jobs: Sequence[str]) -> dict[str, str]:
     }
 
 
+def full_name(job: str) -> str:
+    """Return the name of a job as users write it, with all of its options.
+
+    >>> full_name("pyfunction:methods@name://mylib:Parser?allow=KeyError")
+    'mylib:Parser.* --allow KeyError'
+    """
+    name = short_form(job)
+    return re.sub(r"^[^@ ]+", r"\g<0>.*", name) if _is_of_methods(job) else name
+
+
 def _with_options(job: str, jobs: Sequence[str]) -> str:
-    names = [short_form(it).replace(" #", "#") for it in (job, *jobs)]
+    names = [full_name(it).replace(" #", "#") for it in (job, *jobs)]
     return names[0] if names.count(names[0]) == 2 else job
