@@ -26,6 +26,7 @@ from fuzzfarm.targets.toolkit.callbacks import Callback
 from fuzzfarm.targets.toolkit.kinds import (
     Check,
     Inputs,
+    Running,
     Subject,
     spelled,
 )
@@ -77,6 +78,13 @@ class Loaded:
     def own(self) -> tuple[str, ...]:
         """The prefixes of the subject's modules, whose stack frames identify a crash."""
         return self.subject.instrument
+
+    def wind_down(self, exit_now: Callable[[], object]) -> None:
+        """Call `exit_now` once the subject has cleaned up; see `Running.wind_down`."""
+        if isinstance(self.adapter, Running):
+            self.adapter.wind_down(exit_now)
+        else:
+            exit_now()
 
 
 class LoadRequest(NamedTuple):

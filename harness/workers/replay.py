@@ -237,9 +237,13 @@ def _run_and_leave(
     except BaseException:  # our own bug must not look like a crash of the subject
         channel.send(InternalError(traceback.format_exc()))
         code = INTERNAL_ERROR
-    if not forked:
-        channel.send(Ended(code))
-    os._exit(code)
+
+    def exit_now() -> None:
+        if not forked:
+            channel.send(Ended(code))
+        os._exit(code)
+
+    loaded.wind_down(exit_now)
 
 
 def main(arguments: list[str]) -> int:

@@ -9,7 +9,7 @@ instrumentation is always set up before the subject is first imported.
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, ClassVar, Final
 
@@ -170,6 +170,13 @@ class Running:
 
     def close(self) -> None:
         """Release the sockets and files. Workers do not call this, because they simply exit."""
+
+    def wind_down(self, exit_now: Callable[[], object]) -> None:
+        """Call `exit_now` after the clean-up that the end of the process does not do by itself.
+
+        A signal handler may call this during an execution. It may then return, and exit later.
+        """
+        exit_now()
 
 
 DESCRIBE_SERVER: Final = "fuzzfarm.targets.discovery.server_subjects:described"

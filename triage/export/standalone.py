@@ -181,6 +181,10 @@ def _calls(case: Case, *, flat: bool, metered: bool) -> isolated.Calls:
     if case.starts_server:  # the subject has to outlive the check, for a delayed failure
         run = calls.run("subject")
         calls = dataclasses.replace(calls, behind=True, statement=f"{run}\nsettle(waits=True)")
+    if case.server and case.server.app:  # its threads could otherwise keep pytest from exiting
+        run = textwrap.indent(calls.run("subject"), "    ")
+        closing = f"try:\n{run}\nfinally:\n    subject.close()"
+        calls = dataclasses.replace(calls, behind=True, statement=closing)
     if case.call:
         statement = f"{check}(DATA)" if case.detector else "subject()"
         calls = isolated.Calls((), "prepare()", check, statement=statement)

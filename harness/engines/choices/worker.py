@@ -139,15 +139,13 @@ class ChoicesWorker:
             if sum(map(self._take, shelf.portion())):
                 self._report_coverage(IMPORTED)
         self.report()
-        os._exit(0)
+        self._loaded.wind_down(lambda: os._exit(0))
 
     def _leave(self, _number: int, _frame: object) -> None:
-        """Send the pending verdicts, so that no input has to be measured again, and exit
-        immediately.
-        """
+        """Send the pending verdicts, so that no input has to be measured again, and exit."""
         if not self._channel.busy:
             self._shelf.send()
-        os._exit(0)
+        self._loaded.wind_down(lambda: os._exit(0))
 
     def _take(self, item: Item) -> bool:
         added = self._replay(item.data)

@@ -6,6 +6,7 @@ import importlib
 import logging
 import os
 import sys
+from collections.abc import Callable
 from typing import Any, Final
 
 from fuzzfarm.targets.frontends.api import gateways
@@ -34,6 +35,8 @@ class Application(Server):
         sys.path += [it for it in folders if it not in sys.path]
         self._application = _imported(settings.app)
         self._gateway: gateways.Asgi | gateways.Wsgi | None = None
+        self._is_busy = False
+        self._exit: Callable[[], object] | None = None
         self.logged: list[BaseException] = []
         """The exceptions that the latest request has logged, as Flask and Django do for a 500."""
 
@@ -56,6 +59,25 @@ class Application(Server):
 
     def call(self, request: Request) -> Reply:
         """Return the response. The first call runs the start-up, because workers are forked."""
+        self._is_busy = True
+        try:
+            return self._call(request)
+        finally:
+            self._is_busy = False
+            if self._exit is not None:
+                self.wind_down(self._exit)
+
+    def wind_down(self, exit_now: Callable[[], object]) -> None:
+        """Run the shutdown and call `exit_now`, as soon as the current request has ended."""
+        self._exit = exit_now
+        if not self._is_busy:
+            self._is_busy = True  # a second signal must not interrupt the shutdown
+            try:
+                self.close()
+            finally:
+                exit_now()
+
+    def _call(self, request: Request) -> Reply:
         if self._gateway is None:
             application, name = self._application, self.settings.app
             is_asgi = gateways.is_asgi(application)

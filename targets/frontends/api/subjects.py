@@ -8,7 +8,7 @@ import functools
 import http.client
 import pathlib
 import sys
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from typing import Any, Final
 
 from fuzzfarm.targets.frontends.api import documents, logins, transport
@@ -86,6 +86,13 @@ class Api(Running):
         self.server.stop()
         if isinstance(self.server, Application):
             self.server.close()
+
+    def wind_down(self, exit_now: Callable[[], object]) -> None:
+        """Run the shutdown of an application in this process, and exit."""
+        if isinstance(self.server, Application):
+            self.server.wind_down(exit_now)
+        else:
+            exit_now()
 
     def _find(self, application: Application) -> str:
         """Return the path at which an application serves its document."""

@@ -20,6 +20,7 @@ from fuzzfarm.targets.discovery import own_code, requirements
 from fuzzfarm.targets.frontends.api import steps
 from fuzzfarm.targets.frontends.api.steps import Step
 from fuzzfarm.targets.frontends.api.tests import shop
+from fuzzfarm.targets.frontends.api.transport import Request
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.planners import Outcome
@@ -97,6 +98,49 @@ def test_the_lifespan_runs_and_the_error_of_a_task_is_a_failure(opened):
         send(api, PRODUCT)
     api.close()
     assert shop.events == ["lifespan.startup", "lifespan.shutdown"]
+
+
+def test_a_stop_during_a_request_waits_for_it_and_runs_the_shutdown(opened, monkeypatch):
+    api, answer = opened(kind="asgi"), shop.answer
+
+    def stopped(*request):
+        api.wind_down(lambda: shop.events.append("exit"))
+        shop.events.append("request")
+        return answer(*request)
+
+    monkeypatch.setattr(shop, "answer", stopped)
+    api.send(Request("GET", "/openapi.json"))
+    assert shop.events == ["lifespan.startup", "request", "lifespan.shutdown", "exit"]
+
+
+LOGGED = """
+import pathlib, shop
+async def asgi(scope, receive, send):
+    await shop.asgi(scope, receive, send) if scope["type"] == "http" else await live(receive, send)
+async def live(receive, send):
+    for _ in range(2):
+        event = (await receive())["type"]
+        with pathlib.Path(__file__).with_name("events.txt").open("a") as log:
+            print(event, file=log)
+        await send({"type": f"{event}.complete"})
+"""
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("budget", [("--executions", "300"), ("--seconds", "10")])
+def test_each_process_that_starts_the_application_shuts_it_down(tmp_path, budget):
+    shutil.copy(shop.__file__, tmp_path)
+    (tmp_path / "logged.py").write_text(LOGGED)
+    (tmp_path / "events.txt").touch()
+    (tmp_path / "pyproject.toml").write_text(
+        '[tool.fuzzfarm.sandbox]\nwrite = ["events.txt"]\n'
+        '[tool.fuzzfarm.servers.shop]\napp = "logged:asgi"\n'
+        'environment = { SHOP_BUGS = "task" }\nlogin = { function = "shop:log_in" }\n'
+    )
+    farm = Farm(tmp_path / "home", tmp_path)
+    assert farm.fuzz("run", "api@shop", *budget, "--jobs", "1").code == 1
+    logged = (tmp_path / "events.txt").read_text().split()
+    assert logged.count("lifespan.shutdown") == logged.count("lifespan.startup") >= 2
 
 
 def test_the_exception_behind_a_framework_s_error_page_is_raised(opened, monkeypatch):
