@@ -206,9 +206,11 @@ def _fitted(marked: list[str], sections: list[str], limit: int = MAX_BODY) -> st
 def _what_failed(crash: Crash, extras: TargetContent) -> str:
     """Return the first section: the title, the explanation and the checks that failed."""
     lines = finding.explanation(Entry(crash), pathlib.Path.cwd())
+    # The user has never typed the name of a check on a function or a harness.
+    listed = () if named_in(crash.example.selection)[0] else extras.invariants[:MAX_LISTED]
     checks = [
         f"- check {code(f'{crash.target}:{name}')} requires: {code(summary)}"
-        for name, summary in extras.invariants[:MAX_LISTED]
+        for name, summary in listed
     ]
     block = fence(_without_home("\n".join(lines)))
     return "\n".join([code(_cut(crash.title)), "", block, "", *checks]).rstrip()
