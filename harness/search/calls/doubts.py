@@ -21,6 +21,7 @@ from fuzzfarm.harness.search.calls.ranks import MISTAKES, REJECTED
 from fuzzfarm.harness.search.calls.sites import EMPTY, is_container
 from fuzzfarm.harness.search.calls.value_doubts import is_large, is_new_text, of_type, of_value
 from fuzzfarm.targets.frontends.pyfunction import rejections
+from fuzzfarm.targets.frontends.pyfunction.programs import laws
 from fuzzfarm.targets.frontends.pyfunction.programs.program import (
     CALL,
     MAKE,
@@ -77,9 +78,10 @@ class Judge:
         if not sample.has_finished:
             known = self._knowledge.of(steps[len(sample.kinds)])
             depth = len({it.f_code for it in self._runner.own_frames(error)})
-            reasons += of_error(Failed(known, error, places, depth))
+            reasons += of_error(Failed(known, error, places, depth, steps[len(sample.kinds)]))
             reasons += [REJECTED] if self._is_shared(error) else []
             reasons += _of_history(sample.program, known) if isinstance(error, MISTAKES) else ()
+        reasons.append(self._of_restriction(sample.program))
         texts = (it.value for it in places if type(it.value) is str)
         if isinstance(error, Hang | MemoryError) and any(map(_DIGITS.search, texts)):
             reasons.append("it needs a huge number")
@@ -134,6 +136,14 @@ class Judge:
         )
         is_setting = root.default is not EMPTY and not root.is_main and not is_small
         return f"no test has this value for {root.name}" if is_setting else ""
+
+    def _of_restriction(self, program: Program) -> str:
+        """Return a doubt if a container refuses on purpose what the standard one takes."""
+        step, runner = program.steps[-1], self._runner
+        is_modelled = program.law is not None and program.law.kind in (laws.CONTENTS, laws.RESULT)
+        is_lookup = isinstance(runner.error, LookupError) or step.attribute in ("remove", "index")
+        is_refused = is_modelled and runner.rejection is not None and not is_lookup
+        return f"{step.attribute} may restrict its arguments on purpose" if is_refused else ""
 
     def _of_bare_call(self, step: Step) -> str:
         recorded = [it.program.steps[-1] for it in self._knowledge.of(step).recorded]

@@ -11,7 +11,7 @@ from fuzzfarm.harness.search.calls.knowledge import Callable, Place
 from fuzzfarm.harness.search.calls.ranks import MISTAKES, REJECTED, message_of
 from fuzzfarm.harness.search.calls.value_doubts import is_new_text
 from fuzzfarm.targets.frontends.pyfunction import rejections
-from fuzzfarm.targets.frontends.pyfunction.programs.program import NAME, tag_of
+from fuzzfarm.targets.frontends.pyfunction.programs.program import DICT, NAME, Step, tag_of
 
 DEEP: Final = 3
 """The number of the package's functions on the stack from which on a failure is deep."""
@@ -38,11 +38,12 @@ class Failed(NamedTuple):
     """The values in the whole program."""
     depth: int
     """The number of the package's functions that the error has passed."""
+    step: Step
 
 
 def of_error(failed: Failed) -> Iterator[str]:
     """Yield the doubts that the class, the message and the origin of an error raise."""
-    known, error, places, _ = failed
+    known, error, places, *_ = failed
     kind, message = type(error).__name__, message_of(error)
     is_expected = any(it.__name__ in known.expected for it in type(error).__mro__[:-3])
     if is_expected or isinstance(error, _ENVIRONMENT) or "closed file" in message:
@@ -63,6 +64,8 @@ def of_error(failed: Failed) -> Iterator[str]:
         yield f"another package rejects the input with {kind}"
     if any(tag_of(it.value) == NAME and _is_function(it) for it in places):
         yield "it passes a function, which may not suit the other arguments"
+    if isinstance(error, (KeyError, *MISTAKES)):
+        yield from _of_records(failed)
     yield from _of_mistake(failed) if isinstance(error, MISTAKES) else _of_kind(failed)
 
 
@@ -71,8 +74,24 @@ def _is_function(place: Place) -> bool:
     return is_builtin or place.kind.__name__.endswith(("function", "method"))
 
 
+def _of_records(failed: Failed) -> Iterator[str]:
+    """Yield a doubt about a new dictionary whose keys the failing code names.
+
+    Such a dictionary is a record with fixed fields, and not a document that may hold anything.
+    """
+    frames = rejections.frames_of(failed.error)
+    codes = (it.f_code for it in frames if "fuzzfarm." not in str(it.f_globals.get("__name__")))
+    named = {it for code in codes for it in code.co_consts if type(it) is str}
+    missing = failed.error.args[:1] if isinstance(failed.error, KeyError) else ()
+    for _, value, _, site in failed.places:
+        if tag_of(value) == DICT and not site.knows(value):
+            keys = (it for it in (*missing, *value[1::2]) if type(it) is str)
+            if not named.isdisjoint(keys):
+                yield f"no test passes a dictionary with such fields in {site.root.name}"
+
+
 def _of_kind(failed: Failed) -> Iterator[str]:
-    known, error, places, depth = failed
+    known, error, places, depth, _ = failed
     kind, message = type(error).__name__, message_of(error)
     numbers = [it for it in places if it.kind is int and not tag_of(it.value)]
     if isinstance(error, RecursionError):
@@ -117,7 +136,7 @@ def _is_raised_outside(error: BaseException) -> bool:
 
 def _of_mistake(failed: Failed) -> Iterator[str]:
     """Yield the reasons for which a TypeError or AttributeError may be the caller's fault."""
-    known, error, places, depth = failed
+    known, error, places, depth, _ = failed
     message, signature = message_of(error), known.signature
     named = [it for it in places if re.search(rf"\b{it.kind.__name__}\b", message)]
     if _MISCALLED.search(message) and (signature.rest or not signature.is_tested or depth < DEEP):
@@ -137,9 +156,28 @@ def _of_mistake(failed: Failed) -> Iterator[str]:
         is_varied |= len(site.members) > 1 and value is not None
         if (is_varied and not is_hinted) or (value is None and site.default is not None):
             yield f"{site.root.name} may not take a value of type {kind.__name__} here"
+    yield from _of_own_tests(failed, named)
     if any(it.site.is_unknown for it in places):
         yield "neither tests nor hints show which types the call takes"
     if isinstance(error, AttributeError) and known.member.owner and not known.recorded:
         yield "no test makes this call, which may need an object in another state"
     elif isinstance(getattr(error, "obj", None), known.member.owner or ()) and depth <= 1:
         yield "the call may need an object in another state"
+
+
+def _of_own_tests(failed: Failed, named: Sequence[Place]) -> Iterator[str]:
+    """Yield the doubts from the recorded calls of this very callable, and not of its relatives.
+
+    `named` are the values whose type the error names.
+    """
+    known, step = failed.known, failed.step
+    tested = [it.program.steps[-1] for it in known.recorded]
+    shapes = {(type(it), tag_of(it)) for one in tested for _, it in one.slots()}
+    for _, value, kind, site in named if tested else ():
+        is_argument = any(value is it for _, it in step.slots())
+        if is_argument and (type(value), tag_of(value)) not in shapes and site.members != [kind]:
+            yield f"no test passes a {kind.__name__} to {known.member.name.partition(':')[2]}"
+    for name in step.keywords if "NoneType" in message_of(failed.error) else ():
+        alike = [{*it.keywords} for it in tested if name in it.keywords]
+        if alike and (lacking := set.intersection(*alike) - {*step.keywords}):
+            yield f"every test passes {min(lacking)} together with {name}"
