@@ -226,6 +226,7 @@ class Session:
             program, doubt, error = self._shrunk(program, doubt, error, key)
         if not (doubt or program.law or isinstance(error, Hang | MemoryError | Violation)):
             doubt = self.judge.of_text(program, error, self._answer)
+            doubt = doubt or self.judge.of_repetition(program, error)
         if rank(doubt) >= seen.reported or not self._has_room(doubt):
             return Outcome.REPEAT if seen.reported < rank(REJECTED) else Outcome.REJECTED
         seen.reported = rank(doubt)

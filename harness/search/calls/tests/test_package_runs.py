@@ -219,6 +219,13 @@ def test_a_wrong_setting_gets_one_line(tmp_path, setting, message):
     assert (done.code, message in done.line) == (2, True)
 
 
+def test_a_checkout_that_reads_its_own_version_is_told_to_be_installed(tmp_path):
+    code = "import importlib.metadata\nVERSION = importlib.metadata.version('unbuilt')\n"
+    done = farm_with(tmp_path, {"unbuilt.py": f"{code}def f(x: int): ...\n"}).fuzz("run", "unbuilt")
+    assert done.code == 3
+    assert "reads the metadata of unbuilt, which is not installed" in done.stdout + done.stderr
+
+
 def test_a_class_is_fuzzed_with_programs(tmp_path):
     done = farm_with(tmp_path, shop.FILES).fuzz("run", "shop:Cart", *BRIEFLY, "2000")
     assert done.code == 1

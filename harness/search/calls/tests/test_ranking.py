@@ -1,0 +1,88 @@
+"""Failures that a package run must not call likely bugs, beside similar ones that it must."""
+
+import json
+
+import pytest
+
+from fuzzfarm.harness.search.calls.tests import shop
+from fuzzfarm.harness.tests.farm import Farm
+
+CODES = "".join(
+    f'''
+def check_{name}(code: str) -> str:
+    """
+    >>> check_{name}("AB-12")
+    """
+    return code[{index}:][-1] if code[{index}:] else code[-1]
+'''
+    for index, name in enumerate("abcde")
+)
+PARTS = '''
+import collections.abc
+
+def render(node: dict) -> str:
+    """
+    >>> render({"kind": "list", "children": [{"kind": "text", "raw": "a"}]})
+    """
+    return _render(node)
+
+def _render(node):
+    return _children(node) if node["kind"] == "list" else _leaf(node)
+
+def _children(node):
+    return "".join(_render(it) for it in node["children"])
+
+def _leaf(node):
+    return node["raw"]
+
+class Colours(collections.abc.MutableSet):
+    """
+    >>> for name in ("red", "green", "blue", "red"):
+    ...     colours = Colours()
+    ...     colours.add(name)
+    ...     colours.add("red")
+    """
+    def __init__(self):
+        self._names = set()
+    def __contains__(self, name):
+        return name in self._names
+    def __iter__(self):
+        return iter(self._names)
+    def __len__(self):
+        return len(self._names)
+    def discard(self, name):
+        self._names.discard(name)
+    def add(self, name):
+        """Add a known colour."""
+        if name not in ("red", "green", "blue"):
+            raise ValueError("unknown colour")
+        self._names.add(name)
+
+def version(*, major=None, minor=None):
+    """
+    >>> version(major=1, minor=2), version(major=3, minor=0)
+    """
+    return int(major), int(minor)
+'''
+
+
+@pytest.fixture(scope="module")
+def found(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("ranking")
+    farm = Farm(folder / "home", shop.write(folder / "project", {"parts.py": CODES + PARTS}))
+    farm.fuzz("run", "parts", "--jobs", "1", "--seed", "1", "--executions", "6000")
+    return [json.loads(it.read_text()) for it in farm.home.glob("crashes/*/crash.json")]
+
+
+@pytest.mark.nightly
+def test_only_three_equal_failures_on_an_empty_text_are_likely(found):
+    doubts = sorted(it.get("doubt", "") for it in found if "check_" in it["title"])
+    assert doubts == [""] * 3 + ["3 or more other calls fail alike on an empty text"] * 2
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("words", ["parts._", "Colours.add", "parts.version"])
+def test_a_callers_mistake_is_only_a_possible_bug(found, words):
+    doubts = [it.get("doubt") for it in found if words in it["title"]]
+    assert doubts
+    assert all(doubts)
