@@ -30,7 +30,7 @@ from fuzzfarm.targets.toolkit.kinds import (
     Subject,
     spelled,
 )
-from fuzzfarm.targets.toolkit.references import load
+from fuzzfarm.targets.toolkit.references import load, require_metadata
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.injection.watch import Watch as Detectors
@@ -192,6 +192,7 @@ def _adapter(subject: Subject, argument: str, where: str) -> Any:
     except FarmError:
         raise
     except ModuleNotFoundError as error:
+        require_metadata(error, where)
         from fuzzfarm.targets.support import install_advice
 
         command = install_advice.for_project([subject.package or str(error.name)])

@@ -37,11 +37,24 @@ def load(reference: str, needed_by: str = "") -> Any:
     return thing
 
 
+def require_metadata(error: ModuleNotFoundError, what: str) -> None:
+    """Raise MissingError if no module is missing, but the metadata of a distribution.
+
+    Many packages read their own version from there, so that a bare checkout cannot be imported.
+    """
+    if type(error).__name__ == "PackageNotFoundError":  # the backport has a class of its own
+        raise MissingError(
+            f"{what} reads the metadata of {error.name}, which is not installed: install it, "
+            "from its checkout with `pip install -e .`"
+        ) from error
+
+
 def import_module(module: str, what: str, reference: str = "") -> types.ModuleType:
     """Import a module. Raise FarmError or MissingError with a line that begins with `what`."""
     try:
         return importlib.import_module(module)
     except ModuleNotFoundError as error:
+        require_metadata(error, what)
         missing = error.name or ""
         if missing == module or module.startswith(f"{missing}."):
             named = f"reference {reference!r}: " if reference else ""

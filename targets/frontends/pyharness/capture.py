@@ -26,6 +26,7 @@ from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.toolkit import large_growth
 from fuzzfarm.targets.toolkit.callbacks import Callback
 from fuzzfarm.targets.toolkit.generation.fields import Field
+from fuzzfarm.targets.toolkit.references import require_metadata
 
 PORT_ATTEMPTS: Final = 300
 PORT_PAUSE_S: Final = 0.003
@@ -52,6 +53,7 @@ def load(record: Mapping[str, Any]) -> Callback:
     except suspending.Suspended as stop:
         recorder.kept.append(stop)  # its frames hold the local variables of `main`
     except ModuleNotFoundError as error:
+        require_metadata(error, path.name)
         raise MissingError(
             f"{path.name} imports {error.name}, which is not installed: install the package that "
             "provides it, or choose another environment with --python"
