@@ -138,6 +138,7 @@ def test_a_build_that_cannot_work_fails_with_the_reason(tmp_path: pathlib.Path) 
     assert "lacks triage/__init__.py" in " ".join(built.stderr.split())
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("wheel", ["checkout"], indirect=True)
 def test_mypy_sees_the_types_of_a_wheel(wheel: pathlib.Path, tmp_path: pathlib.Path) -> None:
     """A user's mypy accepts the public names, checks their use, and rejects unknown ones."""

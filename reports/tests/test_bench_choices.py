@@ -54,6 +54,7 @@ def source_of(case: Case) -> str:
     return (folder / f"{case.name}.py").read_text(encoding="utf-8")
 
 
+@pytest.mark.nightly
 def test_a_bug_injected_in_a_target_is_a_case_when_it_is_named(tmp_path: pathlib.Path) -> None:
     case = planted_named("gossip+part-is-all")
     result = race.run(case, PLAIN, Spec(case.name, 1, 30.0, str(tmp_path)), tmp_path)

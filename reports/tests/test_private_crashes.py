@@ -204,6 +204,7 @@ def test_a_private_crash_fails_each_night_until_it_is_accepted(night, tmp_path) 
     assert leaks(later.published(), *MARKERS) == set()
 
 
+@pytest.mark.nightly
 def test_an_old_cache_is_cleaned_and_a_run_without_a_key_names_its_seed(
     readable, project, tmp_path
 ) -> None:

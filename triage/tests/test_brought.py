@@ -103,6 +103,7 @@ def test_renamed_crash_files_are_known(end):
     assert not is_input(f"Downloads/{NAME}{end}.metadata")
 
 
+@pytest.mark.nightly
 def test_downloads_and_a_tar_of_a_home_are_imported(tmp_path):
     farm, got = Farm(tmp_path / "home", tmp_path), tmp_path / "got"
     (got / "__MACOSX").mkdir(parents=True)

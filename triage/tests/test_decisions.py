@@ -112,6 +112,7 @@ def test_the_life_of_a_crash(farm: Farm, hunted: Path) -> None:
     assert states[number.id] == "regressed"
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize(
     ("data", "reason"),
     [(b"addr", "differs between processes"), (b"time", "differs within one process")],

@@ -177,6 +177,7 @@ def _real(path: Path) -> None:
             file.write(line * 100)
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("fill", [_sparse, pytest.param(_real, marks=pytest.mark.nightly)])
 def test_a_trace_of_half_a_gigabyte(
     project: Path, tmp_path: Path, fill: Callable[[Path], None]
@@ -237,6 +238,7 @@ def refused(
     return fire_each(project, commands)
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("kind", GARBAGE)
 def test_garbage_files_are_rejected(
     refused: dict[str, list[tuple[list[str], Ended]]], kind: str

@@ -141,6 +141,7 @@ def test_packs_are_merged(home: Home, place: pathlib.Path) -> None:
     assert everything(other) == everything(home)
 
 
+@pytest.mark.nightly
 def test_two_writers_at_once_lose_nothing(tmp_path: pathlib.Path, place: pathlib.Path) -> None:
     """Two processes push a hundred times each, and packs are merged while a third process reads."""
     race(str(place), tmp_path, ROUNDS)

@@ -294,6 +294,7 @@ PROVIDER = "fdp = atheris.FuzzedDataProvider(data); "
 REST = "; pairs.parse(fdp.ConsumeUnicodeNoSurrogates(9))"
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize(
     ("body", "code", "text"),
     [

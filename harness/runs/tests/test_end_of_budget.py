@@ -130,6 +130,7 @@ def test_a_native_crash_without_time_for_a_replay_is_stored_under_its_real_name(
     assert {it: record["state"] for it, record in farm.crashes.items()} == {name: "confirmed"}
 
 
+@pytest.mark.nightly
 def test_the_next_run_confirms_an_unconfirmed_crash(farm):
     # Only the replay is slow and ends the budget, because it comes after the worker's failure.
     seen = marker_file(farm).with_name("seen")
@@ -164,6 +165,7 @@ def test_a_hang_that_began_before_the_end_is_found(farm):
     assert [(it["kind"], it["state"]) for it in farm.said("CrashFound")] == [("hang", "confirmed")]
 
 
+@pytest.mark.nightly
 def test_a_slow_input_that_passes_is_no_crash(farm):
     done = run_until_marked(farm, harness(farm, "time.sleep(1.5)\nMARK.touch()\ntime.sleep(1)"))
     assert (done.code, farm.crashes) == (0, {}), done.stdout + done.stderr

@@ -112,6 +112,7 @@ def test_a_branch_that_another_node_has_is_no_discovery():
     assert (totals.history.executions, totals.history.active_s) == (3000, 6.0)
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("engine", CHECKS)
 def test_loading_the_corpus_is_no_discovery_and_earlier_runs_count(tmp_path, engine):
     project = write_target(tmp_path, CHECKS[engine], SMALL)

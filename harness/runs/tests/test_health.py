@@ -139,6 +139,7 @@ def test_a_death_in_the_last_execution_is_a_crash(tmp_path):
     assert (run.code, [crash["kind"] for crash in run.of("CrashFound")]) == (1, ["death"])
 
 
+@pytest.mark.nightly
 def test_a_failing_test_that_draws_nothing_is_confirmed(tmp_path):
     project = write_target(tmp_path, FUZZ, PASSES)
     (project.folder / "test_constant.py").write_text(

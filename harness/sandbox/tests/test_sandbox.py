@@ -89,6 +89,7 @@ def test_a_process_that_an_adapter_starts_is_confined(tmp_path):
     assert notes(project) == "precious"
 
 
+@pytest.mark.nightly
 def test_a_replay_does_not_see_the_files_of_the_one_before(tmp_path):
     check = "assert not os.path.exists('mark'); open('mark', 'w'); raise KeyError(data)"
     project = write_project(tmp_path, {"one": check})
@@ -213,6 +214,7 @@ def test_fails(number):
 """
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("opted_in", [False, True])
 def test_hypothesis_tests_are_confined_only_on_request(tmp_path, opted_in):
     project = with_notes(write_project(tmp_path, {"one": "pass"}))

@@ -289,6 +289,7 @@ def test_inputs_that_a_user_copies_in_are_run(backlog: Backlog) -> None:
     stop(process)
 
 
+@pytest.mark.nightly
 def test_subjects_take_nothing_from_each_other(backlog: Backlog) -> None:
     """An input that either subject needs stays, and one that neither needs is removed."""
     backlog.fill([*stored(STORED), b"stored for the twin n77"])

@@ -104,6 +104,7 @@ def test_forks_of_a_check_end_by_themselves(tmp_path: pathlib.Path) -> None:
     assert farm.wait_until_alone(10.0) == []
 
 
+@pytest.mark.nightly
 def test_children_of_a_hypothesis_test_work_with_each_start_method(tmp_path: pathlib.Path) -> None:
     """A fork that returns from the test neither goes on fuzzing nor tears fixtures down."""
     (tmp_path / "forks.py").write_text(FORKS)

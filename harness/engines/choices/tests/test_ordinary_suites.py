@@ -60,6 +60,7 @@ def test_the_bugs_of_inner_functions_are_found_and_nothing_else(inner: tuple[Far
     assert confirmed(farm).keys() == INNER_BUGS, done.stdout
 
 
+@pytest.mark.nightly
 def test_a_later_inner_function_replays_and_minimizes(inner: tuple[Farm, Done]) -> None:
     """The function before it fails too, and would hide this failure under plain pytest."""
     farm, _ = inner

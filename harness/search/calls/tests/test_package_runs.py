@@ -108,6 +108,7 @@ def test_an_exported_test_is_plain_and_passes_after_the_fix(run, title, bug, fix
         file.unlink()
 
 
+@pytest.mark.nightly
 def test_settings_skip_callables_and_reject_properties_so_that_only_possible_bugs_remain(tmp_path):
     settings = """
 [tool.fuzzfarm.package]
