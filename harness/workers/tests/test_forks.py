@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import pathlib
 
+import pytest
+
 from fuzzfarm.harness.tests.farm import Example, Farm, write_project
 
 FORKS = """
