@@ -5,7 +5,6 @@ The rules are listed in docs/reference/python-code.md.
 
 from __future__ import annotations
 
-import collections
 import collections.abc
 import contextlib
 import inspect
@@ -42,8 +41,6 @@ WELL_TESTED: Final = 50
 """The number of recorded calls from which on it means something that a callable has none."""
 SMALL: Final = 10
 """The number up to which any positive value of an option is ordinary."""
-ALIKE: Final = 3
-"""The number of callables whose equal errors for an empty text are likely bugs."""
 JUNK: Final = "some other text"
 _DIGITS: Final = re.compile(r"\d{5}|\d[eE]\+?\d\d")
 _EVERYWHERE: Final = ("__repr__", "__str__", "__eq__", "__ne__", "__len__", "__iter__", "__bool__")
@@ -67,8 +64,6 @@ class Judge:
 
     def __init__(self, knowledge: Knowledge, runner: Runner, *, is_package: bool) -> None:
         self._knowledge, self._runner, self._is_package = knowledge, runner, is_package
-        self._failing_on_empty: dict[type, list[str]] = collections.defaultdict(list)
-        """For each error class, the callables that have raised it for an empty text."""
 
     def doubt(self, sample: Sample, error: BaseException) -> str:
         """Return "", `REJECTED` or a reason for the failure that the runner has just had."""
@@ -216,19 +211,6 @@ class Judge:
         return (
             f"{kind.__name__} may be the expected answer to malformed input" if is_expected else ""
         )
-
-    def of_repetition(self, program: Program, error: BaseException) -> str:
-        """Return a doubt if several other callables have failed alike on an empty text.
-
-        The package then leaves it to its callers to validate, or has one bug in many places.
-        """
-        step = program.steps[-1]
-        if not self._is_package or "" not in step.arguments:
-            return ""
-        names = self._failing_on_empty[type(error)]
-        names += [] if step.name in names else [step.name]
-        is_repeated = step.name not in names[:ALIKE]
-        return f"{ALIKE} or more other calls fail alike on an empty text" if is_repeated else ""
 
     def _is_shared(self, error: BaseException) -> bool:
         """Return whether the standard container fails in the same way."""

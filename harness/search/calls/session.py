@@ -19,6 +19,7 @@ from fuzzfarm.harness.search.calls.causes import (
 from fuzzfarm.harness.search.calls.doubts import FAILS, Judge
 from fuzzfarm.harness.search.calls.interruptions import Interrupted, Interruptions
 from fuzzfarm.harness.search.calls.knowledge import EFFECTS, WAITS, Knowledge, Sample
+from fuzzfarm.harness.search.calls.preconditions import Preconditions
 from fuzzfarm.harness.search.calls.properties import Properties
 from fuzzfarm.harness.search.calls.ranks import GUESSES, REJECTED, rank
 from fuzzfarm.harness.search.calls.sites import is_container
@@ -87,6 +88,8 @@ class Session:
         self.properties = Properties(knowledge, self._is_wanted)
         self.interruptions = Interruptions(calls.runner, may_wait=calls.is_single)
         self.judge = Judge(knowledge, calls.runner, is_package=calls.settings.is_package)
+        self.preconditions: Preconditions | None = None
+        """The rules for a whole package, unless the search is about a change."""
         self._targets = {it.member.key for it in knowledge.targets}
         self._seen: dict[object, _Seen] = {}
         self._shrinking = Account("shrinking", credit_s=2.0)
@@ -226,7 +229,8 @@ class Session:
             program, doubt, error = self._shrunk(program, doubt, error, key)
         if not (doubt or program.law or isinstance(error, Hang | MemoryError | Violation)):
             doubt = self.judge.of_text(program, error, self._answer)
-            doubt = doubt or self.judge.of_repetition(program, error)
+            if not doubt and self.preconditions is not None:
+                doubt = self.preconditions.doubt(program, error)
         if rank(doubt) >= seen.reported or not self._has_room(doubt):
             return Outcome.REPEAT if seen.reported < rank(REJECTED) else Outcome.REJECTED
         seen.reported = rank(doubt)
@@ -279,6 +283,18 @@ class Session:
             error = self._attempt(dumps(program))
         rejection = self._runner.rejection
         return FAILS if error else rejection.rule if rejection else ""
+
+    def fails(self, program: Program) -> bool | None:
+        """Return whether a program's last call fails, or None if that says nothing about it."""
+        clock.add(CANDIDATE_S)
+        self._runner.forget()
+        with self.interruptions.hurried():
+            error = self._attempt(dumps(program))
+        sample = self.sample()
+        if sample is None or len(sample.kinds) < len(program.steps) - 1:
+            return None
+        is_unusual = isinstance(error, Interrupted) or self.judge.of_input(sample)
+        return None if is_unusual else error is not None
 
     def _with_literals(self, error: BaseException, key: object) -> BaseException:
         """Run the latest program with literals in place of plain results, which can be judged."""

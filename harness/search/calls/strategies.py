@@ -19,6 +19,7 @@ from fuzzfarm.harness.search.calls.knowledge import EFFECTS, Sample
 from fuzzfarm.harness.search.calls.knowledge import Callable as Known
 from fuzzfarm.harness.search.calls.mutations import Mutations
 from fuzzfarm.harness.search.calls.pool import CallPool
+from fuzzfarm.harness.search.calls.preconditions import Preconditions
 from fuzzfarm.harness.search.calls.scalars import Scalars
 from fuzzfarm.harness.search.calls.session import Session
 from fuzzfarm.harness.search.loop import Mutation, Search
@@ -67,6 +68,9 @@ class CallSearch:
         self.scalars = Scalars(search.rng, self._knowledge.texts)
         self._mutations = Mutations(self._knowledge, self.scalars, search.rng)
         self._mutations.is_whole = self._is_package
+        if self._is_package:
+            mutate = self._mutations.of_values
+            session.preconditions = Preconditions(self._knowledge, mutate, session.fails)
         self._samples: dict[bytes, Sample] = {}
         self._unchecked: collections.deque[tuple[Entry, Program]] = collections.deque()
         self._unswept: collections.deque[tuple[Entry, Iterator[Program]]] = collections.deque()
@@ -258,6 +262,7 @@ class CallSearch:
         self._rng.shuffle(turns)
         self._turns, self._least_nearness = itertools.cycle(turns), NEAR / 2
         self._knowledge.tries_all_types = True
+        self._session.preconditions = None  # a change may have broken a call for most arguments
         self.scalars.changed = [int(it) for it in focus.numbers if abs(it) < 1e300]
         nearness.tracer.position = lambda: len(self._runner.results)
         return ChangedCalls(self._search, self.pool, nearness).strategies()

@@ -86,3 +86,30 @@ def test_a_callers_mistake_is_only_a_possible_bug(found, words):
     doubts = [it.get("doubt") for it in found if words in it["title"]]
     assert doubts
     assert all(doubts)
+
+
+TESTED = '''
+def pick(items: list, index: str):
+    """
+    >>> pick([1, 2], "one"), pick([3, 4, 5], "two")
+    """
+    return items[("none", "one", "two").index(index)]
+
+def spell(number: int) -> str:
+    """
+    >>> spell(100), spell(5000)
+    """
+    return str(1 // 0 if number == 777 else number)
+''' + "".join(
+    f'def same{index}(it: int):\n    """>>> same{index}(1), same{index}(2)"""\n    return it\n'
+    for index in range(30)
+)
+
+
+@pytest.mark.nightly
+def test_a_call_that_fails_for_many_variants_has_a_precondition(tmp_path):
+    farm = Farm(tmp_path / "home", shop.write(tmp_path / "project", {"tested.py": TESTED}))
+    farm.fuzz("run", "tested", "--jobs", "1", "--seed", "1", "--executions", "6000")
+    doubts = {it["title"].partition(" in")[0]: it.get("doubt", "") for it in farm.crashes.values()}
+    assert doubts["ZeroDivisionError"] == ""
+    assert "variants of the tested calls fail" in doubts["IndexError"]
