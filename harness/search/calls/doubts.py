@@ -142,7 +142,9 @@ class Judge:
         step, runner = program.steps[-1], self._runner
         is_modelled = program.law is not None and program.law.kind in (laws.CONTENTS, laws.RESULT)
         is_lookup = isinstance(runner.error, LookupError) or step.attribute in ("remove", "index")
-        is_refused = is_modelled and runner.rejection is not None and not is_lookup
+        # Python's own complaint about a call means that the signatures differ.
+        is_meant = runner.rejection is not None and runner.rejection.rule != rejections.NATIVE
+        is_refused = is_modelled and is_meant and not is_lookup
         return f"{step.attribute} may restrict its arguments on purpose" if is_refused else ""
 
     def _of_bare_call(self, step: Step) -> str:
