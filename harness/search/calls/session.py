@@ -227,11 +227,13 @@ class Session:
             # An unusual value may have nothing to do with the failure.
             seen.tries += 1
             program, doubt, error = self._shrunk(program, doubt, error, key)
+        precondition = ""
         if not (doubt or program.law or isinstance(error, Hang | MemoryError | Violation)):
             doubt = self.judge.of_text(program, error, self._answer)
             if not doubt and self.preconditions is not None:
-                doubt = self.preconditions.doubt(program, error)
-        if rank(doubt) >= seen.reported or not self._has_room(doubt):
+                doubt = precondition = self.preconditions.doubt(program, error)
+        # Such a failure has ordinary input, so the weaker possible bugs must not crowd it out.
+        if rank(doubt) >= seen.reported or not (precondition or self._has_room(doubt)):
             return Outcome.REPEAT if seen.reported < rank(REJECTED) else Outcome.REJECTED
         seen.reported = rank(doubt)
         if program.law and program.law.kind not in laws.OF_OBJECTS and isinstance(error, Violation):
