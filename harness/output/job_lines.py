@@ -134,7 +134,7 @@ def _tests(tests: list[SuiteTestFinished], *, is_complete: bool) -> Iterator[str
         if not (is_complete or test.note):
             continue
         if test.has_died and not test.executions:  # its process could not report the count
-            yield f"{test.test}: {test.note}"
+            yield f"{test.test}: {test.note or 'the test killed its worker process'}"
             continue
         failing = len(test.failures)
         yield (
