@@ -9,6 +9,7 @@ import time
 from typing import Final
 
 from fuzzfarm.harness.protocol.messages import Environment, Message, Ready, to_line
+from fuzzfarm.targets.support.platform import end_own_group
 from fuzzfarm.targets.support.unpatched import unpatched
 
 SIZE_BYTES = 4
@@ -78,7 +79,7 @@ class Channel:
         self.send(Ready(time.monotonic()))
 
     def send(self, message: Message) -> None:
-        """Send one message. If the supervisor has gone away, exit this process with code 0."""
+        """Send one message. If the supervisor has gone away, end this process."""
         global _latest
         line, _latest = to_line(message), self
         while _unsent:
@@ -88,6 +89,7 @@ class Channel:
             while line and _is_connected:
                 line = line[posix.write(self._fd, line) :]
         except BrokenPipeError:
+            end_own_group()
             os._exit(0)
         finally:
             self.busy = False

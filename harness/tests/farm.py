@@ -17,10 +17,12 @@ import time
 from collections.abc import Callable, Iterator
 from typing import Any
 
+import psutil
 from hypothesis import core
 
 from fuzzfarm.harness import early_start
 from fuzzfarm.harness.tests.lean import FEW_PLUGINS
+from fuzzfarm.targets.support.platform.portable import environment_of
 
 ROOT = pathlib.Path(early_start.ROOT)
 COMMAND = "import sys; from fuzzfarm.{0}.cli import main; sys.exit(main())"
@@ -295,12 +297,6 @@ def named(done: Done) -> list[str]:
 
 def _with_home(home: pathlib.Path) -> Iterator[int]:
     """Yield the processes with this FUZZ_HOME, which finds orphaned children too."""
-    variable = f"FUZZ_HOME={home}".encode()
-    for folder in pathlib.Path("/proc").iterdir():
-        if not folder.name.isdecimal():
-            continue
-        try:
-            if variable in (folder / "environ").read_bytes().split(b"\0"):
-                yield int(folder.name)
-        except OSError:
-            continue
+    for pid in psutil.pids():
+        if environment_of(pid).get("FUZZ_HOME") == str(home):
+            yield pid

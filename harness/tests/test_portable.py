@@ -7,16 +7,18 @@ import ast
 import contextlib
 import os
 import re
+import shlex
 import signal
 import subprocess
 import sys
 
-import psutil
 import pytest
+import yaml
 
 from fuzzfarm.harness.sandbox import policy
 from fuzzfarm.harness.tests import portable
-from fuzzfarm.harness.tests.farm import ROOT, Farm, finish
+from fuzzfarm.harness.tests.farm import LIMIT_S, ROOT, Farm, finish
+from fuzzfarm.targets.support.platform import host
 from fuzzfarm.targets.support.processes import waits
 
 LINUX_ONLY = re.compile(
@@ -94,15 +96,6 @@ def farm(tmp_path):
     assert portable.linux_calls(tmp_path) == []
 
 
-def processes_of(farm):
-    found = []
-    for process in psutil.process_iter():
-        with contextlib.suppress(psutil.Error, OSError):
-            if process.environ().get("FUZZ_HOME") == str(farm.home):
-                found.append(process)
-    return found
-
-
 LINGERING = """
 import os, pathlib, tempfile, time
 
@@ -119,11 +112,88 @@ def test_killing_the_command_leaves_no_process(farm, tmp_path):
     command = farm.start("run", "shop:wait", "--jobs", "1")
     try:
         assert any(any(tmp_path.glob("private/**/detached")) for _ in waits.polls(120))
-        assert len(processes_of(farm)) >= 4
+        assert len(farm.children()) >= 4
     finally:
         command.kill()
-    assert any(not processes_of(farm) for _ in waits.polls(60))
+    assert any(not farm.children() for _ in waits.polls(60))
     finish(command, 0.0)
+
+
+ORPHANING = """
+import functools, subprocess, tempfile
+
+@functools.cache
+def start():
+    script = "sleep 600 & echo $! >pid; mv pid orphan"
+    subprocess.run(["/bin/sh", "-c", script], cwd=tempfile.gettempdir())
+
+def count(text: str):
+    start()
+    return len(text)
+"""
+
+
+@pytest.mark.parametrize("ending", [signal.SIGKILL, signal.SIGINT])
+def test_an_orphan_with_a_hidden_environment_ends_with_the_command(farm, tmp_path, ending):
+    (farm.project / "shop.py").write_text(ORPHANING)
+    command = farm.start("run", "shop:count", "--jobs", "1", "--minutes", "5")
+    try:
+        file = next(file for _ in waits.polls(120) for file in tmp_path.glob("private/**/orphan"))
+        orphan = host.exit_of(int(file.read_text()))
+    finally:
+        command.send_signal(ending)
+    with contextlib.closing(orphan):
+        assert orphan.wait(60)
+    assert finish(command, 0.0).code in (-signal.SIGKILL, 130)
+
+
+def python(farm, *arguments):
+    return subprocess.run(
+        [sys.executable, *arguments],
+        cwd=ROOT,
+        env=os.environ | farm.variables,
+        capture_output=True,
+        text=True,
+        timeout=LIMIT_S,
+        process_group=0,
+        check=False,
+    )
+
+
+ABANDONED = """
+import os, subprocess
+from fuzzfarm.harness.protocol.channel import Channel
+
+subprocess.Popen(["sleep", "600"])  # it holds the pipes of the test open
+supervisor, ours = os.pipe()
+os.close(supervisor)
+Channel(ours).send_ready()
+"""
+
+
+def test_a_child_that_has_lost_its_supervisor_ends_its_group(farm):
+    assert python(farm, "-c", ABANDONED).returncode == -signal.SIGKILL
+
+
+CLOCKS = """
+import time
+from fuzzfarm.harness.workers.timing.clock import now_s
+
+print(time.monotonic(), now_s(), time.monotonic())
+"""
+
+
+def test_the_clock_of_workers_is_the_monotonic_clock_after_the_machine_has_slept(farm):
+    before_s, now_s, after_s = map(float, python(farm, "-c", CLOCKS).stdout.split())
+    assert before_s - 0.001 <= now_s <= after_s + 0.001
+
+
+def test_pytest_starts_and_collects_the_tests_of_the_macos_jobs(farm):
+    workflow = yaml.safe_load((ROOT / ".github/workflows/ci.yml").read_text())
+    words = shlex.split(workflow["jobs"]["portable"]["steps"][-1]["run"])
+    done = python(farm, "-m", *words[words.index("pytest") :], "--collect-only", "-q")
+    assert done.returncode == 0, done.stdout + done.stderr
+    assert "test_bare_run[portable-package]" in done.stdout
 
 
 GREEDY = """

@@ -15,6 +15,8 @@ from collections.abc import Generator, Iterator
 import pytest
 from hypothesis import HealthCheck, settings
 
+from fuzzfarm.targets.support.platform import host
+
 
 @contextlib.contextmanager
 def _locked(path: pathlib.Path, how: int) -> Iterator[None]:
@@ -30,7 +32,7 @@ def _locked(path: pathlib.Path, how: int) -> Iterator[None]:
 @pytest.hookimpl(optionalhook=True, tryfirst=True)
 def pytest_xdist_auto_num_workers() -> int:
     """Return one worker more than there are cores, because many tests wait for child processes."""
-    return len(os.sched_getaffinity(0)) + 1
+    return len(host.cores()) + 1
 
 
 def pytest_configure() -> None:

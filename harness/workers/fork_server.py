@@ -35,7 +35,7 @@ from typing import Any, Final, NoReturn
 from fuzzfarm.harness.protocol.channel import SIZE_BYTES, Channel
 from fuzzfarm.harness.protocol.messages import Apart, Died, Ended
 from fuzzfarm.harness.workers import confinement, limits
-from fuzzfarm.targets.support.platform import host
+from fuzzfarm.targets.support.platform import end_own_group, host
 from fuzzfarm.targets.support.platform.interface import Exit
 
 LOOK_MS: Final = 50
@@ -87,6 +87,7 @@ class Prepared:
                 self._reap(number)
             if has_request:
                 if (received := self._receive()) is None:
+                    end_own_group()
                     return 0
                 self._take(*received)
         return 0

@@ -45,6 +45,7 @@ from fuzzfarm.harness.workers.loading import Describer, Loaded, load_job, send_l
 from fuzzfarm.harness.workers.timing import import_time
 from fuzzfarm.harness.workers.timing.watchdog import Watch
 from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.support.platform import end_own_group
 from fuzzfarm.targets.toolkit import input_sequences, notes, remarks, resource
 
 INTERNAL_ERROR = 70
@@ -222,6 +223,7 @@ def serve(spec: Spec, channel: Channel, orders: int) -> None:
         _, status = os.waitpid(pid, 0)
         channel.send(Ended(os.waitstatus_to_exitcode(status)))
         confinement.clean_up_after(pid)
+    end_own_group()
 
 
 def _run_and_leave(

@@ -156,7 +156,7 @@ if sys.platform == "linux":
     pages = int(pathlib.Path("/proc/self/statm").read_text().split()[0])
     limit = pages * resource.getpagesize() + {memory_mib} * 2**20
     resource.setrlimit(resource.RLIMIT_AS, (limit, limit))
-else:  # macOS ignores that limit, and reports resident memory in bytes
+else:  # macOS may ignore that limit, and reports resident memory in bytes
     limit = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss + {memory_mib} * 2**20
 
     def look(*_: object) -> None:

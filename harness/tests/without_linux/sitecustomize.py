@@ -13,6 +13,7 @@ import os
 import posix
 import resource
 import sys
+import time
 
 _MISSING = {
     (os, posix): """memfd_create pidfd_open sched_getaffinity sched_setaffinity O_PATH O_TMPFILE
@@ -26,6 +27,8 @@ _MISSING = {
 _FUNCTIONS = {"prctl", "syscall", "unshare", "setns", "mount", "fallocate", "mallinfo2", "shmget"}
 _PATH_EVENTS = {"open", "os.listdir", "os.scandir", "os.chmod"}
 _SOCKET_PATH_BYTES = 104
+_SLEPT_S = 86400.0
+_RESTRICTED_PROGRAMS = (b"/sleep", b"/sh", b"/dash", b"/bash")
 _REDIRECTION = "fuzzfarm.harness.sandbox.redirection"
 _PASSED = {__name__, *sys.stdlib_module_names}
 _log, _open, _write = os.environ.get("LINUX_CALLS"), os.open, os.write
@@ -45,12 +48,29 @@ def _fail(feature, error):
     raise error
 
 
+def _hide_environment(path):
+    """Fail for a program of the system, with the rarest error that psutil has for it on macOS."""
+    program = _readlink(os.fsencode(path.removesuffix("environ") + "exe"))
+    if program.endswith(_RESTRICTED_PROGRAMS):
+        raise SystemError("proc_environ returned a result with an exception set")
+
+
+def _clock_after_sleep(clock, usual=time.clock_gettime):
+    if clock == time.CLOCK_UPTIME_RAW:
+        return usual(time.CLOCK_MONOTONIC)
+    if clock == time.CLOCK_MONOTONIC:
+        return usual(clock) + _SLEPT_S
+    return usual(clock)
+
+
 def _audit(event, arguments):
     if event in _PATH_EVENTS:
         if isinstance(arguments[0], str | os.PathLike):
             path = str(arguments[0])
             if path.startswith(("/proc/", "/sys/")) or path == "/proc":
                 _fail(path, FileNotFoundError(errno.ENOENT, "No such file or directory", path))
+                if path.endswith("/environ"):
+                    _hide_environment(path)
     elif event == "ctypes.dlsym" and arguments[1] in _FUNCTIONS:
         _fail(arguments[1], AttributeError(arguments[1]))
     elif event == "resource.setrlimit" and arguments[0] == resource.RLIMIT_AS:
@@ -104,6 +124,7 @@ if sys.platform == "linux":
                 vars(_module).pop(_name, None)
     os.__all__[:] = [name for name in os.__all__ if hasattr(os, name)]
     _socket.socketpair = _socketpair
+    time.CLOCK_UPTIME_RAW, time.clock_gettime = 8, _clock_after_sleep
     fcntl.F_GETPATH, fcntl.fcntl = 50, _with_path
     os.unlink = _AsBuiltIn(_unlink_as_bsd)
     os.supports_dir_fd.add(os.unlink)

@@ -6,8 +6,10 @@ import time
 
 
 def now_s() -> float:
-    """Return the monotonic clock in seconds, even if a fixture has frozen `time.monotonic`."""
+    """Return the value of `time.monotonic`, even if a fixture has frozen that function."""
     return _read(_CLOCK)
 
 
-_read, _CLOCK = time.clock_gettime, time.CLOCK_MONOTONIC
+_read = time.clock_gettime
+# On macOS, `time.monotonic` is CLOCK_UPTIME_RAW. CLOCK_MONOTONIC also counts the machine's sleep.
+_CLOCK: int = getattr(time, "CLOCK_UPTIME_RAW", time.CLOCK_MONOTONIC)

@@ -47,3 +47,13 @@ def require_linux(feature: str) -> None:
         from fuzzfarm.targets.support.errors import MissingError
 
         raise MissingError(line)
+
+
+def end_own_group() -> None:
+    """Kill this process and the group that it leads, except on Linux.
+
+    A child calls this before it exits because its command is gone. Without their leader,
+    `host.kill_tagged` would miss the members whose environment the system hides.
+    """
+    if not IS_LINUX and os.getpgrp() == os.getpid():
+        os.killpg(os.getpid(), 9)  # SIGKILL; the `signal` module is slow to import

@@ -1,6 +1,6 @@
 """The `Platform` that needs only POSIX and psutil. It is written for macOS.
 
-docs/reference/platforms.md lists what it assumes about that system.
+README.md in this folder lists what it assumes about that system.
 """
 
 from __future__ import annotations
@@ -42,7 +42,8 @@ _STATES: Final[dict[str, str]] = {
     psutil.STATUS_ZOMBIE: "Z",
     psutil.STATUS_DEAD: "Z",
 }
-_GONE: Final = (psutil.Error, OSError, ValueError)
+_GONE: Final = (psutil.Error, OSError, ValueError, SystemError)
+"""The errors for a process that is gone or hidden. psutil 7.2.2 raises SystemError on macOS."""
 _SAMPLE_S: Final = 0.02
 _PATH_BYTES: Final = 1024
 
@@ -81,7 +82,8 @@ def status(pid: int) -> _Status | None:
                 found.user_s, found.cpu_s = times.user, times.user + times.system
     except _GONE:
         return None
-    # macOS reports a sleeping process as running, so the CPU time has to distinguish them.
+    # On macOS, psutil before 7.1.3 reports a sleeping process as running. A lower bound would not
+    # help, because workers import the project's own psutil if it has one.
     if state == "R" and _has_rested(pid, found.cpu_s):
         found.state = "S"
     return found
@@ -223,8 +225,11 @@ def tag(pid: int, tag: int) -> None:
 def kill_tagged(tag: int) -> None:
     deadline_s = time.monotonic() + KILL_S
     while (tagged := list(_tagged(str(tag)))) and time.monotonic() < deadline_s:
-        # A descendant may have been started with an empty environment.
+        # macOS hides the environment of its own programs, and others may have cleared theirs.
+        # Such a process is found through its parent, or as an orphan through its group's leader.
         for pid in {*tagged, *_below(tagged, is_recursive=True)}:
+            with contextlib.suppress(OSError):  # it leads no group
+                os.killpg(pid, signal.SIGKILL)
             with contextlib.suppress(OSError):
                 os.kill(pid, signal.SIGKILL)
         time.sleep(0.002)
@@ -232,9 +237,16 @@ def kill_tagged(tag: int) -> None:
 
 def _tagged(tag: str) -> Iterator[int]:
     for pid in psutil.pids():
-        with contextlib.suppress(*_GONE):  # a zombie has no environment
-            if tag in psutil.Process(pid).environ().get(TAGS, "").split():
-                yield pid
+        if tag in environment_of(pid).get(TAGS, "").split():
+            yield pid
+
+
+def environment_of(pid: int) -> dict[str, str]:
+    """Return the environment variables of a process, or none if they cannot be read."""
+    try:
+        return dict(psutil.Process(pid).environ())
+    except _GONE:
+        return {}
 
 
 def sweeper(tag: int) -> list[str]:
@@ -244,7 +256,7 @@ def sweeper(tag: int) -> list[str]:
 
 
 def limit_address_space(more_bytes: int | None) -> None:
-    del more_bytes  # macOS rejects or ignores such a limit
+    del more_bytes  # only recent versions of macOS enforce it, so resident memory is watched
 
 
 def address_space_left(used_bytes: int) -> int:

@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import shlex
 import signal
 import socket
 import subprocess
@@ -69,11 +70,17 @@ def test_the_family_and_the_state_of_a_process_are_known(host):
         assert soon(lambda: host.status(sleeper).state == "T")
 
 
-def test_a_tag_reaches_a_process_without_an_environment(host):
+# The tagged process is Python, because macOS hides the environment of its shell.
+STARTER = "import os, sys, time; sys.stdin.read(); os.system(sys.argv[1]); time.sleep(600)"
+
+
+@pytest.mark.parametrize("ending", ["wait", "exit"], ids=["descendant", "orphan"])
+def test_a_tag_reaches_a_process_without_an_environment(host, ending):
+    command = [sys.executable, "-c", STARTER, f"env -i sleep 600 & echo $!; {ending}"]
     tag = int.from_bytes(os.urandom(7)) | 1 << 56
     variables = os.environ | host.child_variables(tag)
     with (
-        started("read _; env -i sleep 60 & echo $!; wait", env=variables) as process,
+        started(f"exec {shlex.join(command)}", env=variables) as process,
         started("read _") as other,
     ):
         host.tag(process.pid, tag)

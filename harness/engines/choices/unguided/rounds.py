@@ -12,7 +12,6 @@ import inspect
 import os
 import random
 import sys
-import time
 from types import CodeType
 from typing import Any, Final
 
@@ -114,7 +113,7 @@ class Process:
     @unpatched  # a timer calls it in the middle of a test case
     def report(self) -> None:
         """Send the statistics of this process to the supervisor."""
-        self._reported_s = time.monotonic()
+        self._reported_s = now_s()
         progress = Progress(
             executions=self.executions,
             slowest_s=self._watch.slowest_s,
