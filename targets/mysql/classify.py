@@ -11,6 +11,8 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 
 _PLAIN: Final = re.compile(rb"(?i)(?:select|insert|update|delete|replace)[ \t\r\n][^;(\\'\"`#/-]*")
 """Statements on which sqlparse and the contract must agree: a leading keyword and no nesting."""
+_QUALIFIER: Final = re.compile(r"\w+\s+\.(?!\d)")
+"""A first word before a dot, as in `SELECT . a`. That is a qualified name, and no statement."""
 
 
 def check(data: bytes, subject: Implementation) -> None:
@@ -19,7 +21,7 @@ def check(data: bytes, subject: Implementation) -> None:
         return
     expected = by_contract(data)
     if subject.name != "reference":
-        if _PLAIN.fullmatch(data) is None:
+        if _PLAIN.fullmatch(data) is None or _QUALIFIER.match(data.decode("utf-8", "replace")):
             return
         expected = "read" if data[:6].lower() == b"select" else "write"
     found = subject.classify(data)

@@ -109,6 +109,13 @@ def test_every_seed_passes_on_the_reference(path: pathlib.Path) -> None:
         _check(name)(path.read_bytes(), clients.reference())
 
 
+def test_a_keyword_that_qualifies_a_name_need_not_be_classified() -> None:
+    undecided = dataclasses.replace(clients.sqlparse(), classify=lambda _: "")
+    _check("classify")(b"SELECT\t. a", undecided)
+    with pytest.raises(Violation, match="read taken for nothing"):
+        _check("classify")(b"SELECT .5", undecided)
+
+
 VALID: Final = dialog(*table(*ROWS), OK, ERROR, *table(*ROWS, end=MORE), *table())
 
 

@@ -5,6 +5,7 @@ Each grammar rule corresponds to a group class, so no second SQL parser is neede
 
 from __future__ import annotations
 
+import itertools
 import re
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
@@ -12,6 +13,7 @@ from typing import Any, Final
 import sqlparse
 from sqlparse import tokens
 
+from fuzzfarm.targets.sql import scan
 from fuzzfarm.targets.sql.groupings import match as match_statement
 from fuzzfarm.targets.sql.implementation import Choices
 from fuzzfarm.targets.sql.productions import Match
@@ -30,17 +32,22 @@ _OTHER_BLANKS: Final = re.compile(r"[^\S ]|  ")
 """Whitespace other than one space. Multi-word keywords may fail on it, which is a separate bug."""
 
 
-def groups(text: str, _choices: Choices) -> None:
+def groups(text: str, choices: Choices) -> None:
     """Check that each rule's text is a group of the right class, with correct accessors."""
     match = match_statement(text)
     if match is None:
         return
+    bare = _without_comments(text)
+    if bare != text:
+        # The expected answers are cut from the text, so they hold only without its comments.
+        groups(bare, choices)
+        if scan.is_plain(text):
+            _require_kinds(text)
+            _require_groups_despite_comments(match, text)
+        return
     _require_kinds(text)
     found = {(type(group).__name__, str(group).strip()): group for group in _all(text)}
-    for part, above in _parts(match, "statement"):
-        wanted = CLASSES.get(part.rule)
-        if wanted is None or (wanted == "TypedLiteral" and above == "function"):
-            continue  # sqlparse does not group a typed literal that is the only argument
+    for part, above, wanted in _grouped_parts(match):
         inside = text[part.start : part.end]
         group = found.get((wanted, inside))
         if group is None:
@@ -52,10 +59,40 @@ def groups(text: str, _choices: Choices) -> None:
         _require_answers(part, group, text)
 
 
+def _grouped_parts(match: Match) -> Iterator[tuple[Match, str, str]]:
+    """Yield each part that must form a group, with its enclosing rule and the group's class."""
+    for part, above in _parts(match, "statement"):
+        wanted = CLASSES.get(part.rule)
+        if wanted is None or (wanted == "TypedLiteral" and above == "function"):
+            continue  # sqlparse does not group a typed literal that is the only argument
+        yield part, above, wanted
+
+
+def _without_comments(text: str) -> str:
+    """Replace each comment, together with the whitespace around it, with one space."""
+    kept = []
+    runs = itertools.groupby(scan.scan(text), lambda piece: piece.kind in scan.IGNORED)
+    for is_gap, pieces in runs:
+        run = "".join(piece.text for piece in pieces)
+        kept.append(" " if is_gap and not run.isspace() else run)
+    return "".join(kept)
+
+
+def _require_groups_despite_comments(match: Match, text: str) -> None:
+    """Check that each group is formed. It may include the comments next to it."""
+    found = {(type(group).__name__, _without_comments(str(group)).strip()) for group in _all(text)}
+    for part, _, wanted in _grouped_parts(match):
+        inside = text[part.start : part.end]
+        if (wanted, _without_comments(inside).strip()) not in found:
+            raise Violation(
+                "groups: a comment prevents a group", f"no {wanted} for {inside!r} in {text!r}"
+            )
+
+
 def _require_kinds(text: str) -> None:
     """Check the statement type and token types: upper-case words are keywords, the others names."""
     (statement,) = sqlparse.parse(text)
-    verb = text.split(maxsplit=1)[0]
+    verb = _without_comments(text).split(maxsplit=1)[0]
     if statement.get_type() != verb:
         raise Violation(
             f"groups: get_type does not return {verb}",

@@ -56,6 +56,32 @@ def test_a_group_with_a_wrong_alias_is_detected(monkeypatch: pytest.MonkeyPatch)
         groups("SELECT a AS b, c FROM t1", Choices())
 
 
+@pytest.mark.parametrize(
+    "text",
+    [
+        "/* a */ INSERT INTO b VALUES (42), (42)",
+        "-- a\nSELECT a, b FROM c",
+        "DELETE/* a */FROM a WHERE b = 1",
+        "DELETE FROM a WHERE b = 1 /* c */",
+    ],
+)
+def test_a_comment_is_no_part_of_an_expected_answer(text: str) -> None:
+    assert groupings.match(text) is not None
+    groups(text, Choices())
+
+
+def test_a_group_that_a_comment_prevents_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
+    group_where = grouping.group_where
+
+    def unless_commented(statement: Any) -> None:
+        if "/*" not in str(statement):
+            group_where(statement)
+
+    monkeypatch.setattr(grouping, "group_where", unless_commented)
+    with pytest.raises(Violation, match="a comment prevents a group"):
+        groups("DELETE FROM a WHERE b = 1 /* c */", Choices())
+
+
 def test_the_recursion_limit_is_lowered_and_restored() -> None:
 
     def calls(depth: int) -> int:
