@@ -19,7 +19,7 @@ from fuzzfarm.targets.release.installed import installed, one_python
 from fuzzfarm.targets.release.licences import is_allowed, licence
 from fuzzfarm.targets.release.project import Project
 from fuzzfarm.targets.release.scenarios import play
-from fuzzfarm.targets.release.steps import LIMIT_S, run
+from fuzzfarm.targets.release.steps import LIMIT_S, RUN_TOOL, run
 from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.support.uv_program import find_uv, uv
 from fuzzfarm.targets.toolkit.oracles import Violation
@@ -196,7 +196,7 @@ def _audited(pins: Sequence[str]) -> dict[str, list[str] | None]:
     with tempfile.NamedTemporaryFile("w", suffix=".txt") as file:
         file.write("\n".join(pins))
         file.flush()
-        words = ["tool", "run", "--quiet", AUDITOR, "--format", "json"]
+        words = [*RUN_TOOL, AUDITOR, "--format", "json"]
         # pip-audit also exits with code 1 when it has findings, so only its output is used.
         done = uv([*words, "--disable-pip", "--no-deps", "--requirement", file.name], LIMIT_S)
     try:

@@ -14,7 +14,7 @@ from typing import Final
 from fuzzfarm.targets.release.installed import installed, one_python, packages, pythons
 from fuzzfarm.targets.release.project import Project
 from fuzzfarm.targets.release.scenarios import play
-from fuzzfarm.targets.release.steps import run
+from fuzzfarm.targets.release.steps import RUN_TOOL, run
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 from fuzzfarm.targets.support.uv_program import find_uv
 
@@ -57,7 +57,7 @@ def _contents(project: Project) -> str:
     file = project.files("packages") / "sbom.cdx.json"
     with temporary_folder("fuzzfarm-install-") as folder:
         made = installed(project, one_python(project), folder / "environment")
-        words = [find_uv(), "tool", "run", "--quiet", "--from", LISTER, "cyclonedx-py"]
+        words = [find_uv(), *RUN_TOOL, "--from", LISTER, "cyclonedx-py"]
         options = ("--output-reproducible", "--of", "JSON", "-o", str(file))
         run(
             [*words, "environment", *options, str(made)],

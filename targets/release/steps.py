@@ -18,6 +18,11 @@ LIMIT_S: Final = 600.0
 _OURS: Final = ("PYTHON", "VIRTUAL_ENV", "UV_PROJECT_ENVIRONMENT")
 """The prefixes of the variables that would point a program at fuzzfarm's own Python environment."""
 SHOWN_LINES: Final = 15
+RUN_TOOL: Final = ("tool", "run", "--quiet", "--isolated")
+"""The arguments with which uv runs a tool from its cache.
+
+Without `--isolated`, uv creates the user's folder of installed tools, which the sandbox may deny.
+"""
 
 
 def environment(further: Mapping[str, str]) -> dict[str, str]:

@@ -74,6 +74,15 @@ def test_a_correct_project_passes_and_its_packages_are_kept(here: pathlib.Path) 
     assert build.check(b"tests", mine).startswith("1 passed")
 
 
+def test_a_tool_runs_without_the_users_folder_of_tools(
+    here: pathlib.Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The sandbox would deny the creation of that folder."""
+    monkeypatch.setenv("UV_TOOL_DIR", str(here.parent / "tools"))
+    assert build.check(b"contents", project()) == "1 distributions in sbom.cdx.json"
+    assert not (here.parent / "tools").exists()
+
+
 def test_a_module_missing_from_the_package_is_detected(here: pathlib.Path) -> None:
     """Tests that run in the checkout would still pass."""
     text = PROJECT.replace(
@@ -118,13 +127,13 @@ def test_launchers_are_valid_windows_executables(here: pathlib.Path) -> None:
 
 @pytest.mark.nightly
 def test_a_release_can_be_tested_on_a_platform_without_fuzzfarm(here: pathlib.Path) -> None:
-    """On macOS, the action runs the suite with only `packaging` and uv, and without Linux-only
-    functions.
+    """On macOS, the action runs the suite with only `packaging`, psutil and uv, and without
+    Linux-only functions.
     """
     text = PROJECT.replace('commands = ["prices"]', 'commands = ["no"]\nelsewhere = ["prices"]')
     (here / "pyproject.toml").write_text(text, encoding="utf-8")
     code = (
-        "import urllib.request; "  # a later import would look for a macOS module
+        "import psutil, urllib.request; "  # a later import would look for a macOS module
         "import os, runpy, sys; sys.platform = 'darwin'; "
         "[vars(os).pop(name, 0) for name in ('memfd_create', 'pidfd_open', 'sched_getaffinity')]; "
         "runpy.run_module('fuzzfarm.targets.release', run_name='__main__')"
@@ -132,7 +141,7 @@ def test_a_release_can_be_tested_on_a_platform_without_fuzzfarm(here: pathlib.Pa
     alone = [find_uv(), "run", "--quiet", "--isolated", "--no-project", "--with", "packaging"]
     variables = {key: one for key, one in os.environ.items() if not key.startswith("PYTHON")}
     done = subprocess.run(
-        [*alone, "--python", sys.executable, "python", "-c", code],
+        [*alone, "--with", "psutil", "--python", sys.executable, "python", "-c", code],
         cwd=here,
         env={**variables, "PYTHONPATH": str(ROOT)},
         capture_output=True,
