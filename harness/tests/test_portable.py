@@ -102,7 +102,7 @@ import os, pathlib, tempfile, time
 def wait(text: str):
     if os.fork() == 0:
         os.setsid()
-        pathlib.Path(tempfile.gettempdir(), "detached").touch()
+        pathlib.Path(tempfile.gettempdir(), f"detached-{os.getpid()}").touch()
     time.sleep(600)
 """
 
@@ -111,8 +111,9 @@ def test_killing_the_command_leaves_no_process(farm, tmp_path):
     (farm.project / "shop.py").write_text(LINGERING)
     command = farm.start("run", "shop:wait", "--jobs", "1")
     try:
-        assert any(any(tmp_path.glob("private/**/detached")) for _ in waits.polls(120))
-        assert len(farm.children()) >= 4
+        marks = (file for _ in waits.polls(120) for file in tmp_path.glob("private/**/detached-*"))
+        detached = int(next(marks).name.removeprefix("detached-"))
+        assert {command.pid, detached} < set(farm.children())
     finally:
         command.kill()
     assert any(not farm.children() for _ in waits.polls(60))
