@@ -84,6 +84,8 @@ class Findings:
         """The failures that their workers have reported, but not tried again yet."""
         self._jobs: dict[str, Job] = {}
         self._kept: dict[str, tuple[str, ...]] = {}
+        self._not_passed: dict[tuple[str, str], set[str]] = {}
+        """For each regression input and package, the jobs in which it has not passed."""
         """The names of each selection's regression inputs."""
         self._variety = Variety()
         self._rulings: dict[str, Rulings] = {}
@@ -240,6 +242,7 @@ class Findings:
             kept = {**options.inherited.get(job.name, {}), **dict(regressions.of(job.selected))}
             self._kept[job.selected.name] = tuple(kept)
             for crash, data in kept.items():
+                self._not_passed.setdefault((crash, job.package), set()).add(job.name)
                 self._trials.add(Suspect(job, "", UNSEEN, data, crash))
             for old in rechecks.due(known, job) if job.name not in options.resting else ():
                 if old.id not in kept:
@@ -286,7 +289,11 @@ class Findings:
             is_open = not verdict.tries and suspect.failure is not UNSEEN
             if suspect.regression and not verdict.failed and not is_open:
                 if verdict.tries and (accepted := self._tolerated(suspect)):
-                    yield suspect.job, Noticed(_no_more(suspect.job, accepted))
+                    # A package can have several subjects, of which only one has the bug.
+                    others = self._not_passed.get((accepted.crash, accepted.package), set())
+                    others.discard(suspect.job.name)
+                    if not others:
+                        yield suspect.job, Noticed(_no_more(suspect.job, accepted))
                 elif verdict.tries and suspect.stored:
                     yield from self._passed(suspect, verdict.tries)
                 elif not (verdict.tries or suspect.stored or suspect.regression == TRIED_OUT):

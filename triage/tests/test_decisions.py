@@ -203,6 +203,27 @@ def test_an_accepted_crash_ends_no_run_with_1(farm: Farm, hunted: Path) -> None:
     assert farm.triage("accept", number.id, "--undo").code == 2
 
 
+TWO_SUBJECTS = """
+import dataclasses
+
+fragile = dataclasses.replace(TARGET.subjects["own"], package="click")
+sound = dataclasses.replace(fragile, adapter="examples.moody.subject:make", instrument=())
+TARGET = dataclasses.replace(TARGET, subjects={"own": fragile, "sound": sound})
+"""
+
+
+def test_an_accepted_crash_is_gone_only_if_each_subject_of_its_package_passes(farm: Farm) -> None:
+    folder = farm.project / "examples" / "fragile"
+    with (folder / "__init__.py").open("a") as file:
+        file.write(TWO_SUBJECTS)
+    run = ("run", "fragile@*", "--executions", "3")
+    assert farm.fuzz(*run).code == 1
+    assert farm.triage("accept", min(farm.crashes), "--reason", "known").code == 0
+    assert "no longer reproduces" not in farm.fuzz(*run).stderr
+    (folder / "fixed").touch()
+    assert farm.fuzz(*run).stderr.count("no longer reproduces") == 1
+
+
 @pytest.mark.nightly
 def test_a_user_can_merge_and_split_crashes(farm: Farm, hunted: Path) -> None:
     """Merges and splits apply from then on, also in runs."""
