@@ -48,7 +48,9 @@ def _entry(
     if age >= 2:  # since Redis 7.0
         tips = tuple(dict.fromkeys(draw.choice(TIPS) for _ in range(draw.integer(0, 2))))
         parts.append(texts(*tips))
-        parts.append(Array(some(draw, _key_specification, 1)))
+        # Only COMMAND GETKEYS knows these movable keys, and a server has to declare that.
+        marks = ("incomplete",) if "movablekeys" in flags else ()
+        parts.append(Array(some(draw, lambda draw: _key_specification(draw, marks), 1)))
         below: tuple[Frame, ...] = ()
         if b"|" not in called and draw.chance(0.4):
             below = (_entry(draw, called + b"|usage", _positions(draw)),)
@@ -56,13 +58,13 @@ def _entry(
     return Array(tuple(parts))
 
 
-def _key_specification(draw: Draw) -> Frame:
+def _key_specification(draw: Draw, flags: tuple[str, ...]) -> Frame:
     index = table([(b"index", Integer(draw.integer(1, 2)))])
     keys = table([(b"lastkey", Integer(-1)), (b"keystep", Integer(1)), (b"limit", Integer(0))])
     return table(
         [
             (b"notes", Bulk(plain(draw))),
-            (b"flags", _simple(draw, ("RO", "RW", "access"))),
+            (b"flags", _simple(draw, ("RO", "RW", "access"), flags)),
             (b"begin_search", table([(b"type", Bulk(b"index")), (b"spec", index)])),
             (b"find_keys", table([(b"type", Bulk(b"range")), (b"spec", keys)])),
         ]

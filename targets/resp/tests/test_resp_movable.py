@@ -1,5 +1,7 @@
 """The catalogue's specifications of movable keys match those of a real server."""
 
+import random
+
 import pytest
 
 from fuzzfarm.targets.kv import subjects
@@ -34,3 +36,9 @@ def test_a_client_that_takes_an_option_for_a_key_is_detected(monkeypatch):
     monkeypatch.setattr(parsers.CommandsParser, "get_keys", lambda _, _client, *words: words[2:])
     with pytest.raises(Violation, match="the wrong number of entries"):
         replies.check(b"COMMAND KEYS MOVABLE\n", Clients())
+
+
+def test_a_generated_specification_does_not_contradict_the_servers_keys():
+    rng, clients = random.Random(1), Clients()
+    for _ in range(200):
+        replies.check(b"COMMAND KEYS\n" + rng.randbytes(64), clients)
