@@ -6,6 +6,8 @@ import re
 from collections.abc import Callable
 from typing import Final
 
+TOO_COMPLEX: Final = "too complex"
+"""The class of a statement that exceeds the documented limits of sqlparse."""
 _KINDS: Final = {
     "read": ("SELECT", "SHOW", "EXPLAIN", "DESCRIBE", "DESC"),
     "begin": ("BEGIN", "START"),
@@ -37,7 +39,10 @@ def by_sqlparse() -> Callable[[bytes], str]:
     import sqlparse
 
     def classify(statement: bytes) -> str:
-        found = sqlparse.parse(statement.decode("utf-8", "replace"))
+        try:
+            found = sqlparse.parse(statement.decode("utf-8", "replace"))
+        except sqlparse.exceptions.SQLParseError:
+            return TOO_COMPLEX
         kind = found[0].get_type() if found else "UNKNOWN"
         if kind == "SELECT":
             return "read"

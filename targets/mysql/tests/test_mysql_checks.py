@@ -109,9 +109,11 @@ def test_every_seed_passes_on_the_reference(path: pathlib.Path) -> None:
         _check(name)(path.read_bytes(), clients.reference())
 
 
-def test_a_keyword_that_qualifies_a_name_need_not_be_classified() -> None:
+def test_an_operand_or_a_rejected_statement_need_not_be_classified() -> None:
     undecided = dataclasses.replace(clients.sqlparse(), classify=lambda _: "")
     _check("classify")(b"SELECT\t. a", undecided)
+    _check("classify")(b"UPDATE :: a", undecided)
+    _check("classify")(b"SELECT " + b"a[" * 150 + b"]" * 150, clients.sqlparse())
     with pytest.raises(Violation, match="read taken for nothing"):
         _check("classify")(b"SELECT .5", undecided)
 
