@@ -201,6 +201,7 @@ def _given(arguments: _Arguments, registry: Registry, change: Changes) -> tuple[
             if found.folder.is_relative_to(change.root.resolve())
             and not found.target.on_purpose
             and not all(subject.argument for subject in found.target.subjects.values())
+            and not all(check.needs_full_name for check in found.target.checks.values())
         ]
         given = tuple(own)
     return given

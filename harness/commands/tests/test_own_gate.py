@@ -1,0 +1,16 @@
+"""`fuzz gate` in fuzzfarm's own repository, where it selects the built-in targets."""
+
+import types
+
+from fuzzfarm.harness.commands import gate
+from fuzzfarm.harness.tests.farm import ROOT
+from fuzzfarm.targets.discovery.registry import discover
+from fuzzfarm.targets.discovery.selection import select
+
+
+def test_each_default_selection_has_a_check_to_run():
+    registry = discover(ROOT)
+    arguments, change = types.SimpleNamespace(selections=()), types.SimpleNamespace(root=ROOT)
+    names = gate._given(arguments, registry, change)
+    assert "resp" in names
+    assert {selected.found.name for selected in select(names, registry)} == set(names)
