@@ -111,7 +111,7 @@ def hunt(found: Found, fault: str, registry: Registry, folder: pathlib.Path, ter
         executions=executions,
         data=example.data,
         title=example.title,
-        without=_fails_without(home, registry, example.selection, example.data),
+        without=_fails_without(home, registry, example.replay_selection, example.data),
         program=tuple(example.failure.text.partition("\n\n")[0].splitlines()) if is_drawn else (),
     )
 

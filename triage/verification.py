@@ -53,7 +53,7 @@ def verify(home: Home, registry: Registry, crash: Crash, case: Case, times: int)
     reason = suspected(crash.kind, by_process)
     if reason and job.usual_engine.capabilities.repeats_trials:
         reason = "the result depends on the timing of the nodes"
-    trial = Trial(job.subject_version, time.time(), failed, times, reason, job.source)
+    trial = replay_cases.trial(job, failed, times, reason)
     known = crashes.change(home, crash.id, lambda stored: tried(stored, trial))
     return Verified(known, trial, tuple(dict.fromkeys(others)))
 

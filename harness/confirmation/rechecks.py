@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import itertools
-import time
 from collections.abc import Sequence
 from typing import Final
 
@@ -12,6 +11,7 @@ from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.crash import Crash, Trial, tried
 from fuzzfarm.harness.crashes.succession import is_outdated
 from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.jobs import replay_cases
 from fuzzfarm.harness.jobs.plan import Job
 
 MOST: Final = 50
@@ -65,7 +65,7 @@ def confirmed(home: Home, job: Job, crash: str) -> Crash | None:
 
 def passed(home: Home, job: Job, crash: str, tries: int) -> Crash:
     """Record that the crash did not reproduce on the job's code, and return the updated crash."""
-    trial = Trial(job.subject_version, time.time(), 0, tries, source=job.source)
+    trial = replay_cases.trial(job, 0, tries)
     return crashes.add(home, crash, lambda known: tried(known, trial))
 
 

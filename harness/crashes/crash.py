@@ -16,6 +16,7 @@ from typing import Any, TypeVar
 from fuzzfarm.harness.crashes import samples
 from fuzzfarm.harness.crashes.facts import Bisection, Example, Issue, Seen
 from fuzzfarm.harness.crashes.lifecycle import STATES, Trial, state
+from fuzzfarm.harness.crashes.provenance import UNKNOWN, Provenance
 from fuzzfarm.harness.crashes.samples import Sample
 from fuzzfarm.harness.failures import fingerprint
 from fuzzfarm.harness.failures.failure import Failure, plain, to_record
@@ -74,6 +75,7 @@ class Occurrence:
     """The IDs that the crash had before its code was renamed."""
     taken_ids: tuple[str, ...] = ()
     """The IDs of the regression inputs, each of which belongs to the bug of that input."""
+    provenance: Provenance = UNKNOWN
 
     @property
     def crash(self) -> str:
@@ -226,7 +228,12 @@ def of(occurrence: Occurrence) -> Crash:
         occurrence.count, occurrence.time_s, occurrence.time_s, (version,) if version else ()
     )
     trial = Trial(
-        version, occurrence.time_s, occurrence.failed, occurrence.tries, source=occurrence.source
+        version,
+        occurrence.time_s,
+        occurrence.failed,
+        occurrence.tries,
+        source=occurrence.source,
+        provenance=occurrence.provenance,
     )
     crash = Crash(
         id="",
@@ -469,12 +476,19 @@ def to_json(crash: Crash) -> dict[str, Any]:
         "first_s": crash.first_s,
         "last_s": crash.last_s,
         "runs": _records(crash.runs),
-        "trials": _records(crash.trials),
+        **_trial_records(crash.trials),
         "issues": _records(crash.issues),
         "bisections": _records(crash.bisections),
         "example": example_record(crash.example),
         **({"samples": list(map(samples.to_record, crash.samples))} if crash.samples else {}),
     }
+
+
+def _trial_records(trials: Mapping[str, Trial]) -> dict[str, Any]:
+    """Return the fields `trials` and `provenance`. Older versions reject new fields in a trial."""
+    records = _records(trials)
+    provenance = {key: plain(record.pop("provenance")) for key, record in records.items()}
+    return {"trials": records, "provenance": provenance}
 
 
 def _records(facts: Mapping[str, Any]) -> dict[str, dict[str, Any]]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import dataclasses
 import hashlib
 
+from fuzzfarm.harness.crashes.lifecycle import is_local
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.targets.support.secrets.masking import blanked
 from fuzzfarm.targets.toolkit import doubts, front_ends
@@ -64,6 +65,16 @@ class Example:
     """The size of the input before it was minimized, or None if it was not minimized."""
     source: str = ""
     """The digest of the code on which the input failed, if that code came from a local folder."""
+
+    @property
+    def replay_selection(self) -> str:
+        """The selection that runs the same code again.
+
+        Local code has no version in it, because a version selects a release on the package index.
+        """
+        if is_local(self.source):
+            return self.selection.partition("==")[0]
+        return self.selection
 
     @property
     def is_of_package(self) -> bool:

@@ -19,7 +19,7 @@ import tempfile
 from collections.abc import Collection, Mapping
 from typing import Any, TypeVar
 
-from fuzzfarm.harness.crashes import migration, samples
+from fuzzfarm.harness.crashes import migration, provenance, samples
 from fuzzfarm.harness.crashes.crash import (
     FORMAT,
     Bisection,
@@ -232,7 +232,7 @@ def _decoded(record: dict[str, Any], files: Files) -> Crash:
         checks=_texts(record["checks"]),
         aliases=_texts(record["aliases"]),
         runs=_facts(Seen, record["runs"]),
-        trials=_facts(Trial, record["trials"]),
+        trials=_trials(record),
         issues=_facts(Issue, record["issues"]),
         bisections=_facts(Bisection, record["bisections"]),
         example=example,
@@ -243,6 +243,14 @@ def _decoded(record: dict[str, Any], files: Files) -> Crash:
     if {crash.id, *crash.aliases}.isdisjoint(own_ids(crash)):
         raise ValueError("the crash ID does not match the target, package and fingerprint")
     return crash
+
+
+def _trials(record: dict[str, Any]) -> dict[str, Trial]:
+    known = record.get("provenance", {})
+    return {
+        key: dataclasses.replace(trial, provenance=provenance.from_record(known.get(key, {})))
+        for key, trial in _facts(Trial, record["trials"]).items()
+    }
 
 
 def _example(record: dict[str, Any], files: Files) -> Example:

@@ -12,6 +12,8 @@ from collections.abc import Iterable, Sequence
 
 from packaging.version import InvalidVersion, Version
 
+from fuzzfarm.harness.crashes.provenance import UNKNOWN, Provenance
+
 STATES = ("new", "flaky", "confirmed", "minimized", "filed", "fixed", "regressed")
 """The states of a crash.
 
@@ -44,6 +46,7 @@ class Trial:
     tries: int
     reason: str = ""
     source: str = ""
+    provenance: Provenance = UNKNOWN
 
     @property
     def key(self) -> str:

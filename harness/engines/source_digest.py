@@ -74,12 +74,16 @@ def installed_from(package: str) -> pathlib.Path | None:
     or is not installed.
     """
     try:
-        text = importlib.metadata.distribution(package).read_text("direct_url.json")
+        distribution = importlib.metadata.distribution(package)
+        text = distribution.read_text("direct_url.json")
         url = urllib.parse.urlsplit(str(json.loads(text)["url"])) if text else None
     except (importlib.metadata.PackageNotFoundError, ValueError, KeyError, TypeError):
         return None
     if url is None:
-        return None
+        # setuptools leaves an `.egg-info` folder in the source tree, which has no such file.
+        folder = pathlib.Path(str(distribution.locate_file(""))).absolute()
+        is_installed = any(part.endswith("-packages") for part in folder.parts)
+        return folder if distribution.read_text("SOURCES.txt") and not is_installed else None
     return pathlib.Path(urllib.request.url2pathname(url.path) if url.scheme == "file" else "/?")
 
 

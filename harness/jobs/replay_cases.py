@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import time
 from collections.abc import Iterator, Sequence
 
+from fuzzfarm.harness.crashes import provenance
 from fuzzfarm.harness.crashes.crash import Crash, Occurrence, exact_fingerprint
-from fuzzfarm.harness.crashes.lifecycle import is_local
+from fuzzfarm.harness.crashes.lifecycle import Trial, is_local
 from fuzzfarm.harness.crashes.succession import is_edited
 from fuzzfarm.harness.failures.extension_reports import PYTHON_STACK
 from fuzzfarm.harness.failures.failure import Failure
@@ -138,6 +140,14 @@ def occurrence(job: Job, failure: Failure, data: bytes, run: str, time_s: float)
         requirements=job.with_,
         source=job.source,
         former_packages=job.server_names[1:],
+        provenance=provenance.current(),
+    )
+
+
+def trial(job: Job, failed: int, tries: int, reason: str = "") -> Trial:
+    """Return the record of replays that have just run on this job's code."""
+    return Trial(
+        job.subject_version, time.time(), failed, tries, reason, job.source, provenance.current()
     )
 
 

@@ -152,7 +152,7 @@ def _lines(
 
 def _sample_lines(crash: Crash, folder: pathlib.Path) -> Iterator[str]:
     """Yield the other inputs of an unnamed crash, each with its last line of output."""
-    selection = shlex.quote(crash.example.selection)
+    selection = shlex.quote(crash.example.replay_selection)
     for sample in crash.other_samples:
         file = shlex.quote(os.path.relpath(folder / samples.FOLDER / sample.name))
         yield ""

@@ -19,6 +19,8 @@ import textwrap
 from collections.abc import Iterable, Iterator, Mapping
 
 from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.crashes.lifecycle import is_local
+from fuzzfarm.harness.engines.source_digest import is_released
 from fuzzfarm.harness.failures.frames import is_event_loop
 from fuzzfarm.harness.failures.origin import links
 from fuzzfarm.harness.home import Home
@@ -241,7 +243,7 @@ def _docstring(case: Case, closure: Closure) -> str:
         *values[: finding.MAX_LINES],
         " ".join(_history(crash)),
         _promise(case, closure),
-        f"Requirements: pip install {shlex.join(_needed(case, closure))}" + _programs(case),
+        *_requirements(case, closure),
         _server(case),
         f"To replay it with fuzzfarm: {crash.replay}",
     ]
@@ -251,6 +253,24 @@ def _docstring(case: Case, closure: Closure) -> str:
         if text
     ]
     return '"""' + "\n\n".join(shown) + '\n"""'
+
+
+def _requirements(case: Case, closure: Closure) -> Iterator[str]:
+    """Yield what to install. On an index, a local package's name may be a stranger's."""
+    released, local = [], []
+    for text in _needed(case, closure):
+        name = _name_in(text)
+        if name == _canonical(case.subject.package or ""):
+            is_on_index = not is_local(case.crash.example.source)
+        else:
+            is_on_index = is_released(name)
+        if is_on_index:
+            released.append(text)
+        else:
+            local.append(name)
+    yield f"Requirements: pip install {shlex.join(released)}{_programs(case)}"
+    if local:
+        yield f"It also needs {', '.join(local)}, installed from source."
 
 
 def _programs(case: Case) -> str:
@@ -324,7 +344,7 @@ def _others(case: Case, closure: Closure) -> dict[str, str]:
         return {}
     providers = _providers(tuple(sys.path))
     listed = [subject.package or "", *subject.requires]
-    known = {_canonical(re.split(r"[^\w.-]", text, maxsplit=1)[0]) for text in listed}
+    known = {_name_in(text) for text in listed}
     others: dict[str, str] = {}
     for top in sorted(tops & providers.keys()):  # a module that is not installed was not needed
         package = providers[top][0]
@@ -342,6 +362,10 @@ def _providers(_path: tuple[str, ...]) -> Mapping[str, list[str]]:
 @functools.cache
 def _version(package: str, _path: tuple[str, ...]) -> str | None:
     return installed(package)
+
+
+def _name_in(requirement: str) -> str:
+    return _canonical(re.split(r"[^\w.-]", requirement, maxsplit=1)[0])
 
 
 def _canonical(package: str) -> str:

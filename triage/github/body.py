@@ -10,23 +10,23 @@ import base64
 import dataclasses
 import pathlib
 import re
-import shlex
 from collections.abc import Sequence
 
 from fuzzfarm.harness.crashes.crash import Crash, Trial
+from fuzzfarm.harness.crashes.provenance import UNKNOWN, Provenance
 from fuzzfarm.harness.grouping.groups import Group
 from fuzzfarm.harness.output.group_description import described
 from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.targets.discovery.own_code import named_in, short_form
 from fuzzfarm.targets.support.user_code import project_root
-from fuzzfarm.triage import finding
+from fuzzfarm.triage import finding, replay_commands
 from fuzzfarm.triage.crash_entry import Entry
 from fuzzfarm.triage.github import markers, occurrences, roster
 from fuzzfarm.triage.github.markdown import code, details, heading
 from fuzzfarm.triage.github.occurrences import Tally
 from fuzzfarm.triage.github.threads import LABEL
 from fuzzfarm.triage.markup import fence, group_items, inline
-from fuzzfarm.triage.text import HEX_BYTES, direct_command, hex_dump, literal, moment
+from fuzzfarm.triage.text import HEX_BYTES, hex_dump, literal, moment
 
 MAX_TITLE = 120
 MAX_BODY = 60_000
@@ -40,8 +40,6 @@ MAX_BASE64_BYTES = 12 * 1024
 MAX_STACK = 10_000
 """The most characters of a stack. A longer stack loses its middle."""
 MAX_TEST = 48_000
-MAX_ECHO_BYTES = 512
-"""The size up to which the issue has a shell command that recreates the input."""
 MAX_FACT = 300
 MAX_LISTED = 20
 
@@ -101,7 +99,7 @@ def report(crash: Crash, extras: TargetContent) -> list[str]:
     return [
         _what_failed(crash, extras),
         _facts(crash),
-        f"### Replay\n\n{fence(_replay(crash), 'sh')}",
+        f"### Replay\n\n{_replay(crash)}",
         *_input(crash),
         f"### Stack\n\n{fence(_stack(crash))}",
         details("fingerprint", fence(crash.fingerprint)),
@@ -148,7 +146,7 @@ def joined(crashes: Sequence[Crash], number: int) -> str:
     more = [f"- and {len(crashes) - MAX_LISTED:,} more"] if len(crashes) > MAX_LISTED else []
     count = counted(len(crashes), "new crash", "es")
     head = f"Added {count} with the same probable cause to the list in #{number}:"
-    return "\n".join([head, "", *lines, *more, "", fence(_replay(crashes[0]), "sh")])
+    return "\n".join([head, "", *lines, *more, "", _replay(crashes[0])])
 
 
 def closed(crash: Crash, passed: Trial, count: int = 1) -> str:
@@ -156,6 +154,8 @@ def closed(crash: Crash, passed: Trial, count: int = 1) -> str:
     fixed = {one.first_fixed for one in crash.bisections.values() if one.first_fixed}
     first = f" It was fixed in {_listed(tuple(sorted(fixed)))}." if fixed else ""
     mark = markers.step("closed", crash.id, _version(passed))
+    if passed.provenance.committed_s:
+        mark += f"\n{markers.commit_date(passed.provenance.committed_s)}"
     if count > 1:
         return (
             f"Fixed: each of the {count:,} crashes has passed its fresh-process replays, the last "
@@ -178,7 +178,7 @@ def reopened(crash: Crash, failed: Trial, *, is_new: bool = False, is_listed: bo
     name = f" {code(crash.id)}" if is_listed else ""
     return (
         f"The crash{name} is back: the input failed in {failed.failed} of {failed.tries} "
-        f"fresh-process replays of {_named(crash, failed)}.\n\n{mark}"
+        f"fresh-process replays of {_named(crash, failed)}.\n\n{_replay(crash)}\n\n{mark}"
     )
 
 
@@ -232,6 +232,8 @@ def _facts(crash: Crash) -> str:
     facts = [
         ("package", code(crash.package) if crash.package else ""),
         ("failed in", _listed(crash.versions)),
+        ("commit", _commit(_provenance(crash))),
+        ("run", _provenance(crash).run_url),
         ("kind", code(crash.kind)),
         ("subjects", _listed(tuple(_subject(crash, name) for name in crash.subjects))),
         ("also installed", _listed(example.requirements)),
@@ -258,19 +260,31 @@ def _reliability(crash: Crash) -> str:
     return f"failed {crash.example.failed} of {crash.example.tries} times in fresh processes"
 
 
+def _provenance(crash: Crash) -> Provenance:
+    failed = roster.failed(crash)
+    return failed.provenance if failed else UNKNOWN
+
+
+def _commit(provenance: Provenance) -> str:
+    """Return the commit as plain text, which GitHub turns into a link."""
+    if provenance.commit and provenance.is_modified:
+        return f"{provenance.commit} with uncommitted changes"
+    return provenance.commit
+
+
 def _replay(crash: Crash) -> str:
-    """Return replay commands, both for readers who have the stored crash and for others."""
-    example, lines = crash.example, [crash.replay]
-    if example.size_bytes <= MAX_ECHO_BYTES and not example.has_secret:
-        pins = "".join(f" --with {shlex.quote(pin)}" for pin in example.requirements)
-        lines += [
-            "# or, on a machine that has not stored this crash:",
-            f"echo {base64.b64encode(example.data).decode()} | base64 -d > input",
-            f"fuzz replay input {shlex.quote(example.selection)}{pins}",
-        ]
-        if command := direct_command(crash, pathlib.Path("input"), project_root()):
-            lines += ["# or, without fuzzfarm:", command]
-    return "\n".join(lines)
+    """Return the Markdown that explains how to reproduce the crash on another machine."""
+    parts = []
+    if commands := replay_commands.with_input(crash):
+        where = " in a checkout, with the project installed" if crash.example.source else ""
+        parts += [f"Run this{where}:", fence("\n".join(commands), "sh")]
+    importing = replay_commands.importing(_provenance(crash))
+    if importing and not crash.example.has_secret:  # no artifact holds a secret
+        parts.append("To work on the crash with `triage`, import the run's artifact:")
+        parts.append(fence("\n".join([*importing, crash.replay]), "sh"))
+    else:
+        parts.append(f"On the machine that found the crash, run {code(crash.replay)}.")
+    return "\n\n".join(parts)
 
 
 def _input(crash: Crash) -> list[str]:
@@ -324,11 +338,14 @@ def _listed(texts: tuple[str, ...]) -> str:
 
 def _named(crash: Crash, trial: Trial) -> str:
     package = code(_cut(crash.package))
-    return (
-        f"{package} {code(_cut(trial.version))}"
-        if trial.version
-        else f"the current code of {package}"
-    )
+    text = f"the current code of {package}"
+    if trial.version:
+        text = f"{package} {code(_cut(trial.version))}"
+    if trial.provenance.commit:
+        text += f", at commit {_commit(trial.provenance)}"
+    if trial.provenance.run_url:
+        text += f" ([run]({trial.provenance.run_url}))"
+    return text
 
 
 def _version(trial: Trial) -> str:

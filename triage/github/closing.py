@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from fuzzfarm.harness.crashes.crash import Crash, Trial
-from fuzzfarm.harness.crashes.lifecycle import version_key
+from fuzzfarm.harness.crashes.lifecycle import is_local, version_key
 from fuzzfarm.triage.github import markers, roster
 from fuzzfarm.triage.github.actions import Action, Close, Reopen, Rules
 from fuzzfarm.triage.github.threads import Comment, Thread, View, ids
@@ -54,8 +54,8 @@ def last_step(crash: Crash, thread: Thread, comments: Iterable[Comment]) -> mark
 def regression(crash: Crash, thread: Thread, last: markers.Step | None) -> Trial | None:
     """Return the verification that shows a regression after the issue was closed, or None.
 
-    Either the local state directory saw the crash fixed and then failing, or another machine closed
-    the issue and the crash fails in a newer version than the fixed one.
+    Either the local state directory saw the crash fixed and then failing, or it fails in code that
+    is not older than the fix.
     """
     failed = roster.failed(crash)
     if failed is None:
@@ -67,10 +67,23 @@ def regression(crash: Crash, thread: Thread, last: markers.Step | None) -> Trial
         return failed if crash.state == "regressed" and failed.version != last.version else None
     if crash.state == "regressed":
         return failed
-    if last is None or crash.state in ("fixed", "flaky"):
+    if crash.state in ("fixed", "flaky"):
         return None
-    after = version_key(failed.version) > version_key(last.version)
-    return failed if after or (not failed.version and not last.version) else None
+    if last is None:
+        # A person or a commit message closed it, and the change has not fixed the crash.
+        has_changed = is_local(failed.source) and failed.provenance.committed_s > thread.created_s
+        return failed if has_changed and not thread.is_open else None
+    return failed if _is_since(failed, last) else None
+
+
+def _is_since(failed: Trial, fix: markers.Step) -> bool:
+    """Return whether the code that failed may be expected to contain the fix."""
+    if is_local(failed.source) and failed.provenance.committed_s and fix.committed_s:
+        return failed.provenance.committed_s >= fix.committed_s
+    if (failed.version or "") == fix.version:
+        # Local code keeps its version between releases.
+        return bool(failed.source) or not failed.version
+    return version_key(failed.version) > version_key(fix.version)
 
 
 def skip_reason(crash: Crash, thread: Thread, rules: Rules) -> str:

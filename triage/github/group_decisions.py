@@ -7,6 +7,7 @@ only decides where a crash without an issue goes. The list in an issue decides w
 from __future__ import annotations
 
 import collections
+import dataclasses
 from collections.abc import Iterator, Mapping, Sequence
 
 from fuzzfarm.harness.crashes.crash import Crash, Trial
@@ -154,6 +155,10 @@ def _maintained(
     if is_own and results and not failing:
         newest = max(results, key=roster.order)
         trial = Trial(newest.version or None, newest.time_s, 0, rules.close_after)
+        for crash in known:  # the list does not record commits
+            passed = roster.passed(crash, rules.close_after)
+            if passed and round(passed.time_s, 3) == newest.time_s:
+                trial = dataclasses.replace(trial, provenance=passed.provenance)
         if closing.is_due(known[0], thread, view, trial):
             yield Close(known[0], thread, trial, count=len(results))
 

@@ -22,6 +22,7 @@ _DUPLICATE = re.compile(rf"<!-- fuzzfarm duplicate of #(\d+): ({_CRASH}) -->")
 _SIGHTINGS = re.compile(rf"<!-- fuzzfarm sightings ({_CRASH}) -->")
 _FACTS = re.compile(rf"<!-- fuzzfarm facts ({_CRASH}) (\{{.*\}}) -->")
 _STEP = re.compile(rf'<!-- fuzzfarm (closed|reopened) ({_CRASH}) ("[^\n]*?") -->')
+_COMMIT_DATE = re.compile(r"<!-- fuzzfarm committed (\d{1,12}) -->")
 
 
 def owner(crash: str) -> str:
@@ -110,6 +111,8 @@ class Step:
     what: str
     crash: str
     version: str
+    committed_s: int = 0
+    """The date of the commit that was replayed, in Unix seconds, or 0 if it is unknown."""
 
 
 def step(what: str, crash: str, version: str) -> str:
@@ -117,13 +120,19 @@ def step(what: str, crash: str, version: str) -> str:
     return f"<!-- fuzzfarm {what} {crash} {_encoded(version)} -->"
 
 
+def commit_date(committed_s: int) -> str:
+    """Return the marker that adds the date of the replayed commit to a `step` marker."""
+    return f"<!-- fuzzfarm committed {committed_s} -->"
+
+
 def read_step(body: str) -> Step | None:
     """Parse the `step` marker in a comment; return None if there is no valid one."""
     found = _STEP.search(body)
     if found is None:
         return None
+    date = _COMMIT_DATE.search(body)
     try:
-        return Step(found[1], found[2], str(json.loads(found[3])))
+        return Step(found[1], found[2], str(json.loads(found[3])), int(date[1]) if date else 0)
     except ValueError:  # someone edited it
         return None
 

@@ -18,7 +18,6 @@ from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.crash import (
     Crash,
     Occurrence,
-    Trial,
     exact_fingerprint,
     tried,
     without_secrets,
@@ -140,7 +139,7 @@ class _Save:
 
 
 def _store(home: Home, crash: Crash, job: Job, result: Result) -> Crash:
-    trial = Trial(job.subject_version, time.time(), result.failed, result.tries, source=job.source)
+    trial = replay_cases.trial(job, result.failed, result.tries)
     failure = result.failure
 
     def changed(known: Crash) -> Crash:

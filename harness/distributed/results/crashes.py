@@ -15,7 +15,7 @@ from typing import Any, Final
 
 from fuzzfarm.harness.confirmation import rechecks
 from fuzzfarm.harness.crashes import folder as crash_folder
-from fuzzfarm.harness.crashes import pending, rulings, store, withheld
+from fuzzfarm.harness.crashes import pending, provenance, rulings, store, withheld
 from fuzzfarm.harness.crashes.crash import Crash, Occurrence, Seen, Trial, merge
 from fuzzfarm.harness.distributed.results import parcel
 from fuzzfarm.harness.distributed.results.parcel import ELSEWHERE, CrashNews
@@ -312,7 +312,8 @@ def _trials(facts: Mapping[str, Any]) -> list[Trial]:
                 and _VERSION.fullmatch(version or "0")
                 and _SOURCE.fullmatch(source)
             ):
-                trials.append(Trial(version or None, time.time(), failed, tries, source=source))
+                trial = Trial(version or None, time.time(), failed, tries, source=source)
+                trials.append(dataclasses.replace(trial, provenance=provenance.current()))
             case _:
                 raise RejectedError("its reproduction attempts are malformed")
     return trials

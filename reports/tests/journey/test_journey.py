@@ -161,6 +161,8 @@ def test_file(project):
     assert all(line.strip() in shown for line in issue["body"].splitlines())
     assert str(project.folder) not in issue["body"]
     assert project.stored["state"] == "filed"
+    (commands,) = re.findall(r"```sh\n(echo .*\n.*)", issue["body"])
+    assert project.row.title in project.clone("reader").type(commands, 1).stdout
 
 
 def test_coverage(project):
