@@ -22,7 +22,7 @@ from fuzzfarm.triage.importing import logs, stored
 from fuzzfarm.triage.importing.archives import Unpacker
 from fuzzfarm.triage.importing.entry import Budget, Entry, Refused, RefusedError
 from fuzzfarm.triage.importing.inputs import crash_of, run_of
-from fuzzfarm.triage.importing.names import Found, is_input, sort
+from fuzzfarm.triage.importing.names import Found, is_input, marks_artifact, sort
 from fuzzfarm.triage.importing.sources import opened
 
 
@@ -81,6 +81,7 @@ class Intake:
             self._take_file(entries[0], as_input)
         else:
             found = self._take_found(sort(entries))
+            found = found or any(marks_artifact(entry.name) for entry in entries)
             found = found or (not _is_home(source) and self._take_logs(entries, as_input))
             if not found and len(self.account.refused) == refused and not _is_home(source):
                 reason = "nothing to import: it contains no state directory, crash files or export"

@@ -52,6 +52,10 @@ MAX_NAME = 1024
 """The maximum length of a name in an archive."""
 MAX_NESTED = 8
 """The most folders named `runs` or `corpus` in a path that are tested for a state directory."""
+ARTIFACT_NAME = "reports/name.txt"
+"""The file that each artifact of the GitHub action has. It holds the name of the job."""
+SUITE_FILES = "reports/files"
+"""The folder of such an artifact with the files that suites have built, such as packages."""
 SCRATCH = ".import-"
 """The name prefix of an import's scratch folder in the state directory."""
 
@@ -124,6 +128,8 @@ def is_passed(name: str) -> bool:
     """Return whether the file is in a skipped folder or is a macOS metadata file."""
     if _last(name).startswith("._"):
         return True
+    if f"/{SUITE_FILES}/" in name and is_archive(name):
+        return True
     return any(part in PASSED or part.startswith(SCRATCH) for part in name.split("/")[1:-1])
 
 
@@ -135,12 +141,18 @@ def is_leftover(name: str) -> bool:
     return is_passed(name) or re.search(rf"/runs/{_PART}/(?:jobs|trials)/", name) is not None
 
 
+def marks_artifact(name: str) -> bool:
+    """Return whether the file belongs to an artifact of the action, which may have no crashes."""
+    return name.endswith(f"/{ARTIFACT_NAME}")
+
+
 def may_matter(name: str) -> bool:
     """Return whether a file of this name might be imported, and so has to be extracted."""
     last = _last(name)
     return not is_passed(name) and (
         last in CRASH_FILES
         or last.endswith(".json")
+        or marks_artifact(name)
         or is_archive(name)
         or is_input(name)
         or _JOURNAL.fullmatch(name) is not None

@@ -126,20 +126,31 @@ def _reason(error: Exception) -> str:
 
 
 def keep_journal(home: Home, run: str, entry: Entry) -> bool | Refused:
-    """Store a run's event log if it is new or has grown, and return whether it was stored."""
+    """Store a run's event log if it is new or more complete, and return whether it was stored."""
     path = home.run(run) / JOURNAL
     try:
         text = _masked(entry.content())
         known = _masked(path.read_bytes()) if path.exists() else b""
     except RefusedError as error:
         return Refused(entry.label, str(error))
-    if text.startswith(known) and len(text) > len(known):
-        path.parent.mkdir(parents=True, exist_ok=True)
-        write_atomic(path, text)
-        return True
-    if known.startswith(text):
+    if not _is_same_run(text, known):
+        return Refused(entry.label, f"differs from the stored event log of run {run}")
+    if (len(text), text) <= (len(known), known):
         return False
-    return Refused(entry.label, f"differs from the stored event log of run {run}")
+    path.parent.mkdir(parents=True, exist_ok=True)
+    write_atomic(path, text)
+    return True
+
+
+def _is_same_run(log: bytes, other: bytes) -> bool:
+    """Return whether two logs are of one run. Either may be unfinished, thinned or screened."""
+    if log.startswith(other) or other.startswith(log):
+        return True
+    try:
+        first, second = (json.loads(text.partition(b"\n")[0]) for text in (log, other))
+        return bool(first["time_s"] == second["time_s"])
+    except (ValueError, LookupError, TypeError, RecursionError):
+        return False
 
 
 def _masked(journal: bytes) -> bytes:
