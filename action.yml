@@ -4,10 +4,10 @@ branding: {icon: search, color: green}
 
 inputs:
   select:
-    description: Select the targets, harnesses, functions or tests to fuzz, with the arguments of `fuzz run`. An empty value selects the whole project.
+    description: Select the targets, harnesses, functions or tests to fuzz, with the arguments of `fuzz run`. An empty value selects the whole project. Mode `plan` takes the arguments of `fuzz matrix`.
     default: ""
   mode:
-    description: "Choose what to do. `gate` checks a change, `hunt` fuzzes for new bugs, `merge` combines the results of a job matrix, and `publish` files issues. `release` builds your packages and installs them with each available Python version, and also works on macOS. `auto` means `gate` on pull requests and `hunt` otherwise."
+    description: "Choose what to do. `gate` checks a change, `hunt` fuzzes for new bugs, `plan` lists the jobs of a matrix, `merge` combines their results, and `publish` files issues. `release` builds your packages and installs them with each available Python version, and also works on macOS. `auto` means `gate` on pull requests and `hunt` otherwise."
     default: auto
   minutes:
     description: Fuzz for this many minutes in mode `hunt`.
@@ -27,6 +27,9 @@ inputs:
   name:
     description: Use this name for the cache entry and the artifact. Give each job of a matrix a different name.
     default: all
+  jobs:
+    description: In mode `merge`, expect results from these jobs. Give the output `matrix` of mode `plan`, or names separated by spaces. The default is the jobs of `fuzz matrix`.
+    default: ""
   coverage:
     description: "In mode `hunt`, measure the corpus with `fuzz coverage` after the run. The report then shows where the search is stuck, and the artifact holds `reports/lcov.info`."
     default: "false"
@@ -56,10 +59,13 @@ outputs:
     value: ${{ steps.farm.outputs.corpus }}
   code:
     description: The exit code of fuzzfarm. docs/reference/cli.md lists the codes.
-    value: ${{ steps.farm.outputs.code || steps.lookup.outputs.code }}
+    value: ${{ steps.unsaved.outputs.code || steps.farm.outputs.code || steps.lookup.outputs.code }}
   home:
     description: The state directory, for running `triage` in later steps.
     value: ${{ steps.farm.outputs.home }}
+  matrix:
+    description: In mode `plan`, the jobs as JSON. Each has the fields `name`, `select`, `minutes` and `timeout_minutes`.
+    value: ${{ steps.farm.outputs.matrix }}
 
 runs:
   using: composite
@@ -83,7 +89,7 @@ runs:
     # A name cannot contain `|`, so the first prefix matches only this job. The second matches entries of earlier versions of this action, and the next step discards those of other jobs.
     - name: Restore the corpus and crashes from the cache
       id: cache
-      if: inputs.corpus != 'artifact' && inputs.mode != 'publish' && inputs.mode != 'merge' && inputs.mode != 'release'
+      if: inputs.corpus != 'artifact' && inputs.mode != 'plan' && inputs.mode != 'publish' && inputs.mode != 'merge' && inputs.mode != 'release'
       uses: actions/cache/restore@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
       with:
         path: ${{ runner.temp }}/fuzzfarm/kept
@@ -100,7 +106,7 @@ runs:
         key: fuzzfarm.issues|${{ steps.names.outputs.job }}|${{ github.run_id }}-${{ github.run_attempt }}
         restore-keys: fuzzfarm.issues|${{ steps.names.outputs.job }}|
 
-    - name: Install fuzzfarm, and look up the repository and earlier artifacts
+    - name: Install fuzzfarm, and download any saved state that the cache lacks
       id: lookup
       if: inputs.mode != 'release'
       shell: bash
@@ -116,16 +122,6 @@ runs:
         FUZZFARM_DEFAULT_BRANCH: ${{ github.event.repository.default_branch }}
         GITHUB_TOKEN: ${{ github.token }}
       run: '"$GITHUB_ACTION_PATH/reports/action/start.sh" lookup'
-
-    - name: Download the artifact of the earlier run
-      if: steps.lookup.outputs.run-id
-      continue-on-error: true
-      uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
-      with:
-        name: ${{ steps.names.outputs.artifact }}
-        run-id: ${{ steps.lookup.outputs.run-id }}
-        github-token: ${{ github.token }}
-        path: ${{ runner.temp }}/fuzzfarm
 
     - name: Download the artifacts of this run's jobs
       if: inputs.mode == 'publish' || inputs.mode == 'merge'
@@ -150,6 +146,7 @@ runs:
         FUZZFARM_SELECT: ${{ inputs.select }}
         FUZZFARM_MODE: ${{ inputs.mode }}
         FUZZFARM_MINUTES: ${{ inputs.minutes }}
+        FUZZFARM_JOBS: ${{ inputs.jobs }}
         FUZZFARM_COVERAGE: ${{ inputs.coverage }}
         FUZZFARM_DIFF: ${{ inputs.diff }}
         FUZZFARM_DIFF_MINUTES: ${{ inputs.diff-minutes }}
@@ -207,6 +204,7 @@ runs:
 
     # If the step failed early, the restored files have not been screened for private crashes.
     - name: Upload the corpus, crashes and reports
+      id: upload
       if: always() && (inputs.mode == 'release' || steps.farm.outputs.upload == 'true')
       continue-on-error: true
       uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
@@ -217,6 +215,23 @@ runs:
           ${{ runner.temp }}/fuzzfarm/reports
         if-no-files-found: ignore
         overwrite: true
+
+    # GitHub Enterprise Server rejects every upload, so a job whose state is in the cache passes.
+    - name: Report a failed upload
+      id: unsaved
+      if: always() && steps.upload.outcome == 'failure'
+      shell: bash
+      env:
+        IS_ONLY_COPY: ${{ inputs.mode == 'merge' || (inputs.corpus == 'artifact' && steps.farm.outputs.mode == 'hunt') }}
+        CODE: ${{ steps.farm.outputs.code }}
+      run: |
+        level=warning message="The artifact was not uploaded, so the reports of this job cannot be downloaded."
+        if [ "$IS_ONLY_COPY" = true ]; then
+          level=error message="The artifact was not uploaded, so the results of this job are lost. Check the storage quota, and run the job again."
+          if [ "$CODE" = 0 ]; then echo code=4 >>"$GITHUB_OUTPUT"; fi
+        fi
+        echo "::$level::$message"
+        printf '\n**%s**\n' "$message" >>"$GITHUB_STEP_SUMMARY"
 
     # An entry cannot be replaced, so a build that failed halfway is not saved.
     - name: Save the results of cargo and go to the cache
@@ -230,6 +245,6 @@ runs:
       if: always()
       shell: bash
       env:
-        CODE: ${{ steps.farm.outputs.code || steps.lookup.outputs.code }}
+        CODE: ${{ steps.unsaved.outputs.code || steps.farm.outputs.code || steps.lookup.outputs.code }}
         ISSUES: ${{ steps.issues.outputs.code }}
       run: test "${ISSUES:-0}" = 0 && exit "${CODE:-1}"

@@ -25,12 +25,16 @@ def fuzz(*arguments: str, python: str = sys.executable) -> list[str]:
 
 
 def follow(
-    command: str, *arguments: str, show: Callable[[str], object] | None = None
+    command: str,
+    *arguments: str,
+    show: Callable[[str], object] | None = None,
+    limit_s: float | None = None,
 ) -> tuple[int, str]:
     """Run a fuzzfarm command, copy its output to stderr, and terminate it if a signal arrives.
 
     Return its exit code and its last line of output, which is the error if it could not start.
-    With `show`, each line goes to that function instead of stderr.
+    With `show`, each line goes to that function instead of stderr. The command is also terminated
+    after `limit_s`.
     """
     last = ""
     with _start(command, arguments) as process:
@@ -43,6 +47,9 @@ def follow(
             if deadline.ident is None:
                 deadline.start()
 
+        limit = threading.Timer(limit_s or 0, stop)
+        if limit_s is not None:
+            limit.start()
         signals.notify(stop)
         try:
             for line in process.stdout:
@@ -50,6 +57,7 @@ def follow(
                 last = line.strip() or last
         finally:
             signals.notify(None)
+            limit.cancel()
             deadline.cancel()
     return process.returncode, last.removeprefix(f"{command}: ")
 

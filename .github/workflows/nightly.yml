@@ -20,18 +20,16 @@ jobs:
     permissions:
       contents: read
     outputs:
-      jobs: ${{ steps.plan.outputs.jobs }}
+      jobs: ${{ steps.plan.outputs.matrix }}
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
-      - run: pipx install 'uv>=0.5,<1'
       - id: plan
-        env:
-          SCALE: ${{ inputs.scale || '1' }}
-        run: |
-          jobs=$(uv run fuzz matrix --json --scale "$SCALE")
-          echo "jobs=$jobs" >>"$GITHUB_OUTPUT"
+        uses: ./
+        with:
+          mode: plan
+          select: --scale ${{ inputs.scale || '1' }}
 
   job:
     name: job (${{ matrix.name }})
@@ -77,7 +75,7 @@ jobs:
           name: release-macos
 
   merge:
-    needs: job
+    needs: [plan, job]
     if: always()
     runs-on: ubuntu-24.04
     timeout-minutes: 30
@@ -92,6 +90,7 @@ jobs:
         with:
           mode: merge
           name: night
+          jobs: ${{ needs.plan.outputs.jobs }}
 
   publish:
     needs: merge

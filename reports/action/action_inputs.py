@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import dataclasses
+import json
 import pathlib
 import shlex
 from collections.abc import Callable, Mapping
-from typing import Final
+from typing import Any, Final
 
 import click
 
@@ -14,7 +15,7 @@ from fuzzfarm.harness.durations import MINUTES
 from fuzzfarm.reports.nightly.limits import longest_minutes
 from fuzzfarm.targets.support.errors import FarmError
 
-MODES: Final = ("auto", "hunt", "gate", "merge", "publish")
+MODES: Final = ("auto", "hunt", "gate", "plan", "merge", "publish")
 DIFFS: Final = ("auto", "report", "crashes", "differences", "off")
 PULL_REQUESTS: Final = frozenset({"pull_request", "pull_request_target", "merge_group"})
 """GitHub events for which mode `auto` runs the gate."""
@@ -27,7 +28,7 @@ class ActionInputs:
     """The parsed inputs of the action."""
 
     select: tuple[str, ...]
-    """Selection arguments for `fuzz run` or `fuzz gate`.
+    """Selection arguments for `fuzz run`, `fuzz gate` or `fuzz matrix`.
 
     An empty tuple selects the whole project.
     """
@@ -56,6 +57,21 @@ class ActionInputs:
     diff: str = "auto"
     """One of `DIFFS`."""
     diff_minutes: float = 1.0
+    jobs: tuple[str, ...] = ()
+    """The names of the jobs that mode `merge` expects, or none for those of `fuzz matrix`."""
+
+    @property
+    def runs_jobs(self) -> bool:
+        """Whether this mode fuzzes."""
+        return self.mode in ("hunt", "gate")
+
+    def arguments(self) -> dict[str, Any]:
+        """Return the parameters in `select`, as far as they can be parsed."""
+        from fuzzfarm.harness.commands import gate, run
+
+        command = gate.command if self.mode == "gate" else run.command
+        with command.make_context(None, list(self.select), resilient_parsing=True) as context:
+            return context.params
 
     @property
     def artifact(self) -> str:
@@ -76,6 +92,16 @@ class ActionInputs:
     def kept(self) -> pathlib.Path:
         """Folder that is saved for the next run, in a cache entry or an artifact."""
         return self.folder / "kept"
+
+    @property
+    def missed(self) -> pathlib.Path:
+        """Folder with an older saved state, which an earlier run could not restore."""
+        return self.folder / "missed"
+
+    @property
+    def run_home(self) -> pathlib.Path:
+        """The state directory that the run writes to. A gate has one of its own."""
+        return self.home / "gate" if self.mode == "gate" else self.home
 
     @property
     def issues(self) -> pathlib.Path:
@@ -133,6 +159,7 @@ def read(environment: Mapping[str, str]) -> ActionInputs:
         safe_artifact=given("ARTIFACT"),
         diff=given("DIFF", "auto"),
         diff_minutes=_minutes(given("DIFF_MINUTES")) or 1.0,
+        jobs=_jobs(given("JOBS")),
     )
 
 
@@ -152,6 +179,20 @@ def within_job_limit(
         "hosted job after 6 hours: use several jobs or a self-hosted runner"
     )
     return dataclasses.replace(inputs, minutes=longest)
+
+
+def _jobs(text: str) -> tuple[str, ...]:
+    try:
+        if text.startswith("{"):
+            return tuple(str(job["name"]) for job in json.loads(text)["include"])
+        if text.startswith("["):
+            return tuple(map(str, json.loads(text)))
+        return tuple(shlex.split(text))
+    except (ValueError, LookupError, TypeError):
+        raise FarmError(
+            f"invalid jobs input {text!r}: give the output `matrix` of mode plan, or names "
+            "separated by spaces"
+        ) from None
 
 
 def _max_issues(text: str) -> int | None:

@@ -15,13 +15,18 @@ from fuzzfarm.reports.action.action_inputs import ActionInputs
 from fuzzfarm.targets.discovery import descriptions
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.secrets import masking
 from fuzzfarm.triage.export.closure import Library
 from fuzzfarm.triage.export.standalone import pytest_file
+from fuzzfarm.triage.importing.names import ARTIFACT_NAME
+from fuzzfarm.triage.minimize.stored import ORIGINAL, UNFINISHED
 
 ARTIFACT: Final = "fuzzfarm-"
 """Prefix of the names of the artifacts that the jobs upload."""
-NAME: Final = "reports/name.txt"
+NAME: Final = ARTIFACT_NAME
 """The file with the name of the job."""
+RUN_HOME: Final = "reports/home"
+"""The folder with the whole event log of the job's run, and with the crashes of a gate."""
 DESCRIPTIONS: Final = "reports/descriptions"
 """The folder that describes the project's targets."""
 FUZZED: Final = "reports/fuzzed.txt"
@@ -48,6 +53,36 @@ def _job_of(artifact: pathlib.Path) -> str:
     if (file := artifact / NAME).is_file():
         return file.read_text(encoding="utf-8")
     return artifact.name.removeprefix(ARTIFACT)
+
+
+def has_fuzzed(artifact: pathlib.Path) -> bool:
+    """Return whether an artifact is that of a job in mode `hunt`."""
+    return (artifact / FUZZED).is_file()
+
+
+def has_results(state: pathlib.Path) -> bool:
+    """Return whether a saved state has crashes or event logs. An artifact omits empty folders."""
+    return any(state.glob("crashes/crash-*")) or any(state.glob("runs/*"))
+
+
+def copy_crashes(home: Home, destination: Home) -> None:
+    """Replace the crashes in a folder that will be uploaded with those of `home`."""
+    shutil.rmtree(destination.crashes, ignore_errors=True)
+    shutil.copytree(home.crashes, destination.crashes, ignore=_with_secrets)
+
+
+def _with_secrets(folder: str, names: list[str]) -> list[str]:
+    """Return the entries of a folder of crashes that hold a secret and must not be uploaded."""
+
+    def has_secret(path: pathlib.Path) -> bool:
+        if path.is_dir():
+            crash = crash_folder.read(path)
+            return isinstance(crash, Crash) and crash.example.has_secret
+        # These files hold inputs from before minimization.
+        is_input = path.name in (ORIGINAL, UNFINISHED.name)
+        return is_input and bool(masking.current().in_input(path.read_bytes()))
+
+    return [name for name in names if has_secret(pathlib.Path(folder, name))]
 
 
 def crashes(artifact: pathlib.Path) -> list[Crash]:

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+import contextlib
 import os
 import pathlib
-import shutil
+import subprocess
 import sys
 from typing import Final, NoReturn
 
@@ -14,11 +15,12 @@ from fuzzfarm.harness.project_python.interpreter import probe
 from fuzzfarm.reports.action import (
     artifacts,
     differences,
+    extras,
     github,
     lookup,
+    matrix,
     native,
     step,
-    subjects,
     workflow_output,
 )
 from fuzzfarm.reports.action.action_inputs import (
@@ -32,10 +34,13 @@ from fuzzfarm.reports.action.privacy import Privacy
 from fuzzfarm.reports.action.project import environment
 from fuzzfarm.reports.action.publish import publish, publish_own
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.processes.running import run
 from fuzzfarm.targets.support.secrets import masking
 
 SWITCHED: Final = "--in-project"
 """The argument that marks a step which has been restarted in the project's interpreter."""
+_EXTRAS: Final = "extras.txt"
+_SELECTING_S: Final = 300.0
 
 
 def main(arguments: list[str]) -> int:
@@ -64,17 +69,21 @@ def _run(inputs: ActionInputs, arguments: list[str]) -> None:
         _continue_in(environment.prepared(inputs), arguments)
     elif arguments == ["issues", SWITCHED]:
         _set_outputs(publish_own(inputs, os.environ))
+    elif arguments == ["extras", SWITCHED]:
+        (inputs.folder / _EXTRAS).write_text(" ".join(extras.needed(inputs)), encoding="utf-8")
     elif inputs.mode == "publish":
         _set_outputs(publish(inputs, os.environ))
     elif SWITCHED not in arguments:
-        if os.environ.get(step.EARLIER):  # the downloaded artifact holds the reports of its run
-            shutil.rmtree(inputs.shown, ignore_errors=True)
         artifacts.write_name(inputs)
         selected = native.contents(inputs)
         project = environment.prepare(inputs, os.environ, selected)
         os.environ.update(native.use_cache(inputs, selected, os.environ))
-        subjects.install(inputs, os.environ)
+        _install_extras(inputs, project)
         _continue_in(project, arguments)
+    elif inputs.mode == "plan":
+        jobs, page = matrix.plan(inputs)
+        _set_outputs({"code": "0", "matrix": jobs})
+        workflow_output.write(os.environ, "GITHUB_STEP_SUMMARY", page)
     elif inputs.mode == "merge":
         code, page = merge(inputs, os.environ)
         _set_outputs({"code": str(code), "upload": "true"})
@@ -100,14 +109,32 @@ def _fuzz(inputs: ActionInputs) -> None:
         _set_outputs(outputs | {"code": str(outcome.code or found.code)})
 
 
+def _install_extras(inputs: ActionInputs, project: environment.Project) -> None:
+    """Ask the project's interpreter, which alone can import its targets, what the jobs lack."""
+    answer = inputs.folder / _EXTRAS
+    answer.write_text("", encoding="utf-8")
+    words, variables = _command_in(project, ["extras"])
+    with contextlib.suppress(subprocess.TimeoutExpired):  # the run reports what cannot be loaded
+        run(words, _SELECTING_S, environment=variables)
+    if names := answer.read_text(encoding="utf-8").split():
+        extras.install(names, os.environ)
+
+
 def _continue_in(project: environment.Project, arguments: list[str]) -> NoReturn:
     """Restart this step in the project's interpreter, which the commands that it starts inherit."""
-    if paths := [*project.sources, *filter(None, [os.environ.get("PYTHONPATH")])]:
-        os.environ["PYTHONPATH"] = os.pathsep.join(paths)
-    variables = switch.variables_for(probe(project.python))
+    words, variables = _command_in(project, arguments)
     sys.stderr.flush()
-    words = [project.python, "-P", "-m", "fuzzfarm.reports.action", *arguments, SWITCHED]
     os.execve(project.python, words, variables)
+
+
+def _command_in(
+    project: environment.Project, arguments: list[str]
+) -> tuple[list[str], dict[str, str]]:
+    """Return the command and the environment variables for a step in the project's interpreter."""
+    variables = switch.variables_for(probe(project.python))
+    farm, *others = variables["PYTHONPATH"].split(os.pathsep)
+    variables["PYTHONPATH"] = os.pathsep.join([farm, *project.sources, *others])
+    return [project.python, "-P", "-m", "fuzzfarm.reports.action", *arguments, SWITCHED], variables
 
 
 def _set_outputs(outputs: dict[str, str]) -> None:

@@ -7,12 +7,14 @@ import contextlib
 import gzip
 import http.client
 import json
+import pathlib
+import shutil
 import sys
 import time
 import urllib.error
 import urllib.parse
 import urllib.request
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
 from fuzzfarm.targets.support.escaping import for_terminal
@@ -39,13 +41,18 @@ def warn(message: str) -> None:
     unguarded(sys.stderr).write(f"::warning::{text}\n")
 
 
-def ask(environment: Mapping[str, str], what: str, **query: str | int) -> list[Record]:
-    """Return up to 100 items from this repository's `actions/WHAT` endpoint, newest first.
+def _items(environment: Mapping[str, str], what: str, **query: str) -> Iterator[Record]:
+    """Yield the items of this repository's `actions/WHAT` endpoint, newest first.
 
-    Raise RequestError if the request fails.
+    Raise RequestError if a request fails, or if there are more than `MOST_PAGES` pages.
     """
-    options = urllib.parse.urlencode({"per_page": 100, **query})
-    return list(_call(environment, f"actions/{what}?{options}").get(what.rpartition("/")[2], ()))
+    for page in range(1, MOST_PAGES + 1):
+        options = urllib.parse.urlencode({"per_page": 100, "page": page, **query})
+        items = _call(environment, f"actions/{what}?{options}").get(what.rpartition("/")[2], ())
+        yield from items
+        if len(items) < 100:
+            return
+    raise RequestError(f"the list has more than {100 * MOST_PAGES:,} entries")
 
 
 def repository(environment: Mapping[str, str]) -> tuple[str, str]:
@@ -113,15 +120,24 @@ def _request(
     environment: Mapping[str, str], what: str, body: bytes | None = None, method: str | None = None
 ) -> Any:
     """Send an API request for this repository. By default it is a POST if it has a body."""
+    with _response(environment, what, body, method) as response:
+        return json.load(response)
+
+
+@contextlib.contextmanager
+def _response(
+    environment: Mapping[str, str], what: str, body: bytes | None = None, method: str | None = None
+) -> Iterator[http.client.HTTPResponse]:
     api = environment.get("GITHUB_API_URL", "https://api.github.com")
     headers = {"Accept": "application/vnd.github+json", "Content-Type": "application/json"}
-    if token := environment.get("GITHUB_TOKEN"):
-        headers["Authorization"] = f"Bearer {token}"
     url = f"{api}/repos/{environment.get('GITHUB_REPOSITORY', '')}/{what}".removesuffix("/")
     request = urllib.request.Request(url, body, headers, method=method)
+    if token := environment.get("GITHUB_TOKEN"):
+        # A download is redirected to a storage service, which must not receive the token.
+        request.add_unredirected_header("Authorization", f"Bearer {token}")
     try:
         with urllib.request.urlopen(request, timeout=TIMEOUT_S) as answer:
-            return json.load(answer)
+            yield answer
     except urllib.error.HTTPError as error:
         error.close()
         raise RequestError(str(error)) from error
@@ -129,16 +145,18 @@ def _request(
         raise RequestError(str(error)) from error
 
 
-def spare(environment: Mapping[str, str], name: str, branch: str) -> dict[str, str]:
-    """Find an artifact of the default branch from which to restore the state.
+def trusted_artifacts(environment: Mapping[str, str], name: str, branch: str) -> Iterator[Record]:
+    """Yield the default branch's artifacts with this name, newest first, or raise RequestError."""
+    for artifact in _items(environment, "artifacts", name=name):
+        if _is_trusted(artifact, branch):
+            yield artifact
 
-    Return two step outputs. `run-id` is the latest run with an unexpired artifact of this name, or
-    empty if there is no such run. `earlier` is empty if no such artifact ever existed. Raise
-    RequestError if the artifacts cannot be listed.
-    """
-    trusted = [one for one in ask(environment, "artifacts", name=name) if _is_trusted(one, branch)]
-    available = [one["workflow_run"]["id"] for one in trusted if not one.get("expired")]
-    return {"run-id": str(available[0]) if available else "", "earlier": "yes" if trusted else ""}
+
+def download(environment: Mapping[str, str], artifact: Record, path: pathlib.Path) -> None:
+    """Write an artifact to a zip file, or raise RequestError."""
+    what = f"actions/artifacts/{artifact['id']}/zip"
+    with _response(environment, what) as response, path.open("wb") as file:
+        shutil.copyfileobj(response, file)
 
 
 def _is_trusted(artifact: Record, branch: str) -> bool:
@@ -163,8 +181,8 @@ def links(environment: Mapping[str, str], prefix: str) -> dict[str, str]:
     )
     found: dict[str, str] = {}
     try:
-        jobs = ask(environment, f"runs/{run}/jobs")
-        artifacts = ask(environment, f"runs/{run}/artifacts")
+        jobs = list(_items(environment, f"runs/{run}/jobs"))
+        artifacts = list(_items(environment, f"runs/{run}/artifacts"))
     except RequestError:  # the summary is complete without links
         return found
     for job in jobs:

@@ -7,31 +7,27 @@ import shutil
 import sys
 from collections.abc import Mapping
 
-from fuzzfarm.reports.action import github, native
+from fuzzfarm.reports.action import earlier_artifacts, github, native
 from fuzzfarm.reports.action.action_inputs import ActionInputs
 
 
 def outputs(inputs: ActionInputs, environment: Mapping[str, str]) -> dict[str, str]:
-    """Return the repository's visibility, the build cache's key, and any artifact to restore."""
+    """Download any saved state that the cache lacks, and return the step's outputs."""
     private, branch = github.repository(environment)
     found = {"private": private}
-    if inputs.mode in ("hunt", "gate") and (builds := native.cache_key(inputs, environment)):
+    if not inputs.runs_jobs:
+        return found
+    if builds := native.cache_key(inputs, environment):
         found["builds-key"] = builds
     key = environment.get("FUZZFARM_CACHE_KEY", "")
-    if inputs.mode in ("merge", "publish") or is_own_key(key, inputs.name):
-        return found
-    if key:
-        sys.stderr.write(f"ignored the cache entry {key}, which belongs to another job\n")
-        shutil.rmtree(inputs.kept, ignore_errors=True)
-    try:
-        return found | github.spare(environment, inputs.artifact, branch)
-    except github.RequestError as error:
-        github.warn(
-            f"cannot look for the artifact of an earlier run ({error}), so a saved corpus may be "
-            "missed: make sure that the job has the permission `actions: read`"
-        )
-        # Without a cache, every run would start from the seeds and still pass.
-        return found | {"earlier": "yes" if inputs.corpus == "artifact" else ""}
+    if not is_own_key(key, inputs.name):
+        if key:
+            sys.stderr.write(f"ignored the cache entry {key}, which belongs to another job\n")
+            shutil.rmtree(inputs.kept, ignore_errors=True)
+        found["earlier"] = "yes" if earlier_artifacts.restore(inputs, environment, branch) else ""
+    if inputs.mode == "hunt":
+        earlier_artifacts.close_gap(inputs, environment, branch)
+    return found
 
 
 def is_own_key(key: str, name: str) -> bool:

@@ -15,7 +15,6 @@ from typing import Any, Final
 
 import click
 
-from fuzzfarm.harness.commands import gate, run
 from fuzzfarm.reports.action.action_inputs import ActionInputs
 from fuzzfarm.reports.nightly.limits import is_native
 from fuzzfarm.targets.discovery import attached_servers, project_code
@@ -50,8 +49,7 @@ def contents(inputs: ActionInputs) -> Contents:
     """Return what the job will run. The run itself reports any mistake in the selection."""
     try:
         _, table = find_project(pathlib.Path.cwd()) or (None, {})
-        parser = gate.command if inputs.mode == "gate" else run.command
-        given = parser.make_context(None, list(inputs.select), resilient_parsing=True).params
+        given = inputs.arguments()
         words, has_other = given["selections"] or (), bool(given.get("pytest"))
         if words or has_other:
             texts = [text for word in words for text in _selections(word, table)]

@@ -60,10 +60,11 @@ class Privacy:
         if not kept.is_dir():
             return
         saved = Home(kept)
+        earlier = self._published
         if (kept / FOLDER / SEEN).exists():
-            self._published = {path.name for path in saved.crashes.glob("crash-*")}
+            self._published = earlier | {path.name for path in saved.crashes.glob("crash-*")}
         public, private = self._withhold(saved, kept, remember=True)
-        self._published = set(public)
+        self._published = earlier | public
         for journal in journals(saved).values():
             write_atomic(journal, public_events.screen(public_events.read(journal), public).text())
         if private and (kept / "corpus").is_dir():
@@ -157,6 +158,21 @@ def screen_arrived(inputs: ActionInputs, environment: Mapping[str, str]) -> None
             for journal in journals(Home(kept.with_name("reports") / "home")).values():
                 log = public_events.screen(public_events.read(journal), public)
                 write_atomic(journal, log.text())
+
+
+def add_records(state: pathlib.Path, kept: pathlib.Path) -> None:
+    """Add the IDs and the encrypted copies of another screened state's private crashes."""
+    if not (state / FOLDER / SEEN).exists():
+        return
+    times_s = seen(kept)
+    (kept / FOLDER).mkdir(parents=True, exist_ok=True)
+    for name, time_s in seen(state).items():
+        archive = state / FOLDER / f"{name}{ARCHIVE}"
+        if time_s > times_s.get(name, 0):
+            times_s[name] = time_s
+            if archive.is_file():
+                shutil.copy(archive, kept / FOLDER)
+    _write_seen(kept, times_s, fresh=())
 
 
 def seen(kept: pathlib.Path) -> dict[str, int]:

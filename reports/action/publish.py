@@ -42,7 +42,7 @@ def publish(inputs: ActionInputs, environment: Mapping[str, str]) -> dict[str, s
     outputs = _file_issues(inputs, home, environment)
     registry = discover()
     for name, folder in arrived.items():
-        if (folder / artifacts.FUZZED).is_file():
+        if artifacts.has_fuzzed(folder):
             ids = {crash.id for crash in artifacts.crashes(folder)}
             crashes = [one for one in _crashes(home) if not ids.isdisjoint({one.id, *one.aliases})]
             _upload_alerts(name, crashes, registry, environment)
@@ -71,15 +71,30 @@ def _file_issues(
     inputs: ActionInputs, home: Home, environment: Mapping[str, str]
 ) -> dict[str, str]:
     """File issues for new crashes, close the issues of fixed bugs, and return step outputs."""
+    if branch := _trial_branch(environment):
+        github.warn(f"issues were left unchanged, because {branch} is not the default branch")
+        return {"code": "0", "changed": "false"}
     issue_numbers.restore(inputs.issues, home)
     repository = environment.get("GITHUB_REPOSITORY", "")
     code, _ = follow(
         *("triage", "file", "--all-new", "--repo", repository, "--yes"),
+        "--private-ok",  # it has an effect only if GitHub reports that the repository is private
         *("--home", str(home.root)),
         *(() if inputs.max_issues is None else ("--limit", str(inputs.max_issues))),
     )
     changed = issue_numbers.save(inputs.issues, _crashes(home))
     return {"code": str(code), "changed": str(changed).lower()}
+
+
+def _trial_branch(environment: Mapping[str, str]) -> str:
+    """Return the other branch on which someone has started the workflow by hand, or "".
+
+    A fix that is not merged yet must not close an issue.
+    """
+    if environment.get("GITHUB_EVENT_NAME") != "workflow_dispatch":
+        return ""
+    branch = environment.get("GITHUB_REF_NAME", "")
+    return "" if branch == github.repository(environment)[1] else branch
 
 
 def _crashes(home: Home) -> list[Crash]:

@@ -62,6 +62,8 @@ class SavedCorpus:
             self._in_remote = inputs(self._home)
             if self._kept.is_dir():
                 self._pull(Folder(self._kept))
+        if (missed := self._inputs.missed / "corpus").is_dir():
+            self._pull(Folder(missed))
         if pulled.whole:
             return "restored"
         if pulled.found:

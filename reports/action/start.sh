@@ -23,6 +23,8 @@ fi
 
 if [ "${FUZZFARM_MODE:-}" = release ]; then # this mode also runs on macOS, unlike the others
   log="$folder/release.txt" code=0
+  mkdir -p "$folder/reports"
+  printf %s "${FUZZFARM_NAME:-all}" >"$folder/reports/name.txt"
   export PATH="$tools/bin:$PATH" FUZZ_FILES="$folder/reports/files"
   PYTHONPATH="$GITHUB_ACTION_PATH" uv run --quiet --no-project --python '>=3.11' \
     --with "$(grep -o '^packaging==[^ ]*' "$lock")" \
@@ -50,8 +52,8 @@ if [ -n "${FUZZFARM_PUBLIC_KEY:-}" ] && ! "$farm/bin/python" -I -c 'import pyrag
   install age
 fi
 
-if [ "${1:-}" = subjects ]; then
-  install all
+if [ "${1:-}" = extras ]; then
+  install "$2"
   exit
 fi
 

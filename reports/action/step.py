@@ -17,29 +17,35 @@ from typing import Final
 
 from fuzzfarm.harness import signals
 from fuzzfarm.harness.crashes import withheld
-from fuzzfarm.harness.crashes.crash import Crash
-from fuzzfarm.harness.crashes.folder import read
 from fuzzfarm.harness.crashes.scrubbing import scrub
 from fuzzfarm.harness.events.events import RunFinished, RunStarted
 from fuzzfarm.harness.exit_status import SHRUNK
-from fuzzfarm.harness.home import Home, open_home
+from fuzzfarm.harness.home import Home, home_option, open_home
 from fuzzfarm.harness.output.findings import Layout
 from fuzzfarm.harness.output.run_record import RunRecord
 from fuzzfarm.harness.output.suite_counts import together
 from fuzzfarm.harness.output.summary import summary
+from fuzzfarm.harness.planning.options import new_name
 from fuzzfarm.harness.protocol.spec import NO_DATABASE
-from fuzzfarm.reports.action import history, public_corpus, public_events
+from fuzzfarm.reports.action import (
+    artifacts,
+    earlier_artifacts,
+    github,
+    history,
+    issue_numbers,
+    public_corpus,
+    public_events,
+)
 from fuzzfarm.reports.action.action_inputs import PULL_REQUESTS, ActionInputs
-from fuzzfarm.reports.action.privacy import FOLDER, SEEN, Privacy, seen
+from fuzzfarm.reports.action.privacy import FOLDER, SEEN, Privacy, add_records, seen
 from fuzzfarm.reports.action.public_events import WITHHELD
 from fuzzfarm.reports.action.public_output import PublicOutput, advice
 from fuzzfarm.reports.action.saved_corpus import SavedCorpus
+from fuzzfarm.reports.action.triaging import Triage
 from fuzzfarm.reports.command import follow
 from fuzzfarm.reports.journals import journals
 from fuzzfarm.targets.release.project import FILES
-from fuzzfarm.targets.support.secrets import masking
 from fuzzfarm.targets.toolkit.binaries import builds
-from fuzzfarm.triage.minimize.stored import ORIGINAL, UNFINISHED
 
 EARLIER: Final = "FUZZFARM_EARLIER"
 """Environment variable that is non-empty if there was no cache entry but an earlier run exists."""
@@ -60,6 +66,8 @@ class Outcome:
     """Whether the state to save differs from the state that was restored."""
     notes: tuple[str, ...] = ()
     """Lines about private crashes and about problems with the corpus remote."""
+    new_crashes: tuple[str, ...] = ()
+    """The IDs of the new and the regressed crashes, without merely possible bugs."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -69,6 +77,8 @@ class _Ran:
     code: int
     last: str
     journal: pathlib.Path | None
+    further: tuple[str, ...] = ()
+    """The IDs of the new crashes that minimizing has found."""
     notes: tuple[str, ...] = ()
 
 
@@ -96,13 +106,25 @@ def work(inputs: ActionInputs, environment: Mapping[str, str]) -> Outcome:
     save_code = keep(inputs, home, saved, prune=bool(privacy.crashes)) if is_hunt else 0
     if is_hunt and inputs.coverage and ran.journal and not signals.received():
         _measure_coverage(inputs, ran.journal, privacy)
-    _export(inputs, home, earlier)
+    _export(inputs, ran.journal)
     code = ran.code or save_code
-    if code == 0 and corpus in ("lost", "shrunk"):
+    # A gate saves nothing, so it would fail until the next nightly run.
+    if is_hunt and code == 0 and corpus in ("lost", "shrunk"):
         code = SHRUNK
-    notes = (*ran.notes, *saved.notes)
+    further = (f"{crash} is new too: it was found while minimizing." for crash in ran.further)
+    notes = (*ran.notes, *further, *saved.notes)
     sys.stderr.write("".join(f"{line}\n" for line in notes))
-    return Outcome(code, corpus, text, finished, is_hunt and _digest(inputs.kept) != before, notes)
+    new_crashes = (*finished.urgent_crashes, *ran.further) if finished else ()
+    for crash in privacy.crashes:
+        if code == 0 and crash.id in new_crashes:
+            github.warn(f"{crash.id} may be a security bug, so it gets no issue: see the summary")
+    changed = is_hunt and _digest(inputs.kept) != before
+    return Outcome(code, corpus, _portable(inputs, text), finished, changed, notes, new_crashes)
+
+
+def _portable(inputs: ActionInputs, text: str) -> str:
+    """Remove the runner's state directory from commands, which the reader runs elsewhere."""
+    return text.replace(home_option(inputs.run_home), "")
 
 
 def _restore(
@@ -111,11 +133,20 @@ def _restore(
     """Restore the corpus and the crashes, and return the value for `Outcome.corpus`."""
     if privacy.is_public:
         privacy.screen_saved(inputs.kept)
+        privacy.screen_saved(inputs.missed)
+        add_records(inputs.missed, inputs.kept)
     else:
         # The file would claim that the state has been screened, should the repository go public.
         (inputs.kept / FOLDER / SEEN).unlink(missing_ok=True)
-    if (inputs.kept / "crashes").is_dir():
-        follow("triage", "import", str(inputs.kept), "--home", str(inputs.home))
+    if states := [
+        str(state) for state in (inputs.kept, inputs.missed) if artifacts.has_results(state)
+    ]:
+        code, error = follow("triage", "import", *states, "--home", str(inputs.home))
+        if code:
+            github.warn(f"a part of the saved crashes and event logs was not restored: {error}")
+    if inputs.missed.is_dir():
+        numbers = inputs.missed / inputs.issues.relative_to(inputs.kept)
+        issue_numbers.restore(numbers, Home(inputs.home))
     return saved.restore(
         expected=inputs.kept.is_dir() or bool(environment.get(EARLIER)),
         is_pull_request=environment.get("GITHUB_EVENT_NAME") in PULL_REQUESTS,
@@ -128,7 +159,7 @@ def _run(
     *options: str,
     show: Callable[[str], object] | None = None,
 ) -> _Ran:
-    """Run `fuzz run` or `fuzz gate`, and verify the crashes that it found to be fixed.
+    """Run `fuzz run` or `fuzz gate`, verify fixes, and minimize the crashes.
 
     `earlier` holds the names of restored runs, whose event logs are ignored.
     """
@@ -138,14 +169,24 @@ def _run(
     else:
         budget = () if inputs.minutes is None else ("--minutes", f"{inputs.minutes:g}")
         code, last = follow("fuzz", "run", *words, *budget, "--yes", show=show)
-    found = {
-        name: path for name, path in journals(_run_home(inputs)).items() if name not in earlier
-    }
+    if code < 0:
+        code = 128 - code
+    home = Home(inputs.run_home)
+    found = {name: path for name, path in journals(home).items() if name not in earlier}
     journal = found[max(found)] if found else None
-    if not signals.received() and (end := _read_events(journal)[1]) and end.fixed_crashes:
-        # A single passing replay only suggests a fix. Closing an issue takes several replays.
-        follow("triage", "verify", *end.fixed_crashes, "--home", str(inputs.home), show=show)
-    return _Ran(code if code >= 0 else 128 - code, last, journal)
+    end = _read_events(journal)[1]
+    if end is None or signals.received():
+        return _Ran(code, last, journal)
+    triage = Triage(inputs, home, show)
+    if inputs.mode == "gate":  # further crashes do not count, because the base may have them too
+        triage.minimize(end.urgent_crashes)
+        return _Ran(code, last, journal)
+    triage.verify_fixes(end)
+    further = triage.minimize((*end.new_crashes, *end.known_crashes))
+    # The next run would take these crashes for known ones, and pass.
+    if further and code == 0 and "new" in (inputs.arguments()["fail_on"] or "new"):
+        code = 1
+    return _Ran(code, last, journal, tuple(further))
 
 
 def _run_in_public(
@@ -158,12 +199,14 @@ def _run_in_public(
         withheld.write(home, seen(inputs.kept))
     os.environ[NO_DATABASE] = "1"
     ran = _run(inputs, earlier, "--json", show=output.receive)
-    log = privacy.screen_run(_run_home(inputs), ran.journal, "".join(output.held))
+    log = privacy.screen_run(Home(inputs.run_home), ran.journal, "".join(output.held))
     public_corpus.remove_new(home, log.affected, restored)
     public_corpus.remove_failing(home, privacy.crashes)
+    if privacy.crashes:  # minimizing prints titles, also of a crash that the event log lacks
+        output.held.clear()
     output.finish(log)
     last = f"its last message is {WITHHELD}" if log.affected else ran.last
-    return _Ran(ran.code, last, ran.journal, tuple(advice(inputs, log, environment)))
+    return dataclasses.replace(ran, last=last, notes=tuple(advice(inputs, log, environment)))
 
 
 def _measure_coverage(inputs: ActionInputs, journal: pathlib.Path, privacy: Privacy) -> None:
@@ -176,11 +219,6 @@ def _measure_coverage(inputs: ActionInputs, journal: pathlib.Path, privacy: Priv
     if started := next((it for it in events if isinstance(it, RunStarted)), None):
         options = "--home", str(inputs.home), "--lcov", str(inputs.shown / "lcov.info")
         follow("fuzz", "coverage", *started.selections, *options)
-
-
-def _run_home(inputs: ActionInputs) -> Home:
-    """Return the state directory that the run writes to. A gate has one of its own."""
-    return Home(inputs.home / "gate" if inputs.mode == "gate" else inputs.home)
 
 
 def _read_events(journal: pathlib.Path | None) -> tuple[RunRecord, RunFinished | None]:
@@ -201,37 +239,28 @@ def keep(
 
     Return an exit code, which is not 0 if the corpus could not be pushed.
     """
-    shutil.rmtree(inputs.kept / "crashes", ignore_errors=True)
-    shutil.copytree(home.crashes, inputs.kept / "crashes", ignore=_with_secrets)
+    artifacts.copy_crashes(home, Home(inputs.kept))
+    earlier_artifacts.save_gap(inputs)
     history.keep(inputs, home)
     return (saved or SavedCorpus(inputs)).save(prune=prune)
 
 
-def _with_secrets(folder: str, names: list[str]) -> list[str]:
-    """Return the entries of a folder of crashes that hold a secret and must not be uploaded."""
-
-    def has_secret(path: pathlib.Path) -> bool:
-        if path.is_dir():
-            crash = read(path)
-            return isinstance(crash, Crash) and crash.example.has_secret
-        # These files hold inputs from before minimization.
-        is_input = path.name in (ORIGINAL, UNFINISHED.name)
-        return is_input and bool(masking.current().in_input(path.read_bytes()))
-
-    return [name for name in names if has_secret(pathlib.Path(folder, name))]
-
-
-def _export(inputs: ActionInputs, home: Home, earlier: set[str]) -> None:
+def _export(inputs: ActionInputs, journal: pathlib.Path | None) -> None:
     """Write the reports to upload: the HTML pages, the crash exports and this run's event log.
 
     A cancelled job has time only for the event log.
     """
-    for name, journal in journals(home).items():
-        if name in earlier:
-            continue
-        folder = Home(inputs.shown / "home").run(name)
-        folder.mkdir(parents=True, exist_ok=True)
-        shutil.copy(journal, folder)
+    home, uploaded = open_home(inputs.run_home), Home(inputs.folder / artifacts.RUN_HOME)
+    if journal is not None:
+        name = journal.parent.name
+        if inputs.mode == "gate":  # all gates have one name, but a user may import several
+            name = f"{new_name()}-{name}"
+        uploaded.run(name).mkdir(parents=True, exist_ok=True)
+        shutil.copy(journal, uploaded.run(name))
+    if inputs.mode == "gate":  # these stay out of `kept`, which later runs restore and file
+        artifacts.copy_crashes(home, uploaded)
+    if (junit := inputs.shown / "junit.xml").is_file():
+        junit.write_text(_portable(inputs, junit.read_text(encoding="utf-8")), encoding="utf-8")
     for log in (home.root / builds.FOLDER).glob("*.log"):  # their secrets are already masked
         (inputs.shown / builds.FOLDER).mkdir(parents=True, exist_ok=True)
         shutil.copy(log, inputs.shown / builds.FOLDER)
@@ -240,8 +269,7 @@ def _export(inputs: ActionInputs, home: Home, earlier: set[str]) -> None:
         scrub(log)
     if signals.received():
         return
-    if inputs.mode == "hunt":
-        history.write_pages(inputs, home)
+    history.write_pages(inputs, home)
     for form, name in (("sarif", "crashes.sarif"), ("markdown", "crashes.md")):
         path = str(inputs.shown / name)
         follow("triage", "export", "--format", form, "--output", path, "--home", str(home.root))

@@ -5,19 +5,25 @@ from __future__ import annotations
 import pathlib
 import secrets
 import sys
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Final
 
+from fuzzfarm.harness.crashes import provenance, store
+from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.reports.action.action_inputs import ActionInputs
 from fuzzfarm.reports.action.step import Outcome
 from fuzzfarm.targets.support.escaping import for_terminal
 from fuzzfarm.targets.support.output_streams import unguarded
 from fuzzfarm.targets.support.secrets.masking import mask
-from fuzzfarm.triage.markup import fence
+from fuzzfarm.triage import replay_commands
+from fuzzfarm.triage.markup import code, fence
 
-MAX_BYTES: Final = 900_000
+MAX_BYTES: Final = 700_000
 """Maximum size of the text in a step summary. GitHub's limit for the whole summary is 1 MiB."""
+MOST_REPLAYS: Final = 10
+"""The number of crashes whose input is in the summary, with up to 17 kB each."""
 _CORPUS: Final = {
     "lost": "**The corpus of earlier runs was not restored**: this run started from the seeds.",
     "shrunk": "**The corpus has lost inputs** since the last run.",
@@ -27,7 +33,7 @@ _CORPUS: Final = {
 def outputs(inputs: ActionInputs, outcome: Outcome) -> dict[str, str]:
     """Return the step's outputs by name."""
     return {
-        "new-crashes": str(len(new_crashes(outcome))),
+        "new-crashes": str(len(outcome.new_crashes)),
         "corpus": outcome.corpus,
         "code": str(outcome.code),
         "home": str(inputs.home),
@@ -37,23 +43,45 @@ def outputs(inputs: ActionInputs, outcome: Outcome) -> dict[str, str]:
     }
 
 
-def new_crashes(outcome: Outcome) -> tuple[str, ...]:
-    """Return the IDs of the run's new and regressed crashes, without merely possible bugs."""
-    ended = outcome.finished
-    return ended.urgent_crashes if ended else ()
-
-
 def page(inputs: ActionInputs, outcome: Outcome) -> str:
     """Return the step summary as Markdown.
 
     Output from subjects is fenced, so it is not rendered.
     """
-    crashes = counted(len(new_crashes(outcome)), "new crash", "es")
-    title = crashes if outcome.finished else "the run did not finish"
     whole = "\n".join([*outcome.notes, "", outcome.text]) if outcome.notes else outcome.text
     text = mask(whole).encode("utf-8", "backslashreplace")[:MAX_BYTES].decode("utf-8", "ignore")
     corpus = [_CORPUS[outcome.corpus], ""] if outcome.corpus in _CORPUS else []
-    return "\n".join([f"### fuzzfarm, {inputs.mode}: {title}", "", *corpus, fence(text), ""])
+    lines = [f"### fuzzfarm, {inputs.mode}: {_title(outcome)}", "", *corpus, fence(text), ""]
+    if end := outcome.finished:
+        ids = (*outcome.new_crashes, *end.new_crashes, *end.known_crashes, *end.flaky_crashes)
+        lines.append(reproduction(Home(inputs.run_home), ids))
+    return "\n".join(lines)
+
+
+def _title(outcome: Outcome) -> str:
+    if outcome.finished is None:
+        return "the run did not finish"
+    crashes = counted(len(outcome.new_crashes), "new crash", "es")
+    if outcome.new_crashes or outcome.code == 0:
+        return crashes
+    return f"failed with exit code {outcome.code}"
+
+
+def reproduction(home: Home, ids: Sequence[str]) -> str:
+    """Return Markdown with the commands that bring this job's results to the reader's machine."""
+    run = provenance.current()
+    stored = {crash.id: crash for crash in store.crashes(home) if isinstance(crash, Crash)}
+    crashes = [stored[name] for name in dict.fromkeys(ids) if name in stored]
+    checkout = f"a checkout of {run.commit}" if run.commit else "a checkout"
+    parts = []
+    if importing := replay_commands.importing(run):
+        parts.append(f"Before you run a command from above, import the results into {checkout}:")
+        parts.append(fence("\n".join(importing), "sh"))
+    for crash in crashes[:MOST_REPLAYS]:
+        if commands := replay_commands.with_input(crash):
+            parts.append(f"Reproduce {code(crash.id)} without the artifact:")
+            parts.append(fence("\n".join(commands), "sh"))
+    return "".join(f"{part}\n\n" for part in parts)
 
 
 def error(message: str) -> None:

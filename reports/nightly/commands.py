@@ -7,6 +7,7 @@ import json
 import math
 import os
 import pathlib
+import shlex
 from collections.abc import Sequence
 from typing import Any
 
@@ -67,8 +68,7 @@ def nightly(
     At the end, print a table of thresholds and measured values. Exit with code 1 if a job failed, 3
     if a job did not run or could not be measured, and 130 if interrupted.
     """
-    if not 0 < scale <= LARGEST_SCALE:
-        raise FarmError(f"--scale {scale:g}: give a number above 0, at most {LARGEST_SCALE}")
+    _check_scale(scale)
     asked, where = settings(), RunRequest(**fields)
     total = asked.total_minutes * scale
     if asked.plateau_minutes < math.inf:
@@ -85,16 +85,21 @@ def nightly(
         click.echo("interrupted before any job started")
         return signals.INTERRUPTED
     if listed:
-        click.echo("\n".join(_line(job) for job in jobs))
+        click.echo(listing(jobs))
         if total < math.inf:
             click.echo(f"{total:g} min in total: fuzzing jobs share the time left after the suites")
         return 0
-    results = play(jobs, open_home(home or default_root()), scale, total, where.options())
+    results = play(jobs, open_home(home or default_root()), total, where.options())
     if summary is not None:
         write_atomic(summary, table.markdown(results).encode())
     click.echo(table.text(results))
     code = table.exit_code(results)
     return signals.INTERRUPTED if signals.received() and code not in (0, 1) else code
+
+
+def _check_scale(scale: float) -> None:
+    if not 0 < scale <= LARGEST_SCALE:
+        raise FarmError(f"--scale {scale:g}: give a number above 0, at most {LARGEST_SCALE}")
 
 
 def _require_cluster(request: RunRequest) -> None:
@@ -107,6 +112,7 @@ def _require_cluster(request: RunRequest) -> None:
 
 
 @click.command("matrix")
+@click.argument("selections", nargs=-1, metavar="[SELECTION...]")
 @click.option(
     "--json", "as_json", is_flag=True, help="Print the jobs as a JSON matrix for GitHub Actions."
 )
@@ -115,21 +121,39 @@ def _require_cluster(request: RunRequest) -> None:
     type=float,
     default=1.0,
     show_default=True,
-    help="Multiply the time budgets by this factor.",
+    help="Multiply time budgets and suite sizes by this factor.",
 )
-def matrix(as_json: bool, scale: float) -> None:
+def matrix(selections: tuple[str, ...], as_json: bool, scale: float) -> None:
     """List the nightly jobs, so that a CI system can run each on its own machine.
 
     \b
     Examples:
       fuzz matrix         # list the jobs
       fuzz matrix --json  # print a matrix for CI
+
+    Each SELECTION is as for `fuzz run`. They replace those in [tool.fuzzfarm.nightly].
     """
-    jobs = plan(discover(), settings(), scale)
-    if as_json:
-        click.echo(json.dumps({"include": [record(job) for job in _within_limit(jobs)]}))
-    else:
-        click.echo("\n".join(_line(job) for job in jobs))
+    jobs = matrix_jobs(selections, scale)
+    click.echo(matrix_json(jobs) if as_json else listing(jobs))
+
+
+def matrix_jobs(selections: tuple[str, ...], scale: float = 1.0) -> list[Job]:
+    """Return the jobs of a matrix for these selections, or else for those of the settings."""
+    _check_scale(scale)
+    config = settings()
+    if selections:
+        config = dataclasses.replace(config, select=selections, report_only=())
+    return plan(discover(), config, scale)
+
+
+def matrix_json(jobs: Sequence[Job]) -> str:
+    """Return the jobs as a matrix for GitHub Actions."""
+    return json.dumps({"include": [record(job) for job in _within_limit(jobs)]})
+
+
+def listing(jobs: Sequence[Job]) -> str:
+    """Return one line for each job."""
+    return "\n".join(map(_line, jobs))
 
 
 def _within_limit(jobs: Sequence[Job]) -> list[Job]:
@@ -150,7 +174,7 @@ def record(job: Job) -> dict[str, Any]:
     """Return a job as an entry of a CI job matrix."""
     return {
         "name": job.name,
-        "select": job.text,
+        "select": shlex.join(job.arguments),
         "minutes": job.minutes,
         "timeout_minutes": job.timeout_minutes,
     }
@@ -167,4 +191,5 @@ def _named(jobs: Sequence[Job], names: Sequence[str]) -> list[Job]:
 def _line(job: Job) -> str:
     time = "to completion" if job.minutes is None else f"{job.minutes:g} min"
     needs = f"  needs {', '.join(job.needs)}" if job.needs else ""
-    return f"{job.name:24} {time:14} {job.text}{needs}"
+    note = "  (report only)" if job.is_report_only else ""
+    return f"{job.name:24} {time:14} {job.text}{note}{needs}"

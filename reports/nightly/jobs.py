@@ -51,6 +51,20 @@ class Job:
     """Pairs of a scenario's name and the threshold that it must meet."""
     builds: bool = False
     """Whether the job compiles its target, which is not part of its budget."""
+    scale: float = 1.0
+    """The factor for the sizes of suites."""
+    is_report_only: bool = False
+    """Whether the job passes even if it finds new crashes."""
+
+    @property
+    def arguments(self) -> tuple[str, ...]:
+        """The arguments of `fuzz run`, apart from the budget."""
+        arguments = self.select
+        if self.scale != 1:
+            arguments += ("--scale", f"{self.scale:g}")
+        if self.is_report_only:
+            arguments += ("--fail-on", "nothing")
+        return arguments
 
     @property
     def text(self) -> str:
@@ -76,6 +90,8 @@ class Settings:
     """Time budget for all jobs together, when they run on one machine."""
     plateau_minutes: float = math.inf
     """Fuzzing time without a new branch or crash after which a check stops early."""
+    report_only: tuple[str, ...] = ()
+    """Further selections, such as dependencies, whose crashes are filed but fail no job."""
 
 
 def settings(start: pathlib.Path | None = None) -> Settings:
@@ -106,7 +122,7 @@ def plan(registry: Registry, config: Settings, scale: float = 1.0) -> list[Job]:
     tests = () if config.select else own_tests()
     code = [] if config.select else own_code(lambda line: print(line, file=sys.stderr))
     code = code if texts or tests or code else own_packages()
-    if not texts and not tests and not code:
+    if not (texts or tests or code or config.report_only):
         raise FarmError(
             "there are no nightly jobs, because this project has no targets or Hypothesis tests: "
             "add functions with `fuzz suggest --write`, create a target with `fuzz new NAME`, or "
@@ -116,7 +132,10 @@ def plan(registry: Registry, config: Settings, scale: float = 1.0) -> list[Job]:
     jobs = [job for text in texts for job in _of_text(text, registry, minutes)]
     jobs += (_of_own(own, minutes) for own in code)
     jobs += [Job("tests", tests, minutes)] if tests else []
-    return _unique(jobs)
+    for text in config.report_only:
+        for job in _of_text(text, registry, minutes):
+            jobs.append(dataclasses.replace(job, is_report_only=True))
+    return _unique(dataclasses.replace(job, scale=scale) for job in jobs)
 
 
 def _of_own(own: Own, minutes: float) -> Job:

@@ -24,7 +24,7 @@ LEAST: Final = 0.2
 
 
 def play(
-    jobs: Sequence[Job], home: Home, scale: float, total_minutes: float, options: Sequence[str] = ()
+    jobs: Sequence[Job], home: Home, total_minutes: float, options: Sequence[str] = ()
 ) -> list[Result]:
     """Run the jobs and return their results. The output of each run goes to stderr.
 
@@ -39,7 +39,7 @@ def play(
         left = (end_s - time.monotonic()) / 60 / (len(ordered) - done)
         timed = shared(job, left)
         finished.append(
-            (timed, INTERRUPTED if signals.received() else _run_job(timed, home, scale, options))
+            (timed, INTERRUPTED if signals.received() else _run_job(timed, home, options))
         )
     # Crashes from the first jobs may have been merged while the later jobs ran.
     found = any(isinstance(run, Run) and run.crashes for _, run in finished)
@@ -59,13 +59,12 @@ def shared(job: Job, left_minutes: float) -> Job:
     return dataclasses.replace(job, minutes=minutes)
 
 
-def _run_job(job: Job, home: Home, scale: float, options: Sequence[str]) -> Run | str:
+def _run_job(job: Job, home: Home, options: Sequence[str]) -> Run | str:
     """Run a job, and return its `Run`, or an error message if it wrote no event log."""
     sys.stderr.write(f"== {job.name}: {job.text}\n")
     sys.stderr.flush()
     before = journals(home).keys()
     budget = () if job.minutes is None else ("--minutes", f"{job.minutes:g}")
-    sizes = ("--scale", f"{scale:g}", "--home", str(home.root))
-    _, last = follow("fuzz", "run", *job.select, *budget, *sizes, *options)
+    _, last = follow("fuzz", "run", *job.arguments, *budget, "--home", str(home.root), *options)
     new = journals(home).keys() - before
     return read(home, max(new)) if new else INTERRUPTED if signals.received() else last

@@ -35,7 +35,7 @@ class Result:
     wall_s: float = 0.0
     rows: tuple[Row, ...] = ()
     crashes: tuple[str, ...] = ()
-    """IDs of the crashes that made the job fail."""
+    """IDs of the new crashes. They made the job fail, unless it only reports them."""
 
 
 def result(job: Job, run: Run | None) -> Result:
@@ -48,7 +48,7 @@ def result(job: Job, run: Run | None) -> Result:
     rows = tuple(_rows(job, run))
     crashes = ended.urgent_crashes or ended.new_crashes
     if ended.exit_code == 0:
-        return Result(job, PASSED, "", ended.wall_s, rows)
+        return Result(job, PASSED, "", ended.wall_s, rows, ended.urgent_crashes)
     if ended.exit_code == 1:
         return Result(job, FAILED, "", ended.wall_s, rows, crashes)
     is_refused = any(item.refused for item in run.jobs.values())
@@ -71,4 +71,4 @@ def _rows(job: Job, run: Run) -> Iterator[Row]:
     new = len(run.finished.urgent_crashes)
     known = len(run.finished.known_crashes)
     measured = f"{counted(new, 'new crash', 'es')}, {known} known, {executions:,} executions"
-    yield Row(job.text, "no new crash", measured)
+    yield Row(job.text, "report only" if job.is_report_only else "no new crash", measured)

@@ -1,4 +1,4 @@
-"""Another repository's ten-line workflow, over several nightly runs."""
+"""Further inputs and modes of the action, over several nightly runs."""
 
 from __future__ import annotations
 
@@ -98,49 +98,6 @@ def project(tmp_path: pathlib.Path) -> pathlib.Path:
     return folder
 
 
-@pytest.mark.nightly
-def test_ten_lines_of_workflow_are_a_nightly(project, tmp_path) -> None:
-    """The bug is found and filed once. Its issue closes with the fix and reopens on regression."""
-    assert len(WORKFLOW.splitlines()) == 10
-    count = "{issues: true, select: price tests/test_prices.py --executions 2000}"
-    workflow = WORKFLOW.replace("{issues: true}", count)
-    nights = []
-    with serving(repo="me/prices", apps=frozenset({"farm-bot"})) as server:
-        hub = Github(tmp_path / "hub", server.url, TOKEN, server.repo)
-        for condition in (WRONG, WRONG, RIGHT, WRONG):
-            commit(project, condition)
-            night = hub.play(project, workflow)["fuzz"]
-            states = [issue["state"] for issue in server.issues.values()]
-            nights.append((night.failed, states))
-            print(night.log)
-    assert nights == [
-        (True, ["open"]),
-        (False, ["open"]),
-        (False, ["closed"]),
-        (True, ["open"]),
-    ]
-    page = max(hub.folder.glob("artifacts/*/fuzzfarm-all/reports/index.html")).read_text()
-    assert "4 runs" in page
-    assert "<dt>Regressed</dt><dd>1</dd>" in page
-
-
-@pytest.mark.nightly
-def test_a_pull_request_is_gated(project, tmp_path) -> None:
-    """An injected bug fails the gate, and a harmless change passes. Neither stores anything."""
-    commit(project, RIGHT)
-    subprocess.run(["git", "-C", project, "checkout", "-qb", "change"], check=True)
-    with serving(repo="me/prices") as server:
-        hub = Github(tmp_path / "hub", server.url, TOKEN, server.repo)
-        for condition, failed in ((WRONG, True), (f"({RIGHT})", False)):
-            commit(project, condition)
-            done = hub.play(project, WORKFLOW, "pull_request")["fuzz"]
-            assert done.failed is failed, done.log
-            assert ("crash-c7159de14f75  new" in done.summary) is failed
-            assert "prices.py" in done.log
-            assert "uv.lock" not in done.log, "a generated lock file counts as a change"
-    assert not (hub.folder / "caches").exists()
-
-
 SEPARATE_JOBS = """
 jobs:
   fuzz:
@@ -154,13 +111,6 @@ jobs:
       - run: echo "IMPORTED=$RUNNER_TEMP/imported" >>"$GITHUB_ENV"
       - uses: OWNER/fuzzfarm@COMMIT
         with: {mode: publish, with: .}
-"""
-MERGE = """
-  merge:
-    steps:
-      - uses: actions/checkout@COMMIT
-      - uses: OWNER/fuzzfarm@COMMIT
-        with: {mode: merge, name: night}
 """
 TRIPWIRE = """import os
 
@@ -184,17 +134,6 @@ def test_one_artifact_is_published_without_running_the_project(project, tmp_path
     assert (run["automationDetails"], len(run["results"])) == ({"id": "fuzzfarm/price/"}, 1)
     assert not (done["publish"].temporary / "imported").exists()
     assert not (done["publish"].temporary / "fuzzfarm" / "project").exists()
-
-
-@pytest.mark.nightly
-def test_one_artifact_is_merged(project, tmp_path) -> None:
-    (project / "tests" / "test_prices.py").unlink()
-    commit(project, RIGHT)
-    workflow = SEPARATE_JOBS.partition("  publish:")[0] + MERGE
-    with serving(repo="me/prices") as server:
-        done = Github(tmp_path / "hub", server.url, TOKEN, server.repo).play(project, workflow)
-    assert done["merge"].outputs["code"] == "0", done["merge"].log
-    assert "passed" in done["merge"].summary
 
 
 @pytest.mark.nightly

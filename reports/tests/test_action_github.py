@@ -8,10 +8,11 @@ import subprocess
 
 import pytest
 
-from fuzzfarm.reports.action import github, lookup, subjects
+from fuzzfarm.reports.action import extras, github, lookup
 from fuzzfarm.reports.action.action_inputs import read, within_job_limit
 from fuzzfarm.reports.command import fuzz
-from fuzzfarm.targets.discovery import descriptions
+from fuzzfarm.reports.tests.runner.projects import APPLICATION
+from fuzzfarm.targets.discovery import descriptions, requirements
 from fuzzfarm.targets.discovery.registry import DESCRIPTIONS, discover
 from fuzzfarm.targets.toolkit.kinds import Fuzz, Subject, Target
 from fuzzfarm.triage.tests.github_server import TOKEN, serving
@@ -77,12 +78,29 @@ def test_a_budget_fits_into_the_job(runner, minutes, tmp_path, monkeypatch) -> N
 
 
 @pytest.mark.parametrize(
-    ("select", "needed"),
-    [("", False), ("mine tests/test_x.py --executions 9", False), ("resp", False), ("kv", True)],
+    ("mode", "select", "needed"),
+    [
+        ("hunt", "", {"api"}),
+        ("hunt", "absent_q tests/test_x.py --executions 9", set()),
+        ("hunt", "resp:parse", set()),
+        ("hunt", "resp@reference", {"wire"}),
+        ("hunt", "kv:agree", {"subjects"}),
+        ("hunt", "api@reference sql@sqlglot", {"api", "subjects"}),
+        ("hunt", "resp:parse --distribute local", {"distributed"}),
+        ("gate", "shop:app", {"api"}),
+        ("plan", "shop:app sql@sqlglot", {"api"}),
+    ],
 )
-def test_subjects_are_installed_only_on_demand(select, needed, tmp_path) -> None:
-    inputs = read({"FUZZFARM_SELECT": select, "RUNNER_TEMP": str(tmp_path)})
-    assert subjects.are_needed(inputs) == needed
+def test_extras_are_installed_only_on_demand(mode, select, needed, tmp_path, monkeypatch) -> None:
+    (tmp_path / "shop.py").write_text(APPLICATION["shop.py"])
+    settings = '[tool.fuzzfarm.servers.shop]\ntarget = "api"\napp = "shop:app"\n'
+    (tmp_path / "pyproject.toml").write_text(settings)
+    monkeypatch.chdir(tmp_path)
+    installed, absent = requirements.installed, ("boofuzz", "schemathesis", "sqlglot")
+    monkeypatch.setattr(
+        requirements, "installed", lambda name: None if name in absent else installed(name)
+    )
+    assert extras.needed(read({"FUZZFARM_SELECT": select, "FUZZFARM_MODE": mode})) == needed
 
 
 def test_a_described_target_stays_sensitive(tmp_path: pathlib.Path, monkeypatch) -> None:

@@ -21,6 +21,14 @@ class MissingError(FarmError):
     exit_code = 3
 
 
+class MissingExtraError(MissingError):
+    """An extra of fuzzfarm is not installed."""
+
+    def __init__(self, message: str, extra: str = "") -> None:
+        super().__init__(message)
+        self.extra = extra
+
+
 class ServerGoneError(MissingError):
     """A server that the farm did not start has stopped accepting or answering connections."""
 

@@ -9,7 +9,7 @@ from fuzzfarm.targets.discovery import attached_servers, patterns, requirements,
 from fuzzfarm.targets.frontends.api import SCHEMATHESIS, TARGET, documents, logins, transport
 from fuzzfarm.targets.frontends.pyfunction import locating, names
 from fuzzfarm.targets.support import install_advice, user_code
-from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.support.errors import FarmError, MissingExtraError
 from fuzzfarm.targets.toolkit import injection
 from fuzzfarm.targets.toolkit.kinds import Described, Inputs, Subject
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
@@ -81,6 +81,7 @@ def _checked_inputs(entry: ServerSettings, name: str) -> Inputs:
     transport.check_settings(entry)
     logins.login_of(entry)
     if not requirements.is_met(SCHEMATHESIS):
-        raise MissingError(f"target api needs {SCHEMATHESIS}: {install_advice.for_extra('api')}")
+        command = install_advice.for_extra("api")
+        raise MissingExtraError(f"target api needs {SCHEMATHESIS}: {command}", "api")
     check = TARGET.checks["requests"].inputs(TARGET.subjects["reference"])
     return Inputs(name, None, check.strategy, check.tokens, f"seeds-{name}", None)

@@ -1,0 +1,95 @@
+"""Verifies fixes and minimizes inputs after a run, within time limits, before anything is filed."""
+
+from __future__ import annotations
+
+import dataclasses
+import time
+from collections.abc import Callable, Collection
+from typing import Final
+
+from fuzzfarm.harness import signals
+from fuzzfarm.harness.crashes import store
+from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.events.events import RunFinished
+from fuzzfarm.harness.grouping.groups import groups_of
+from fuzzfarm.harness.home import Home
+from fuzzfarm.reports.action.action_inputs import ActionInputs
+from fuzzfarm.reports.command import follow
+from fuzzfarm.targets.discovery.registry import discover
+from fuzzfarm.triage.crash_entry import entries
+
+MINIMIZE_S: Final = 180.0
+"""The time for minimizing all crashes of a job. It is part of `limits.MARGIN_MINUTES`."""
+LEAST_S: Final = 10.0
+MOST_S: Final = 60.0
+"""The bounds on the share of one crash."""
+GRACE_S: Final = 60.0
+"""The time that minimizing may take beyond its share, to start and to confirm its result."""
+HANGS_S: Final = 180.0
+"""The time for replaying the known hangs."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Triage:
+    """The `triage` commands of one job. `show` receives their output in place of the log."""
+
+    inputs: ActionInputs
+    home: Home
+    show: Callable[[str], object] | None = None
+
+    def verify_fixes(self, run: RunFinished) -> None:
+        """Replay the crashes that may be fixed, because closing an issue takes several replays."""
+        if run.fixed_crashes:
+            self._run("verify", *run.fixed_crashes)
+        # A run does not replay hangs, so their issues would stay open after the fix.
+        seen = {*run.new_crashes, *run.known_crashes, *run.flaky_crashes}
+        hangs = [crash for crash in self._open() if crash.kind == "hang" and crash.id not in seen]
+        if hangs:
+            hangs.sort(key=lambda crash: max(trial.time_s for trial in crash.trials.values()))
+            self._run("verify", *(crash.id for crash in hangs), "--times", "3", limit_s=HANGS_S)
+
+    def minimize(self, ids: Collection[str]) -> list[str]:
+        """Minimize these crashes, and return the IDs of the further bugs that this has found."""
+        before = {name for crash in self._stored() for name in (crash.id, *crash.aliases)}
+        end_s = time.monotonic() + MINIMIZE_S
+        self._minimize(ids, end_s)
+        self._minimize(self._others_than(before), end_s)
+        return self._others_than(before)
+
+    def _others_than(self, known: set[str]) -> list[str]:
+        return [crash.id for crash in self._open() if known.isdisjoint((crash.id, *crash.aliases))]
+
+    def _minimize(self, ids: Collection[str], end_s: float) -> None:
+        crashes = [crash for crash in self._open() if crash.id in ids]
+        groups = groups_of(self.home, crashes)
+        groups.sort(key=lambda group: len(group.simplest.runs) > 1)  # new bugs come first
+        # An issue shows the input of its group's simplest crash.
+        ordered = [group.simplest for group in groups]
+        ordered += [crash for group in groups for crash in group.members[1:]]
+        waiting = [crash for crash in ordered if crash.example.original_bytes is None]
+        for done, crash in enumerate(waiting):
+            left_s = end_s - time.monotonic()
+            if left_s < LEAST_S:
+                break
+            share_s = min(max(left_s / (len(waiting) - done), LEAST_S), MOST_S)
+            self._run("minimize", crash.id, f"--seconds={share_s:.0f}", limit_s=share_s + GRACE_S)
+
+    def _stored(self) -> list[Crash]:
+        return [crash for crash in store.crashes(self.home) if isinstance(crash, Crash)]
+
+    def _open(self) -> list[Crash]:
+        """Return the crashes that have or will get an issue."""
+        likely = [
+            crash
+            for crash in self._stored()
+            if crash.trials and crash.state not in ("flaky", "fixed") and not crash.is_optional
+        ]
+        return [entry.crash for entry in entries(likely, discover()) if not entry.accepted]
+
+    def _run(self, *arguments: str, limit_s: float | None = None) -> None:
+        if signals.received():
+            return
+        options = ["--home", str(self.home.root)]
+        if "--no-sandbox" in self.inputs.select:
+            options.append("--no-sandbox")
+        follow("triage", *arguments, *options, show=self.show, limit_s=limit_s)

@@ -1,0 +1,159 @@
+"""The action's steps minimize, verify, merge and file, and their artifacts can be imported."""
+
+from __future__ import annotations
+
+import json
+import shutil
+
+import pytest
+
+from fuzzfarm.harness import exit_status
+from fuzzfarm.harness.events.events import RunFinished
+from fuzzfarm.reports.action import artifacts, workflow_output
+from fuzzfarm.reports.action.action_inputs import read
+from fuzzfarm.reports.action.step import Outcome
+from fuzzfarm.reports.tests.action_steps import PROJECT, start, write_project
+from fuzzfarm.reports.tests.test_action_saving import TARGET
+from fuzzfarm.triage.commands.import_ import command as import_command
+from fuzzfarm.triage.tests.github_server import TOKEN, serving
+
+WORDS = """def count(data):
+    if b"wrong" in data:
+        raise ValueError("an ordinary bug")
+    return len(data)
+"""
+FILES = {
+    "words.py": WORDS,
+    "fuzz_targets/word/__init__.py": TARGET.replace('counted")', 'counted", sensitive=True)'),
+    "fuzz_targets/word/corpus/seeds/long": "many words, of which one is wrong, " + "and more" * 99,
+    "fuzz_targets/word/corpus/seeds/short": "right",
+}
+ONLY_SEEDS = {"select": "word -runs=0", "repository_private": "true"}
+
+
+@pytest.fixture(scope="module")
+def words(tmp_path_factory):
+    return write_project(tmp_path_factory.mktemp("words"), FILES)
+
+
+@pytest.fixture(scope="module")
+def hunt(words, tmp_path_factory):
+    return start(words, tmp_path_factory.mktemp("hunt"), **ONLY_SEEDS).wait()
+
+
+def upload(step, folder):
+    for name in ("kept", "reports"):
+        if (step.farm / name).is_dir():
+            shutil.copytree(step.farm / name, folder / name)
+    return folder
+
+
+def imported(artifact, home):
+    """Import an artifact as a zip file, and return the inputs of all crashes."""
+    archive = shutil.make_archive(artifact, "zip", artifact)
+    assert exit_status.run(import_command, [archive, "--home", str(home)]) == 0
+    return [path.read_bytes() for path in home.glob("crashes/*/input")]
+
+
+def test_a_crash_that_occurs_once_is_minimized(hunt, tmp_path):
+    assert imported(upload(hunt, tmp_path / "artifact"), tmp_path / "home") == [b"wrong"]
+    assert "echo d3Jvbmc= | base64 -d" in hunt.summary
+    assert str(hunt.folder) not in hunt.summary
+
+
+def test_a_crash_that_minimizing_finds_counts_as_new(tmp_path):
+    source = WORDS.replace("    return", '    if data[:4] == b"many":\n        1 / 0\n    return')
+    project = write_project(tmp_path / "words", FILES | {"words.py": source})
+    step = start(project, tmp_path / "job", **ONLY_SEEDS).wait()
+    assert step.outputs["new-crashes"] == "2"
+    assert {crash.data for crash in artifacts.crashes(step.farm)} == {b"wrong", b"many"}
+
+
+def test_a_fixed_hang_is_verified(tmp_path):
+    hangs = WORDS.replace('raise ValueError("an ordinary bug")', "while True: pass")
+    files = {
+        "words.py": hangs.replace('b"wrong" in data', 'data == b"w"'),
+        "fuzz_targets/word/__init__.py": TARGET.replace('counted")', 'counted", timeout_s=0.2)'),
+        "fuzz_targets/word/corpus/seeds/long": "w",
+    }
+    project = write_project(tmp_path / "words", FILES | files)
+    first = start(project, tmp_path / "first", **ONLY_SEEDS).wait()
+    (project / "words.py").write_text(WORDS)
+    second = start(project, tmp_path / "second", first, **ONLY_SEEDS).wait()
+    (crash,) = artifacts.crashes(second.farm)
+    assert (crash.kind, crash.state) == ("hang", "fixed")
+
+
+def test_a_gate_uploads_its_crash_and_passes_without_its_corpus(tmp_path):
+    project = write_project(tmp_path / "words", FILES)
+    inputs = ONLY_SEEDS | {"select": "word --executions 50", "mode": "gate", "earlier": "yes"}
+    failed = start(project, tmp_path / "failed", **inputs).wait()
+    assert imported(upload(failed, tmp_path / "a"), tmp_path / "home") == [b"wrong"]
+    assert "an ordinary bug" in (failed.farm / "reports/index.html").read_text()
+    assert str(failed.folder) not in failed.summary
+    (project / "words.py").write_text("def count(data):\n    return len(data) if data else 0\n")
+    passed = start(project, tmp_path / "passed", **inputs).wait()
+    assert (passed.outputs["code"], passed.outputs["corpus"]) == ("0", "lost")
+    assert imported(upload(passed, tmp_path / "b"), tmp_path / "home") == [b"wrong"]
+
+
+def test_an_artifact_without_results_is_imported(tmp_path):
+    inputs = read({"RUNNER_TEMP": str(tmp_path)})
+    artifacts.write_name(inputs)
+    (inputs.shown / "files").mkdir()
+    (inputs.shown / "files" / "broken-1.0.tar.gz").write_bytes(b"built by a suite")
+    assert imported(inputs.folder, tmp_path / "home") == []
+
+
+@pytest.mark.parametrize(
+    ("name", "jobs", "total", "has_advice"),
+    [
+        ("word", "", "0 of 1 job passed, 1 failed", False),
+        ("mine", "", "0 of 1 job passed, 1 failed", True),
+        ("mine", "mine lost", "0 of 2 jobs passed, 1 failed, 1 did not run", False),
+    ],
+)
+def test_merge_shows_the_jobs_that_arrived(words, hunt, tmp_path, *, name, jobs, total, has_advice):
+    upload(hunt, tmp_path / "fuzzfarm" / "arrived" / f"fuzzfarm-{name}")
+    merge = start(words, tmp_path, mode="merge", jobs=jobs, repository_private="true").wait()
+    assert (merge.outputs["code"], merge.summary.splitlines()[0]) == ("1", f"## {total}")
+    assert f"| {name} | FAILED" in merge.summary
+    assert ("the input `jobs`" in merge.summary) == has_advice
+    assert imported(upload(merge, tmp_path / "artifact"), tmp_path / "home") == [b"wrong"]
+
+
+@pytest.mark.parametrize(
+    ("is_private", "branch", "issues"), [(True, "main", 1), (False, "main", 0), (True, "fix", 0)]
+)
+def test_a_security_bug_is_filed_only_in_private(
+    words, hunt, tmp_path, *, is_private, branch, issues
+):
+    upload(hunt, tmp_path / "fuzzfarm" / "arrived" / "fuzzfarm-word")
+    with serving(private=is_private) as server:
+        context = {
+            "GITHUB_API_URL": server.url,
+            "GITHUB_REPOSITORY": server.repo,
+            "GITHUB_TOKEN": TOKEN,
+            "GITHUB_EVENT_NAME": "workflow_dispatch",
+            "GITHUB_REF_NAME": branch,
+        }
+        step = start(words, tmp_path, mode="publish", repository_private="true", **context).wait()
+    assert (step.outputs["code"], len(server.issues)) == ("0", issues)
+
+
+def test_a_plan_passes_on_the_scale_and_what_only_reports(tmp_path):
+    settings = f'{PROJECT}\n[tool.fuzzfarm.nightly]\nreport_only = ["sql@sqlparse"]\n'
+    project = write_project(tmp_path / "words", FILES | {"pyproject.toml": settings})
+    matrix = start(project, tmp_path, mode="plan", select="--scale 2").wait().outputs["matrix"]
+    assert [(job["select"], job["minutes"]) for job in json.loads(matrix)["include"]] == [
+        ("word --scale 2", 10),
+        ("sql@sqlparse --scale 2 --fail-on nothing", 10),
+    ]
+    assert read({"FUZZFARM_JOBS": matrix}).jobs == ("word", "sql-sqlparse")
+
+
+@pytest.mark.parametrize("code", [3, 4, 70])
+def test_the_heading_of_a_failed_job_does_not_count_crashes(tmp_path, code):
+    outcome = Outcome(code, "new", "", RunFinished("budget", code, (), (), (), 1.0))
+    page = workflow_output.page(read({"RUNNER_TEMP": str(tmp_path)}), outcome)
+    assert page.startswith(f"### fuzzfarm, hunt: failed with exit code {code}\n")
