@@ -13,7 +13,7 @@ VERBS = (
 ALIASES = {"cluster": "distributed"}
 SECTIONS = {
     "Find bugs": ("run", "diff", "gate", "replay"),
-    "Set up": ("doctor", "list", "suggest", "new", "record", "instrument"),
+    "Set up": ("init", "doctor", "list", "suggest", "new", "record", "instrument"),
     "Look after the search": ("coverage", "corpus", "clean"),
     "Run at night or on many machines": ("nightly", "matrix", "distributed"),
     "Development": ("bench", "faults"),

@@ -1,0 +1,124 @@
+"""`fuzz init` writes a workflow that needs no edit, and overwrites nothing."""
+
+from __future__ import annotations
+
+import pathlib
+import shlex
+
+import pytest
+import yaml
+
+from fuzzfarm.harness import exit_status
+from fuzzfarm.harness.tests.farm import git
+from fuzzfarm.reports.tests.runner.projects import HARNESS, PACKAGE, PROPERTY
+from fuzzfarm.reports.tests.runner.workflows import shown_in
+from fuzzfarm.reports.workflows import address, templates
+from fuzzfarm.reports.workflows.init import IGNORE, WORKFLOW, command
+from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import commit, repository
+from fuzzfarm.targets.support.errors import FarmError
+
+ACTION = "OWNER/fuzzfarm@COMMIT"
+HOSTS = {"github.com"}
+
+
+@pytest.fixture
+def init(tmp_path, monkeypatch, capsys):
+    monkeypatch.chdir(repository(tmp_path / "inilite", PACKAGE | HARNESS | PROPERTY))
+
+    def run(*arguments):
+        code = exit_status.run(command, ["--action", ACTION, *arguments])
+        return code, *capsys.readouterr()
+
+    return run
+
+
+def test_the_workflow_is_that_of_the_guide_and_is_written_once(init):
+    code, out, _ = init()
+    assert code == 0
+    assert "found to fuzz:\n  fuzz/fuzz_loads.py\n  tests/test_loads.py\n" in out
+    assert WORKFLOW.read_text() == shown_in("docs/guides/fuzz-every-night.md")[0]
+    code, out, _ = init()
+    assert (code, "is up to date" in out, IGNORE.read_text()) == (0, True, ".fuzz/\n")
+
+
+def test_another_workflow_is_not_overwritten(init):
+    init()
+    before = WORKFLOW.read_text()
+    code, _, error = init("--matrix")
+    assert (code, "--print" in error) == (2, True)
+    assert init("--matrix", "--print")[:2] == (0, templates.workflow(ACTION, is_matrix=True))
+    assert WORKFLOW.read_text() == before
+
+
+@pytest.mark.parametrize(
+    ("before", "added"),
+    [
+        (b"dist", b"\n.fuzz/\n"),
+        (b"caf\xe9\r\n", b".fuzz/\r\n"),
+        (b".fuzzfarm\n# .fuzz\n", b".fuzz/\n"),
+        (b"\xef\xbb\xbf/.fuzz\r\n", b""),
+    ],
+)
+def test_the_ignore_file_keeps_its_content(init, before, added):
+    IGNORE.write_bytes(before)
+    init()
+    assert IGNORE.read_bytes() == before + added
+
+
+@pytest.mark.parametrize("arguments", [["absent_q"], ["--action", "fuzzfarm"], ["resp@absent"]])
+def test_a_mistake_gets_one_line_and_writes_nothing(init, arguments):
+    code, _, error = init(*arguments)
+    assert (code, len(error.splitlines())) == (2, 1)
+    assert not WORKFLOW.exists()
+    assert not IGNORE.exists()
+
+
+def test_a_subfolder_is_rejected(init, monkeypatch):
+    root = pathlib.Path.cwd()
+    monkeypatch.chdir("tests")
+    code, _, error = init()
+    assert (code, f"run fuzz init in {root}\n" in error) == (2, True)
+
+
+def test_selections_reach_the_action_unchanged():
+    selections = ["my tests/#1, é.py", "shop:make()", "*@reference"]
+    workflow = yaml.safe_load(templates.workflow(ACTION, selections, ["make"], is_matrix=False))
+    _, setup, action = workflow["jobs"]["fuzz"]["steps"]
+    assert (setup, shlex.split(action["with"]["select"])) == ({"run": "make"}, selections)
+
+
+@pytest.mark.parametrize(
+    "url",
+    [
+        "https://github.com/octo/farm",
+        "https://login:word@github.com/octo/farm.git",
+        "ssh://git@github.com:22/octo/farm.git",
+    ],
+)
+def test_the_address_comes_from_a_git_url(url):
+    origin = {"url": url, "vcs_info": {"commit_id": "abc"}}
+    assert address.of_origin(origin, HOSTS) == "octo/farm@abc"
+
+
+@pytest.mark.parametrize(
+    "origin",
+    [
+        {},
+        {"url": "file:///dist/fuzzfarm.whl"},
+        {"url": "https://git.example/octo/farm", "vcs_info": {"commit_id": "abc"}},
+    ],
+)
+def test_an_unknown_address_is_not_guessed(origin):
+    with pytest.raises(FarmError, match="add --action"):
+        address.of_origin(origin, HOSTS)
+
+
+def test_the_address_of_a_clone_needs_a_pushed_commit(tmp_path):
+    clone = repository(tmp_path / "my farm", {"action.yml": ""})
+    pushed = commit(clone, "Begin")
+    git(clone, "remote", "add", "origin", "git@github.com:octo/farm.git")
+    git(clone, "update-ref", "refs/remotes/origin/main", pushed)
+    assert address.of_origin({"url": clone.as_uri()}, HOSTS) == f"octo/farm@{pushed}"
+    commit(clone, "Continue")
+    with pytest.raises(FarmError, match="has not been pushed"):
+        address.of_origin({"url": clone.as_uri()}, HOSTS)

@@ -1,0 +1,1 @@
+"""`fuzz init`, and the GitHub workflows that it writes."""

@@ -1,0 +1,153 @@
+"""`fuzz init`: shows what the project has to fuzz, and writes the workflow that fuzzes it."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import pathlib
+import shlex
+from collections.abc import Sequence
+from typing import Final
+
+import click
+
+from fuzzfarm.harness import completion
+from fuzzfarm.harness.home import DEFAULT
+from fuzzfarm.harness.planning.planning import selected
+from fuzzfarm.harness.subcommands import python_option
+from fuzzfarm.reports.nightly.commands import matrix_jobs
+from fuzzfarm.reports.workflows import address, templates
+from fuzzfarm.targets.discovery.own_code import short_form
+from fuzzfarm.targets.discovery.registry import discover
+from fuzzfarm.targets.discovery.requirements import PROGRAM
+from fuzzfarm.targets.discovery.selection import Selected, select
+from fuzzfarm.targets.frontends.cluster import describing as clusters
+from fuzzfarm.targets.support import git
+from fuzzfarm.targets.support.errors import FarmError, MissingExtraError
+from fuzzfarm.targets.support.user_code import project_root
+
+WORKFLOW: Final = pathlib.Path(".github", "workflows", "fuzz.yml")
+IGNORE: Final = pathlib.Path(".gitignore")
+_NAMESPACES: Final = "sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0"
+
+
+@click.command("init")
+@click.argument(
+    "selections", nargs=-1, metavar="[SELECTION...]", shell_complete=completion.selections
+)
+@click.option("--matrix", "is_matrix", is_flag=True, help="Give each nightly job its own machine.")
+@click.option(
+    "--action",
+    metavar="OWNER/NAME@COMMIT",
+    help="Use the action at this address (default: where fuzzfarm was installed from).",
+)
+@click.option("--print", "prints", is_flag=True, help="Print the workflow, and write no file.")
+@python_option
+def command(selections: tuple[str, ...], is_matrix: bool, action: str | None, prints: bool) -> None:
+    """Write a GitHub workflow for nightly runs and pull requests.
+
+    \b
+    Examples:
+      fuzz init           # fuzz the whole project in one job
+      fuzz init --matrix  # use one job for each target
+
+    Shows what there is to fuzz, writes .github/workflows/fuzz.yml, and adds the state directory to
+    .gitignore. Each SELECTION is as for `fuzz run`.
+
+    Nothing is overwritten. Exits with code 2 if a different workflow has that name.
+    """
+    root = _repository()
+    lines, items = _jobs(selections, is_matrix=is_matrix)
+    heading = "found to fuzz, in a job each:" if is_matrix else "found to fuzz:"
+    click.echo("\n  ".join([heading, *lines]), err=prints)
+    action = address.installed(root) if action is None else address.checked(action)
+    setup = []
+    if any(clusters.entry_of(item.subject) for item in items):
+        setup.append(_NAMESPACES)
+    text = templates.workflow(action, selections, setup, is_matrix=is_matrix)
+    if prints:
+        click.echo(text, nl=False)
+        return
+    try:
+        written = [path for path in (_write_workflow(text), _ignore_state()) if path]
+        _advise(items, action)
+    except OSError as error:
+        raise FarmError(
+            f"{error.filename} cannot be written: {error.strerror}; correct that, or use --print"
+        ) from error
+    if written:
+        files = shlex.join(map(str, written))
+        click.echo(f"next: git add {files} && git commit -m 'Fuzz in CI' {files}")
+
+
+def _repository() -> pathlib.Path:
+    """Return the working directory. Raise FarmError unless it is where the action will run."""
+    here = pathlib.Path.cwd().resolve()
+    top = git.output_or_empty(here, "rev-parse", "--show-toplevel").rstrip("\n")
+    root = pathlib.Path(top) if top else project_root()
+    if root.resolve() != here:
+        raise FarmError(f"the workflow runs in the repository's root: run fuzz init in {root}")
+    return here
+
+
+def _jobs(selections: tuple[str, ...], *, is_matrix: bool) -> tuple[list[str], list[Selected]]:
+    """Return what the workflow will fuzz, as lines and as checks. Raise FarmError if nothing."""
+    if is_matrix:
+        jobs = matrix_jobs(selections)
+        lines = [job.text for job in jobs]
+        texts = selected(tuple(text for job in jobs for text in job.select), ())
+    else:
+        texts = selected(selections, ())
+        lines = list(dict.fromkeys(map(short_form, texts)))
+    items, registry = [], discover()
+    for text in texts:
+        with contextlib.suppress(MissingExtraError):  # the action installs it
+            items += select([text], registry)
+    return lines, items
+
+
+def _write_workflow(text: str) -> pathlib.Path | None:
+    """Write the workflow and return its path, or return None if it is already there."""
+    if WORKFLOW.is_file() and WORKFLOW.read_text("utf-8-sig", errors="replace") == text:
+        click.echo(f"{WORKFLOW} is up to date")
+        return None
+    if os.path.lexists(WORKFLOW):
+        raise FarmError(
+            f"{WORKFLOW} exists, so nothing was written: remove it, or add --print to see the "
+            "new workflow"
+        )
+    WORKFLOW.parent.mkdir(parents=True, exist_ok=True)
+    with WORKFLOW.open("x", encoding="utf-8") as file:
+        file.write(text)
+    click.echo(f"wrote {WORKFLOW}")
+    return WORKFLOW
+
+
+def _ignore_state() -> pathlib.Path | None:
+    """Add the state directory to `.gitignore` and return its path, or None if it is listed."""
+    content = IGNORE.read_bytes() if IGNORE.exists() else b""
+    lines = content.decode("utf-8-sig", "replace").splitlines()
+    if any(line.rstrip().removeprefix("**").strip("/") == DEFAULT for line in lines):
+        return None
+    newline = b"\r\n" if b"\r\n" in content else b"\n"
+    with IGNORE.open("ab") as file:
+        if content and not content.endswith(b"\n"):
+            file.write(newline)
+        file.write(f"{DEFAULT}/".encode() + newline)
+    click.echo(f"added {DEFAULT}/ to {IGNORE}")
+    return IGNORE
+
+
+def _advise(items: Sequence[Selected], action: str) -> None:
+    """Print what the user has to check before the first run."""
+    requirements = {text for item in items for text in item.subject.requires}
+    if programs := [
+        text.removeprefix(PROGRAM) for text in requirements if text.startswith(PROGRAM)
+    ]:
+        click.echo(
+            f"if the runner lacks {', '.join(sorted(programs))}, add a step that installs it"
+        )
+    uses = f"uses: {action.partition('@')[0]}".encode()
+    for path in sorted(WORKFLOW.parent.glob("*.y*ml")):
+        if path != WORKFLOW and path.is_file() and uses in path.read_bytes():
+            click.echo(f"{path} uses the action too: remove it, unless you want both")
