@@ -1,6 +1,6 @@
-"""A stand-in for GitHub: a real HTTP server on loopback that keeps issues, labels and comments.
+"""A stand-in for GitHub: a real HTTP server on loopback that keeps issues and artifacts.
 
-Every request and response is validated against GitHub's published description. Tests can inject
+Messages about issues are validated against GitHub's published description. Tests can inject
 faults: errors before or after the work, silence, dropped connections, rate limits and bad tokens.
 """
 
@@ -24,6 +24,7 @@ from fuzzfarm.triage.tests.github_state import (
     FAULTS,
     REPO,
     SECONDARY,
+    STORAGE,
     TOKEN,
     Answer,
     ApiRequest,
@@ -32,7 +33,7 @@ from fuzzfarm.triage.tests.github_state import (
     sometimes,
 )
 
-__all__ = ["FAULTS", "REPO", "TOKEN", "GitHub", "planned", "serving", "sometimes"]
+__all__ = ["FAULTS", "REPO", "TOKEN", "GitHub", "listening", "planned", "serving", "sometimes"]
 
 
 class _Handler(http.server.BaseHTTPRequestHandler):
@@ -73,8 +74,11 @@ class _Handler(http.server.BaseHTTPRequestHandler):
     def _answered(self, path: str, query: dict[str, str], body: Any) -> Answer:
         hub = self.hub
         _, _, token = self.headers.get("Authorization", "").partition(" ")
-        if (what := path.partition("/actions/")[2]) and token in hub.tokens:
-            return 200, {what.rpartition("/")[2]: hub.actions.get(what, [])}, {}
+        if path.startswith(STORAGE):
+            return self._transfer(path, body)
+        if "/actions/" in path and token in hub.tokens:
+            with hub.lock:
+                return hub.answer_about_runs(ApiRequest(query, body, hub.tokens[token], path))
         if path.endswith("/code-scanning/sarifs") and token in hub.tokens:
             hub.alerts.append(json.loads(gzip.decompress(base64.b64decode(body["sarif"]))))
             return 202, {"id": "1"}, {}
@@ -101,6 +105,14 @@ class _Handler(http.server.BaseHTTPRequestHandler):
                 )
             hub.description.check_answer(operation, answer[0], answer[1])
         return answer
+
+    def _transfer(self, path: str, body: Any) -> Answer:
+        """Receive or send the file of an artifact."""
+        if self.command == "POST":
+            run, content = self.hub.runs[body["run"]], base64.b64decode(body["content"])
+            return 201, {"id": self.hub.add_artifact(run, body["name"], content).id}, {}
+        artifact = self.hub.artifacts[int(path.rpartition("/")[2])]
+        return 200, artifact.content, {"Content-Type": "application/zip"}
 
     def _fail(self, fault: str) -> None:
         hub = self.hub
@@ -155,25 +167,33 @@ class _Handler(http.server.BaseHTTPRequestHandler):
         """Suppress the request log."""
 
 
-class _Server(http.server.ThreadingHTTPServer):
-    daemon_threads = True
-    request_queue_size = 128
+@contextlib.contextmanager
+def listening(hub: GitHub, listener: socket.socket) -> Iterator[None]:
+    """Serve on a socket, which may belong to another network namespace, and then close it."""
+    handler = type("Handler", (_Handler,), {"hub": hub})
+    address = listener.getsockname()
+    server = http.server.ThreadingHTTPServer(address, handler, bind_and_activate=False)
+    server.socket.close()
+    server.socket = listener
+    thread = threading.Thread(target=server.serve_forever, args=(0.02,), daemon=True)
+    thread.start()
+    try:
+        yield
+    finally:
+        server.shutdown()
+        server.server_close()
+        thread.join(10)
 
 
 @contextlib.contextmanager
 def serving(**state: Any) -> Iterator[GitHub]:
     """Serve this state inside the block, and fail if a message violated the API description."""
     hub = GitHub(**state)
-    handler = type("Handler", (_Handler,), {"hub": hub})
-    server = _Server(("127.0.0.1", 0), handler)
-    hub.url = f"http://127.0.0.1:{server.server_address[1]}"
-    thread = threading.Thread(target=server.serve_forever, args=(0.02,), daemon=True)
-    thread.start()
-    try:
-        yield hub
-    finally:
-        hub.closing.set()
-        server.shutdown()
-        server.server_close()
-        thread.join(10)
+    listener = socket.create_server(("127.0.0.1", 0), backlog=128)
+    hub.url = f"http://127.0.0.1:{listener.getsockname()[1]}"
+    with listening(hub, listener):
+        try:
+            yield hub
+        finally:
+            hub.closing.set()
     assert hub.description.violations == []

@@ -1,4 +1,4 @@
-"""The state of the GitHub stand-in: one repository's issues, labels and comments, and faults."""
+"""The state of the GitHub stand-in: one repository's issues, comments and runs, and faults."""
 
 from __future__ import annotations
 
@@ -13,10 +13,13 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
 from fuzzfarm.triage.tests.github_description import Description
+from fuzzfarm.triage.tests.github_runs import Artifact, WorkflowRun
 
 TOKEN = "ghp_secretOfTheTests0123456789abcdefXY"
 """A token that must never appear in any output."""
 REPO = "octo/hello"
+STORAGE = "/storage"
+"""The path that stands for the separate service in which GitHub keeps the files of artifacts."""
 DOCUMENTED = {"documentation_url": "https://docs.github.com/rest"}
 FAULTS = ("502", "502 after", "silence", "reset", "reset after", "primary", "secondary", "503")
 SECONDARY = (
@@ -90,8 +93,8 @@ class GitHub:
     """The roles of logins that are neither the owner nor a stranger."""
     is_old: bool = False
     """Whether GraphQL lacks `duplicateOf`, as on older GitHub Enterprise Servers."""
-    actions: dict[str, list[dict[str, Any]]] = dataclasses.field(default_factory=dict)
-    """The listings of `actions/…` by the rest of the path, which the description omits."""
+    runs: dict[int, WorkflowRun] = dataclasses.field(default_factory=dict)
+    artifacts: dict[int, Artifact] = dataclasses.field(default_factory=dict)
     alerts: list[dict[str, Any]] = dataclasses.field(default_factory=list)
     """The SARIF documents uploaded to code scanning."""
     sarif_errors: tuple[str, ...] = ()
@@ -140,6 +143,36 @@ class GitHub:
                 case "issues/create-comment":
                     return self._comment(issue, asked)
             raise AssertionError(f"{operation} is not built")
+
+    def answer_about_runs(self, asked: ApiRequest) -> Answer:
+        """Answer a request below `actions/`, which the description omits."""
+        artifacts = list(reversed(self.artifacts.values()))
+        match asked.path.removeprefix(f"/repos/{self.repo}/actions/").split("/"):
+            case ["artifacts"]:
+                return self._list_artifacts(artifacts, asked)
+            case ["runs", run, "artifacts"] if run in map(str, self.runs):
+                own = [artifact for artifact in artifacts if artifact.run.id == int(run)]
+                return self._list_artifacts(own, asked)
+            case ["runs", run, "jobs"] if run in map(str, self.runs):
+                jobs = self.runs[int(run)].job_records(f"{self.url}/{self.repo}")
+                return self._counted_page("jobs", jobs, asked)
+            case ["artifacts", number, "zip"] if number in map(str, self.artifacts):
+                if self.artifacts[int(number)].expired:
+                    return self.error(410, "Artifact has expired")
+                location = f"{self.url}{STORAGE}/{number}"
+                return 302, b"", {"Location": location, "Content-Type": "text/html"}
+        return self.error(404, "Not Found")
+
+    def add_artifact(self, run: WorkflowRun, name: str, content: bytes = b"") -> Artifact:
+        """Store a zip file under a new ID, in place of the run's artifact with that name."""
+        with self.lock:
+            self.runs[run.id] = run
+            number = max(self.artifacts, default=9000) + 1
+            for earlier in list(self.artifacts.values()):
+                if (earlier.run.id, earlier.name) == (run.id, name):
+                    del self.artifacts[earlier.id]
+            self.artifacts[number] = Artifact(number, name, run, content, self.moment())
+            return self.artifacts[number]
 
     def who(self, login: str) -> Answer:
         """Return the response in which an account gets its own details."""
@@ -200,6 +233,7 @@ class GitHub:
             "owner": self._user(owner),
             "html_url": f"{self.url}/{self.repo}",
             "url": f"{self.url}/repos/{self.repo}",
+            "default_branch": "main",
             "private": self.private,
             "archived": self.archived,
             "has_issues": self.has_issues,
@@ -232,6 +266,16 @@ class GitHub:
         links = [link(page + 1, "next"), link(last, "last")] if page < last else []
         headers = {"Link": ", ".join(links)} if links else {}
         return 200, items[(page - 1) * size : page * size], headers
+
+    def _counted_page(self, kind: str, items: list[dict[str, Any]], asked: ApiRequest) -> Answer:
+        status, page, headers = self._page(items, asked)
+        return status, {"total_count": len(items), kind: page}, headers
+
+    def _list_artifacts(self, artifacts: list[Artifact], asked: ApiRequest) -> Answer:
+        if "name" in asked.query:
+            artifacts = [artifact for artifact in artifacts if artifact.name == asked.query["name"]]
+        records = [artifact.record(f"{self.url}/repos/{self.repo}") for artifact in artifacts]
+        return self._counted_page("artifacts", records, asked)
 
     def _create_label(self, body: Any) -> Answer:
         if body["name"].casefold() in self.labels:
