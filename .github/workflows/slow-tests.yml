@@ -22,8 +22,8 @@ jobs:
         include: # each test that is marked `nightly` belongs to exactly one piece
           - { folder: harness, only: test_distributed }
           - { folder: harness, only: not test_distributed }
-          - { folder: reports, only: test_action }
-          - { folder: reports, only: not test_action }
+          - { folder: reports, only: (test_action or runner) }
+          - { folder: reports, only: not (test_action or runner) }
           - { folder: targets, only: cluster }
           - { folder: targets, only: not cluster }
           - { folder: triage, only: "" }
@@ -31,7 +31,7 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
-      - name: Allow the namespaces that tests of clusters and of the sandbox create
+      - name: Allow the namespaces that tests of clusters, workflows and the sandbox create
         run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: pipx install 'uv>=0.5,<1'
       - env:

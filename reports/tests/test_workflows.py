@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import pathlib
-import re
 import shutil
 import subprocess
 import sys
@@ -13,7 +12,8 @@ import tomllib
 import pytest
 import yaml
 
-from fuzzfarm.reports.tests.player import ROOT
+from fuzzfarm.reports.tests.runner.supplies import ROOT
+from fuzzfarm.reports.tests.runner.workflows import shown_in
 
 WORKFLOWS = sorted((ROOT / ".github" / "workflows").glob("*.yml"))
 ACTION = ROOT / "action.yml"
@@ -36,21 +36,36 @@ def run(program: str, *arguments: object, text: str | None = None) -> None:
     assert done.returncode == 0, done.stdout + done.stderr
 
 
-def test_workflows_fit_the_schemas() -> None:
-    run("check-jsonschema", "--builtin-schema", "vendor.github-workflows", *WORKFLOWS)
+@pytest.fixture
+def shown(tmp_path: pathlib.Path) -> list[pathlib.Path]:
+    """Write each complete workflow of the manual to a file."""
+    folder = tmp_path / ".github" / "workflows"
+    folder.mkdir(parents=True)
+    for page in (ROOT / "README.md", *(ROOT / "docs").rglob("*.md")):
+        for number, workflow in enumerate(shown_in(page), 1):
+            path = folder / f"{page.parent.name}-{page.stem}-{number}.yml"
+            path.write_text(workflow.replace("@COMMIT", f"@{'0' * 40}"), encoding="utf-8")
+    assert (folder / "guides-fuzz-every-night-1.yml").exists()
+    return sorted(folder.iterdir())
+
+
+def test_workflows_fit_the_schemas(shown: list[pathlib.Path]) -> None:
+    run("check-jsonschema", "--builtin-schema", "vendor.github-workflows", *WORKFLOWS, *shown)
     run("check-jsonschema", "--builtin-schema", "vendor.github-actions", ACTION)
 
 
-def test_workflows_are_safe(tmp_path: pathlib.Path) -> None:
-    """This includes the workflows in the manual."""
-    folder = tmp_path / ".github" / "workflows"
-    folder.mkdir(parents=True)
-    shown = [folder / "fuzz-every-night.yml", folder / "check-pull-requests.yml"]
+def test_workflows_pass_actionlint(shown: list[pathlib.Path], tmp_path: pathlib.Path) -> None:
+    run("actionlint", *WORKFLOWS, *shown)
+    # actionlint knows the action's inputs and outputs only if it is in the workflow's repository.
+    (tmp_path / ".git").mkdir()
+    shutil.copy(ACTION, tmp_path)
     for path in shown:
-        page = (ROOT / "docs/guides" / f"{path.stem}.md").read_text("utf-8")
-        workflow = re.search(r"```yaml\n(.*?)```", page, re.DOTALL)[1]
-        path.write_text(workflow.replace("@COMMIT", f"@{'0' * 40}"), encoding="utf-8")
-    run("check-jsonschema", "--builtin-schema", "vendor.github-workflows", *shown)
+        local = path.read_text("utf-8").replace(f"OWNER/fuzzfarm@{'0' * 40}", "./")
+        path.write_text(local, "utf-8")
+    run("actionlint", *shown)
+
+
+def test_workflows_are_safe(shown: list[pathlib.Path]) -> None:
     config = ROOT / ".github" / "zizmor.yml"
     run("zizmor", "--offline", "--no-progress", "--config", config, ACTION, *WORKFLOWS, *shown)
 
@@ -67,6 +82,7 @@ def test_workflow_scripts_are_sound(path: pathlib.Path) -> None:
 
 def test_the_scripts_in_files_are_sound() -> None:
     run("shellcheck", ROOT / ".ci" / "run", ROOT / "reports" / "action" / "start.sh")
+    run("shellcheck", *(ROOT / "reports" / "tests" / "runner" / "programs").iterdir())
 
 
 def test_the_pieces_of_the_nightly_tests_leave_none_out() -> None:
