@@ -290,6 +290,8 @@ def _replay(crash: Crash) -> str:
 def _input(crash: Crash) -> list[str]:
     example = crash.example
     before = f", {example.original_bytes} before it was minimized" if example.original_bytes else ""
+    if example.original_bytes == example.size_bytes:
+        before = ", minimized"
     facts = f"{example.size_bytes} bytes{before}, sha256 {code(example.sha256)}"
     if example.has_secret:
         shown = fence(literal(example.shown, crash.target))
