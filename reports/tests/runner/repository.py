@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import json
 import pathlib
+import platform
 import shutil
 import tempfile
 from collections.abc import Iterator, Mapping
@@ -82,7 +83,15 @@ class Repository:
         workflows.copy_working_tree(self.path)
         workflows.set_defaults(self.path, self.defaults)
         git(self.path, "add", "--all", "--force")
-        return self.commit({})
+        # `uv sync` resolves for every platform, but the supplies have only the wheels of this one.
+        here = (
+            f"python_full_version == '{platform.python_version()}' and sys_platform == 'linux' "
+            f"and platform_machine == '{platform.machine()}'"
+        )
+        settings = (self.path / "pyproject.toml").read_text("utf-8")
+        return self.commit(
+            {"pyproject.toml": f'{settings}\n[tool.uv]\nenvironments = ["{here}"]\n'}
+        )
 
     def clone(self) -> pathlib.Path:
         """Return a fresh checkout of the default branch."""

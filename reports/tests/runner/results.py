@@ -93,10 +93,11 @@ class Run:
     """The zip file of each artifact."""
     messages: list[str] = dataclasses.field(default_factory=list, repr=False)
     """The lines of act's log that belong to no running job."""
+    _has_error: bool = dataclasses.field(default=False, repr=False)
 
     @property
     def passed(self) -> bool:
-        return all(job.passed for job in self.jobs.values())
+        return not self._has_error and all(job.passed for job in self.jobs.values())
 
     @property
     def log(self) -> str:
@@ -113,7 +114,10 @@ class Run:
             self.jobs[name].record(entry)
         else:
             self.messages.append(line)
-            assert entry.get("level") not in ("error", "fatal"), f"act failed: {entry['msg']}"
+            if entry.get("level") in ("error", "fatal") or line.startswith(
+                ("panic:", "fatal error:")
+            ):
+                self._has_error = True
 
 
 def _job_name(entry: dict[str, Any], workflow: dict[str, Any]) -> str:
@@ -124,6 +128,7 @@ def _job_name(entry: dict[str, Any], workflow: dict[str, Any]) -> str:
     declared = workflow["jobs"][entry["jobID"]].get("name", entry["jobID"])
     matrix = entry["matrix"] or {}
     if "matrix." in declared:
-        return re.sub(r"\$\{\{\s*matrix\.([\w-]+)\s*}}", lambda key: str(matrix[key[1]]), declared)
+        expression = r"\$\{\{\s*matrix\.([\w-]+)\s*}}"
+        return re.sub(expression, lambda found: str(matrix.get(found[1], "")), declared)
     values = [str(matrix[key]) for key in sorted(matrix, key=lambda key: key != "name")]
     return f"{declared} ({', '.join(values)})" if values else declared

@@ -50,8 +50,8 @@ def prepared() -> Supplies:
     core = settings["tool"]["hatch"]["metadata"]["hooks"]["custom"]["dependencies"]
     extras = settings["project"]["optional-dependencies"]
     wanted = [*core, *BUILD_BACKENDS]
-    for name in sorted(extras.keys() - {"dev"}):
-        wanted += [line for line in extras[name] if not line.startswith("fuzzfarm[")]
+    for requirements in extras.values():
+        wanted += [line for line in requirements if not line.startswith("fuzzfarm[")]
 
     digest = hashlib.sha256(repr((sys.version, wanted)).encode())
     for file in (LOCK, NODE_PACKAGES, pathlib.Path(__file__)):
@@ -81,7 +81,7 @@ def _download(supplies: Supplies, requirements: list[str]) -> None:
     uv = (sys.executable, "-m", "uv")
     _run(supplies, *uv, "venv", "--no-project", "--python", sys.executable, "tools")
     _run(supplies, *uv, "pip", "install", "--python", "tools", "-c", "pins.txt", "pip", "uv")
-    download = ("tools/bin/pip", "download", "--dest", supplies.wheels)
+    download = ("tools/bin/pip", "download", "--quiet", "--dest", supplies.wheels)
     _run(supplies, *download, "-c", "pins.txt", *requirements)
 
 
@@ -93,7 +93,7 @@ def _fill_uv_cache(supplies: Supplies, requirements: list[str]) -> None:
     """
     install = (supplies.uv, "pip", "install", "--python", "tools", "--target", "unpacked")
     offline = ("--no-index", "--find-links", supplies.wheels, "--cache-dir", supplies.uv_cache)
-    _run(supplies, *install, *offline, "-c", LOCK, *requirements)
+    _run(supplies, *install, *offline, "--quiet", "-c", LOCK, *requirements)
     shutil.rmtree(supplies.folder / "unpacked")
     skipped = ("-x", r"\.data/scripts/")  # uv rejects a wheel with a folder among its scripts
     _run(supplies, sys.executable, "-I", "-m", "compileall", "-q", *skipped, supplies.uv_cache)
