@@ -187,7 +187,8 @@ def links(environment: Mapping[str, str], prefix: str) -> dict[str, str]:
         return found
     for job in jobs:
         name = job["name"].partition("(")[2].partition(",")[0].rstrip(")")
-        found[name] = f"[log]({job['html_url']})"
+        if name:
+            found[name] = f"[log]({job['html_url']})"
     for artifact in artifacts:
         name = artifact["name"].removeprefix(prefix)
         link = f"[files]({page}/artifacts/{artifact['id']})"

@@ -16,9 +16,13 @@ apart() (
 )
 
 if [ ! -x "$tools/bin/uv" ]; then
-  apart python3 -m venv "$tools"
-  awk '/^[a-z]/ { wanted = /^uv==/ } wanted' "$lock" >"$tools/uv.txt"
-  apart "$tools/bin/pip" install --quiet --disable-pip-version-check --require-hashes -r "$tools/uv.txt"
+  awk '/^[a-z]/ { wanted = /^uv==/ } wanted' "$lock" >"$folder/uv.txt"
+  options=(--quiet --disable-pip-version-check --require-hashes -r "$folder/uv.txt")
+  # Creating an environment with pip takes longer than installing fuzzfarm, so it is the fallback.
+  if ! apart python3 -m pip install --target "$tools" "${options[@]}" 2>/dev/null; then
+    apart python3 -m venv "$tools"
+    apart "$tools/bin/pip" install "${options[@]}"
+  fi
 fi
 
 if [ "${FUZZFARM_MODE:-}" = release ]; then # this mode also runs on macOS, unlike the others

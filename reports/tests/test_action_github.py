@@ -83,7 +83,7 @@ def test_a_budget_fits_into_the_job(runner, minutes, tmp_path, monkeypatch) -> N
         ("hunt", "", {"api"}),
         ("hunt", "absent_q tests/test_x.py --executions 9", set()),
         ("hunt", "resp:parse", set()),
-        ("hunt", "resp@reference", {"wire"}),
+        ("hunt", "kv:wire", {"wire", "subjects"}),
         ("hunt", "kv:agree", {"subjects"}),
         ("hunt", "api@reference sql@sqlglot", {"api", "subjects"}),
         ("hunt", "resp:parse --distribute local", {"distributed"}),
