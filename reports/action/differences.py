@@ -54,7 +54,8 @@ def compare(inputs: ActionInputs, *, is_public: bool) -> Differences:
         # The other differences of the same change may point to a private one.
         causes = {it.location for it in found if it.is_private and is_public}
         hidden = [it for it in found if it.location in causes]
-        shown = [it for it in found if it not in hidden]
+        # The crashes of this state directory are not uploaded, so their IDs would lead nowhere.
+        shown = [group._replace(crash="") for group in found if group not in hidden]
         *lines, _ = report.lines(shown, extent)
         lines = [*(_PRIVATE.format(it.difference) for it in hidden), *lines]
         lines.append(report.verdict(found, extent))

@@ -13,6 +13,7 @@ from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.events.events import RunFinished
 from fuzzfarm.harness.grouping.groups import groups_of
 from fuzzfarm.harness.home import Home
+from fuzzfarm.reports.action import github
 from fuzzfarm.reports.action.action_inputs import ActionInputs
 from fuzzfarm.reports.command import follow
 from fuzzfarm.targets.discovery.registry import discover
@@ -73,6 +74,17 @@ class Triage:
                 break
             share_s = min(max(left_s / (len(waiting) - done), LEAST_S), MOST_S)
             self._run("minimize", crash.id, f"--seconds={share_s:.0f}", limit_s=share_s + GRACE_S)
+            self._keep_confirmed(crash)
+
+    def _keep_confirmed(self, before: Crash) -> None:
+        """Undo a minimization whose replays passed, as they can with a race or at the time limit.
+
+        The crash would get no issue, and the next run would pass because the crash is known.
+        """
+        after = store.load(self.home, before.id)
+        if after.id == before.id and after.state in ("flaky", "fixed"):
+            store.change(self.home, before.id, lambda _: before)
+            github.warn(f"{before.id} did not fail in every replay, so it was not minimized")
 
     def _stored(self) -> list[Crash]:
         return [crash for crash in store.crashes(self.home) if isinstance(crash, Crash)]

@@ -72,11 +72,13 @@ def reproduction(home: Home, ids: Sequence[str]) -> str:
     run = provenance.current()
     stored = {crash.id: crash for crash in store.crashes(home) if isinstance(crash, Crash)}
     crashes = [stored[name] for name in dict.fromkeys(ids) if name in stored]
-    checkout = f"a checkout of {run.commit}" if run.commit else "a checkout"
     parts = []
     if importing := replay_commands.importing(run):
-        parts.append(f"Before you run a command from above, import the results into {checkout}:")
+        parts.append("Before you run a command from above, import the results in a checkout:")
         parts.append(fence("\n".join(importing), "sh"))
+    if crashes and run.commit:  # no branch has the merge commit of a pull request
+        command = f"git fetch origin {run.commit} && git switch --detach FETCH_HEAD"
+        parts.append(f"To get the code that was tested, run {code(command)}.")
     for crash in crashes[:MOST_REPLAYS]:
         if commands := replay_commands.with_input(crash):
             parts.append(f"Reproduce {code(crash.id)} without the artifact:")

@@ -8,13 +8,17 @@ import shutil
 import pytest
 
 from fuzzfarm.harness import exit_status
+from fuzzfarm.harness.crashes import store
 from fuzzfarm.harness.events.events import RunFinished
+from fuzzfarm.harness.home import open_home
 from fuzzfarm.reports.action import artifacts, workflow_output
 from fuzzfarm.reports.action.action_inputs import read
 from fuzzfarm.reports.action.step import Outcome
+from fuzzfarm.reports.action.triaging import Triage
 from fuzzfarm.reports.tests.action_steps import PROJECT, start, write_project
 from fuzzfarm.reports.tests.test_action_saving import TARGET
 from fuzzfarm.triage.commands.import_ import command as import_command
+from fuzzfarm.triage.tests.filing import occurrence
 from fuzzfarm.triage.tests.github_server import TOKEN, serving
 
 WORDS = """def count(data):
@@ -67,6 +71,15 @@ def test_a_crash_that_minimizing_finds_counts_as_new(tmp_path):
     step = start(project, tmp_path / "job", **ONLY_SEEDS).wait()
     assert step.outputs["new-crashes"] == "2"
     assert {crash.data for crash in artifacts.crashes(step.farm)} == {b"wrong", b"many"}
+
+
+def test_minimizing_does_not_cost_a_confirmed_crash_its_issue(tmp_path, capsys):
+    home = open_home(tmp_path)
+    seen = occurrence(subject="reference", subject_version=None)
+    crash, _ = store.record(home, seen)
+    Triage(read({}), home).minimize([crash.id])
+    assert "was not minimized" in capsys.readouterr().err
+    assert store.load(home, crash.id) == crash
 
 
 def test_a_fixed_hang_is_verified(tmp_path):

@@ -14,6 +14,7 @@ import yaml
 
 from fuzzfarm.reports.tests.runner.supplies import ROOT
 from fuzzfarm.reports.tests.runner.workflows import shown_in
+from fuzzfarm.reports.workflows import templates
 
 WORKFLOWS = sorted((ROOT / ".github" / "workflows").glob("*.yml"))
 ACTION = ROOT / "action.yml"
@@ -38,13 +39,15 @@ def run(program: str, *arguments: object, text: str | None = None) -> None:
 
 @pytest.fixture
 def shown(tmp_path: pathlib.Path) -> list[pathlib.Path]:
-    """Write each complete workflow of the manual to a file."""
+    """Write each complete workflow of the manual and of `fuzz init` to a file."""
     folder = tmp_path / ".github" / "workflows"
     folder.mkdir(parents=True)
     for page in (ROOT / "README.md", *(ROOT / "docs").rglob("*.md")):
         for number, workflow in enumerate(shown_in(page), 1):
             path = folder / f"{page.parent.name}-{page.stem}-{number}.yml"
             path.write_text(workflow.replace("@COMMIT", f"@{'0' * 40}"), encoding="utf-8")
+    matrix = templates.workflow(f"OWNER/fuzzfarm@{'0' * 40}", ["fuzz/"], ["make"], is_matrix=True)
+    (folder / "matrix.yml").write_text(matrix, encoding="utf-8")
     assert (folder / "guides-fuzz-every-night-1.yml").exists()
     return sorted(folder.iterdir())
 

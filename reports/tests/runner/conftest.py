@@ -36,10 +36,3 @@ def repository(
     """Yield a public repository without commits."""
     with serving(tokens={TOKEN: BOT}, apps=frozenset({BOT})) as github:
         yield Repository(tmp_path / "repository", github, supplies, fuzzfarm_copy)
-
-
-@pytest.fixture
-def private_repository(repository: Repository) -> Repository:
-    """Make the test's repository private."""
-    repository.github.private = True
-    return repository

@@ -15,7 +15,7 @@ from fuzzfarm.reports.tests.action_steps import FOREIGN
 from fuzzfarm.reports.tests.runner.repository import Repository
 from fuzzfarm.reports.tests.runner.results import Run
 
-_SUGGESTED = re.compile(r"(?m)(?:^ +|^next: |`)((?:fuzz|triage|reports) [a-z]+[^`\n]*)")
+_SUGGESTED = re.compile(r"(?m)(?:^ +|^next: |`)((?:fuzz|triage|reports|git) [a-z]+[^`\n]*)")
 
 
 class Checkout:

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-COUNTED = {"select": "--seed 1 --executions 3000"}
-"""Defaults for the action's inputs with which a night finds the same on a busy machine."""
 _SOURCE = '''def loads(text: str) -> dict[str, str]:
     """Parse lines of the form `key=value`. Raise ValueError if the text is invalid."""
     settings = {}

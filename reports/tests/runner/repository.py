@@ -51,10 +51,11 @@ class Repository:
         self.github = github
         """The server's state, with `issues`, `comments_of`, `alerts` and `artifacts`."""
         self.path = folder / "origin"
-        self.defaults: dict[str, object] = {"minutes": 0.1, "diff-minutes": 0.1}
+        self.defaults: dict[str, object] = {"diff-minutes": 0.2}
         """Replacements for the defaults of the action's inputs."""
         self.variables: dict[str, str] = {}
         """Further environment variables for all steps. An empty value removes a variable."""
+        self.executions = 3000
         self.timeout_s = 900.0
         self._folder, self._fuzzfarm = folder, fuzzfarm
         self.path.mkdir(parents=True)
@@ -81,7 +82,7 @@ class Repository:
     def commit_fuzzfarm(self) -> str:
         """Make fuzzfarm itself the project, for workflows with `uses: ./`."""
         workflows.copy_working_tree(self.path)
-        workflows.set_defaults(self.path, self.defaults)
+        workflows.set_defaults(self.path, self.defaults, self.executions)
         git(self.path, "add", "--all", "--force")
         # `uv sync` resolves for every platform, but the supplies have only the wheels of this one.
         here = (
@@ -189,7 +190,7 @@ class Repository:
         (folder / "event.json").write_text(json.dumps(event), "utf-8")
         if run.pull_request:  # the default branch never sees what a pull request saves
             shutil.copytree(self._caches, folder / "caches")
-        workflows.set_defaults(self._fuzzfarm, self.defaults)
+        workflows.set_defaults(self._fuzzfarm, self.defaults, self.executions)
 
     def _options(self, run: Run, workflow: dict[str, Any], ref: str) -> list[str]:
         context = {

@@ -9,7 +9,7 @@ import pytest
 
 from fuzzfarm.reports.command import fuzz
 from fuzzfarm.reports.tests.runner.maintainer import Checkout
-from fuzzfarm.reports.tests.runner.projects import FIX, HARNESS, PACKAGE, PROPERTY, PYPROJECT
+from fuzzfarm.reports.tests.runner.projects import FIX, HARNESS, PACKAGE, PROPERTY
 
 pytestmark = pytest.mark.nightly
 
@@ -19,8 +19,7 @@ def failed(run):
 
 
 def test_the_matrix_of_fuzz_init_is_planned_merged_and_published(repository):
-    settings = {"pyproject.toml": f"{PYPROJECT}\n[tool.fuzzfarm.nightly]\nminutes = 0.2\n"}
-    repository.commit(PACKAGE | HARNESS | PROPERTY | settings)
+    repository.commit(PACKAGE | HARNESS | PROPERTY)
     init = fuzz("init", "--matrix", "--action", "OWNER/fuzzfarm@COMMIT")
     subprocess.run(init, cwd=repository.path, check=True)
     repository.commit({})
@@ -49,15 +48,16 @@ def test_the_matrix_of_fuzz_init_is_planned_merged_and_published(repository):
 
 def test_our_own_nightly_files_the_bugs_of_others_and_passes(repository):
     """The jobs are one that needs an extra, and one that finds crashes which nobody accepted."""
+    repository.executions = 500
     repository.commit_fuzzfarm()
     settings = (repository.path / "pyproject.toml").read_text("utf-8")
     jobs = 'select = ["api@reference"]\nreport_only = ["inilite:loads"]\n\n'
     settings = re.sub(r"(?s)(?<=\[tool.fuzzfarm.nightly\]\n).*?\n\n", jobs, settings, count=1)
     repository.commit(PACKAGE | {"pyproject.toml": settings})
     workflow = (repository.path / ".github/workflows/nightly.yml").read_text("utf-8")
-    run = repository.run(workflow, "workflow_dispatch", {"scale": "0.1"})
+    run = repository.run(workflow, "workflow_dispatch", {"scale": "2"})
     assert failed(run) == set()
     assert "2 of 2 jobs passed" in run.jobs["merge"].summary
-    assert "--scale 0.1" in run.jobs["job (api-reference)"].matrix["select"]
+    assert "--scale 2" in run.jobs["job (api-reference)"].matrix["select"]
     (issue,) = repository.github.issues.values()
     assert "IndexError" in issue["title"]

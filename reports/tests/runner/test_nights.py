@@ -9,7 +9,7 @@ import pytest
 
 from fuzzfarm.reports.tests.runner import projects
 from fuzzfarm.reports.tests.runner.maintainer import Checkout
-from fuzzfarm.reports.tests.runner.projects import BUG, COUNTED, FIX, PACKAGE
+from fuzzfarm.reports.tests.runner.projects import BUG, FIX, PACKAGE
 from fuzzfarm.reports.tests.runner.workflows import shown_in
 from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import require
 
@@ -31,7 +31,6 @@ def read(run, name):
 
 
 def test_an_issue_is_enough_to_fix_the_bug_and_then_closes(repository):
-    repository.defaults = COUNTED
     repository.commit(PACKAGE)
     found = repository.run(NIGHTLY, "workflow_dispatch")
     assert verdict(repository, found) == (1, "new", ["open"])
@@ -53,7 +52,6 @@ def test_an_issue_is_enough_to_fix_the_bug_and_then_closes(repository):
 
 @pytest.mark.nightly
 def test_a_bug_is_found_known_fixed_and_back(repository):
-    repository.defaults = COUNTED
     nights, verdicts = [], []
     for files in (PACKAGE, {}, FIX, BUG):
         repository.commit(files)
@@ -75,7 +73,6 @@ def test_a_bug_is_found_known_fixed_and_back(repository):
 
 @pytest.mark.nightly
 def test_lost_state_hides_no_returned_bug_and_is_recovered(repository):
-    repository.defaults = COUNTED
     repository.commit(PACKAGE)
     repository.run(NIGHTLY)
     repository.commit(FIX)
@@ -105,7 +102,7 @@ def test_expired_state_fails_one_night_and_no_pull_request(repository):
 @pytest.mark.nightly
 @pytest.mark.parametrize(("corpus", "code"), [("artifact", 4), ("cache", 0)])
 def test_a_failed_upload_of_the_only_copy_fails_the_job(repository, corpus, code):
-    repository.defaults = {**COUNTED, "corpus": corpus}
+    repository.defaults = {"corpus": corpus}
     repository.commit(PACKAGE | FIX)
     with repository.failing_uploads():
         run = repository.run(NIGHTLY)
@@ -117,7 +114,7 @@ def test_a_failed_upload_of_the_only_copy_fails_the_job(repository, corpus, code
 @pytest.mark.parametrize("is_private", [True, False])
 def test_a_memory_error_is_filed_or_keeps_failing(repository, is_private):
     require("clang")
-    repository.github.private, repository.defaults = is_private, COUNTED
+    repository.github.private = is_private
     repository.commit(projects.HEAP_OVERFLOW)
     first, second = repository.run(NIGHTLY), repository.run(NIGHTLY)
     assert not first.passed
@@ -150,7 +147,8 @@ def test_the_crash_of_a_pull_request_can_be_replayed(repository):
 
 @pytest.mark.nightly
 def test_a_web_application_gets_its_extra(repository):
-    repository.defaults = {"select": "shop:app --seed 1 --executions 30"}
+    repository.defaults = {"select": "shop:app"}
+    repository.executions = 30
     repository.commit(projects.APPLICATION)
     run = repository.run(NIGHTLY)
     assert "installing fuzzfarm[api]" in run.log

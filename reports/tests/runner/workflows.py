@@ -31,11 +31,18 @@ def copy_working_tree(folder: pathlib.Path) -> None:
             shutil.copy(ROOT / name, folder / name, follow_symlinks=False)
 
 
-def set_defaults(fuzzfarm: pathlib.Path, defaults: Mapping[str, object]) -> None:
-    """Give a copy of fuzzfarm the original action, but with these defaults for its inputs."""
+def set_defaults(fuzzfarm: pathlib.Path, defaults: Mapping[str, object], executions: int) -> None:
+    """Give a copy of fuzzfarm the original action, but with these defaults for its inputs.
+
+    Its nightly runs have a seed and count executions, so that they repeat on a busy machine.
+    """
     action = yaml.safe_load((ROOT / "action.yml").read_bytes())
     for name, value in defaults.items():
         action["inputs"][name]["default"] = str(value)
+    (step,) = (step for step in action["runs"]["steps"] if step.get("id") == "farm")
+    is_night = "inputs.mode != 'plan' && github.event_name != 'pull_request'"
+    budget = f"' --seed 1 --executions {executions}'"
+    step["env"]["FUZZFARM_SELECT"] += f"${{{{ {is_night} && {budget} || '' }}}}"
     (fuzzfarm / "action.yml").write_text(yaml.safe_dump(action, sort_keys=False), "utf-8")
 
 
