@@ -12,6 +12,7 @@ from collections.abc import Iterator
 from typing import Final, NamedTuple
 
 from fuzzfarm.harness.engines.libfuzzer.binary import Binary
+from fuzzfarm.targets.support.platform import host
 from fuzzfarm.targets.toolkit.binaries.elf import Elf
 
 GIVE_UP: Final = 79
@@ -147,7 +148,7 @@ class Shared:
     """The memory in which a fuzzing process counts its executions and keeps its current input."""
 
     def __init__(self, capacity: int) -> None:
-        self.fd = os.memfd_create("input")
+        self.fd = host.memory_file("input")
         os.ftruncate(self.fd, _INPUT + capacity)
         self._memory = mmap.mmap(self.fd, 0)
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import select
 import signal
 import subprocess
 import sys
@@ -12,6 +11,7 @@ import pytest
 
 from fuzzfarm.harness.tests.farm import COMMAND, LIMIT_S, ROOT
 from fuzzfarm.harness.tests.projects import needs_landlock, snapshot, write_project
+from fuzzfarm.targets.support.platform import host
 from fuzzfarm.targets.support.processes import waits
 
 REPLACED = """
@@ -134,11 +134,11 @@ def test_a_daemon_does_not_outlive_the_run(tmp_path, ending):
     with subprocess.Popen(command, cwd=project.folder, env=variables) as process:
         try:
             assert any(path.exists() for _ in waits.polls(LIMIT_S))
-            daemon = os.pidfd_open(int(path.read_text()))
+            daemon = host.exit_of(int(path.read_text()))
         finally:
             process.send_signal(ending)
-    has_ended = select.select([daemon], [], [], 0 if ending == signal.SIGINT else LIMIT_S)[0]
-    os.close(daemon)
+    has_ended = daemon.wait(0 if ending == signal.SIGINT else LIMIT_S)
+    daemon.close()
     assert has_ended
 
 
