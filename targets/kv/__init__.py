@@ -26,7 +26,7 @@ TARGET = Target(
             summary="fuzzfarm's own server, with strings, hashes, expiry, limits and tenants",
             instrument=tuple(
                 f"{ME}.reference.{name}"
-                for name in ("hashes", "keyspace", "store", "strings", "words")
+                for name in ("configuration", "hashes", "keyspace", "store", "strings", "words")
             ),
             requires=(JUDGE,),
         ),

@@ -52,7 +52,7 @@ TARGET = Target(
             summary="asyncmy (compiled) in memory, guided by the coverage of the reference",
             package="asyncmy",
             # Compiled code gives no coverage, so the reference also parses each input (`guide`).
-            instrument=("fuzzfarm.targets.mysql.reference",),
+            instrument=("fuzzfarm.targets.mysql.reference", "asyncmy"),
             requires=("asyncmy>=0.2.5",),
         ),
         "mysql-mimic": Subject(

@@ -12,10 +12,11 @@ from fuzzfarm.targets.kv.concurrent import threads
 from fuzzfarm.targets.kv.concurrent.clients import Crowd
 from fuzzfarm.targets.kv.concurrent.history import TooManyOrders, explain
 from fuzzfarm.targets.kv.concurrent.plan import Plan, within
+from fuzzfarm.targets.kv.embedded import Embedded
 from fuzzfarm.targets.kv.own import Own
 from fuzzfarm.targets.kv.servers import Pair, Private, watched
 from fuzzfarm.targets.kv.shared import Shared, heed
-from fuzzfarm.targets.toolkit import resource
+from fuzzfarm.targets.toolkit import custom_coverage, resource
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.remarks import remark, untested
 from fuzzfarm.targets.toolkit.servers.leftovers import cleaning
@@ -84,11 +85,20 @@ def check(plan: Plan, subject: Pair | Own) -> None:
         _check(plan, subject)
 
 
+def _cover_replies(history: lin.History) -> None:
+    """Record the answered commands as coverage, because the reference runs in another process."""
+    for operation in history.operations:
+        if operation.status == lin.OK:
+            custom_coverage.reach("answered", operation.arg[0])
+
+
 def _check(plan: Plan, subject: Pair | Own) -> None:
     play = _players(subject)
     for _ in range(0 if play is None else TRIES if resource.every <= 1 else 1):
         assert play is not None  # otherwise the range is empty
         history = play(plan)
+        if isinstance(subject, Pair) and isinstance(subject.subject, Embedded):
+            _cover_replies(history)
         try:
             stuck, text = explain(history)
         except TooManyOrders:
