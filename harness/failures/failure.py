@@ -20,6 +20,7 @@ from fuzzfarm.harness.failures import masking_note, ownership
 from fuzzfarm.harness.failures.handled_errors import is_known
 from fuzzfarm.harness.failures.native_stack import native_calls
 from fuzzfarm.harness.failures.statement import failing
+from fuzzfarm.targets.support.private_copies import usual_module
 from fuzzfarm.targets.toolkit import trial_evidence
 from fuzzfarm.targets.toolkit.oracles import Violation
 
@@ -303,7 +304,7 @@ def _frames(error: BaseException) -> tuple[Frame, ...]:
     statements = [("", "") if at < plain else _statement(item) for at, item in enumerate(entries)]
     return tuple(
         Frame(
-            module := str(item.tb_frame.f_globals.get("__name__", "?")),
+            module := usual_module(str(item.tb_frame.f_globals.get("__name__", "?"))),
             item.tb_frame.f_code.co_qualname,
             item.tb_lineno or 0,  # an instruction may have no line
             item.tb_frame.f_code.co_filename,

@@ -9,6 +9,7 @@ from types import FrameType, TracebackType
 from typing import Final
 
 from fuzzfarm.harness.failures.ownership import is_standard
+from fuzzfarm.targets.support.private_copies import usual_module
 
 _MACHINERY: Final = (
     *("fuzzfarm.harness.", "fuzzfarm.targets.support.", "fuzzfarm.targets.toolkit."),
@@ -36,7 +37,7 @@ def module_of(frame: FrameType) -> str:
     name = str(getattr(names.get("__spec__"), "name", names.get("__name__")))
     if name == "__main__":
         return os.path.basename(frame.f_code.co_filename).removesuffix(".py")
-    return name
+    return usual_module(name)
 
 
 @functools.lru_cache(maxsize=4096)

@@ -13,7 +13,8 @@ from fuzzfarm.targets.support.errors import FarmError, MissingError
 OLDEST: Final = (3, 11)
 PROBE_LIMIT_S: Final = 60.0
 _PROBE: Final = (
-    "import sys, _imp; print(); print(sys.implementation.name, '%d.%d.%d' % sys.version_info[:3], "
+    "import sys, _imp; print(); print(*sys.path, sep=':'); "
+    "print(sys.implementation.name, '%d.%d.%d' % sys.version_info[:3], "
     "_imp.extension_suffixes()[0], sys.prefix)"
 )
 _FIX: Final = "name a working environment with --python"
@@ -27,6 +28,14 @@ class Interpreter(NamedTuple):
     abi: str
     """The suffix of its extension modules. Interpreters with the same one can share packages."""
     prefix: str
+    folders: tuple[str, ...]
+    """The folders from which it imports."""
+
+    @property
+    def markers(self) -> dict[str, str]:
+        """The values with which the marker of a requirement is evaluated for this interpreter."""
+        short = self.version.rpartition(".")[0]
+        return {"python_version": short, "python_full_version": self.version, "extra": ""}
 
     @property
     def is_current(self) -> bool:
@@ -50,16 +59,17 @@ def probe(given: str) -> Interpreter:
             timeout=PROBE_LIMIT_S,
             check=True,
         )
-        name, version, abi, prefix = done.stdout.splitlines()[-1].split(" ", 3)
+        *_, path, description = ["", *done.stdout.splitlines()]
+        name, version, abi, prefix = description.split(" ", 3)
         numbers = tuple(map(int, version.split(".")))
-    except (OSError, subprocess.SubprocessError, ValueError, IndexError) as error:
+    except (OSError, subprocess.SubprocessError, ValueError) as error:
         raise FarmError(f"{executable} does not run as Python 3: {_FIX}") from error
     if name != "cpython" or numbers < OLDEST:
         raise MissingError(
             f"{given} is {name} {version}, and fuzzfarm needs CPython 3.11 or newer: create an "
             "environment with such a Python, and name it with --python"
         )
-    return Interpreter(executable, version, abi, prefix)
+    return Interpreter(executable, version, abi, prefix, tuple(path.split(":")))
 
 
 def _executable(given: str) -> str:

@@ -84,11 +84,9 @@ def _requirements(
     python: Interpreter, own: list[importlib.metadata.Distribution]
 ) -> Iterator[tuple[str, SpecifierSet]]:
     """Yield what the farm's packages require on that Python, which may differ from this one."""
-    short = python.version.rpartition(".")[0]
-    markers = {"python_version": short, "python_full_version": python.version, "extra": ""}
     for found in own:
         for requirement in map(Requirement, found.requires or ()):
-            if requirement.marker is None or requirement.marker.evaluate(markers):
+            if requirement.marker is None or requirement.marker.evaluate(python.markers):
                 yield canonicalize_name(requirement.name), requirement.specifier
 
 

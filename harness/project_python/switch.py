@@ -18,7 +18,7 @@ import urllib.parse
 
 from fuzzfarm.harness import early_start, signals
 from fuzzfarm.harness.instrumentation import code_cache
-from fuzzfarm.harness.project_python import finding
+from fuzzfarm.harness.project_python import conflicts, finding
 from fuzzfarm.harness.project_python.interpreter import Interpreter, probe
 from fuzzfarm.targets.support import farm_packages
 from fuzzfarm.targets.support.errors import FarmError, MissingError
@@ -68,7 +68,7 @@ def variables_for(python: Interpreter) -> dict[str, str]:
 
         folders = [str(packages.provide(python, own, cache / code_cache.PACKAGES))]
     variables = {name: value for name, value in os.environ.items() if name != "VIRTUAL_ENV"}
-    variables[farm_packages.VARIABLE] = os.pathsep.join([python.prefix, *folders])
+    variables |= farm_packages.variables(python.prefix, folders, conflicts.find(python, folders))
     variables["PYTHONPATH"] = _joined(_import_folder(cache), os.environ.get("PYTHONPATH"))
     # Tests may start the project's own programs, and the farm needs its uv.
     scripts = (pathlib.Path(python.executable).parent, pathlib.Path(sys.executable).parent)

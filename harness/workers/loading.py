@@ -18,7 +18,7 @@ from fuzzfarm.harness.protocol.messages import Limits
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.protocol.subjects import check_and_subject
 from fuzzfarm.harness.workers import detectors, forks, limits, uncaught_errors
-from fuzzfarm.targets.support import old_names
+from fuzzfarm.targets.support import farm_packages, old_names
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.secrets import subject_environment
 from fuzzfarm.targets.toolkit import awaiting, faults, resource
@@ -128,6 +128,7 @@ def load_job(
         os.environ.setdefault("HYPOTHESIS_STORAGE_DIRECTORY", str(store / "hypothesis"))
     chosen = spelled(spec.subject)
     check, subject = check_and_subject(spec)
+    _choose_versions(spec, subject)
     if subject.described is not None:
         sys.path[:0] = [path for path in subject.described.folders if path not in sys.path]
     sys.path[:0] = spec.builds
@@ -156,6 +157,17 @@ def load_job(
     if watching is None or loaded.case is not None:
         return loaded
     return dataclasses.replace(loaded, run=watching.around(loaded.run, loaded.values_of))
+
+
+def _choose_versions(spec: Spec, subject: Subject) -> None:
+    """Give a built-in target the farm's packages in place of unsuitable ones of the project."""
+    if not spec.package.startswith("fuzzfarm.") or spec.tests_project:
+        return
+    if not subject.argument and not spec.builds:
+        farm_packages.prefer_own_versions(subject.package)
+    # A user's harness or function may use Hypothesis itself.
+    if subject.described is None or not subject.described.source:
+        farm_packages.prefer_own_hypothesis()
 
 
 def send_limits(loaded: Loaded, channel: Channel) -> None:

@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import os
 import shutil
+import sys
 from collections.abc import Callable, Iterable, Sequence
 from typing import TYPE_CHECKING
 
 from fuzzfarm.targets.discovery.selection import Selected
+from fuzzfarm.targets.support import farm_packages
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.platform import IS_LINUX, lack_of_linux
 from fuzzfarm.targets.toolkit.kinds import Subject
@@ -33,7 +35,26 @@ def check_requirements(subject: Subject, pinned: bool = False) -> list[str]:
         requirement
         for requirement in subject.requires
         if not (pinned and not requirement.startswith(PROGRAM)) and not is_met(requirement)
+        if not _is_replaced(requirement, subject)
     ]
+
+
+def _is_replaced(requirement: str, subject: Subject) -> bool:
+    """Return whether a built-in subject gets the farm's version in place of the project's."""
+    if requirement.startswith(PROGRAM) or not subject.adapter.startswith("fuzzfarm."):
+        return False
+    if subject.package and farm_packages.is_in_project(subject.package):
+        return False
+    module = read(requirement).name.lower().replace("-", "_")
+    return module in farm_packages.conflicts() and module not in farm_packages.TEST_TOOLS
+
+
+def is_third_party(subject: Subject) -> bool:
+    """Return whether a built-in subject is a package, a program or part of the standard library."""
+    is_program = any(text.startswith(PROGRAM) for text in subject.requires)
+    modules = {name.partition(".")[0] for name in subject.instrument}
+    is_standard = bool(modules) and modules <= sys.stdlib_module_names
+    return not subject.argument and (subject.package is not None or is_program or is_standard)
 
 
 def is_met(requirement: str) -> bool:
@@ -146,7 +167,7 @@ def line_of(
 def require(
     selected: Iterable[Selected], everything: bool | None = None, pinned: bool = False
 ) -> tuple[list[Selected], list[str]]:
-    """Return the jobs that can run, and one line for each unmet requirement of the others.
+    """Return the jobs that can run, and lines about the unmet requirements of the others.
 
     Raise MissingError instead of skipping a job if `everything` is true, if the job's subject was
     selected by name, or if no job is left. `everything` defaults to whether `FUZZ_REQUIRE` is
@@ -158,18 +179,52 @@ def require(
     if everything is None:
         everything = os.environ.get(EVERYTHING) == "all"
     runnable: list[Selected] = []
-    lines: dict[str, None] = {}
-    fatal: dict[str, None] = {}
+    lacking: list[Selected] = []
     for item in selected:
-        line = complaint(item, pinned)
-        if line is None:
+        if complaint(item, pinned) is None:
             runnable.append(item)
         else:
-            lines[line] = None
-            if everything or (item.named and has_engine(item)):
-                fatal[line] = None
-    if lines and not runnable:
-        fatal = lines
+            lacking.append(item)
+    fatal = lacking
+    if runnable and not everything:
+        fatal = [item for item in lacking if item.named and has_engine(item)]
     if fatal:
-        raise MissingError("; ".join(fatal))
-    return runnable, list(lines)
+        raise MissingError("; ".join(_complaints(fatal, pinned)))
+    return runnable, _complaints(lacking, pinned)
+
+
+def _complaints(items: Iterable[Selected], pinned: bool) -> list[str]:
+    """Return the lines about jobs that cannot run, with one command for all missing packages.
+
+    Separate commands would undo each other, because uv removes from a tool what is not named again.
+    """
+    lines: dict[str, None] = {}
+    groups: dict[bool, list[tuple[Selected, list[str]]]] = {}
+    for item in items:
+        missing = check_requirements(item.subject, pinned or item.version is not None)
+        if platform_line(item) or any(text.startswith(PROGRAM) for text in missing):
+            lines[str(complaint(item, pinned))] = None
+            continue
+        if missing:
+            groups.setdefault(item.is_users, []).append((item, missing))
+        if not has_engine(item):
+            groups.setdefault(False, []).append((item, []))
+    return [*lines, *(_joint_line(jobs, installer(is_users)) for is_users, jobs in groups.items())]
+
+
+def _joint_line(jobs: Iterable[tuple[Selected, list[str]]], install: Install) -> str:
+    """Return one line for jobs with the packages that they lack. No package means the engine."""
+    names: dict[tuple[str, str], dict[str, None]] = {}
+    needed: list[str] = []
+    for item, missing in jobs:
+        kind, name = ("subject", item.subject_name) if missing else ("check", item.check_name)
+        names.setdefault((kind, item.found.name), {})[name] = None
+        needed += missing or [str(item.check.engine_requires)]
+    owners = " and ".join(
+        f"{kind}{'s' if len(group) > 1 else ''} {', '.join(group)} of {target}"
+        for (kind, target), group in names.items()
+    )
+    packages = list(dict.fromkeys(needed))
+    if sum(map(len, names.values())) == 1:
+        return f"{owners} needs {', '.join(packages)}: {install(packages)}"
+    return f"{owners} need packages: {install(packages)}"

@@ -50,8 +50,12 @@ def for_extra(extra: str, farm: Installation | None = None) -> str:
 def for_farm(packages: Sequence[str], farm: Installation | None = None) -> str:
     """Return the command that installs packages which the farm or a built-in target imports."""
     farm = farm or _installation()
-    if farm is None or any(map(_is_in_project, packages)):  # the project's version would win
+    outdated = list(filter(_is_in_project, packages))  # the project's version would win
+    others = [package for package in packages if package not in outdated]
+    if farm is None or not others:
         return for_project(packages)
+    if outdated:
+        return f"{for_farm(others, farm)} && {for_project(outdated)}"
     names = set(map(_name, packages))
     equal = (extra for extra, lines in _extras(farm).items() if set(map(_name, lines)) == names)
     return _into(farm, packages, next(equal, None))
@@ -200,8 +204,7 @@ def _data_home() -> pathlib.Path:
 
 def _is_in_project(requirement: str) -> bool:
     """Return whether a project with its own environment has some version of a package."""
-    found = importlib.metadata.distributions(name=_name(requirement), path=sys.path.copy())
-    return bool(farm_packages.folders()) and next(iter(found), None) is not None
+    return farm_packages.is_in_project(_name(requirement))
 
 
 def _name(requirement: str) -> str:

@@ -80,7 +80,7 @@ def _checked_inputs(entry: ServerSettings, name: str) -> Inputs:
     documents.check_settings(entry)
     transport.check_settings(entry)
     logins.login_of(entry)
-    if not requirements.is_met(SCHEMATHESIS):
+    if requirements.check_requirements(TARGET.subjects["reference"]):
         raise MissingError(f"target api needs {SCHEMATHESIS}: {install_advice.for_extra('api')}")
     check = TARGET.checks["requests"].inputs(TARGET.subjects["reference"])
     return Inputs(name, None, check.strategy, check.tokens, f"seeds-{name}", None)

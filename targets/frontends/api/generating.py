@@ -17,6 +17,7 @@ from schemathesis import GenerationMode
 from fuzzfarm.targets.frontends.api import documents, steps
 from fuzzfarm.targets.frontends.api.operations import first_line
 from fuzzfarm.targets.frontends.api.subjects import Api
+from fuzzfarm.targets.support import private_copies
 from fuzzfarm.targets.toolkit import remarks
 
 _MODES: Final = (GenerationMode.POSITIVE, GenerationMode.POSITIVE, GenerationMode.NEGATIVE)
@@ -86,7 +87,8 @@ class Generator:
         try:
             if (label, mode) not in self._strategies:
                 self._strategies[label, mode] = operation.as_strategy(generation_mode=mode)
-            case = draw(self._strategies[label, mode])
+            with private_copies.usual_name("jsonschema_rs"):
+                case = draw(self._strategies[label, mode])
             if self._bodies is not None and mode.is_positive and draw(st.booleans()):
                 case.body = draw(self._bodies)
             step = _step(label, case)

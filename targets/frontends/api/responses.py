@@ -18,6 +18,7 @@ from fuzzfarm.targets.frontends.api import slots
 from fuzzfarm.targets.frontends.api.operations import first_line
 from fuzzfarm.targets.frontends.api.steps import Step
 from fuzzfarm.targets.frontends.api.transport import Reply, Request
+from fuzzfarm.targets.support import private_copies
 from fuzzfarm.targets.toolkit import remarks
 from fuzzfarm.targets.toolkit.oracles import Violation
 
@@ -78,7 +79,8 @@ class Exchange:
 
     def violations(self) -> list[Violation]:
         """Return one violation for each place in the schema that the response breaks."""
-        found = {it.oracle: it for it in map(self._violation, self._failures())}
+        with private_copies.usual_name("jsonschema_rs"):
+            found = {it.oracle: it for it in map(self._violation, self._failures())}
         return [found[key] for key in sorted(found)]
 
     def _failures(self) -> Iterator[Any]:
