@@ -17,7 +17,7 @@ from fuzzfarm.harness.protocol import subjects
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.targets.discovery import server_subjects
 from fuzzfarm.targets.discovery.registry import Registry
-from fuzzfarm.targets.discovery.requirements import PROGRAM, installed, require
+from fuzzfarm.targets.discovery.requirements import installed, is_third_party, require
 from fuzzfarm.targets.discovery.selection import Selected, select
 from fuzzfarm.targets.frontends.cluster import describing as clusters
 from fuzzfarm.targets.support.platform import IS_LINUX
@@ -135,8 +135,7 @@ class Job:
         found = self.selected.found
         # Without the check's requirements.
         subject = found.target.subject(self.selected.subject_name)
-        program = any(text.startswith(PROGRAM) for text in subject.requires)
-        others = found.target.on_purpose or subject.package or subject.argument or program
+        others = found.target.on_purpose or subject.argument or is_third_party(subject)
         suite = self.engine.capabilities.is_finite  # its scenarios may test the user's project
         return found.built_in and not others and not suite
 

@@ -16,6 +16,8 @@ from fuzzfarm.harness.exit_status import INTERRUPTED
 from fuzzfarm.harness.output import findings, fitting, job_lines
 from fuzzfarm.harness.output.run_record import RunRecord
 from fuzzfarm.harness.output.wording import counted
+from fuzzfarm.harness.project_python import finding
+from fuzzfarm.targets.discovery import real_subjects
 from fuzzfarm.targets.discovery.own_code import short_form
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.discovery.selection import select
@@ -59,15 +61,31 @@ def _next_command(record: RunRecord, run: RunFinished) -> str:
         return first.replay.replace("fuzz replay", "triage show", 1)
     if run.exit_code or not record.finished:
         return ""
+    found = re.search(r" --home[ =](?:'[^']*'|\S+)", record.command)
+    home = found[0] if found else ""
+    if words := _real_subjects(record):
+        if python := finding.remembered():  # another environment has other subjects
+            words += ["--python", python]
+        return f"fuzz run {shlex.join(words)}{home}"
     if record.references >= record.finished.keys():
         return f"fuzz list {min(record.references).partition(':')[0]}"
-    home = re.search(r" --home[ =](?:'[^']*'|\S+)", record.command)
     guided = (record.full_names.get(job, job) for job, end in record.finished.items() if end.edges)
     if 0 < len(record.selections) <= MOST_SELECTIONS and any(map(_is_coverable, guided)):
-        return " ".join(["fuzz coverage", *dict.fromkeys(map(_typed, record.selections))]) + (
-            home[0] if home else ""
-        )
-    return f"reports build{home[0] if home else ''}"
+        return " ".join(["fuzz coverage", *dict.fromkeys(map(_typed, record.selections))]) + home
+    return f"reports build{home}"
+
+
+def _real_subjects(record: RunRecord) -> list[str]:
+    """Return the selections of installed subjects for whose checks the run used references."""
+    jobs = {job: record.full_names.get(job, job).partition("#")[0] for job in record.finished}
+    targets = {jobs[job].partition(":")[0] for job in record.references & jobs.keys()}
+    if any(name.partition(":")[0] not in targets for name in jobs.values()):
+        return []  # the user has chosen other code as well
+    return [
+        text
+        for target in sorted(targets)
+        for text in real_subjects.untested(target, record.selections, jobs.values())
+    ]
 
 
 def _typed(selection: str) -> str:
