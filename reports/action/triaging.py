@@ -77,7 +77,7 @@ class Triage:
             self._keep_confirmed(crash)
 
     def _keep_confirmed(self, before: Crash) -> None:
-        """Undo a minimization whose replays passed, as they can with a race or at the time limit.
+        """Undo a minimization whose replays passed, as they can with a race.
 
         The crash would get no issue, and the next run would pass because the crash is known.
         """
