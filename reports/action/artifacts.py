@@ -14,10 +14,10 @@ from fuzzfarm.harness.home import Home
 from fuzzfarm.reports.action.action_inputs import ActionInputs
 from fuzzfarm.targets.discovery import descriptions
 from fuzzfarm.targets.discovery.registry import discover
-from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.secrets import masking
+from fuzzfarm.triage.crash_entry import entries
+from fuzzfarm.triage.export.attached import attached_test
 from fuzzfarm.triage.export.closure import Library
-from fuzzfarm.triage.export.standalone import pytest_file
 from fuzzfarm.triage.importing.names import ARTIFACT_NAME
 from fuzzfarm.triage.minimize.stored import ORIGINAL, UNFINISHED
 
@@ -102,10 +102,10 @@ def describe_targets(inputs: ActionInputs) -> None:
             corpus = os.path.relpath(rulings.place(found))
             descriptions.write_target(folder, found.name, found.target, corpus)
     # A test contains its input, so only crashes that the artifact holds anyway get one.
-    for crash in crashes(inputs.folder):
-        try:
-            source = pytest_file(crash, registry, library, Home(inputs.home.absolute()))
-            descriptions.write_test(folder, crash.id, source=source)
-        except FarmError as error:
-            descriptions.write_test(folder, crash.id, error=str(error))
+    for entry in entries(crashes(inputs.folder), registry):
+        crash = entry.crash
+        if entry.accepted or crash.doubt or crash.state == "fixed":
+            continue  # it gets no issue, and a test may take a process to write
+        source, error = attached_test(crash, registry, library, Home(inputs.home.absolute()))
+        descriptions.write_test(folder, crash.id, source=source, error=error)
     (inputs.folder / FUZZED).write_text(inputs.name, encoding="utf-8")

@@ -344,6 +344,7 @@ def _details_of(registry: Registry, home: Home) -> Callable[[Crash], TargetConte
 
     All its calls share one cache of parsed source code.
     """
+    from fuzzfarm.triage.export.attached import attached_test
     from fuzzfarm.triage.export.closure import Library
 
     library = Library()
@@ -352,12 +353,7 @@ def _details_of(registry: Registry, home: Home) -> Callable[[Crash], TargetConte
         found = registry.found.get(crash.target)
         checks = found.target.checks if found else {}
         invariants = tuple((name, checks[name].summary) for name in crash.checks if name in checks)
-        try:
-            from fuzzfarm.triage.export.standalone import pytest_file
-
-            return TargetContent(invariants, test=pytest_file(crash, registry, library, home))
-        except FarmError as reason:
-            return TargetContent(invariants, no_test=str(reason))
+        return TargetContent(invariants, *attached_test(crash, registry, library, home))
 
     return details
 

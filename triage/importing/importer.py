@@ -126,9 +126,8 @@ class Intake:
                 with contextlib.suppress(RefusedError):  # `triage group` can measure it again
                     traces.absorb(self._home, crash, files[traces.FILE].content(traces.MAX_BYTES))
         for run, journals in found.journals.items():
-            for entry in journals:
-                kept = stored.keep_journal(self._home, run, entry)
-                self.account.journals += self._counted(kept)
+            kept = [self._counted(stored.keep_journal(self._home, run, log)) for log in journals]
+            self.account.journals += any(kept)
         for item in found.corpus:
             self.account.corpus += self._counted(stored.keep_input(self._home, item))
         exports = [self._exported(entry) for entry in found.exports]

@@ -308,3 +308,11 @@ def test_many_issues_are_read_page_by_page(desk: Desk) -> None:
     desk.hub.issues[1300] = {**issue, "number": 1300, "url": f"{issue['url']}300"}
     code, out, _ = desk.file()
     assert (code, out.split()[:3]) == (0, ["skip", crash.id, "#1300"])
+
+
+def test_an_error_in_the_attached_test_does_not_stop_the_filing(desk: Desk, monkeypatch) -> None:
+    monkeypatch.setattr("fuzzfarm.triage.export.standalone.pytest_file", lambda *_: 1 / 0)
+    desk.seen()
+    code, _, error = desk.file()
+    assert (code, "ZeroDivisionError" in error) == (0, True)
+    assert "No stand-alone test" in desk.hub.issues[1]["body"]

@@ -135,7 +135,8 @@ def claim_of(steps: Sequence[Step], law: Law) -> Claim:
             return Claim(steps, end, [[REF, index]], OF_OBJECTS[law.kind], index)
         return _of_writer(steps, law, index)
     if law.kind in _OF_PAIRS:
-        return Claim(steps, end, steps[-1].arguments[:2], _OF_PAIRS[law.kind])
+        first, second = steps[-1].arguments[:2]
+        return Claim(steps, end, [first, second], _OF_PAIRS[law.kind])
     if steps[-1].name != law.subject:
         raise LookupError(law.subject)
     return _OF_CALLS[law.kind](steps, law)

@@ -8,7 +8,7 @@ import pytest
 
 from fuzzfarm.targets.discovery.own_code import selections_of
 from fuzzfarm.targets.frontends.pyfunction import package_names
-from fuzzfarm.targets.frontends.pyfunction.programs import source
+from fuzzfarm.targets.frontends.pyfunction.programs import laws, source
 from fuzzfarm.targets.frontends.pyfunction.programs.program import Law, Program, Step, dumps, loads
 from fuzzfarm.targets.frontends.pyfunction.programs.running import Runner
 from fuzzfarm.targets.frontends.pyfunction.programs.shrinking import Shrinker
@@ -145,3 +145,10 @@ def test_targets_tests_and_unknown_names_are_no_packages(project):
 
 def test_a_project_runs_its_packages_but_not_its_scripts_or_a_whole_namespace(project):
     assert [*package_names.own_packages()] == ["acme.tools", "mylib"]
+
+
+@pytest.mark.parametrize("kind", [laws.EQUALITY, laws.EQUAL_HASHES, laws.ORDER])
+@pytest.mark.parametrize("arguments", [[], [1]])
+def test_a_property_of_pairs_needs_two_objects(kind, arguments):
+    with pytest.raises(laws.MISFITS):
+        laws.claim_of([Step("call", "shop:Price", arguments)], Law(kind, "shop:Price"))
