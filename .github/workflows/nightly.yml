@@ -13,6 +13,9 @@ permissions: {}
 
 concurrency: nightly
 
+env:
+  FUZZ_DECISIONS: reports/findings/accepted
+
 jobs:
   plan:
     runs-on: ubuntu-24.04

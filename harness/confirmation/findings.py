@@ -84,9 +84,9 @@ class Findings:
         """The failures that their workers have reported, but not tried again yet."""
         self._jobs: dict[str, Job] = {}
         self._kept: dict[str, tuple[str, ...]] = {}
+        """The names of each selection's regression inputs."""
         self._not_passed: dict[tuple[str, str], set[str]] = {}
         """For each regression input and package, the jobs in which it has not passed."""
-        """The names of each selection's regression inputs."""
         self._variety = Variety()
         self._rulings: dict[str, Rulings] = {}
         self.found: dict[str, CrashFound] = {}

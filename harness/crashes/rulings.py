@@ -10,6 +10,7 @@ from __future__ import annotations
 import dataclasses
 import functools
 import json
+import os
 import pathlib
 import re
 from typing import Any
@@ -147,6 +148,8 @@ def place(found: Found, start: pathlib.Path | None = None) -> pathlib.Path:
     root = pathlib.Path(up_to_root(str(start.absolute()))[-1])
     if found.runs_named_code:
         return root / ".fuzzfarm" / found.name
+    if found.built_in and (folder := os.environ.get("FUZZ_DECISIONS")):
+        return root / folder / found.name
     is_installed = bool({"site-packages", "dist-packages"} & set(found.corpus.parts))
     if project is not None:
         root = project[0].parent

@@ -62,7 +62,10 @@ class File:
     @property
     def is_data(self) -> bool:
         """Return whether this is a seed, dictionary or expected output, which are exempt."""
-        inside = self.path.startswith(("corpus/", ".fuzzfarm/")) or "/tests/data/" in self.path
+        inside = (
+            self.path.startswith(("corpus/", "reports/findings/accepted/"))
+            or "/tests/data/" in self.path
+        )
         return inside and not self.path.endswith((".py", ".md"))
 
 
@@ -287,7 +290,7 @@ def test_every_binary_file_is_an_input() -> None:
     """This keeps a core dump or other program output from being committed by accident."""
     texts = {file.path for file in own_files()}
     others = {path.relative_to(ROOT).as_posix() for path in paths(ROOT)} - texts
-    inputs = re.compile(r"^corpus/|^\.fuzzfarm/\w+/regressions/|/data/|/seeds/|^docs/.*\.png$")
+    inputs = re.compile(r"^corpus/|/accepted/\w+/regressions/|/data/|/seeds/|^docs/.*\.png$")
     assert [path for path in others if not inputs.search(path)] == []
 
 
