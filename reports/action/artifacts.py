@@ -14,14 +14,19 @@ from fuzzfarm.harness.home import Home
 from fuzzfarm.reports.action.action_inputs import ActionInputs
 from fuzzfarm.targets.discovery import descriptions
 from fuzzfarm.targets.discovery.registry import discover
-from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.secrets import masking
+from fuzzfarm.triage.crash_entry import entries
+from fuzzfarm.triage.export.attached import attached_test
 from fuzzfarm.triage.export.closure import Library
-from fuzzfarm.triage.export.standalone import pytest_file
+from fuzzfarm.triage.importing.names import ARTIFACT_NAME
+from fuzzfarm.triage.minimize.stored import ORIGINAL, UNFINISHED
 
 ARTIFACT: Final = "fuzzfarm-"
 """Prefix of the names of the artifacts that the jobs upload."""
-NAME: Final = "reports/name.txt"
+NAME: Final = ARTIFACT_NAME
 """The file with the name of the job."""
+RUN_HOME: Final = "reports/home"
+"""The folder with the whole event log of the job's run, and with the crashes of a gate."""
 DESCRIPTIONS: Final = "reports/descriptions"
 """The folder that describes the project's targets."""
 FUZZED: Final = "reports/fuzzed.txt"
@@ -50,6 +55,36 @@ def _job_of(artifact: pathlib.Path) -> str:
     return artifact.name.removeprefix(ARTIFACT)
 
 
+def has_fuzzed(artifact: pathlib.Path) -> bool:
+    """Return whether an artifact is that of a job in mode `hunt`."""
+    return (artifact / FUZZED).is_file()
+
+
+def has_results(state: pathlib.Path) -> bool:
+    """Return whether a saved state has crashes or event logs. An artifact omits empty folders."""
+    return any(state.glob("crashes/crash-*")) or any(state.glob("runs/*"))
+
+
+def copy_crashes(home: Home, destination: Home) -> None:
+    """Replace the crashes in a folder that will be uploaded with those of `home`."""
+    shutil.rmtree(destination.crashes, ignore_errors=True)
+    shutil.copytree(home.crashes, destination.crashes, ignore=_with_secrets)
+
+
+def _with_secrets(folder: str, names: list[str]) -> list[str]:
+    """Return the entries of a folder of crashes that hold a secret and must not be uploaded."""
+
+    def has_secret(path: pathlib.Path) -> bool:
+        if path.is_dir():
+            crash = crash_folder.read(path)
+            return isinstance(crash, Crash) and crash.example.has_secret
+        # These files hold inputs from before minimization.
+        is_input = path.name in (ORIGINAL, UNFINISHED.name)
+        return is_input and bool(masking.current().in_input(path.read_bytes()))
+
+    return [name for name in names if has_secret(pathlib.Path(folder, name))]
+
+
 def crashes(artifact: pathlib.Path) -> list[Crash]:
     """Return the readable crashes of an artifact."""
     found = map(crash_folder.read, sorted(artifact.glob("kept/crashes/crash-*")))
@@ -67,10 +102,10 @@ def describe_targets(inputs: ActionInputs) -> None:
             corpus = os.path.relpath(rulings.place(found))
             descriptions.write_target(folder, found.name, found.target, corpus)
     # A test contains its input, so only crashes that the artifact holds anyway get one.
-    for crash in crashes(inputs.folder):
-        try:
-            source = pytest_file(crash, registry, library, Home(inputs.home.absolute()))
-            descriptions.write_test(folder, crash.id, source=source)
-        except FarmError as error:
-            descriptions.write_test(folder, crash.id, error=str(error))
+    for entry in entries(crashes(inputs.folder), registry):
+        crash = entry.crash
+        if entry.accepted or crash.doubt or crash.state == "fixed":
+            continue  # it gets no issue, and a test may take a process to write
+        source, error = attached_test(crash, registry, library, Home(inputs.home.absolute()))
+        descriptions.write_test(folder, crash.id, source=source, error=error)
     (inputs.folder / FUZZED).write_text(inputs.name, encoding="utf-8")

@@ -16,13 +16,19 @@ apart() (
 )
 
 if [ ! -x "$tools/bin/uv" ]; then
-  apart python3 -m venv "$tools"
-  awk '/^[a-z]/ { wanted = /^uv==/ } wanted' "$lock" >"$tools/uv.txt"
-  apart "$tools/bin/pip" install --quiet --disable-pip-version-check --require-hashes -r "$tools/uv.txt"
+  awk '/^[a-z]/ { wanted = /^uv==/ } wanted' "$lock" >"$folder/uv.txt"
+  options=(--quiet --disable-pip-version-check --require-hashes -r "$folder/uv.txt")
+  # Creating an environment with pip takes longer than installing fuzzfarm, so it is the fallback.
+  if ! apart python3 -m pip install --target "$tools" "${options[@]}" 2>/dev/null; then
+    apart python3 -m venv "$tools"
+    apart "$tools/bin/pip" install "${options[@]}"
+  fi
 fi
 
 if [ "${FUZZFARM_MODE:-}" = release ]; then # this mode also runs on macOS, unlike the others
   log="$folder/release.txt" code=0
+  mkdir -p "$folder/reports"
+  printf %s "${FUZZFARM_NAME:-all}" >"$folder/reports/name.txt"
   export PATH="$tools/bin:$PATH" FUZZ_FILES="$folder/reports/files"
   PYTHONPATH="$GITHUB_ACTION_PATH" uv run --quiet --no-project --python '>=3.11' \
     --with "$(grep -o '^packaging==[^ ]*' "$lock")" \
@@ -50,8 +56,8 @@ if [ -n "${FUZZFARM_PUBLIC_KEY:-}" ] && ! "$farm/bin/python" -I -c 'import pyrag
   install age
 fi
 
-if [ "${1:-}" = subjects ]; then
-  install all
+if [ "${1:-}" = extras ]; then
+  install "$2"
   exit
 fi
 
