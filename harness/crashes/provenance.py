@@ -14,7 +14,8 @@ from fuzzfarm.targets.support import git
 
 _COMMIT: Final = re.compile(r"[0-9a-f]{40,64}")
 _RUN_URL: Final = re.compile(
-    r"https?://(?P<repository>\w[\w.:-]{0,200}(?:/[\w.-]{1,100}){2})/actions/runs/(?P<run>\d{1,20})",
+    r"https?://(?P<repository>\w[\w.:-]{0,200}(?:/[\w.-]{1,100}){2})"
+    r"/actions/runs/(?P<run>\d{1,20})",
     re.ASCII,
 )
 _ARTIFACT: Final = re.compile(r"fuzzfarm-[^/]{1,250}")
