@@ -232,8 +232,10 @@ def test_the_nightly_of_the_farm_itself(tmp_path: pathlib.Path) -> None:
     file = folder / "pyproject.toml"
     text = file.read_text(encoding="utf-8")
     chosen = 'select = ["l*", "path:policy", "release:*"]\nminutes = 0.2'
-    text = re.sub(r"(\[tool.fuzzfarm.nightly\]\n)select.*", rf"\1{chosen}", text)
-    text = re.sub(r"(\[tool.fuzzfarm.release\]\n)commands.*", r'\1commands = ["false"]', text)
+    text = re.sub(r"(?s)(\[tool.fuzzfarm.nightly\]\n).*?\n\n", rf"\1{chosen}\n\n", text)
+    text = re.sub(
+        r"(?s)(\[tool.fuzzfarm.release\]\n)commands.*?\n\]", r'\1commands = ["false"]', text
+    )
     # Whether the package index has vulnerability data differs between machines.
     text = text.replace("[tool.fuzzfarm.audit]\n", '[tool.fuzzfarm.audit]\nadvisories = "lost"\n')
     text = text.replace(
