@@ -100,7 +100,7 @@ class Privacy:
         Return the IDs and aliases of the public crashes, and the private crashes.
         """
         crashes = [crash for crash in store.crashes(home) if isinstance(crash, Crash)]
-        private = self._private(crashes)
+        private = self.private_among(crashes)
         ids = {crash.id for crash in private}
         public = {name for it in crashes if it.id not in ids for name in (it.id, *it.aliases)} - ids
         times_s = seen(kept)
@@ -120,7 +120,7 @@ class Privacy:
         self.crashes += private
         return public, private
 
-    def _private(self, crashes: list[Crash]) -> list[Crash]:
+    def private_among(self, crashes: list[Crash]) -> list[Crash]:
         """Return the sensitive crashes, and the new ones that could disclose one of them."""
         if not crashes:
             return []

@@ -78,7 +78,7 @@ class _Ran:
     last: str
     journal: pathlib.Path | None
     further: tuple[str, ...] = ()
-    """The IDs of the new crashes that minimizing has found."""
+    """The IDs of the new crashes that verifying or minimizing has found."""
     notes: tuple[str, ...] = ()
 
 
@@ -97,7 +97,7 @@ def work(inputs: ActionInputs, environment: Mapping[str, str]) -> Outcome:
     if privacy.is_public:
         ran = _run_in_public(inputs, environment, privacy, earlier)
     else:
-        ran = _run(inputs, earlier, "--junit", str(inputs.shown / "junit.xml"))
+        ran = _run(inputs, privacy, earlier, "--junit", str(inputs.shown / "junit.xml"))
     collected, finished = _read_events(ran.journal)
     text = (
         "\n".join(summary(collected, finished, Layout(is_verbose=True))) if finished else ran.last
@@ -111,7 +111,7 @@ def work(inputs: ActionInputs, environment: Mapping[str, str]) -> Outcome:
     # A gate saves nothing, so it would fail until the next nightly run.
     if is_hunt and code == 0 and corpus in ("lost", "shrunk"):
         code = SHRUNK
-    further = (f"{crash} is new too: it was found while minimizing." for crash in ran.further)
+    further = (f"{crash} is new too: a replay after the run found it." for crash in ran.further)
     notes = (*ran.notes, *further, *saved.notes)
     sys.stderr.write("".join(f"{line}\n" for line in notes))
     new_crashes = (*finished.urgent_crashes, *ran.further) if finished else ()
@@ -155,6 +155,7 @@ def _restore(
 
 def _run(
     inputs: ActionInputs,
+    privacy: Privacy,
     earlier: set[str],
     *options: str,
     show: Callable[[str], object] | None = None,
@@ -177,16 +178,17 @@ def _run(
     end = _read_events(journal)[1]
     if end is None or signals.received():
         return _Ran(code, last, journal)
-    triage = Triage(inputs, home, show)
+    triage = Triage(inputs, privacy, show)
     if inputs.mode == "gate":  # further crashes do not count, because the base may have them too
         triage.minimize(end.urgent_crashes)
         return _Ran(code, last, journal)
     triage.verify_fixes(end)
-    further = triage.minimize((*end.new_crashes, *end.known_crashes))
+    triage.minimize((*end.new_crashes, *end.known_crashes))
+    further = triage.further_crashes()
     # The next run would take these crashes for known ones, and pass.
     if further and code == 0 and "new" in (inputs.arguments()["fail_on"] or "new"):
         code = 1
-    return _Ran(code, last, journal, tuple(further))
+    return _Ran(code, last, journal, further)
 
 
 def _run_in_public(
@@ -198,7 +200,7 @@ def _run_in_public(
     if inputs.mode == "gate":  # a crash of the base must not fail an unrelated pull request
         withheld.write(home, seen(inputs.kept))
     os.environ[NO_DATABASE] = "1"
-    ran = _run(inputs, earlier, "--json", show=output.receive)
+    ran = _run(inputs, privacy, earlier, "--json", show=output.receive)
     log = privacy.screen_run(Home(inputs.run_home), ran.journal, "".join(output.held))
     public_corpus.remove_new(home, log.affected, restored)
     public_corpus.remove_failing(home, privacy.crashes)

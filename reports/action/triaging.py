@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import dataclasses
 import time
 from collections.abc import Callable, Collection
 from typing import Final
@@ -15,6 +14,7 @@ from fuzzfarm.harness.grouping.groups import groups_of
 from fuzzfarm.harness.home import Home
 from fuzzfarm.reports.action import github
 from fuzzfarm.reports.action.action_inputs import ActionInputs
+from fuzzfarm.reports.action.privacy import Privacy
 from fuzzfarm.reports.command import follow
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.triage.crash_entry import entries
@@ -30,13 +30,15 @@ HANGS_S: Final = 180.0
 """The time for replaying the known hangs."""
 
 
-@dataclasses.dataclass(frozen=True, slots=True)
 class Triage:
-    """The `triage` commands of one job. `show` receives their output in place of the log."""
+    """The `triage` commands after one run. `show` receives their output in place of the log."""
 
-    inputs: ActionInputs
-    home: Home
-    show: Callable[[str], object] | None = None
+    def __init__(
+        self, inputs: ActionInputs, privacy: Privacy, show: Callable[[str], object] | None = None
+    ) -> None:
+        self._inputs, self._privacy, self._show = inputs, privacy, show
+        self._home = Home(inputs.run_home)
+        self._known = {name for crash in self._stored() for name in (crash.id, *crash.aliases)}
 
     def verify_fixes(self, run: RunFinished) -> None:
         """Replay the crashes that may be fixed, because closing an issue takes several replays."""
@@ -49,20 +51,24 @@ class Triage:
             hangs.sort(key=lambda crash: max(trial.time_s for trial in crash.trials.values()))
             self._run("verify", *(crash.id for crash in hangs), "--times", "3", limit_s=HANGS_S)
 
-    def minimize(self, ids: Collection[str]) -> list[str]:
-        """Minimize these crashes, and return the IDs of the further bugs that this has found."""
-        before = {name for crash in self._stored() for name in (crash.id, *crash.aliases)}
+    def minimize(self, ids: Collection[str]) -> None:
+        """Minimize these crashes, and then the further ones that have appeared."""
         end_s = time.monotonic() + MINIMIZE_S
         self._minimize(ids, end_s)
-        self._minimize(self._others_than(before), end_s)
-        return self._others_than(before)
+        self._minimize(self.further_crashes(), end_s)
 
-    def _others_than(self, known: set[str]) -> list[str]:
-        return [crash.id for crash in self._open() if known.isdisjoint((crash.id, *crash.aliases))]
+    def further_crashes(self) -> tuple[str, ...]:
+        """Return the IDs of the bugs that verifying and minimizing have found."""
+        return tuple(
+            crash.id for crash in self._open() if self._known.isdisjoint((crash.id, *crash.aliases))
+        )
 
     def _minimize(self, ids: Collection[str], end_s: float) -> None:
-        crashes = [crash for crash in self._open() if crash.id in ids]
-        groups = groups_of(self.home, crashes)
+        wanted = set(ids)
+        if self._privacy.is_public:  # a variant of a private input could become a public crash
+            wanted -= {crash.id for crash in self._privacy.private_among(self._stored())}
+        crashes = [crash for crash in self._open() if crash.id in wanted]
+        groups = groups_of(self._home, crashes)
         groups.sort(key=lambda group: len(group.simplest.runs) > 1)  # new bugs come first
         # An issue shows the input of its group's simplest crash.
         ordered = [group.simplest for group in groups]
@@ -81,13 +87,13 @@ class Triage:
 
         The crash would get no issue, and the next run would pass because the crash is known.
         """
-        after = store.load(self.home, before.id)
+        after = store.load(self._home, before.id)
         if after.id == before.id and after.state in ("flaky", "fixed"):
-            store.change(self.home, before.id, lambda _: before)
+            store.change(self._home, before.id, lambda _: before)
             github.warn(f"{before.id} did not fail in every replay, so it was not minimized")
 
     def _stored(self) -> list[Crash]:
-        return [crash for crash in store.crashes(self.home) if isinstance(crash, Crash)]
+        return [crash for crash in store.crashes(self._home) if isinstance(crash, Crash)]
 
     def _open(self) -> list[Crash]:
         """Return the crashes that have or will get an issue."""
@@ -101,7 +107,7 @@ class Triage:
     def _run(self, *arguments: str, limit_s: float | None = None) -> None:
         if signals.received():
             return
-        options = ["--home", str(self.home.root)]
-        if "--no-sandbox" in self.inputs.select:
+        options = ["--home", str(self._home.root)]
+        if "--no-sandbox" in self._inputs.select:
             options.append("--no-sandbox")
-        follow("triage", *arguments, *options, show=self.show, limit_s=limit_s)
+        follow("triage", *arguments, *options, show=self._show, limit_s=limit_s)

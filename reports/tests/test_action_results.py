@@ -13,6 +13,7 @@ from fuzzfarm.harness.events.events import RunFinished
 from fuzzfarm.harness.home import open_home
 from fuzzfarm.reports.action import artifacts, workflow_output
 from fuzzfarm.reports.action.action_inputs import read
+from fuzzfarm.reports.action.privacy import Privacy
 from fuzzfarm.reports.action.step import Outcome
 from fuzzfarm.reports.action.triaging import Triage
 from fuzzfarm.reports.tests.action_steps import PROJECT, start, write_project
@@ -74,12 +75,19 @@ def test_a_crash_that_minimizing_finds_counts_as_new(tmp_path):
 
 
 def test_minimizing_does_not_cost_a_confirmed_crash_its_issue(tmp_path, capsys):
-    home = open_home(tmp_path)
+    inputs = read({"RUNNER_TEMP": str(tmp_path)})
+    home = open_home(inputs.home)
     seen = occurrence(subject="reference", subject_version=None)
     crash, _ = store.record(home, seen)
-    Triage(read({}), home).minimize([crash.id])
+    Triage(inputs, Privacy(inputs, {})).minimize([crash.id])
     assert "was not minimized" in capsys.readouterr().err
     assert store.load(home, crash.id) == crash
+
+
+def test_a_private_crash_is_not_minimized_in_public(words, tmp_path):
+    step = start(words, tmp_path, **ONLY_SEEDS | {"repository_private": "false"}).wait()
+    (withheld,) = step.farm.glob("withheld/crashes/*/input")
+    assert withheld.read_text() == FILES["fuzz_targets/word/corpus/seeds/long"]
 
 
 def test_a_fixed_hang_is_verified(tmp_path):
