@@ -68,6 +68,10 @@ CRASHES = values_of(
     Crash,
     {
         **FAILURES,
+        # The reader drops malformed values of these.
+        "Provenance.commit": st.binary(min_size=20, max_size=20).map(bytes.hex),
+        "Provenance.run_url": st.sampled_from(["", "https://github.com/a/b/actions/runs/1"]),
+        "Provenance.artifact": st.sampled_from(["", "fuzzfarm-all", "fuzzfarm-é x"]),
         "Crash.aliases": st.lists(CRASH_IDS, max_size=2).map(tuple),
         "Crash.runs": st.dictionaries(TEXTS, values_of(Seen), min_size=1, max_size=2),
     },
