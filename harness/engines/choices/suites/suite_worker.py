@@ -19,7 +19,7 @@ from fuzzfarm.harness.engines.choices.cases import Case
 from fuzzfarm.harness.engines.choices.feedback import Feedback
 from fuzzfarm.harness.engines.choices.internals import database_of, protect_unicode_tables
 from fuzzfarm.harness.engines.choices.provider import Recorder
-from fuzzfarm.harness.engines.choices.search import Search, Surroundings, words
+from fuzzfarm.harness.engines.choices.search import COUNTED_PER_S, Search, Surroundings, words
 from fuzzfarm.harness.engines.choices.stored_cases import Shelf
 from fuzzfarm.harness.engines.choices.suites import suite_order
 from fuzzfarm.harness.engines.choices.suites.inner_given import InnerCalls, SuiteCase
@@ -50,7 +50,7 @@ from fuzzfarm.targets.frontends.pytest.watcher import Ended
 from fuzzfarm.targets.support.unpatched import unpatched
 
 FIRST_S: Final = 0.05
-"""The wall-clock seconds of a test's first time slice.
+"""The seconds of a test's first time slice.
 
 Each slice is twice as long as the previous one, up to `LONGEST_S`.
 """
@@ -79,7 +79,7 @@ class SuiteEngine:
             context, self._recorder, feedback, memory, words(), deterministic=spec.deterministic
         )
         self._around.known_failures = spec.known_failures
-        self._now_s = self._around.clock(now_s)
+        self._is_counted = spec.deterministic or spec.executions >= 0
         self._tests = [
             Tested(name) for name in suite_order.ordered(self._suite.tests, spec.job, deaths)
         ]
@@ -178,8 +178,24 @@ class SuiteEngine:
             os._exit(0)
         self._around.stopping = True
 
+    def _now_s(self) -> float:
+        """Read the scheduler's clock, which counts executions if the budget does."""
+        return self._around.executions / COUNTED_PER_S if self._is_counted else now_s()
+
     def _enough(self) -> bool:
-        return 0 <= self._spec.executions <= self._around.executions
+        """Return whether the executions are done. Every test gets its first slice regardless."""
+        is_spent = 0 <= self._spec.executions <= self._around.executions
+        return is_spent and all(test.turns or test.over for test in self._tests)
+
+    def _slice_s(self, test: Tested) -> float:
+        """Return the length of a test's next slice, which leaves executions for the others."""
+        limit_s = min(FIRST_S * 2.0 ** min(test.turns, MOST_DOUBLINGS), LONGEST_S)
+        if self._spec.executions < 0:
+            return limit_s
+        executions = self._spec.executions / len(self._tests)
+        if test.turns:
+            executions = min(executions, self._spec.executions - self._around.executions)
+        return min(limit_s, executions / COUNTED_PER_S)
 
     def _next(self, now: Tested | None) -> Tested | None:
         """Return the test to run after `now`.
@@ -195,7 +211,7 @@ class SuiteEngine:
         return now if index is None else self._tests[index]
 
     def _run_slice(self, test: Tested, after: Tested | None) -> None:
-        limit_s = min(FIRST_S * 2 ** min(test.turns, MOST_DOUBLINGS), LONGEST_S)
+        limit_s = self._slice_s(test)
         features, began_s, real_s = test.features, self._now_s(), now_s()
 
         explored = False

@@ -217,6 +217,8 @@ class _Round:
         self._search, self._process, self._call, self._keeps = search, search.process, call, keeps
         self._position = Seeded(self._process.rng.getrandbits(32), max_examples, 0)
         self._end_s = self._process.clock_s() + ROUND_S
+        self._is_first = bool(search.name) and not search.has_tested
+        """Whether this is the first round of a test in a suite, whose tests share a budget."""
         self._database = Database(self._on_save)
         self._fingerprint: str | None = None
         """The fingerprint of the failure that Hypothesis shrinks."""
@@ -290,8 +292,9 @@ class _Round:
         process = self._process
         if self._fingerprint is not None:
             return process.is_stopping or process.clock_s() > self._end_s
-        is_late = self._position.position >= MIN_EXAMPLES and process.clock_s() > self._end_s
-        return is_late or process.is_over
+        if self._position.position < MIN_EXAMPLES:
+            return process.is_stopping or (process.is_over and not self._is_first)
+        return process.is_over or process.clock_s() > self._end_s
 
     def _on_save(self, value: bytes) -> None:
         """Receive a failing test case that is simpler than all before it."""

@@ -129,7 +129,9 @@ class SuiteWorker:
         for test in self._tests.values():
             self._channel.send(test.message())
         last, chosen = None, self._next(None)
-        while chosen is not None and not process.is_over:
+        while chosen is not None and not process.is_stopping:
+            if process.is_over and chosen.turns:  # every test gets its first round regardless
+                break
             after = self._next(chosen)
             self._run_slice(chosen, after.name if after else None)
             self._sort(item.data for item in self._shelf.portion())
@@ -159,10 +161,8 @@ class SuiteWorker:
     def _next(self, now: _Tested | None) -> _Tested | None:
         """Return the test that has had the least time, other than `now` if there is one."""
         waiting = (test for test in self._tests.values() if not test.over and test is not now)
-        is_deterministic = self._process.spec.deterministic
-        return min(
-            waiting, key=lambda it: it.turns if is_deterministic else it.active_s, default=now
-        )
+        is_counted = self._process.spec.executions >= 0
+        return min(waiting, key=lambda it: it.turns if is_counted else it.active_s, default=now)
 
     def _run_slice(self, test: _Tested, after: str | None) -> None:
         began_s, is_plain = now_s(), self._suite.is_plain(test.name)
