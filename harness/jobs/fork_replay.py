@@ -35,7 +35,7 @@ from fuzzfarm.harness.workers.replay import NOTES, PROBE_LIMIT_S, PROGRAM, SMALL
 from fuzzfarm.harness.workers.timing.import_time import SILENCE_S
 from fuzzfarm.harness.workers.timing.watchdog import SWALLOWED
 from fuzzfarm.targets.support.platform import host
-from fuzzfarm.targets.support.processes import running
+from fuzzfarm.targets.support.processes import own_time, running
 from fuzzfarm.targets.support.secrets.masking import mask
 from fuzzfarm.targets.toolkit import input_sequences, large_growth, notes
 
@@ -88,7 +88,7 @@ class ForkReplayer(Replayer):
         self._spare = False
         self._death_within_limit: Failure | None = None
         self._pid: int | None = None
-        self._began_s = self._starved_s = 0.0
+        self._began_s, self._usage = 0.0, own_time.Usage(0)
         """The start of the current timeout period, and the process's CPU wait time at that
         point."""
         self._nudges: list[signal.Signals] = []
@@ -156,7 +156,7 @@ class ForkReplayer(Replayer):
         worker.request({**request, **job, "spare": self._spare})
         self._pid, self._outcome, self._used_too_much = None, None, False
         self._is_loading, self._loaded_s = False, 0.0
-        self._began_s, self._starved_s = time.monotonic(), host.starved_s(worker.pid)
+        self._began_s, self._usage = time.monotonic(), own_time.Usage(worker.pid)
 
     def poll(self) -> Outcome | None:
         """Return the outcome, or None if there is none yet, without blocking."""
@@ -258,7 +258,7 @@ class ForkReplayer(Replayer):
             case InternalError(text=text):
                 raise RuntimeError(f"the replay process hit an internal error:\n{text}")
             case Begun(pid=pid):
-                self._pid, self._began_s, self._starved_s = pid, time.monotonic(), 0.0
+                self._pid, self._began_s, self._usage = pid, time.monotonic(), own_time.Usage(pid)
                 self._nudges = [*_NUDGES]
             case messages.Limits():
                 self._computed = message
@@ -266,7 +266,7 @@ class ForkReplayer(Replayer):
             case Loading(is_active=is_active):
                 self._is_loading = is_active
                 if self._pid is not None:
-                    self._began_s, self._starved_s = time.monotonic(), host.starved_s(self._pid)
+                    self._began_s, self._usage = time.monotonic(), own_time.Usage(self._pid)
                     self._loaded_s = running.user_s(self._pid)
                     self._nudges = [*_NUDGES]
             case messages.Outcome(failure=None):
@@ -291,20 +291,18 @@ class ForkReplayer(Replayer):
         if self._pid is not None and is_unlimited:
             self._end_if_too_big(self._pid)
         if self._pid is not None and self._is_unresponsive(self._pid):
-            self._began_s, self._starved_s = -math.inf, 0.0  # waiting longer would not help
+            self._began_s = -math.inf  # waiting longer would not help
         limit_s = START_LIMIT_S if self._pid is None else self._limit_s + self._extra_s
         limit_s += SILENCE_S if self._is_loading else 0.0
         passed_s = time.monotonic() - self._began_s
-        if passed_s < limit_s:
+        if self._pid is not None and len(self._nudges) < len(_NUDGES):
+            limit_s = NUDGE_S
+        if passed_s < limit_s or self._usage.own_s(passed_s) < limit_s:
             return
-        without_s = host.starved_s(self._pid or worker.pid)
-        if passed_s - (without_s - self._starved_s) < limit_s:
-            return  # on a busy machine, time spent waiting for a CPU does not count
         if self._pid is None:
             worker.kill()
         elif self._nudges:
-            self._began_s = time.monotonic() - limit_s + NUDGE_S
-            self._starved_s = without_s
+            self._began_s, self._usage = time.monotonic(), own_time.Usage(self._pid)
             if (
                 self._nudges[0] == signal.SIGUSR1
                 and self._used_s(self._pid) > self._watchdog_limit_s

@@ -9,6 +9,7 @@ import os
 import pathlib
 import signal
 import subprocess
+import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any, Final
 
@@ -22,6 +23,7 @@ from fuzzfarm.targets.frontends.pyfunction.contents import text_of
 from fuzzfarm.targets.frontends.pyfunction.recording import sources, stored
 from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
 from fuzzfarm.targets.support import user_cache
+from fuzzfarm.targets.support.platform import host
 from fuzzfarm.targets.support.secrets import masking
 from fuzzfarm.targets.support.secrets.secret_detector import kind_in
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
@@ -106,9 +108,8 @@ def _record(job: Job, task: dict[str, Any]) -> list[bytes]:
         )
         late = []
         try:
-            child.wait(limit_s)
-        except subprocess.TimeoutExpired:
-            late = [stored.line(problem=f"the tests were stopped after {limit_s:g} s")]
+            if not _ends_within(child, limit_s):
+                late = [stored.line(problem=f"the tests were stopped after {limit_s:g} s")]
         finally:
             with contextlib.suppress(OSError):  # this also ends the servers that tests have left
                 os.killpg(child.pid, signal.SIGKILL)
@@ -118,6 +119,20 @@ def _record(job: Job, task: dict[str, Any]) -> list[bytes]:
         file = scratch / call_recorder.RECORDING
         lines = [it + b"\n" for it in file.read_bytes().split(b"\n")] if file.exists() else []
     return [*sorted(lines, key=lambda it: not it.endswith(b'tests"}\n')), *late]
+
+
+def _ends_within(recorder: subprocess.Popen[bytes], limit_s: float) -> bool:
+    """Wait for the recorder. The time for which it or its forks wait for a CPU does not count."""
+    end_s = time.monotonic() + limit_s
+    while recorder.poll() is None:
+        forks_s = max(map(host.starved_s, host.children(recorder.pid)), default=0.0)
+        left_s = end_s + host.starved_s(recorder.pid) + forks_s - time.monotonic()
+        try:
+            recorder.wait(max(left_s, 1.0))
+        except subprocess.TimeoutExpired:
+            if left_s <= 0:
+                return False
+    return True
 
 
 def _without_secrets(lines: Iterable[bytes]) -> Iterator[bytes]:

@@ -23,7 +23,7 @@ from fuzzfarm.harness.protocol.messages import Begun, Environment, Limits, Messa
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.workers.limits import SANITIZER_MIB, limit_signal
 from fuzzfarm.targets.support.platform import host
-from fuzzfarm.targets.support.processes import running
+from fuzzfarm.targets.support.processes import own_time, running
 from fuzzfarm.targets.support.secrets import masking
 
 if TYPE_CHECKING:
@@ -141,11 +141,9 @@ class Worker:
         self.heard_s = time.monotonic()
         """The time of the child's last message, moved forward by the time it was paused since."""
         self._paused_s = self.heard_s
-        self._used_s = 0.0
-        """The CPU seconds that the executing process had used at its last message."""
+        self._usage = own_time.Usage(self.pid)
+        """The counters of the executing process at its last message, or at the first nudge."""
         self._nudged_s: float | None = None
-        self._starved_s = 0.0
-        """The seconds that the process had waited for a CPU when it was last signalled."""
         self._hung = False
         self._used_too_much = False
         self._fork: int | None = None
@@ -190,7 +188,7 @@ class Worker:
                 masking.current().learn(message.variables.items(), message.folders)
         if received:
             self.heard_s = time.monotonic()
-            self._used_s = running.user_s(self._fork or self.pid)
+            self._usage = own_time.Usage(self._fork or self.pid)
             self._nudged_s = None
         return [message for message in received if not isinstance(message, Environment)]
 
@@ -256,24 +254,25 @@ class Worker:
 
         A child that sleeps first gets the wake signal, with which it can report a hang and go on.
         One that stays silent, or was busy all the time, gets the abort signal and then SIGKILL.
+        The time for which it waits for a CPU does not count.
         """
         now, limit_s = time.monotonic(), max(limit_s, 2 * self._limits.timeout_s)
         wake, abort = self._program.wake_signal, self._program.abort_signal
         if abort is None or self.paused or now - self.heard_s < limit_s:
             return
-        # On a busy machine, the child may have to wait for a CPU before it can react.
-        starved = host.starved_s(self._fork or self.pid)
-        if self._nudged_s is not None:
-            now -= starved - self._starved_s
         if self._nudged_s is None:
-            self._nudged_s, self._starved_s = now, starved
-            was_busy = running.user_s(self._fork or self.pid) - self._used_s > DEAF_S
-            self._hung = was_busy or wake is None
+            if self._usage.own_s(now - self.heard_s) < limit_s:
+                return
+            before, self._usage = self._usage, own_time.Usage(self._fork or self.pid)
+            was_busy = self._usage.user_s - before.user_s > DEAF_S
+            self._nudged_s, self._hung = now, was_busy or wake is None
             self.send(abort if was_busy or wake is None else wake)
-        elif now - self._nudged_s > NUDGE_S and not self._hung:
+            return
+        waited_s = self._usage.own_s(now - self._nudged_s)
+        if waited_s > NUDGE_S and not self._hung:
             self._hung = True
             self.send(abort)
-        elif now - self._nudged_s > 2 * NUDGE_S:
+        elif waited_s > 2 * NUDGE_S:
             self._send_group(signal.SIGKILL)
 
     def starved_s(self) -> dict[int, float]:

@@ -20,6 +20,8 @@ FEW_EXECUTIONS: Final = 100
 """The number of executions below which a job may not have had a chance to reach its package."""
 STARVATION: Final = ((0.75, FEW_EXECUTIONS), (0.9, 10 * FEW_EXECUTIONS))
 """Shares of its time that a job may wait for a CPU, each with the executions that it then needs."""
+LAST_MOMENT_S: Final = 1.0
+"""The time below which a job counts as one that had no time to begin, if the run has done work."""
 UNREACHED: Final = "unreached"
 
 
@@ -28,6 +30,10 @@ class Facts:
     """The facts about a job at the end of a run."""
 
     executions: int
+    other_lanes: int = 0
+    """The executions of the other workers of the same check and subject."""
+    run_executions: int = 0
+    """The executions of all jobs in the run."""
     refusal: str = ""
     """The reason for which the job ended early; empty if it did not."""
     is_blind: bool = False
@@ -64,7 +70,7 @@ def _ended_early(facts: Facts) -> Iterator[JobNotTested]:
 
 
 def _did_nothing(facts: Facts) -> Iterator[JobNotTested]:
-    if facts.executions:
+    if facts.executions or facts.other_lanes:
         return
     if facts.is_in_trial:
         yield JobNotTested("idle", f"no trial ended in {facts.waited_s:.0f} s", "give it more time")
@@ -116,11 +122,16 @@ def _missed_package(facts: Facts) -> Iterator[JobNotTested]:
 
 
 def _was_starved(facts: Facts) -> Iterator[JobNotTested]:
-    share = min(facts.starved_s / facts.waited_s, 1.0) if facts.has_work and facts.waited_s else 0.0
-    if any(share >= least and facts.executions < needed for least, needed in STARVATION):
+    if not facts.has_work or not facts.waited_s:
+        return
+    if facts.waited_s < LAST_MOMENT_S and facts.run_executions >= FEW_EXECUTIONS:
+        return
+    share = min(facts.starved_s / facts.waited_s, 1.0)
+    executions = facts.executions + facts.other_lanes
+    if any(share >= least and executions < needed for least, needed in STARVATION):
         cause = (
-            f"it made only {facts.executions:,} executions, because it waited for a CPU for "
-            f"{share:.0%} of its {facts.waited_s:.0f} s"
+            f"it made only {executions:,} executions, because it waited for a CPU for "
+            f"{share:.0%} of its {facts.waited_s:.1f} s"
         )
         yield JobNotTested(
             "starved", cause, "use --executions, fewer --jobs or a machine with less load"

@@ -129,6 +129,7 @@ def not_tested(
     if reason not in ("budget", "executions", "plateau", "nothing-left"):
         return []  # the run was cut short, and its exit code shows that already
     found = []
+    run_executions = sum(running.totals.executions for running in slots.jobs)
     for index, running in enumerate(slots.jobs):
         totals, job = running.totals, running.job
         refusal, code = running.refused or ("", 0)
@@ -140,13 +141,16 @@ def not_tested(
         unconfirmed = max(
             source(job, totals.failures) for source in (findings.unconfirmed, fallback.unremedied)
         )
+        lanes = slots.lanes()[job.selected.name]
         facts = health.Facts(
             executions=totals.executions - totals.repeated,
             refusal=refusal,
             is_blind=totals.is_blind and not totals.edges and not job.uninstrumented,
             instrument=job.selected.subject.instrument,
             unreached=_unreached(running),
-            starved_s=sum(totals.starved_s.values()),
+            starved_s=sum(totals.starved_s.values()) - totals.starved_starting_s,
+            other_lanes=sum(slots.jobs[lane].totals.executions for lane in lanes if lane != index),
+            run_executions=run_executions,
             failures=totals.failures.total(),
             unconfirmed=(0, "") if is_finite else unconfirmed,
             untested=totals.untested,

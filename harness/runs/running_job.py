@@ -41,7 +41,7 @@ from fuzzfarm.harness.protocol.messages import (
 from fuzzfarm.harness.runs.totals import Gain, Totals
 from fuzzfarm.harness.workers.limits import SANITIZER_MIB
 from fuzzfarm.harness.workers.timing.import_time import SILENCE_S
-from fuzzfarm.targets.support.platform import IS_LINUX, host
+from fuzzfarm.targets.support.platform import IS_LINUX
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.failures.failure import Failure
@@ -125,10 +125,8 @@ class RunningJob:
         self._rate = (time.monotonic(), 0, 0.0)
         self.is_suspicious = False
         """Whether instrumentation may be the reason why the job cannot run."""
-        self._loading_starved_s: float | None = None
-        """The time that the worker had waited for a CPU when its current import or compilation
-        began, or None if none is in progress.
-        """
+        self._is_loading = False
+        """Whether the worker is importing or compiling code."""
 
     @property
     def seeds_folder(self) -> pathlib.Path:
@@ -270,8 +268,8 @@ class RunningJob:
             else:
                 rest += self._take(message)
         limit_s = self.job.selected.check.timeout_s * 2 + 5 if self.ready else START_LIMIT_S
-        if self._loading_starved_s is not None:
-            limit_s += SILENCE_S + host.starved_s(worker.pid) - self._loading_starved_s
+        if self._is_loading:
+            limit_s += SILENCE_S
         worker.nudge_if_silent(limit_s)
         worker.limit_resident_memory(self.job.selected.check.memory_mib + self._sanitizer_mib)
         return rest
@@ -283,9 +281,9 @@ class RunningJob:
                 self.restarts += 1
                 self.tally.begin()
                 self.totals.begin_worker()
-                self._loading_starved_s = None
-            case Loading(is_active=is_active) if self.worker is not None:
-                self._loading_starved_s = host.starved_s(self.worker.pid) if is_active else None
+                self._is_loading = False
+            case Loading(is_active=is_active):
+                self._is_loading = is_active
             case Suspicious():
                 self.is_suspicious = True
             case Test():
@@ -298,6 +296,8 @@ class RunningJob:
                 self._startup_crashes = 0
                 if self.start_s is None:
                     self.start_s = at_s - self._requested_s
+                    self.measure_starvation()
+                    self.totals.starved_starting_s = sum(self.totals.starved_s.values())
             case Apart():
                 self._apart = True
                 return

@@ -55,6 +55,8 @@ class Totals:
     """Whether any worker's harness has called the code that it tests, if that is known."""
     starved_s: dict[int, float] = dataclasses.field(default_factory=dict)
     """The time for which each process of the job has waited for a CPU, by process ID."""
+    starved_starting_s: float = 0.0
+    """The part of that time before the first worker was ready."""
     failures: collections.Counter[str] = dataclasses.field(default_factory=collections.Counter)
     """Failing executions, by fingerprint."""
     untested: collections.Counter[str] = dataclasses.field(default_factory=collections.Counter)

@@ -25,6 +25,7 @@ from fuzzfarm.harness.jobs.pipe import MAX_LINE_BYTES, READ_BYTES, READS, Pipe
 from fuzzfarm.harness.jobs.worker import Worker
 from fuzzfarm.harness.protocol.messages import INITIAL, Begun, Coverage, InternalError, Message
 from fuzzfarm.harness.protocol.spec import Spec, read
+from fuzzfarm.harness.tests import starvation
 from fuzzfarm.harness.tests.farm import ROOT, pause
 from fuzzfarm.targets.support.platform import host
 from fuzzfarm.targets.support.processes import running
@@ -351,6 +352,16 @@ def test_a_busy_child_is_not_woken(start: Start, monkeypatch: pytest.MonkeyPatch
     assert worker.wait(LIMIT_S)
     assert worker.messages() == []
     assert worker.death(worker.ended() or 0).kind == "hang"
+
+
+def test_a_child_that_waits_for_a_cpu_is_not_taken_for_a_hang(start):
+    code = "from fuzzfarm.harness.tests.starvation import starve\nsay()\nstarve(1.5)\nos._exit(0)"
+    with starvation.busy_core():
+        worker = start(code)
+        receive(worker)
+        while not worker.wait(0.02):
+            worker.nudge_if_silent(1.0)
+    assert worker.ended() == 0
 
 
 def test_a_child_that_ignores_signals_is_killed(

@@ -9,6 +9,7 @@ from collections.abc import Iterator
 import pytest
 
 from fuzzfarm.harness.runs import health
+from fuzzfarm.harness.tests import starvation
 from fuzzfarm.harness.tests.farm import Farm, finish, pause
 from fuzzfarm.targets.support.platform.procfs import starved_s
 
@@ -53,21 +54,55 @@ def test_a_finished_process_has_no_waiting_time() -> None:
 
 
 @pytest.mark.parametrize(
-    ("executions", "waited_for_cpu_s", "has_work", "reason"),
+    ("facts", "reason"),
     [
-        (40, 8.0, True, "starved"),
-        (900, 9.5, True, "starved"),
-        (900, 8.0, True, None),
-        (40, 2.0, True, None),
-        (40, 9.5, False, None),
+        ({"executions": 40, "starved_s": 8.0}, "starved"),
+        ({"executions": 900, "starved_s": 9.5}, "starved"),
+        ({"executions": 900, "starved_s": 8.0}, None),
+        ({"executions": 40, "starved_s": 2.0}, None),
+        ({"executions": 40, "starved_s": 9.5, "has_work": False}, None),
+        ({"executions": 900, "starved_s": 9.5, "other_lanes": 900}, None),
+        ({"executions": 0, "other_lanes": 900}, None),
+        ({"executions": 40, "starved_s": 8.0, "run_executions": 5000}, "starved"),
+        ({"executions": 40, "starved_s": 0.28, "waited_s": 0.3, "run_executions": 5000}, None),
+        ({"executions": 40, "starved_s": 0.28, "waited_s": 0.3, "run_executions": 40}, "starved"),
     ],
 )
-def test_few_executions_fail_the_health_check_only_for_lack_of_a_cpu(
-    executions, waited_for_cpu_s, has_work, reason
-):
-    facts = health.Facts(executions, starved_s=waited_for_cpu_s, waited_s=10.0, has_work=has_work)
-    problem = health.check(facts)
+def test_few_executions_fail_the_health_check_only_for_lack_of_a_cpu(facts, reason):
+    problem = health.check(health.Facts(**{"waited_s": 10.0, **facts}))
     assert (problem and problem.reason) == reason
+
+
+LIMITS = {
+    "recorded test": """
+from fuzzfarm.targets.frontends.pyfunction.recording.time_limit import Overdue, limited
+limit = limited(0.4)
+""",
+    "compared call": """
+from fuzzfarm.harness.workers.analysis.observer import _Overdue as Overdue, _limited
+limit = _limited(0.1)
+""",
+}
+UNDER_LIMIT = """
+from fuzzfarm.harness.tests.starvation import starve
+import os, time
+try:
+    with limit:
+        starve(0.6)
+        print("starved", flush=True)
+        time.sleep(100)
+except Overdue:
+    print("interrupted", flush=True)
+os._exit(0)
+"""
+
+
+@pytest.mark.parametrize("limit", LIMITS)
+def test_a_time_limit_counts_sleep_but_no_wait_for_a_cpu(limit):
+    with starvation.busy_core():
+        command = [sys.executable, "-c", LIMITS[limit] + UNDER_LIMIT]
+        done = subprocess.run(command, capture_output=True, text=True, check=True)
+    assert done.stdout.split() == ["starved", "interrupted"]
 
 
 @pytest.mark.nightly

@@ -23,6 +23,7 @@ from fuzzfarm.targets.frontends.pyfunction.programs.program import (
 )
 from fuzzfarm.targets.frontends.pyfunction.programs.running import Runner
 from fuzzfarm.targets.support.effort import Account
+from fuzzfarm.targets.support.processes import own_time
 
 TICK_S: Final = 0.02
 SLOW_S, SUSPECT_S = 0.06, 0.5
@@ -53,7 +54,7 @@ class Interruptions:
         """The callables that have been waited for."""
         self._waited_for = 0
         self._is_running = self._is_hurried = False
-        self._began_s = self._ticked_s = self._patience_s = 0.0
+        self._began_s = self._ticked_s = self._patience_s = self._starved_s = 0.0
         self._of_texts, self._of_others = Account("", TEXT_CREDIT_S), Account("", CREDIT_S)
 
     def start(self) -> None:
@@ -82,10 +83,9 @@ class Interruptions:
             self._is_hurried = before
 
     def _tick(self, _number: int, frame: FrameType | None) -> None:
-        now_s, switches = time.process_time(), resource.getrusage(resource.RUSAGE_SELF).ru_nvcsw
+        now_s = time.process_time()
         used_s, self._ticked_s = now_s - self._ticked_s, now_s
-        # On a busy machine, a process also gets little CPU time, but it does not give it up.
-        has_slept, self._switches = switches > self._switches and used_s < TICK_S / 5, switches
+        has_slept = self._has_slept(used_s)
         step, program = self._runner.current(), self._runner.program
         if not self._is_running or program is None or _is_importing(frame):
             self._seen = 0
@@ -112,6 +112,15 @@ class Interruptions:
             if running_s > SUSPECT_S:
                 self._waited_for = self._number
                 self._slow.add(name)
+
+    def _has_slept(self, used_s: float) -> bool:
+        """Return whether the process has slept for most of the time since the previous tick."""
+        switches, self._switches = self._switches, resource.getrusage(resource.RUSAGE_SELF).ru_nvcsw
+        if self._switches == switches or used_s >= TICK_S / 5:
+            return False
+        # On a busy machine, a brief wait for a file is followed by a long wait for a CPU.
+        starved_s, self._starved_s = self._starved_s, own_time.starved_s()
+        return self._starved_s - starved_s < TICK_S / 2
 
     def _is_idle(self, name: str) -> bool:
         now_s = time.monotonic()

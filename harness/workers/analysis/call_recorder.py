@@ -12,7 +12,6 @@ import json
 import os
 import pathlib
 import sys
-import time
 from collections.abc import Callable
 from typing import Any, Final
 
@@ -27,6 +26,7 @@ from fuzzfarm.targets.frontends.pyfunction.seeds.files import text_in
 from fuzzfarm.targets.frontends.pyfunction.seeds.mining import readme_of
 from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.processes import own_time
 
 RECORDING: Final = "recording.jsonl"
 MEMORY_MIB: Final = 4096
@@ -44,7 +44,6 @@ class _Task:
         flags = os.O_WRONLY | os.O_CREAT | os.O_APPEND
         output = os.open(pathlib.Path(spec.folder, RECORDING), flags, 0o600)
         self._recorder = Recorder(functools.partial(os.write, output), confinement.blocks)
-        self._until_s = time.monotonic() + self._settings.record_seconds
 
     def _install(self, conftests: list[str]) -> Api:
         settings = self._settings
@@ -53,21 +52,20 @@ class _Task:
             self._recorder.install(Api(settings.own[0], settings.own, is_whole=True))
         return self._recorder.api or Api(settings.module, settings.own, is_whole=False)
 
-    def tests(self) -> None:
+    def tests(self, until_s: float) -> None:
         install = functools.partial(self._install, [])
-        suite = suites.Suite(self._recorder, install, self._until_s, self._task["edited"])
+        suite = suites.Suite(self._recorder, install, until_s, self._task["edited"])
         suite.run([*map(pathlib.Path, self._task["tests"])], pathlib.Path(self._task["root"]))
 
-    def examples(self) -> None:
+    def examples(self, until_s: float) -> None:
         api = self._install(list(self._settings.conftests))
         documents = [text_in(pathlib.Path(it)) for it in self._task["documents"]]
-        examples.run(
-            self._recorder, api, documents or [readme_of(self._subject.package)], self._until_s
-        )
+        examples.run(self._recorder, api, documents or [readme_of(self._subject.package)], until_s)
 
-    def run(self, work: Callable[[], None]) -> None:
+    def run(self, work: Callable[[float], None]) -> None:
         try:
-            work()
+            # The recording is kept for later runs, so a busy machine must not shorten it.
+            work(own_time.now_s() + self._settings.record_seconds)
         except FarmError:  # the workers report that the package cannot be imported
             return
         except Exception as error:  # the run goes on without the rest of the recording

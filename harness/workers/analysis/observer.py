@@ -40,6 +40,7 @@ from fuzzfarm.targets.frontends.pyfunction.programs.program import Program, load
 from fuzzfarm.targets.frontends.pyfunction.programs.running import Runner
 from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.processes import own_time
 
 BASE_DEPTH: Final = 400
 """The recursion limit of the base. A change that needs a few more frames must not be a crash."""
@@ -149,8 +150,11 @@ class _Version:
 def _limited(limit_s: float) -> Iterator[None]:
     """Interrupt a block that computes or sleeps for too long. End the process if it goes on."""
     strikes = itertools.count()
+    alarm = own_time.Alarm(3 * limit_s + ASLEEP_S, ASLEEP_S)
 
-    def interrupt(_number: int, _frame: object) -> None:
+    def interrupt(number: int, _frame: object) -> None:
+        if number == signal.SIGALRM and not alarm.is_due():
+            return
         if next(strikes) > SWALLOWED:
             signal.raise_signal(signal.SIGVTALRM)
         raise _Overdue
@@ -159,7 +163,7 @@ def _limited(limit_s: float) -> Iterator[None]:
         signal.signal(number, interrupt)
     try:
         signal.setitimer(signal.ITIMER_VIRTUAL, limit_s + NATIVE_S)
-        signal.setitimer(signal.ITIMER_REAL, 3 * limit_s + ASLEEP_S, ASLEEP_S)
+        alarm.start()
         signal.setitimer(signal.ITIMER_PROF, limit_s, ASLEEP_S)
         yield
     finally:

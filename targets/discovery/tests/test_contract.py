@@ -10,6 +10,7 @@ import sys
 import types
 
 import pytest
+from hypothesis import find
 from hypothesis import strategies as st
 
 from fuzzfarm.targets.discovery import contract, registry
@@ -168,7 +169,8 @@ def test_a_contract_violation_of_a_subject_is_reported(
 def test_an_endless_property_is_interrupted(sample: Found, least: int, expected: list[str]) -> None:
     """A hang of a non-default subject is a bug for a run to find."""
     vars(sys.modules["sample_code"])["numbers"] = lambda: st.integers(least, least + 5)
-    fussy = Property("sample_code:numbers", "sample_code:endless", "it ends", timeout_s=0.05)
+    find(st.integers(), bool)  # at first, Hypothesis reads the constants of all loaded modules
+    fussy = Property("sample_code:numbers", "sample_code:endless", "it ends", timeout_s=0.2)
     target = dataclasses.replace(sample.target, checks={"fussy": fussy})
     found = contract.problems(dataclasses.replace(sample, target=target))
     assert [line.partition(" within")[0] for line in found] == expected

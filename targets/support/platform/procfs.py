@@ -70,7 +70,14 @@ def running_s(pid: int, thread: int) -> float:
 
 def starved_s(pid: int) -> float:
     """Return the seconds that a process has spent waiting for a CPU, or 0 if that is unknown."""
-    return _number(pid, "schedstat", 1) / 1e9
+    try:  # signal handlers call this, in the middle of code that may have replaced `open`
+        descriptor = os.open(f"/proc/{pid}/schedstat", os.O_RDONLY)
+        try:
+            return int(os.read(descriptor, 256).split()[1]) / 1e9
+        finally:
+            os.close(descriptor)
+    except (OSError, IndexError):
+        return 0.0
 
 
 def address_space_bytes() -> int:

@@ -7,7 +7,6 @@ import contextlib
 import doctest
 import re
 import sys
-import time
 from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
@@ -16,6 +15,7 @@ from fuzzfarm.targets.frontends.pyfunction.recording import stored
 from fuzzfarm.targets.frontends.pyfunction.recording.time_limit import Overdue, limited
 from fuzzfarm.targets.frontends.pyfunction.recording.wrappers import Recorder
 from fuzzfarm.targets.frontends.pyfunction.seeds.literals import code_blocks
+from fuzzfarm.targets.support.processes import own_time
 
 STATEMENT_S: Final = 0.5
 """The time after which one statement is interrupted."""
@@ -31,7 +31,7 @@ def run(recorder: Recorder, api: Api, documents: Sequence[str], until_s: float) 
     for text, names in texts:
         namespace = {top: sys.modules[top], **names, "__name__": "example"}
         for source, expects_error in _statements(text):
-            if time.monotonic() > until_s:
+            if own_time.now_s() > until_s:
                 return
             recorder.is_paused = False
             with contextlib.suppress(Exception, SystemExit, Overdue), limited(STATEMENT_S):

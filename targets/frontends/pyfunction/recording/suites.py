@@ -12,7 +12,6 @@ import os
 import pathlib
 import re
 import sys
-import time
 import unittest
 from collections.abc import Callable, Generator, Iterator, Sequence
 from typing import Any, Final
@@ -23,6 +22,7 @@ from fuzzfarm.targets.frontends.pyfunction.recording.time_limit import Overdue, 
 from fuzzfarm.targets.frontends.pyfunction.recording.wrappers import Recorder
 from fuzzfarm.targets.frontends.pyfunction.seeds.files import text_in
 from fuzzfarm.targets.support.errors import one_line
+from fuzzfarm.targets.support.processes import own_time
 
 TEST_S: Final = 2.0
 """The time after which one test is interrupted."""
@@ -161,7 +161,7 @@ class Suite:
 
     @contextlib.contextmanager
     def _limited(self) -> Generator[None]:
-        with limited(min(TEST_S, self._until_s - time.monotonic())):
+        with limited(min(TEST_S, self._until_s - own_time.now_s())):
             yield
 
     def _in_time(self, groups: Sequence[Sequence[Any]]) -> Iterator[tuple[Any, Any]]:
@@ -170,12 +170,12 @@ class Suite:
             first = [[*filter(self._is_edited, it)] for it in groups]
             groups = [*first, *([*itertools.filterfalse(self._is_edited, it)] for it in groups)]
         waiting = collections.deque(collections.deque(it) for it in groups if it)
-        while waiting and (now_s := time.monotonic()) < self._until_s:
+        while waiting and (now_s := own_time.now_s()) < self._until_s:
             until_s = now_s + (self._until_s - now_s) / len(waiting)
             group, is_last = waiting.popleft(), False
             while not is_last:
                 test = group.popleft()
-                is_last = not group or time.monotonic() > until_s
+                is_last = not group or own_time.now_s() > until_s
                 self._ran += 1
                 yield test, None if is_last else group[0]
             waiting += [group] if group else []

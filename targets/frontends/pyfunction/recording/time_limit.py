@@ -6,6 +6,8 @@ import contextlib
 import signal
 from collections.abc import Iterator
 
+from fuzzfarm.targets.support.processes import own_time
+
 
 class Overdue(BaseException):
     """The end of a test's time. An `except Exception` in the test does not catch it."""
@@ -13,13 +15,15 @@ class Overdue(BaseException):
 
 @contextlib.contextmanager
 def limited(seconds: float) -> Iterator[None]:
-    """Raise Overdue in the block after that much wall-clock time, and again if it is caught."""
+    """Raise Overdue in the block after that much own time, and again if it is caught."""
+    alarm = own_time.Alarm(max(seconds, 0.01), 0.5)
 
     def interrupt(_number: int, _frame: object) -> None:
-        raise Overdue
+        if alarm.is_due():
+            raise Overdue
 
     signal.signal(signal.SIGALRM, interrupt)
-    signal.setitimer(signal.ITIMER_REAL, max(seconds, 0.01), 0.5)
+    alarm.start()
     try:
         yield
     finally:
