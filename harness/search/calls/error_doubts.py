@@ -23,7 +23,7 @@ _POSITION: Final = re.compile(r"[in]|(\w+_)?(index|idx|pos|position|offset)")
 _OF_NUMBER: Final = re.compile(r"(day|year \S+) is out of range|must be (in|either)|negative shift")
 _COMPLAINT: Final = re.compile(
     r"offset-naive|unhashable type|date value out of range|empty (sequence|iterable)|zip\(\)|"
-    r"sequence element|for islice|not deep enough|embedded null|"
+    r"sequence element|for islice|not deep enough|embedded null|iterable argument is empty|"
     r"abstract class|cannot use a \w+ pattern"
 )
 """The messages with which Python itself points out an unsuitable argument."""
@@ -102,9 +102,7 @@ def _of_kind(failed: Failed) -> Iterator[str]:
         yield f"{kind} may be the expected answer to such an argument"
     elif isinstance(error, IndexError) and depth < DEEP and any(map(_may_be_index, numbers)):
         yield "an argument is out of range"
-    elif (
-        isinstance(error, ZeroDivisionError) and depth <= 1 and any(it.value == 0 for it in places)
-    ):
+    elif isinstance(error, ZeroDivisionError) and depth <= 1 and any(map(_is_zero, places)):
         yield "the call divides by its argument"
     elif isinstance(error, ValueError | KeyError):
         texts = [repr(it.value).lower() for it in places if type(it.value) is str]
@@ -116,6 +114,10 @@ def _of_kind(failed: Failed) -> Iterator[str]:
             yield f"{kind} names the argument, and may be the expected answer"
         elif kind == "KeyError" and depth <= DEEP and any(it.kind is dict for it in places):
             yield "a dictionary lacks a key"
+
+
+def _is_zero(place: Place) -> bool:
+    return place.kind is not bool and bool(place.value == 0)
 
 
 def _may_be_index(place: Place) -> bool:
@@ -130,8 +132,9 @@ def _is_raised_outside(error: BaseException) -> bool:
     is_outside = top in sys.stdlib_module_names or "-packages/" in entry.tb_frame.f_code.co_filename
     modules = (str(it.f_globals.get("__name__")) for it in rejections.frames_of(error))
     called = next((it for it in modules if not it.startswith("fuzzfarm.")), top)
+    is_own = called.partition(".")[0] == top
     is_checker = top in rejections.TYPE_CHECKERS
-    return is_outside and not (called.startswith(top) or is_checker) and rejections.is_raise(entry)
+    return is_outside and not (is_own or is_checker) and rejections.is_raise(entry)
 
 
 def _of_mistake(failed: Failed) -> Iterator[str]:

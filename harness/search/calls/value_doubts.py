@@ -155,7 +155,7 @@ def _of_number(place: Place, error: BaseException) -> str:
         return "" if site.has_odd else f"it needs {value} in {name}"
     if site.lowest <= value <= site.highest or site.knows(value):
         return ""
-    largest = max(HUGE, 1000 * site.highest) if site.highest > -math.inf else HUGE
+    largest = max(HUGE, 1000 * site.highest)
     if abs(value) > largest or 0 < abs(value) < 1e-30:
         return f"it needs an extreme number in {name}"
     is_index = bool(_INDEX.fullmatch(name)) or site.is_open

@@ -63,6 +63,15 @@ ORIGINS = {
         "", "load('a')", "another package rejects the input with TypeError",
         installed={"strict": "def check(): raise TypeError"},
     ),
+    "a raise statement in a package whose name begins the module's": Row(
+        "def load(word: str): import rank; rank.check()",
+        "", "load('a')", "another package rejects the input with TypeError",
+        installed={"rank": "def check(): raise TypeError"},
+    ),
+    "the maximum of nothing, whose message depends on the Python version": Row(
+        "def last(word): return max(word[1:])",
+        "last('ab')", "last('a')", f"ValueError {ANSWER}",
+    ),
     "a type checker that objects to an inner call": Row(
         "def load(word: str): import typeguard; _deep(typeguard.check)",
         "", "load('a')", LIKELY,
@@ -153,6 +162,10 @@ CLASSES = {
     "a division by the argument": Row(
         "def invert(number): return 1 / number",
         "invert(2)", "invert(0)", "the call divides by its argument",
+    ),
+    "a division beside an argument that is False": Row(
+        "def invert(number, exact): return 1 / (number - 1)",
+        "invert(2, False)", "invert(1, False)", LIKELY,
     ),
     "a division by a computed zero": Row(
         "def invert(number): return 1 / (number - 1)",
