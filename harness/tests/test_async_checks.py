@@ -120,6 +120,7 @@ def farm(tmp_path: pathlib.Path) -> Farm:
     return Farm(tmp_path / "home", folder.parent.parent)
 
 
+@pytest.mark.integration
 def test_each_kind_of_check_is_awaited_and_its_failure_is_confirmed(farm: Farm) -> None:
     """The adapter's background task answers in every fork, also after a hang."""
     (farm.project / "mine/queue/corpus/seeds/hang").write_bytes(b"spinning")
@@ -136,6 +137,7 @@ def test_each_kind_of_check_is_awaited_and_its_failure_is_confirmed(farm: Farm) 
     }
 
 
+@pytest.mark.integration
 def test_a_crash_is_minimized_exported_and_covered(farm: Farm, tmp_path: pathlib.Path) -> None:
     """The exported test fails with the subject's error, without the farm."""
     farm.fuzz("run", "queue:read", "--executions", "3", "--jobs", "1")

@@ -3,6 +3,8 @@
 import re
 import subprocess
 
+import pytest
+
 from fuzzfarm.harness.tests.extension import require_clang
 from fuzzfarm.harness.tests.farm import LIMIT_S, ROOT, Farm
 
@@ -34,6 +36,7 @@ def test_only_the_module_with_the_fallbacks_names_what_is_lacking():
     assert found == {(module, "memfd_create"), (module, "pidfd_open")}
 
 
+@pytest.mark.integration
 def test_a_libfuzzer_binary_is_fuzzed_without_those_functions(tmp_path):
     require_clang()
     (tmp_path / "parse.c").write_text(HARNESS)

@@ -285,11 +285,12 @@ def test_exit_codes_are_those_of_the_code() -> None:
 
 
 def test_ci_runs_the_command_of_the_readme() -> None:
-    """`.ci/run` ends with the README's test command."""
+    """`.ci/run` ends with the README's test command, and then the integration tests."""
     text = (ROOT / "README.md").read_text(encoding="utf-8")
     _, test_command = next(line for line in text.splitlines() if "pytest" in line).split("&&", 1)
     script = (ROOT / ".ci" / "run").read_text(encoding="utf-8")
-    assert script.rstrip().splitlines()[-1] == test_command.split("#")[0].strip()
+    command = test_command.split("#")[0].strip()
+    assert script.splitlines()[-2:] == [command, f"{command} -m integration"]
 
 
 def test_the_readme_opens_with_two_commands() -> None:

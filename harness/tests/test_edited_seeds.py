@@ -9,6 +9,8 @@ import pytest
 from fuzzfarm.harness.tests.leaky import printed
 from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import require
 
+pytestmark = pytest.mark.integration
+
 WIRE = {
     "pyproject.toml": f"""[tool.fuzzfarm.servers.mine]
 target = "wire"

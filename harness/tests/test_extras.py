@@ -55,6 +55,7 @@ def test_a_missing_extra_is_named(
     assert install_advice.for_extra(extra) in done.stderr
 
 
+@pytest.mark.integration
 def test_commands_that_need_no_extra_work_without_one(tmp_path: Path) -> None:
     """This covers the other commands, and the list of benchmarks."""
     record(open_home(tmp_path), seen())

@@ -34,6 +34,7 @@ def events(done, kind):
     return [it for it in map(json.loads, done.stdout.splitlines()) if it["event"] == kind]
 
 
+@pytest.mark.integration
 def test_a_run_finds_the_bug_and_lists_the_rejections(farm, tmp_path):
     done = farm.fuzz("run", "pairs:read", "--verbose", *BRIEFLY)
     assert done.code == 1
@@ -49,6 +50,7 @@ def test_a_run_finds_the_bug_and_lists_the_rejections(farm, tmp_path):
     assert (rejection["exception"], rejection["rule"]) == ("pairs.Refused", "allowed")
 
 
+@pytest.mark.integration
 def test_other_types_run_as_programs(farm):
     done = farm.fuzz("run", "pairs:ratio", "--jobs", "1", "--seed", "1", "--executions", "200")
     assert done.code == 1

@@ -70,6 +70,7 @@ def project(tmp_path, code, **variables):
     return Farm(tmp_path / "home", folder, variables=variables)
 
 
+@pytest.mark.integration
 def test_fuzzing_and_minimizing_use_only_what_a_custom_mutator_writes(tmp_path):
     farm = project(tmp_path, DOCUMENTS)
     done = farm.fuzz("run", "fuzz_x.py", *QUICK, "1500")

@@ -10,6 +10,8 @@ import pytest
 
 from fuzzfarm.harness.tests.farm import Farm
 
+pytestmark = pytest.mark.integration
+
 pytest.importorskip("atheris")
 
 LIBRARY = """

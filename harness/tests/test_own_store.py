@@ -11,6 +11,8 @@ import pytest
 
 from fuzzfarm.harness.tests.farm import Farm, write_project
 
+pytestmark = pytest.mark.integration
+
 pytest.importorskip("detangle")
 MANUAL = pathlib.Path(__file__).parents[2] / "docs/guides/test-a-python-store.md"
 STORE = '''"""A store in memory, shared by all clients."""

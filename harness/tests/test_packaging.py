@@ -66,6 +66,7 @@ def names(wheel: pathlib.Path) -> list[str]:
         return archive.namelist()
 
 
+@pytest.mark.integration
 def test_wheel_holds_the_packages_and_nothing_else(wheel: pathlib.Path) -> None:
     """The wheel has one package and its metadata, without tests, state or repository tools."""
     tops = {name.split("/")[0] for name in names(wheel)}
@@ -75,6 +76,7 @@ def test_wheel_holds_the_packages_and_nothing_else(wheel: pathlib.Path) -> None:
     assert [name for name in names(wheel) if "/tests/" in name or ".fuzz" in name] == []
 
 
+@pytest.mark.integration
 def test_wheel_holds_every_module_and_seed(wheel: pathlib.Path) -> None:
     """Modules, seeds and dictionaries are shipped. Tests and findings are not."""
     here = {
@@ -87,6 +89,7 @@ def test_wheel_holds_every_module_and_seed(wheel: pathlib.Path) -> None:
     assert any(name.startswith("fuzzfarm/corpus/resp/seeds/") for name in names(wheel))
 
 
+@pytest.mark.integration
 def test_wheel_brings_the_three_programs_and_the_license(wheel: pathlib.Path) -> None:
     """The wheel installs `fuzz`, `triage` and `reports`, and contains the license text."""
     with zipfile.ZipFile(wheel) as archive:
@@ -102,6 +105,7 @@ def test_wheel_brings_the_three_programs_and_the_license(wheel: pathlib.Path) ->
     assert license_text == (ROOT / "LICENSE").read_text(encoding="utf-8")
 
 
+@pytest.mark.integration
 def test_an_installed_wheel_lists_its_targets(wheel: pathlib.Path, tmp_path: pathlib.Path) -> None:
     """The installed package finds its targets without the checkout."""
     installed, elsewhere = tmp_path / "installed", tmp_path / "elsewhere"
@@ -126,6 +130,7 @@ def test_an_installed_wheel_lists_its_targets(wheel: pathlib.Path, tmp_path: pat
     assert any(re.search(r"\bresp\b", line) for line in targets)
 
 
+@pytest.mark.integration
 def test_a_build_that_cannot_work_fails_with_the_reason(tmp_path: pathlib.Path) -> None:
     """An editable install needs the links, and every build needs all top-level packages."""
     source = unzipped(tmp_path / "source", links_as_text=True)
@@ -212,6 +217,7 @@ def test_every_dependency_is_bounded_and_explained() -> None:
         assert re.search(re.escape(f'"{line}"') + r"[],] +# \S", text), f"{line}: what for?"
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("has_glibc", [True, False])
 def test_the_build_leaves_out_packages_that_need_glibc(
     tmp_path: pathlib.Path, has_glibc: bool

@@ -65,6 +65,7 @@ def linux_names(source):
     return sorted({name for name in found if LINUX_ONLY.search(name)})
 
 
+@pytest.mark.integration
 def test_only_code_for_linux_uses_its_features():
     allowed = tuple(prefix for prefixes in FOR_LINUX.values() for prefix in prefixes)
     found = {
@@ -107,6 +108,7 @@ def wait(text: str):
 """
 
 
+@pytest.mark.integration
 def test_killing_the_command_leaves_no_process(farm, tmp_path):
     (farm.project / "shop.py").write_text(LINGERING)
     command = farm.start("run", "shop:wait", "--jobs", "1")
@@ -134,6 +136,7 @@ def count(text: str):
 """
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("ending", [signal.SIGKILL, signal.SIGINT])
 def test_an_orphan_with_a_hidden_environment_ends_with_the_command(farm, tmp_path, ending):
     (farm.project / "shop.py").write_text(ORPHANING)
@@ -189,6 +192,7 @@ def test_the_clock_of_workers_is_the_monotonic_clock_after_the_machine_has_slept
     assert before_s - 0.001 <= now_s <= after_s + 0.001
 
 
+@pytest.mark.integration
 def test_pytest_starts_and_collects_the_tests_of_the_macos_jobs(farm):
     workflow = yaml.safe_load((ROOT / ".github/workflows/ci.yml").read_text())
     words = shlex.split(workflow["jobs"]["portable"]["steps"][-1]["run"])
@@ -208,6 +212,7 @@ def hoard(text: str):
 """
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("minimizes", [False, pytest.param(True, marks=pytest.mark.nightly)])
 def test_resident_memory_is_limited_and_the_crash_names_its_function(farm, minimizes):
     (farm.project / "shop.py").write_text(GREEDY)
@@ -241,6 +246,7 @@ def test_a_helper_process_limits_its_own_memory_until_the_limit_is_lifted(farm, 
     assert done.returncode == code
 
 
+@pytest.mark.integration
 def test_the_guard_protects_the_project(farm):
     (farm.project / "shop.py").write_text(
         f"import os\ndef drop(text: str):\n    os.remove({str(farm.project / 'shop.py')!r})\n"
@@ -267,6 +273,7 @@ def test_a_feature_that_needs_linux_is_rejected_in_one_line(farm, command):
     assert (done.code, "needs Linux" in done.line) == (3, True)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "selection",
     [

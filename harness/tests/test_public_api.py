@@ -39,6 +39,7 @@ def imported(text: str) -> Iterator[str]:
                 yield f"{module}.{name}".lstrip(".")
 
 
+@pytest.mark.integration
 def test_documents_and_templates_import_only_public_names() -> None:
     used = {
         (file.path, name)
@@ -87,6 +88,7 @@ def test_only_what_is_used_is_imported() -> None:
     assert "fuzzfarm.targets.toolkit.kinds" not in loaded
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "source",
     [

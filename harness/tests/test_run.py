@@ -16,6 +16,8 @@ from fuzzfarm.harness.tests.farm import Done, Farm, check_journal, finish, named
 from fuzzfarm.harness.workers.scheduler import FLOOR
 from fuzzfarm.targets.canary.reference import MINIMAL_INPUTS
 
+pytestmark = pytest.mark.integration
+
 BUDGET_S = 3
 THREE = ("clean2", "clean3", "clean4")
 

@@ -25,6 +25,7 @@ def test_a_dictionary_has_the_same_words(tmp_path, encoding) -> None:
     assert dictionaries.read(tmp_path / "words") == ["café".encode()]
 
 
+@pytest.mark.integration
 def test_a_run_takes_an_accent_and_names_the_line_of_a_code_page(mine) -> None:
     path = mine.project / "examples" / "menu" / "corpus" / "dictionary.txt"
     path.write_bytes(WORDS.encode("utf-8"))
@@ -47,6 +48,7 @@ def test_settings_are_added_as_the_file_was_saved(tmp_path, encoding) -> None:
     assert find_project(tmp_path)[1] == {"targets": ["mine"]}
 
 
+@pytest.mark.integration
 def test_a_misspelt_setting_is_named_and_stops_nothing_else(mine) -> None:
     file = mine.project / "pyproject.toml"
     file.write_text('[tool.fuzzfarm]\ntarget = ["examples"]\n', encoding="utf-8")

@@ -4,6 +4,7 @@ import os
 import subprocess
 import sys
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -59,6 +60,7 @@ def drawn_by_pytest(folder, seed, **variables):
     return (folder / "drawn").read_text()
 
 
+@pytest.mark.integration
 def test_the_seed_decides_the_examples_on_a_build_server_too(tmp_path):
     at_home = drawn_by_pytest(tmp_path / "home", 1)
     assert drawn_by_pytest(tmp_path / "server", 1, CI="true") == at_home

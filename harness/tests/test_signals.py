@@ -91,6 +91,7 @@ def test_a_signal_while_an_environment_is_built(farm, before_main, tmp_path):
     assert [path for path in (farm.home / "envs").iterdir() if path.is_dir()] == []
 
 
+@pytest.mark.integration
 def test_a_signal_while_the_summary_is_written_changes_nothing(farm, before_main, tmp_path):
     before_main(AT_EVENT.format(event="open", text="junit.xml", number=2))
     junit = tmp_path / "junit.xml"
@@ -100,6 +101,7 @@ def test_a_signal_while_the_summary_is_written_changes_nothing(farm, before_main
     check_journal(farm.events())
 
 
+@pytest.mark.integration
 def test_a_closed_terminal_costs_neither_events_nor_crashes(farm, before_main):
     """Writes fail from the moment it closes, and SIGHUP comes later."""
     ours, theirs = pty.openpty()
@@ -146,6 +148,7 @@ def test_the_event_log_is_complete_when_the_reader_goes_away(farm, before_main):
     check_journal(farm.events())
 
 
+@pytest.mark.integration
 def test_a_nightly_run_passes_a_signal_on_and_prints_its_table(tmp_path: pathlib.Path):
     calm = Example("def make(): return len")
     farm = Farm(tmp_path / "home", write_project(tmp_path / "project", {"a": calm, "b": calm}))

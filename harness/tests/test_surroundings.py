@@ -10,6 +10,8 @@ import pytest
 from fuzzfarm.harness.tests.farm import finish, pause
 from fuzzfarm.reports.command import fuzz
 
+pytestmark = pytest.mark.integration
+
 RUN = ("run", "resp:parse@reference+echo", "--jobs", "1", "--seed", "1")
 BRIEF = (*RUN, "--executions", "300")
 

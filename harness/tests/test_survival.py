@@ -19,6 +19,8 @@ import pytest
 from fuzzfarm.harness.tests.farm import Farm, check_journal, finish, pause
 from fuzzfarm.targets.canary.reference import MINIMAL_INPUTS
 
+pytestmark = pytest.mark.integration
+
 EVENT_LIMIT_S = 20.0
 SIGNALS = [signal.SIGINT, signal.SIGTERM]
 

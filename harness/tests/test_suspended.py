@@ -50,6 +50,7 @@ def name(number: int) -> str:
     return hashlib.sha256(b"%d" % number).hexdigest()
 
 
+@pytest.mark.integration
 def test_a_run_does_its_work_while_every_lock_is_held(farm):
     store.bring_up_to_date(open_home(farm.home))
     folders = [farm.home / "corpus" / "once" / part / "read" for part in (".claims", ".new")]
@@ -83,6 +84,7 @@ def test_facts_that_wait_for_the_lock_are_visible_and_counted_once(tmp_path):
     assert store.load(home, first.id) == listed
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("is_known", [False, True])
 def test_a_writer_may_be_suspended_at_any_line(tmp_path, is_known):
     for line in itertools.count():

@@ -6,8 +6,12 @@ import re
 import subprocess
 import sys
 
+import pytest
+
 from fuzzfarm.harness.tests.farm import LIMIT_S
 from fuzzfarm.harness.tests.lean import FEW_PLUGINS
+
+pytestmark = pytest.mark.integration
 
 PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs" / "tutorial.md"
 BLOCK = re.compile(r'^```(\w+)(?: title="(.+?)")?\n(.*?)^```', re.MULTILINE | re.DOTALL)

@@ -6,6 +6,8 @@ from fuzzfarm.harness.diff.tests.projects import edit, repository
 from fuzzfarm.reports.tests.action_steps import leaks, start
 from fuzzfarm.triage.tests.github_server import REPO, TOKEN, serving
 
+pytestmark = pytest.mark.integration
+
 FILES = {
     "pyproject.toml": '[project]\nname = "words"\nversion = "1"\n',
     "words.py": "import ctypes\n\ndef clean(text: str):\n    return text.strip()\n\n"

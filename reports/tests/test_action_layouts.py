@@ -25,6 +25,7 @@ def play(project: Layout, folder: pathlib.Path) -> Machine:
         return hub.play(project.write(folder / "project"), project.workflow)["fuzz"]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "name",
     [pytest.param(name, marks=[pytest.mark.nightly] * (name not in QUICK)) for name in LAYOUTS],

@@ -60,12 +60,14 @@ def imported(artifact, home):
     return [path.read_bytes() for path in home.glob("crashes/*/input")]
 
 
+@pytest.mark.integration
 def test_a_crash_that_occurs_once_is_minimized(hunt, tmp_path):
     assert imported(upload(hunt, tmp_path / "artifact"), tmp_path / "home") == [b"wrong"]
     assert "echo d3Jvbmc= | base64 -d" in hunt.summary
     assert str(hunt.folder) not in hunt.summary
 
 
+@pytest.mark.integration
 def test_a_crash_that_minimizing_finds_counts_as_new(tmp_path):
     source = WORDS.replace("    return", '    if data[:4] == b"many":\n        1 / 0\n    return')
     project = write_project(tmp_path / "words", FILES | {"words.py": source})
@@ -74,6 +76,7 @@ def test_a_crash_that_minimizing_finds_counts_as_new(tmp_path):
     assert {crash.data for crash in artifacts.crashes(step.farm)} == {b"wrong", b"many"}
 
 
+@pytest.mark.integration
 def test_minimizing_does_not_cost_a_confirmed_crash_its_issue(tmp_path, capsys):
     inputs = read({"RUNNER_TEMP": str(tmp_path)})
     home = open_home(inputs.home)
@@ -84,12 +87,14 @@ def test_minimizing_does_not_cost_a_confirmed_crash_its_issue(tmp_path, capsys):
     assert store.load(home, crash.id) == crash
 
 
+@pytest.mark.integration
 def test_a_private_crash_is_not_minimized_in_public(words, tmp_path):
     step = start(words, tmp_path, **ONLY_SEEDS | {"repository_private": "false"}).wait()
     (withheld,) = step.farm.glob("withheld/crashes/*/input")
     assert withheld.read_text() == FILES["fuzz_targets/word/corpus/seeds/long"]
 
 
+@pytest.mark.integration
 def test_a_fixed_hang_is_verified(tmp_path):
     hangs = WORDS.replace('raise ValueError("an ordinary bug")', "while True: pass")
     files = {
@@ -105,6 +110,7 @@ def test_a_fixed_hang_is_verified(tmp_path):
     assert (crash.kind, crash.state) == ("hang", "fixed")
 
 
+@pytest.mark.integration
 def test_a_gate_uploads_its_crash_and_passes_without_its_corpus(tmp_path):
     project = write_project(tmp_path / "words", FILES)
     inputs = ONLY_SEEDS | {"select": "word --executions 50", "mode": "gate", "earlier": "yes"}
@@ -126,6 +132,7 @@ def test_an_artifact_without_results_is_imported(tmp_path):
     assert imported(inputs.folder, tmp_path / "home") == []
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("name", "jobs", "total", "has_advice"),
     [
@@ -143,6 +150,7 @@ def test_merge_shows_the_jobs_that_arrived(words, hunt, tmp_path, *, name, jobs,
     assert imported(upload(merge, tmp_path / "artifact"), tmp_path / "home") == [b"wrong"]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("is_private", "branch", "issues"), [(True, "main", 1), (False, "main", 0), (True, "fix", 0)]
 )
@@ -162,6 +170,7 @@ def test_a_security_bug_is_filed_only_in_private(
     assert (step.outputs["code"], len(server.issues)) == ("0", issues)
 
 
+@pytest.mark.integration
 def test_a_plan_passes_on_the_scale_and_what_only_reports(tmp_path):
     settings = f'{PROJECT}\n[tool.fuzzfarm.nightly]\nreport_only = ["sql@sqlparse"]\n'
     project = write_project(tmp_path / "words", FILES | {"pyproject.toml": settings})

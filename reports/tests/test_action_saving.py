@@ -106,6 +106,7 @@ def test_inputs_that_a_bucket_rejects_are_uploaded_by_the_next_run(project, tmp_
     assert not (second.kept / "corpus").exists()
 
 
+@pytest.mark.integration
 def test_a_pull_request_without_credentials_starts_from_the_seeds(project, tmp_path) -> None:
     bucket = {"corpus": "s3://corpora/all", **dict.fromkeys(LOGIN, "")}
     select = "word --executions 50"

@@ -25,6 +25,7 @@ def test_continuing_finds_more_than_restarting(tmp_path: pathlib.Path) -> None:
     assert f"{ours.bugs:>3}/{BUGS}" in "\n".join(keepgoing.table([(seed, ours, usual)]))
 
 
+@pytest.mark.integration
 def test_the_sandboxed_worker_logs_the_bugs_that_it_triggers(tmp_path: pathlib.Path) -> None:
     """Each seed has its own log, which lies outside the folders that a worker may write to."""
     for seed in (1, 2):

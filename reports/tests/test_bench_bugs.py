@@ -108,6 +108,7 @@ def test_no_tool_is_credited_with_a_crash_that_lacks_the_symptom(tmp_path: pathl
     assert min(ours.crashes, rival.crashes) > 0
 
 
+@pytest.mark.integration
 def test_unknown_baselines_and_bugs_are_reported(tmp_path: pathlib.Path) -> None:
     """One line lists the valid choices."""
     farm = Farm(home=tmp_path / "home", project=tmp_path)

@@ -68,6 +68,7 @@ def meter_orphan(folder: Path) -> tuple[metering.Metered, list[bytes]]:
     return metering.run(command, lambda _: 0.4, lines.append), lines
 
 
+@pytest.mark.integration
 def test_the_meter_counts_and_ends_an_orphan_in_another_session(tmp_path: Path) -> None:
     ran, lines = apart(meter_orphan, tmp_path)
     assert ran.stopped
@@ -88,12 +89,14 @@ def meter_late_line(folder: Path) -> metering.Metered:
     return metering.run(command, metering.after_start(5), lambda _: None)
 
 
+@pytest.mark.integration
 def test_the_clock_starts_at_the_time_that_a_late_line_names(tmp_path: Path) -> None:
     ran = apart(meter_late_line, tmp_path)
     assert ran.start_s < 0.4
     assert ran.main_s == pytest.approx(ran.cpu_s - ran.start_s, abs=0.1)
 
 
+@pytest.mark.integration
 def test_atheris_continues_without_a_crashing_seed(tmp_path: Path) -> None:
     seeds = files(tmp_path / "seeds", b"index", b"fine")
     command = [str(harness(tmp_path))]
@@ -105,6 +108,7 @@ def test_atheris_continues_without_a_crashing_seed(tmp_path: Path) -> None:
     assert output.side.executions > 10
 
 
+@pytest.mark.integration
 def test_atheris_starts_up_once_and_outside_its_budget(tmp_path: Path) -> None:
     slow = (
         "import time\nopen('starts', 'a').write('x')\n"
@@ -120,6 +124,7 @@ def test_atheris_starts_up_once_and_outside_its_budget(tmp_path: Path) -> None:
     assert side.rate == side.executions / side.fuzzing_s
 
 
+@pytest.mark.integration
 def test_atheris_continues_after_a_crash_without_an_artifact(tmp_path: Path) -> None:
     command = [str(harness(tmp_path, HARNESS.replace("os.abort()", "os._exit(3)")))]
     seeds = files(tmp_path / "seeds", b"abort")
@@ -197,6 +202,7 @@ def test_missing_results_never_favour_the_farm() -> None:
     assert "refused.py: the farm cannot run it: no module x" in lines
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [

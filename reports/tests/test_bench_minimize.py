@@ -46,6 +46,7 @@ def test_an_input_that_lost_a_part_shows_another_bug(
     assert shows(name, data) == bug
 
 
+@pytest.mark.integration
 def test_ours_and_ddmin_reach_the_smallest_input(tmp_path: pathlib.Path) -> None:
     """Both keep the bug although another is nearby. Our minimizer runs in its own process."""
     data = start("guard")
@@ -66,6 +67,7 @@ def test_hypothesis_reaches_it_too() -> None:
     assert result.tests < 1000
 
 
+@pytest.mark.integration
 def test_libfuzzer_is_run_and_its_slips_are_counted(tmp_path: pathlib.Path) -> None:
     """libFuzzer accepts any crash. Its result before the slip counts, and so does the slip."""
     usual = Running("tokens", start("tokens"), tmp_path, 60.0).end(enough=3)
@@ -84,6 +86,7 @@ def _row(name: str, data: bytes, reference: bytes) -> Row:
     return Row(name, (Ours(data, 0.5, 200, 10, 10, complete=True),), other, other, usual)
 
 
+@pytest.mark.integration
 def test_a_row_is_good_only_with_the_same_bug_and_no_larger() -> None:
     """Our slips and larger results are failures. A baseline's slip is not."""
     right = _row("tokens", b"BEGIN#7, COMMIT!", b"BEGIN#7 and COMMIT!")

@@ -17,6 +17,8 @@ from fuzzfarm.reports.bench.harnesses.results import (
 from fuzzfarm.reports.tests.sample_harnesses import HARNESS, apart, files, harness
 from fuzzfarm.targets.toolkit import input_sequences, large_growth
 
+pytestmark = pytest.mark.integration
+
 pytest.importorskip("atheris")
 
 FAULTY = """

@@ -51,6 +51,7 @@ def assert_linear(work):
     assert 0 < large <= 5 * small
 
 
+@pytest.mark.integration
 def test_the_end_of_a_run_reads_only_the_crashes_of_the_run(homes):
     def work(size):
         ended = journals.read(homes[size], None).finished
@@ -60,6 +61,7 @@ def test_the_end_of_a_run_reads_only_the_crashes_of_the_run(homes):
     assert work(SIZES[0]) >= work(SIZES[1]) > 0
 
 
+@pytest.mark.integration
 def test_removed_crashes_cost_one_search_at_the_end_of_a_run(homes):
     def work(size):
         ended = journals.read(homes[size], None).finished
@@ -72,6 +74,7 @@ def test_removed_crashes_cost_one_search_at_the_end_of_a_run(homes):
     assert_linear(work)
 
 
+@pytest.mark.integration
 def test_errors_in_many_lines_of_one_function_take_linear_work(homes):
     def work(size):
         crashes = [raised("IndexError", line + 1) for line in range(size)]

@@ -173,6 +173,7 @@ def test_an_empty_event_log_and_one_without_beginning() -> None:
 values = st.none() | st.booleans() | st.integers() | st.floats() | st.text() | st.lists(st.text())
 
 
+@pytest.mark.integration
 @given(
     st.lists(
         st.sampled_from([event for _, event in EVENTS]).flatmap(

@@ -95,6 +95,7 @@ def command(
         yield run
 
 
+@pytest.mark.integration
 def test_a_run_stores_a_secret_only_in_an_input_that_needs_it(
     project: pathlib.Path, ids: dict[str, str]
 ) -> None:
@@ -107,6 +108,7 @@ def test_a_run_stores_a_secret_only_in_an_input_that_needs_it(
     assert "***" not in next(project.glob(".fuzz/runs/*/jobs/*/0/dictionary.txt")).read_text()
 
 
+@pytest.mark.integration
 def test_json_events_have_the_same_ids_as_a_run_without_masking(
     project: pathlib.Path, ids: dict[str, str], tmp_path: pathlib.Path
 ) -> None:
@@ -121,6 +123,7 @@ def test_json_events_have_the_same_ids_as_a_run_without_masking(
     assert set(json.loads(text.splitlines()[-1])["new_crashes"]) == set(ids.values())
 
 
+@pytest.mark.integration
 def test_the_live_view_has_only_its_own_escape_sequences(
     project: pathlib.Path, tmp_path: pathlib.Path
 ) -> None:
@@ -131,6 +134,7 @@ def test_the_live_view_has_only_its_own_escape_sequences(
     assert (leaks(text), live_parts(plain)) == (False, [])
 
 
+@pytest.mark.integration
 def test_crashes_replay_and_minimize_as_the_same_crashes(
     command: Command, ids: dict[str, str]
 ) -> None:

@@ -133,6 +133,7 @@ def play(data, subject):
 '''
 
 
+@pytest.mark.integration
 def test_a_nightly_run_is_executed_and_reported(
     project: pathlib.Path, tmp_path: pathlib.Path
 ) -> None:

@@ -61,6 +61,7 @@ def usual(tmp_path_factory):
     return built(home).as_uri(), [crash.id for crash in crashes]
 
 
+@pytest.mark.integration
 def test_bugs_are_sorted_and_filtered(browser, usual):
     address, ids = usual
     browser.open(address)
@@ -75,6 +76,7 @@ def test_bugs_are_sorted_and_filtered(browser, usual):
     assert browser.ids() == [ids[17]]
 
 
+@pytest.mark.integration
 def test_a_link_unfolds_its_crash_and_its_command_is_copied(browser, usual):
     address, ids = usual
     browser.open(f"{address}#{ids[0][:13]}")
@@ -112,6 +114,7 @@ def test_all_parts_fit_and_are_accessible(browser, usual, width, scheme):
     assert browser.value(is_dark) != (scheme == "dark")
 
 
+@pytest.mark.integration
 def test_a_violation_explains_itself(browser, home):
     """The page shows the wording, the notes, both compared values and the location."""
     wording, sent = "resp: the reply has the wrong value", f"sent: {HOSTILE[:40]!r}"
@@ -133,6 +136,7 @@ def test_a_violation_explains_itself(browser, home):
     assert browser.value("document.documentElement.scrollWidth") <= 390
 
 
+@pytest.mark.integration
 def test_text_from_subjects_stays_text(browser, home):
     long = HOSTILE + "\ud800" + "x" * (1 << 20)
     crash = homes.crash(home, 1, long, HOSTILE.encode(), f"Failing test case:\n{long}\n\nx")
@@ -184,6 +188,7 @@ def test_a_public_page_omits_the_blockers_of_sensitive_crashes(home):
     assert ("if public:" in page, "if private:" in page, secret.id in page) == (True, False, False)
 
 
+@pytest.mark.integration
 def test_the_same_files_give_the_same_bytes(home, tmp_path):
     secret, plain = homes.crash(home, 1, check="functions:rows"), homes.crash(home, 2)
     homes.run(home, 0)
@@ -193,6 +198,7 @@ def test_the_same_files_give_the_same_bytes(home, tmp_path):
     assert (plain.id in page, secret.id in page) == (True, False)
 
 
+@pytest.mark.integration
 def test_incompressible_data_is_truncated_with_a_note(browser, home):
     noise = random.Random(1)
     texts = (f"Failing test case:\n{noise.randbytes(4000).hex()}\n\nx" for _ in range(300))
@@ -210,6 +216,7 @@ def ask(port, method="GET", path="/", **headers):
         return response.status, response.read().decode()
 
 
+@pytest.mark.integration
 def test_the_page_is_served_live(browser, home, tmp_path):
     metrics = free_port()
     homes.run(home, 0)

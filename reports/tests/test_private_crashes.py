@@ -144,6 +144,7 @@ def readable(project: pathlib.Path, tmp_path_factory: pytest.TempPathFactory) ->
     return step
 
 
+@pytest.mark.integration
 def test_coverage_is_not_measured_while_a_crash_is_private(night) -> None:
     assert "coverage was not measured" in night.log
     assert not (night.farm / "reports" / "lcov.info").exists()
@@ -156,6 +157,7 @@ def test_coverage_is_published_without_private_crashes(project, tmp_path) -> Non
     assert "images.decode" in (step.farm / "reports" / "public" / "index.html").read_text()
 
 
+@pytest.mark.integration
 def test_nothing_that_leaves_the_machine_discloses_a_private_crash(night) -> None:
     assert leaks(night.published(), *MARKERS) == set()
     assert (night.outputs["code"], night.outputs["new-crashes"]) == ("1", "3")
@@ -167,6 +169,7 @@ def test_nothing_that_leaves_the_machine_discloses_a_private_crash(night) -> Non
     assert leaks(files(pathlib.Path(night.outputs["home"])), *MARKERS) == set()
 
 
+@pytest.mark.integration
 def test_a_private_repository_shows_every_crash(readable) -> None:
     """This also proves that the search finds the markers, even in packs and in the HTML page."""
     for marker in MARKERS:
@@ -176,6 +179,7 @@ def test_a_private_repository_shows_every_crash(readable) -> None:
     assert not (readable.kept / "private").exists()
 
 
+@pytest.mark.integration
 def test_the_owner_decrypts_and_replays_a_crash(night, project, tmp_path) -> None:
     for check, function in (("decode", SEGV_FUNCTION), ("serve", LEAK_FUNCTION)):
         crash = private_ids(night)[check]
@@ -319,6 +323,7 @@ def test_a_private_failure_of_a_hypothesis_test_stays_out_of_its_database(tmp_pa
     assert not files(project / ".hypothesis" / "examples")
 
 
+@pytest.mark.integration
 def test_a_malformed_key_is_one_line_before_the_run(project, tmp_path) -> None:
     step = start(project, tmp_path, select=SELECT, public_key=KEY[:-1]).wait()
     assert step.outputs == {"code": "2"}

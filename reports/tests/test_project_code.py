@@ -50,6 +50,7 @@ def events(done, kind):
     return [it for it in map(json.loads, done.stdout.splitlines()) if it["event"] == kind]
 
 
+@pytest.mark.integration
 def test_written_suggestions_and_found_harnesses_run_by_default(farm):
     suggested = json.loads(farm.fuzz("suggest", "--write", "--json").stdout)
     assert [it["command"] for it in suggested["suggestions"]] == ["fuzz run pairs:parse"]
@@ -68,11 +69,13 @@ def test_written_suggestions_and_found_harnesses_run_by_default(farm):
     assert ran == {"pairs:parse", "fuzz/fuzz_words.py"}
 
 
+@pytest.mark.integration
 def test_a_listed_harness_that_cannot_be_loaded_fails_the_run(farm):
     configure('[tool.fuzzfarm]\nharnesses = ["fuzz"]\n')
     assert farm.fuzz("run", "--executions", "100", "--jobs", "1").code == 3
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("changed", "runs"),
     [

@@ -12,6 +12,8 @@ import pytest
 from fuzzfarm.harness.tests.farm import COMMAND, LIMIT_S
 from fuzzfarm.harness.tests.leaky import TOKEN, leaking_files, leaks, printed
 
+pytestmark = pytest.mark.integration
+
 FUNCTION = """
 import os, pathlib
 from fuzzfarm import Violation

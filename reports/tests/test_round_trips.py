@@ -91,6 +91,7 @@ def build(home, form):
     return path.read_text(encoding="utf-8")
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("kind", KINDS.values(), ids=name_of)
 @QUICK
 @given(data=st.data())
@@ -115,6 +116,7 @@ def test_a_coordinator_reads_a_printable_event_of_a_node_as_it_was(kind, data):
     assert untrusted.parse(events.to_json(entry), str) == entry
 
 
+@pytest.mark.integration
 @settings(max_examples=15, phases=[Phase.generate])  # shrinking 22 events takes minutes
 @given(st.tuples(entries(RunStarted), *map(entries, BETWEEN), entries(RunFinished)))
 def test_each_report_shows_a_log_with_every_kind_of_event(new_home, run):
@@ -149,6 +151,7 @@ def test_the_supervisor_reads_a_failure_as_it_was(failure):
     assert from_record(json.loads(json.dumps(to_record(failure)))) == failure
 
 
+@pytest.mark.integration
 @QUICK
 @given(CRASHES)
 def test_each_reader_reads_a_crash_as_it_was(new_home, crash):

@@ -52,6 +52,7 @@ def shown(tmp_path: pathlib.Path) -> list[pathlib.Path]:
     return sorted(folder.iterdir())
 
 
+@pytest.mark.integration
 def test_workflows_fit_the_schemas(shown: list[pathlib.Path]) -> None:
     run("check-jsonschema", "--builtin-schema", "vendor.github-workflows", *WORKFLOWS, *shown)
     run("check-jsonschema", "--builtin-schema", "vendor.github-actions", ACTION)
@@ -84,7 +85,7 @@ def test_workflow_scripts_are_sound(path: pathlib.Path) -> None:
 
 
 def test_the_scripts_in_files_are_sound() -> None:
-    run("shellcheck", ROOT / ".ci" / "run", ROOT / "reports" / "action" / "start.sh")
+    run("shellcheck", *(ROOT / ".ci").iterdir(), ROOT / "reports" / "action" / "start.sh")
     run("shellcheck", *(ROOT / "reports" / "tests" / "runner" / "programs").iterdir())
 
 

@@ -103,6 +103,7 @@ def test_a_signal_from_outside_is_undecided(launch, number):
     ask(server, b"hello")
 
 
+@pytest.mark.integration
 def test_a_busy_server_hangs(launch):
     server = launch()
     with pytest.raises(ServerFailure, match=failures.HUNG):

@@ -108,6 +108,7 @@ from fuzzfarm.targets.world.real import RealWorld
 """The imports that earlier documents and templates showed. Never remove a line."""
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("prefixed", [True, False])
 def test_every_old_import_works(farm: pathlib.Path, tmp_path: pathlib.Path, prefixed: bool) -> None:
     """Each gives the current module, and no file runs twice."""

@@ -64,6 +64,7 @@ def project(tmp_path, monkeypatch):
     return (tmp_path / "pyproject.toml").write_text
 
 
+@pytest.mark.integration
 def test_each_target_gets_its_port_of_one_command(project):
     project(ENTRY)
     known = registry.discover()

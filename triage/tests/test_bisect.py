@@ -154,6 +154,7 @@ def test_a_search_resumes_where_it_ended(
     assert not home.envs.exists()
 
 
+@pytest.mark.integration
 def test_pre_releases_are_tried_on_request(
     home: Home, project: pathlib.Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -164,6 +165,7 @@ def test_pre_releases_are_tried_on_request(
     assert (record["last_good"], record["first_bad"]) == ("2.0rc1", "2.0")
 
 
+@pytest.mark.integration
 def test_the_search_can_be_bounded(
     home: Home, project: pathlib.Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -175,6 +177,7 @@ def test_the_search_can_be_bounded(
     assert not err.startswith("0.9:")
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("arguments", "expected"),
     [
@@ -219,6 +222,7 @@ def test_an_unreachable_index_is_reported_in_one_line(
     assert "secret" not in err
 
 
+@pytest.mark.integration
 def test_releases_in_a_folder_count_as_well(
     home: Home,
     project: pathlib.Path,
@@ -247,6 +251,7 @@ def test_uvs_own_settings_are_read(monkeypatch: pytest.MonkeyPatch) -> None:
     assert sources(lines) == (["http://a/simple", "http://b/"], ["file:///c"])
 
 
+@pytest.mark.integration
 def test_the_farms_own_subjects_have_no_versions(
     home: Home, project: pathlib.Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -17,6 +17,8 @@ from fuzzfarm.triage.commands.bisect import command
 from fuzzfarm.triage.tests import fizz
 from fuzzfarm.triage.tests.history import store
 
+pytestmark = pytest.mark.integration
+
 
 @pytest.fixture(scope="module")
 def project(tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:

@@ -121,6 +121,7 @@ WAYS = {
 }
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("way", WAYS)
 def test_releases_are_listed_and_installed_from_where_uv_takes_them(
     shelf: Shelf, way: str, monkeypatch: pytest.MonkeyPatch, tmp_path: pathlib.Path

@@ -5,6 +5,7 @@ from __future__ import annotations
 import dataclasses
 import math
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -68,6 +69,7 @@ def tightest(history: History, side: Side) -> Edge:
     return Edge(bad, good, tuple(range(bad + side, end, side)))
 
 
+@pytest.mark.integration
 @given(histories())
 def test_finds_the_tightest_range_there_is(history: History) -> None:
     """With enough patience, the result equals that of an exhaustive search for any skips."""
@@ -99,6 +101,7 @@ def test_tries_few_versions(history: History) -> None:
     assert len(tries) <= 4 * math.ceil(math.log2(history.count + 1)) + 3
 
 
+@pytest.mark.integration
 @given(histories())
 def test_skips_cost_little(history: History) -> None:
     """A skipped version costs its own try and a few more."""
@@ -129,6 +132,7 @@ def test_the_newest_usable_version_decides_whether_it_is_fixed() -> None:
     assert search.edge(tries, NEWER) == Edge(7, None, (8, 9))
 
 
+@pytest.mark.integration
 @given(st.integers(1, 3000), st.data())
 def test_a_bug_of_some_length_is_hunted_down(count: int, data: st.DataObject) -> None:
     """Without a known bad version a bug that lasted an eighth of the history is found."""

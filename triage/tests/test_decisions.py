@@ -15,6 +15,8 @@ from fuzzfarm.harness.home import Home, open_home
 from fuzzfarm.harness.tests.farm import ROOT, Example, Farm, write_project
 from fuzzfarm.triage.tests.barrage import Ended, fire
 
+pytestmark = pytest.mark.integration
+
 FRAGILE = Example(
     """
     import pathlib

@@ -76,6 +76,7 @@ failures = st.builds(
 )
 
 
+@pytest.mark.integration
 @given(failures, failures)
 def test_the_answer_is_that_of_the_fingerprint(one: Failure, other: Failure) -> None:
     """Two failures are reported as the same exactly if their fingerprints are equal."""

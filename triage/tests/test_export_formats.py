@@ -152,6 +152,7 @@ def _validate(text: str) -> None:
     assert done.returncode == 0, done.stderr.decode()
 
 
+@pytest.mark.integration
 def test_junit_keeps_its_schema() -> None:
     """The output fits Jenkins's schema with correct totals. Invalid XML characters are escaped."""
     chosen = entries()

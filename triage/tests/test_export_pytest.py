@@ -45,6 +45,7 @@ def write_test(folder: pathlib.Path, crash: Crash, registry: Registry) -> pathli
     return path
 
 
+@pytest.mark.integration
 def test_it_fails_before_the_fix_and_passes_after_it(
     project: pathlib.Path, registry: Registry, tmp_path: pathlib.Path
 ) -> None:
@@ -59,6 +60,7 @@ def test_it_fails_before_the_fix_and_passes_after_it(
     assert after == dict.fromkeys(names, "PASSED")
 
 
+@pytest.mark.integration
 def test_an_installed_farm_changes_nothing(
     project: pathlib.Path, registry: Registry, tmp_path: pathlib.Path
 ) -> None:
@@ -72,6 +74,7 @@ def test_an_installed_farm_changes_nothing(
     assert [ended[path.stem] for path in tests] == ["FAILED", "PASSED"]
 
 
+@pytest.mark.integration
 def test_the_farms_own_subjects_are_copied(
     project: pathlib.Path, registry: Registry, tmp_path: pathlib.Path
 ) -> None:
@@ -125,6 +128,7 @@ def test_untrusted_text_stays_text(registry: Registry) -> None:
         assert kinds == harmless
 
 
+@pytest.mark.integration
 def test_code_that_is_split_over_modules_is_exported(
     tmp_path: pathlib.Path, project: pathlib.Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -168,6 +172,7 @@ def test_a_crash_that_cannot_become_a_test_is_reported(
             pytest_file(of(dataclasses.replace(occurrence("error"), target=name)), bad)
 
 
+@pytest.mark.integration
 def test_nothing_is_missed_in_silence(registry: Registry) -> None:
     """A test that compares with a missing package is skipped with a reason."""
     version = importlib.metadata.version("redis")

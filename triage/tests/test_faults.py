@@ -76,6 +76,7 @@ def rows(done: Done) -> dict[str, dict[str, object]]:
     return {record["fault"]: record for record in records}
 
 
+@pytest.mark.integration
 def test_a_fault_is_found_or_called_missed(farm: Farm) -> None:
     """The detectable bug is found with a small input. The undetectable one causes exit code 1."""
     done = farm.fuzz("faults", "lengths", "--executions", "20000", "--json")
@@ -88,6 +89,7 @@ def test_a_fault_is_found_or_called_missed(farm: Farm) -> None:
     assert "1 of 2 injected bugs found" in done.stderr
 
 
+@pytest.mark.integration
 def test_a_run_with_a_fault_keeps_it_apart(farm: Farm) -> None:
     """The crash replays with its injected bug, the reference passes, and nothing is exported."""
     assert farm.fuzz("run", "lengths", "--fault", "greedy", "--executions", "20000").code == 1

@@ -122,6 +122,7 @@ def _files(desk: Desk) -> list[Path]:
     return [path for path in desk.home.root.rglob("*") if path.is_file()]
 
 
+@pytest.mark.integration
 def test_the_life_of_an_issue(desk: Desk) -> None:
     """A repeat edits one comment. A fix closes the issue once, and a regression reopens it once."""
     crash = desk.seen()
@@ -151,6 +152,7 @@ def test_the_life_of_an_issue(desk: Desk) -> None:
     assert (len(desk.hub.writes), len(desk.hub.comments)) == (writes, 3)
 
 
+@pytest.mark.integration
 def test_an_interrupted_close_is_finished_by_the_next_run(desk: Desk) -> None:
     """The issue was closed without its comment. The next run adds that comment, once."""
     crash = desk.seen()
@@ -179,6 +181,7 @@ def test_an_issue_that_a_user_labelled_is_never_touched(desk: Desk, label: str) 
     assert f"#1 is labelled {label}" in out
 
 
+@pytest.mark.integration
 def test_updates_of_a_duplicate_go_to_the_original(desk: Desk) -> None:
     """The original may be a user's issue. The duplicate stays closed."""
     desk.seen(1)
@@ -265,6 +268,7 @@ def test_a_security_bug_is_written_to_a_file_only(
     assert desk.file("--private-ok")[1].startswith("create")
 
 
+@pytest.mark.integration
 def test_a_harmless_end_of_the_process_is_no_secret(desk: Desk) -> None:
     """The process was killed from outside, or exited with its own code."""
     for bug, cause in enumerate(("SIGKILL", "exit 3")):
@@ -297,6 +301,7 @@ def test_json_has_the_same_information(desk: Desk) -> None:
     assert (action["action"], action["crash"], action["issue"]) == ("create", crash.id, 1)
 
 
+@pytest.mark.integration
 def test_many_issues_are_read_page_by_page(desk: Desk) -> None:
     """Our issue is found after hundreds of others."""
     crash = desk.seen()

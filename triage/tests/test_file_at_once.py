@@ -24,6 +24,8 @@ from fuzzfarm.triage.tests.filing import (
 )
 from fuzzfarm.triage.tests.github_server import GitHub, planned, serving, sometimes
 
+pytestmark = pytest.mark.integration
+
 FAULTS = ("502", "502 after", "503", "reset", "reset after", "silence", "primary", "secondary")
 
 

@@ -97,6 +97,7 @@ def test_a_duplicate_that_cannot_be_followed_is_left_alone(desk: Desk, where: st
     assert len(desk.hub.writes) == writes
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "repo",
     ["EMU_octo/hello", "octo/pull", "octo/issues", "octo/.github", "octo/octo.github", "a/_b.-c_"],

@@ -198,6 +198,7 @@ def test_wrong_use_is_one_line(desk: Desk, args: list[str], words: str) -> None:
     assert desk.hub.requests == []
 
 
+@pytest.mark.integration
 def test_the_token_comes_from_the_environment_and_goes_nowhere(
     desk: Desk, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:

@@ -43,6 +43,7 @@ def fix(desk, *crashes, version="5.0.2"):
         noted_trial(desk.home, crash, version, 0)
 
 
+@pytest.mark.integration
 def test_a_group_gets_one_issue_and_every_crash_has_a_record(desk):
     crashes = [member(desk.home, name) for name in ("get", "hget", "zscore")]
     ids = [crash.id for crash in crashes]
@@ -79,6 +80,7 @@ def test_issues_of_single_crashes_are_kept_and_the_oldest_open_one_grows(desk):
     assert [listed(desk, number) for number in (1, 2, 3)] == [[], [old[1].id, new.id], []]
 
 
+@pytest.mark.integration
 def test_an_issue_is_closed_when_all_are_fixed_and_reopened_when_one_returns(desk, other):
     first, second = member(desk.home, "get"), member(desk.home, "hget")
     desk.file()
@@ -99,6 +101,7 @@ def test_an_issue_is_closed_when_all_are_fixed_and_reopened_when_one_returns(des
     assert filed(desk) == filed(other) == []
 
 
+@pytest.mark.integration
 def test_an_outdated_fix_does_not_close_the_issue_of_a_single_crash(desk, other):
     crash, _ = member(desk.home, "get"), member(other.home, "get")
     desk.file()
@@ -110,6 +113,7 @@ def test_an_outdated_fix_does_not_close_the_issue_of_a_single_crash(desk, other)
     assert (filed(desk), desk.ours) == ([], [(1, "open")])
 
 
+@pytest.mark.integration
 def test_an_outdated_fix_does_not_close_the_issue_of_a_group(desk, other):
     names = ("get", "hget")
     for name in names:
@@ -120,6 +124,7 @@ def test_an_outdated_fix_does_not_close_the_issue_of_a_group(desk, other):
     assert desk.ours == [(1, "open")]
 
 
+@pytest.mark.integration
 def test_a_new_crash_reopens_a_closed_issue_once(desk):
     member(desk.home, "get")
     desk.file()
@@ -131,6 +136,7 @@ def test_a_new_crash_reopens_a_closed_issue_once(desk):
     assert filed(desk) == []
 
 
+@pytest.mark.integration
 def test_a_new_crash_is_reported_after_the_others_were_fixed(desk):
     crashes = [member(desk.home, name) for name in ("get", "hget")]
     desk.file()
@@ -142,6 +148,7 @@ def test_a_new_crash_is_reported_after_the_others_were_fixed(desk):
     assert new.id in issue["body"]
 
 
+@pytest.mark.integration
 def test_a_group_that_was_rejected_is_named_but_not_filed_again(desk):
     member(desk.home, "get")
     desk.file()
@@ -163,6 +170,7 @@ def test_a_new_crash_of_a_duplicate_is_announced_in_the_original(desk):
     assert desk.ours == [(1, "closed"), (original, "open")]
 
 
+@pytest.mark.integration
 def test_a_crash_that_was_split_off_gets_its_own_issue_only_on_request(desk, tmp_path, monkeypatch):
     first, second = member(desk.home, "get"), member(desk.home, "hget")
     desk.file()
@@ -198,6 +206,7 @@ def test_the_limit_holds_back_the_least_severe_groups(desk):
     assert filed(desk, "--limit", "1") == ["create"]
 
 
+@pytest.mark.integration
 def test_two_machines_that_file_a_group_at_once_keep_one_issue(desk, other, monkeypatch):
     ours = [member(desk.home, name).id for name in ("get", "hget")]
     theirs = [member(other.home, name).id for name in ("hget", "zscore")]

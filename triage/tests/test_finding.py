@@ -80,6 +80,7 @@ def test_a_report_explains_a_violation(farm: Farm, form: str) -> None:
     assert "old" not in text.partition("finding:")[2].partition("where:")[0]
 
 
+@pytest.mark.integration
 def test_a_check_with_notes_and_a_key_becomes_a_test(farm: Farm, tmp_path: pathlib.Path) -> None:
     """The exported test runs without fuzzfarm, shows both values, and passes after the fix."""
     source = farm.triage("export", "--format", "pytest").stdout

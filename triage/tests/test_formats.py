@@ -43,6 +43,7 @@ def test_pieces_join_to_the_input(split: Callable[[bytes], list[bytes]], data: b
     assert all(pieces)
 
 
+@pytest.mark.integration
 @given(
     st.recursive(
         st.none() | st.booleans() | st.integers() | st.text() | st.floats(allow_nan=False),

@@ -91,6 +91,7 @@ def minimized(dialog: list[Message], address: tuple[str, int]) -> tuple[Dialog, 
     return read(data), complete
 
 
+@pytest.mark.integration
 def test_two_messages_of_thirty_are_left(address: tuple[str, int]) -> None:
     """Messages are dropped, the two that matter shortened and merged into one."""
     dialog = thirty()

@@ -9,6 +9,8 @@ import pytest
 from fuzzfarm.harness.tests.farm import Farm
 from fuzzfarm.triage.tests.user_project import commit, exported_test, only_crash, write
 
+pytestmark = pytest.mark.integration
+
 READ = "def read(text: str):\n    if 'boom' in text:\n        {}\n    return text\n"
 BAD, GOOD = READ.format("return [][0]"), READ.format("raise ValueError(text)")
 WRITE = "def write(value):\n    return {}\n"

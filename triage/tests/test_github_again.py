@@ -5,6 +5,7 @@ import itertools
 from collections.abc import Iterator, Sequence
 from typing import Any
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -34,6 +35,8 @@ from fuzzfarm.triage.tests.github_cases import (
     thread,
     view,
 )
+
+pytestmark = pytest.mark.integration
 
 BOT = "farm-bot"
 

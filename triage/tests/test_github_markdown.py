@@ -88,6 +88,7 @@ def test_a_title_is_one_short_line_without_mentions(text: str) -> None:
     assert not re.search(r"@\w|(?<!\w)#\d|GH-\d|<!--|\n", made)
 
 
+@pytest.mark.integration
 @given(untrusted, untrusted, untrusted, st.binary(max_size=300))
 @example(EVIL, EVIL, EVIL, EVIL.encode())
 def test_nothing_of_a_crash_gets_out_of_code(

@@ -3,6 +3,7 @@
 import dataclasses
 import json
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -24,6 +25,7 @@ tallies = st.builds(
 ).map(lambda one: occurrences.from_record(occurrences.to_record(one)))
 
 
+@pytest.mark.integration
 @given(tallies, tallies, tallies)
 def test_joining_is_a_union(a: Tally, b: Tally, c: Tally) -> None:
     """Joining is commutative and idempotent, so machines need not agree on an order."""
@@ -46,6 +48,7 @@ def test_facts_survive_a_comment(one: Tally) -> None:
     )
 
 
+@pytest.mark.integration
 @given(
     st.recursive(
         st.none() | st.integers() | st.text(max_size=5) | st.floats(),

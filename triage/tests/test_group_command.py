@@ -65,6 +65,7 @@ def imported(farm, inputs):
     return Home(farm.home), list(crashes(Home(farm.home)))
 
 
+@pytest.mark.integration
 def test_tracing_joins_the_crashes_of_one_line(farm):
     home, found = imported(farm, [*FAILING, b"fragile 11"])
     assert len(groups_of(home, found)) == 4

@@ -80,6 +80,7 @@ def imported(farm: Farm, harness: str = "fuzz/fuzz_lamp.py") -> str:
     return only_crash(farm)
 
 
+@pytest.mark.integration
 def test_a_minimized_crash_shows_its_own_values_and_the_atheris_command(farm: Farm) -> None:
     crash = imported(farm)
     assert farm.triage("minimize", crash).code == 0
@@ -88,6 +89,7 @@ def test_a_minimized_crash_shows_its_own_values_and_the_atheris_command(farm: Fa
     assert f"with atheris python fuzz_lamp.py {farm.home}/crashes/{crash}/input\n" in shown
 
 
+@pytest.mark.integration
 def test_a_crash_is_fixed_only_while_its_harness_runs_and_passes(farm: Farm) -> None:
     crash = imported(farm)
 
@@ -119,6 +121,7 @@ def test_a_released_package_is_fixed_by_a_newer_version_or_another_harness(
     assert state(trials, seen_s=1, seen_in=["1.0"], minimized=False, filed=False) == expected
 
 
+@pytest.mark.integration
 def test_decisions_and_inputs_go_into_the_project_for_one_harness(
     farm: Farm, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -132,6 +135,7 @@ def test_decisions_and_inputs_go_into_the_project_for_one_harness(
     assert kept == [{crash: FILES["crash-1"]}, {}]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("harness", ["fuzz/fuzz_lamp.py", "fuzz/fuzz_other.py"])
 def test_an_exported_test_fails_until_the_fix(farm: Farm, harness: str) -> None:
     test = exported_test(farm, imported(farm, harness))
@@ -140,6 +144,7 @@ def test_an_exported_test_fails_until_the_fix(farm: Farm, harness: str) -> None:
     assert test() == ""
 
 
+@pytest.mark.integration
 def test_commands_take_a_path_in_any_folder_of_the_project(
     farm: Farm, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -163,6 +168,7 @@ def test_another_version_keeps_the_options_of_a_crash(
     assert short_form(chosen) == "fuzz/fuzz_lamp.py@lamp==2.0 -timeout=2"
 
 
+@pytest.mark.integration
 def test_git_bisection_runs_the_current_harness_on_each_revision(farm: Farm) -> None:
     crash = imported(farm)
     shutil.rmtree(farm.project / "fuzz")
@@ -174,6 +180,7 @@ def test_git_bisection_runs_the_current_harness_on_each_revision(farm: Farm) -> 
     assert any("first bad" in it and "the culprit" in it for it in done.stdout.splitlines())
 
 
+@pytest.mark.integration
 def test_clean_removes_collected_seeds(farm: Farm) -> None:
     folder = write(farm.home / "seeds/pyharness/atheris-x" / ("0" * 16), {"seed": "a"})
     assert farm.fuzz("clean").code == 0

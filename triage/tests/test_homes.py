@@ -9,6 +9,7 @@ import tempfile
 from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -122,6 +123,7 @@ def made(several: Sequence[Machine]) -> Iterator[tuple[Path, list[Home]]]:
         yield folder, [make(folder / f"{at}", machine) for at, machine in enumerate(several)]
 
 
+@pytest.mark.integration
 @settings(max_examples=EXAMPLES, deadline=None)
 @given(
     st.lists(machines, min_size=3, max_size=3),
@@ -140,6 +142,7 @@ def test_any_order_any_number_of_times(
         assert content(imported(folder / "straight", homes)) == content(other)
 
 
+@pytest.mark.integration
 @settings(max_examples=EXAMPLES, deadline=None)
 @given(st.lists(machines, min_size=3, max_size=3))
 def test_importing_is_associative(several: list[Machine]) -> None:
@@ -151,6 +154,7 @@ def test_importing_is_associative(several: list[Machine]) -> None:
         assert content(imported(folder / "joined", [second, first])) == content(straight)
 
 
+@pytest.mark.integration
 @settings(max_examples=EXAMPLES, deadline=None)
 @given(st.lists(machines, min_size=2, max_size=2))
 def test_nothing_is_forgotten(several: list[Machine]) -> None:

@@ -16,6 +16,8 @@ from fuzzfarm.harness.tests.farm import write_project
 from fuzzfarm.triage.tests.barrage import Ended, fire, fire_each, of_crash, of_home, verbs
 from fuzzfarm.triage.tests.hostile import check, ids, new_home, occurrence
 
+pytestmark = pytest.mark.integration
+
 
 @pytest.fixture(scope="module")
 def project(tmp_path_factory: pytest.TempPathFactory) -> Path:

@@ -239,6 +239,7 @@ def bomb_of_files(size_bytes: int) -> bytes:
     return stream.getvalue()
 
 
+@pytest.mark.integration
 def test_one_file_has_a_cap(take: Callable[..., Taken]) -> None:
     """In a zip, the real size counts and not the declared one."""
     big = bytes(FILE_BYTES + 1)
@@ -278,6 +279,7 @@ def test_entries_are_counted(take: Callable[..., Taken]) -> None:
         assert "entries: the rest is not read" in taken.refused[0]
 
 
+@pytest.mark.integration
 def test_bombs_take_little_memory_and_time(take: Callable[..., Taken]) -> None:
     """Gigabytes of zeros, endless headers and a huge dictionary each end with one line."""
     header = special(tarfile.GNUTYPE_LONGNAME)

@@ -81,6 +81,7 @@ def kinds(home: Home) -> dict[str, Crash]:
     return {crash.kind: crash for crash in found}
 
 
+@pytest.mark.integration
 def test_atheris_crash_files_are_imported(
     home: Home, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -149,6 +150,7 @@ def test_afl_crash_files_are_imported(
     assert all((tmp_path / "out" / name).read_bytes() == data for name, data in files.items())
 
 
+@pytest.mark.integration
 def test_every_way_of_importing_gives_the_same_result(
     home: Home, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -210,6 +212,7 @@ def test_an_empty_and_a_huge_input(
     assert err.endswith(": more than 64 MiB in one file\n")
 
 
+@pytest.mark.integration
 def test_triage_decisions_apply_to_imports(tmp_path: Path) -> None:
     """A crash that a decision merged into another is counted under that one."""
     farm = Farm(tmp_path / "home", write_project(tmp_path / "project", {"once": EXAMPLES["once"]}))

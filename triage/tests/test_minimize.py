@@ -30,6 +30,7 @@ def home(
     return tmp_path / "home"
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("name", "data", "left", "kind"),
     [
@@ -68,6 +69,7 @@ def test_a_sleeping_hang_is_made_minimal(home: pathlib.Path) -> None:
     assert result.failure.kind == "hang"
 
 
+@pytest.mark.integration
 def test_other_crashes_are_kept_and_never_accepted(home: pathlib.Path) -> None:
     """A smaller input that fails with another fingerprint is a crash of its own."""
     result = minimized(job_of("two:read", home), b"CCCAAABBB" * 100)
@@ -78,12 +80,14 @@ def test_other_crashes_are_kept_and_never_accepted(home: pathlib.Path) -> None:
     assert result.fingerprint not in fingerprints
 
 
+@pytest.mark.integration
 def test_another_symptom_will_do_where_there_is_one_bug(home: pathlib.Path) -> None:
     result = minimized(job_of("two:read", home), b"CCCAAABBB" * 100, Options(by_kind=True))
     assert result.data in (b"A", b"C")
     assert result.failed == result.tries
 
 
+@pytest.mark.integration
 def test_bugs_of_one_function_are_distinguished_by_their_messages(home: pathlib.Path) -> None:
     """One statement raises both errors. Neither is mistaken for the other, or hides it."""
     result = minimized(job_of("says:read", home), b"BBBB" + NOISE + b"A" + NOISE + b"B")
@@ -92,6 +96,7 @@ def test_bugs_of_one_function_are_distinguished_by_their_messages(home: pathlib.
     assert minimized(job_of("says:read", home), NOISE + b"B").data == b"B"
 
 
+@pytest.mark.integration
 def test_parts_that_users_split_off_are_other_crashes(home: pathlib.Path) -> None:
     """The text that defines the split must stay present, or stay absent."""
     job = job_of("two:read", home)
@@ -115,12 +120,14 @@ def test_a_hang_must_exceed_the_real_limit(home: pathlib.Path) -> None:
     assert len(result.data) < 64
 
 
+@pytest.mark.integration
 def test_state_between_candidates_does_not_deceive(home: pathlib.Path) -> None:
     """A candidate that fails only because of earlier ones is dropped."""
     result = minimized(job_of("leaky:read", home), NOISE + b"A" + NOISE)
     assert (result.data, result.failed, result.tries) == (b"A", 10, 10)
 
 
+@pytest.mark.integration
 def test_the_result_is_the_same_every_time(home: pathlib.Path) -> None:
     """The result does not depend on the run or on the number of processes."""
     job = job_of("exact:read", home)
@@ -133,6 +140,7 @@ def test_the_result_is_the_same_every_time(home: pathlib.Path) -> None:
     assert all(result.complete for result in results)
 
 
+@pytest.mark.integration
 def test_the_time_limit_holds_and_progress_is_kept(home: pathlib.Path) -> None:
     """A call that runs out of time stops and reports that.
 
@@ -160,6 +168,7 @@ def test_the_time_limit_holds_and_progress_is_kept(home: pathlib.Path) -> None:
     assert ignored.data == first.data
 
 
+@pytest.mark.integration
 def test_an_input_that_does_not_fail_is_left_alone(home: pathlib.Path) -> None:
     """This includes an input that fails with a different crash."""
     job = job_of("never:read", home)

@@ -66,6 +66,7 @@ def ran(capsys: pytest.CaptureFixture[str], *arguments: str) -> tuple[int, str, 
     return code, shown.out, shown.err
 
 
+@pytest.mark.integration
 def test_the_small_input_takes_the_place_of_the_first(
     home: Home, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -96,6 +97,7 @@ def test_the_small_input_takes_the_place_of_the_first(
     assert printed == {item.id for item in others} - {crash.id}
 
 
+@pytest.mark.integration
 def test_a_second_time_changes_nothing(home: Home, capsys: pytest.CaptureFixture[str]) -> None:
     """The recorded original size is still that of the first input."""
     crash = stored(home, "two", b"AB" + NOISE)
@@ -114,6 +116,7 @@ def test_a_second_time_changes_nothing(home: Home, capsys: pytest.CaptureFixture
     assert (after.data, after.example.original_bytes) == (b"AB", before.example.original_bytes)
 
 
+@pytest.mark.integration
 def test_the_time_limit_holds_and_the_next_call_resumes(
     home: Home, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -145,6 +148,7 @@ def test_the_time_limit_holds_and_the_next_call_resumes(
     assert (home.crash(crash.id) / ORIGINAL).read_bytes() == NOISE
 
 
+@pytest.mark.integration
 def test_ctrl_c_keeps_the_progress(home: Home, project: pathlib.Path) -> None:
     """The command exits at once with its own code, and leaves no process behind."""
     crash = stored(home, "tardy", NOISE)
@@ -178,6 +182,7 @@ def test_ctrl_c_keeps_the_progress(home: Home, project: pathlib.Path) -> None:
     assert out == "" or "interrupted: run the command again to continue" in out
 
 
+@pytest.mark.integration
 def test_a_crash_that_does_not_fail_any_more_is_noted(
     home: Home, project: pathlib.Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -197,6 +202,7 @@ def test_a_crash_that_does_not_fail_any_more_is_noted(
     assert (now.data, now.example.original_bytes, now.state) == (b"never", None, "flaky")
 
 
+@pytest.mark.integration
 def test_a_part_that_was_split_off_stays_a_part(
     home: Home, project: pathlib.Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

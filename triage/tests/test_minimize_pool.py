@@ -66,6 +66,7 @@ def pool(tmp_path: pathlib.Path, project: pathlib.Path) -> Iterator[Pool]:
     pool.close()
 
 
+@pytest.mark.integration
 def test_the_first_in_order_counts_not_the_fastest(pool: Pool) -> None:
     """A fast child may find a later candidate much sooner."""
     for first in (0, 3, 11, 40):
@@ -98,6 +99,7 @@ def test_others_are_remembered_with_their_smallest_input(pool: Pool) -> None:
     assert "KeyError" in next(iter(pool.others))
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("apart", [False, True])
 def test_a_child_that_is_killed_is_replaced(pool: Pool, apart: bool) -> None:
     """Its candidates are retried, and the result is unchanged."""
@@ -112,6 +114,7 @@ def test_a_child_that_is_killed_is_replaced(pool: Pool, apart: bool) -> None:
     assert pool.find(cases(), True) == 150
 
 
+@pytest.mark.integration
 def test_children_that_end_again_and_again_are_a_mistake(pool: Pool) -> None:
     """Something outside kills the children, which is reported after enough repetitions."""
 

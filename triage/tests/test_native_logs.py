@@ -63,6 +63,7 @@ def test_a_folder_of_logs_is_imported_as_one_crash_for_each_bug(
     assert "imported from a report" in error
 
 
+@pytest.mark.integration
 def test_a_report_whose_input_passes_is_kept_with_that_input(
     home: Home, tmp_path: pathlib.Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -99,6 +99,7 @@ def printed(tmp_path_factory: pytest.TempPathFactory) -> dict[tuple[str, str], s
     return dict(zip(ways, map(json.loads, ran.stdout.splitlines()), strict=True))
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("layout", LAYOUTS)
 @pytest.mark.parametrize("test", NAMES)
 def test_layouts_of_pytest_are_read(

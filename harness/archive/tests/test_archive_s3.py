@@ -116,6 +116,7 @@ def test_packs_are_merged_in_a_bucket(server: Server, tmp_path: pathlib.Path) ->
     assert everything(other) == everything(home)
 
 
+@pytest.mark.integration
 def test_two_writers_lose_nothing_in_a_bucket(server: Server, tmp_path: pathlib.Path) -> None:
     """In a bucket, too, an object can vanish between being listed and being read."""
     race("s3://corpora/both", tmp_path, ROUNDS)

@@ -55,6 +55,7 @@ def left(farm: Farm) -> set[bytes]:
     return set(everything(open_home(farm.home))[KEY].values())
 
 
+@pytest.mark.integration
 def test_every_feature_is_kept_by_the_smallest_inputs(many: Farm) -> None:
     """A tenth of the inputs gives the same coverage. Pruning again changes nothing."""
     record = pruned(many)
@@ -66,6 +67,7 @@ def test_every_feature_is_kept_by_the_smallest_inputs(many: Farm) -> None:
     assert many.fuzz("corpus", "prune", "many").stdout == ""
 
 
+@pytest.mark.integration
 def test_inputs_that_others_need_or_set_aside_stay(many: Farm) -> None:
     """Failing inputs and regressions stay, and so do those another subject needs or has not run."""
     home = open_home(many.home)
@@ -85,6 +87,7 @@ def test_inputs_that_others_need_or_set_aside_stay(many: Farm) -> None:
     assert regression.read_bytes() == b"00"
 
 
+@pytest.mark.integration
 def test_inputs_that_end_the_process_are_set_aside(many: Farm) -> None:
     """The inputs were never measured. One process dies, and the next one skips them."""
     home = open_home(many.home)
@@ -188,6 +191,7 @@ def test_the_work_of_pruning_is_linear(
     assert 0 < uses[1] <= 4 * uses[0]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("mode", projects.MODES)
 def test_a_sandboxed_worker_can_lock_its_corpus_index(tmp_path: pathlib.Path, mode: str) -> None:
     """Pruning works for a target that may not write to the system's temporary folder."""

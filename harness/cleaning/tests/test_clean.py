@@ -135,6 +135,7 @@ def test_folders_of_killed_commands_go_and_those_in_use_stay(home, clean):
         assert environment.python.exists()
 
 
+@pytest.mark.integration
 def test_the_next_run_removes_the_folders_of_killed_servers(farm, home, tmp_path, monkeypatch):
     monkeypatch.setattr(farms, "FEW_PLUGINS", {**farms.FEW_PLUGINS, "TMPDIR": os.environ["TMPDIR"]})
     subprocess.run([sys.executable, "-c", KILLED, home.runs], check=False)
@@ -143,6 +144,7 @@ def test_the_next_run_removes_the_folders_of_killed_servers(farm, home, tmp_path
     assert not left.exists()
 
 
+@pytest.mark.integration
 def test_a_suspended_run_stays_and_crashes_outlive_their_run(farm, home, clean):
     process = farm.start("run", "once", "--minutes", "9", "--jobs", "1")
     while not farm.crashes:

@@ -9,6 +9,8 @@ import pytest
 from fuzzfarm.harness.tests.farm import Done, Farm
 from fuzzfarm.harness.tests.many import run_all
 
+pytestmark = pytest.mark.integration
+
 
 @pytest.fixture(scope="module")
 def shared(tmp_path_factory: pytest.TempPathFactory, project: pathlib.Path) -> Farm:

@@ -7,12 +7,16 @@ import pathlib
 import re
 from typing import Any
 
+import pytest
+
 from fuzzfarm.harness.blockers import results
 from fuzzfarm.harness.crashes import store
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.home import open_home
 from fuzzfarm.harness.tests.farm import Example, Farm, write_project
 from fuzzfarm.targets.support import user_code
+
+pytestmark = pytest.mark.integration
 
 SUBJECT = """
     import asyncio

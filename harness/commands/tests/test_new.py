@@ -58,6 +58,7 @@ def passes(*tool: str) -> None:
     assert done.returncode == 0, done.stdout + done.stderr
 
 
+@pytest.mark.integration
 def test_a_new_target_works_at_once(tmp_path: pathlib.Path) -> None:
     """The target is found, meets the contract, and passes its own test and the linter."""
     (tmp_path / "pyproject.toml").write_text('[project]\nname = "mine"', encoding="utf-8")
@@ -74,6 +75,7 @@ def test_a_new_target_works_at_once(tmp_path: pathlib.Path) -> None:
     passes("ruff", "check", "--no-cache")
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("package", ["targets", "fuzzfarm.targets"])
 def test_a_target_from_an_earlier_version_still_works(tmp_path: pathlib.Path, package: str) -> None:
     """Earlier versions wrote the same files with other imports."""

@@ -69,6 +69,7 @@ def test_a_conflict_names_the_source_of_each_side(project):
     assert message.startswith("root in the settings needs the path detector, which --no-detect")
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("key", "value"),
     [

@@ -11,6 +11,8 @@ from fuzzfarm.harness.tests.examples import EXAMPLES
 from fuzzfarm.harness.tests.farm import Farm, write_example, write_project
 from fuzzfarm.targets.canary.reference import MINIMAL_INPUTS
 
+pytestmark = pytest.mark.integration
+
 
 @pytest.fixture(scope="module")
 def found(tmp_path_factory: pytest.TempPathFactory) -> Farm:

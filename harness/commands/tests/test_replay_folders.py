@@ -78,6 +78,7 @@ def results(done):
     return {it["file"]: it["result"] for it in json.loads(done.stdout)["inputs"]}
 
 
+@pytest.mark.integration
 def test_a_folder_names_each_failing_file_and_shows_each_failure_once(farm):
     done = farm.fuzz("replay", "fuzz_scale.py", "old")
     assert done.code == 1, done.stderr
@@ -88,6 +89,7 @@ def test_a_folder_names_each_failing_file_and_shows_each_failure_once(farm):
     assert not farm.crashes
 
 
+@pytest.mark.integration
 def test_several_paths_run_on_a_function_and_an_unreadable_one_is_no_pass(farm):
     os.mkfifo(farm.project / "none/pipe")
     done = farm.fuzz("replay", "old/a", "none", "old/e", "scale:weigh", "--json", "--times", "2")
@@ -96,6 +98,7 @@ def test_several_paths_run_on_a_function_and_an_unreadable_one_is_no_pass(farm):
     assert done.code == 2
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("arguments", "code", "message"),
     [
@@ -124,6 +127,7 @@ def test_folders_are_listed_as_libfuzzer_does_and_a_loop_of_links_ends(tmp_path)
     assert [bool(read(it).problem) for it in files] == [False, False, True]
 
 
+@pytest.mark.integration
 def test_zero_runs_store_the_failures_and_fail_until_the_bug_is_fixed(farm):
     first = farm.fuzz("run", "fuzz_scale.py", "old", "-runs=0")
     assert first.code == 1, first.stderr
@@ -137,11 +141,13 @@ def test_zero_runs_store_the_failures_and_fail_until_the_bug_is_fixed(farm):
     assert len(files_in([farm.project / "old"])) == len(INPUTS)
 
 
+@pytest.mark.integration
 def test_zero_runs_take_a_folder_after_a_function(farm):
     assert farm.fuzz("run", "scale:weigh", "old/deep", "-runs=0").code == 1
     assert len(farm.said("RunStarted")[0]["jobs"]) == 1
 
 
+@pytest.mark.integration
 def test_few_runs_cover_the_whole_corpus_and_files_run_alone(farm):
     assert farm.fuzz("run", "fuzz_scale.py", "old/a", "old/e").code == 0
     assert farm.said("JobFinished")[0]["executions"] == 2
@@ -184,6 +190,7 @@ def test_a_misspelled_flag_after_dashes_is_not_passed_to_the_harness():
         translated(["x", "--", "-max_lne=4"], (), print)
 
 
+@pytest.mark.integration
 def test_a_crash_keeps_the_arguments_of_its_harness(farm):
     done = farm.fuzz("run", "fuzz_unit.py", "old/d", "--", "--unit", "kg")
     assert done.code == 1, done.stderr
@@ -218,6 +225,7 @@ def test_triage_and_the_gate_work_with_the_arguments_of_a_harness(farm):
     assert gate.fuzz("gate", "fuzz_unit.py", "--executions", "9").code == 1
 
 
+@pytest.mark.integration
 def test_a_harness_that_exits_at_its_start_is_quoted(farm):
     done = farm.fuzz("run", "fuzz_unit.py", "--executions", "9", "--jobs", "1")
     assert done.code == 2

@@ -56,6 +56,7 @@ def own(tmp_path_factory: pytest.TempPathFactory) -> Farm:
     return Farm(place / "home", project)
 
 
+@pytest.mark.integration
 def test_a_run_without_a_selection_runs_what_the_project_offers(own: Farm) -> None:
     """The project's targets and Hypothesis tests run, but no built-in target does."""
     done = own.fuzz("run", "--executions", "20")
@@ -64,6 +65,7 @@ def test_a_run_without_a_selection_runs_what_the_project_offers(own: Farm) -> No
     assert started["selections"] == ["clean", "pytest:tests@suite://tests/test_add.py"]
 
 
+@pytest.mark.integration
 def test_the_path_of_a_file_of_tests_is_a_suite(own: Farm) -> None:
     """The path works as it does after --pytest."""
     for text in ("tests/test_add.py", "tests/test_add.py::test_add"):
@@ -72,6 +74,7 @@ def test_the_path_of_a_file_of_tests_is_a_suite(own: Farm) -> None:
         assert done.stdout.startswith(f"{text}: ")
 
 
+@pytest.mark.integration
 def test_names_are_case_insensitive(own: Farm) -> None:
     """This applies only if the match is unambiguous."""
     for text in ("CLEAN", "Clean:READ@Own"):
@@ -79,6 +82,7 @@ def test_names_are_case_insensitive(own: Farm) -> None:
     assert own.fuzz("list", "clear").code == 2
 
 
+@pytest.mark.integration
 def test_an_unknown_command_gets_suggestions(own: Farm) -> None:
     """This holds for both programs. `-h` shows help, also for a subcommand."""
     done = own.fuzz("rnu")

@@ -43,6 +43,7 @@ def state(farm: Farm) -> str:
     return line.split()[1]
 
 
+@pytest.mark.integration
 def test_a_run_reports_fixed_and_regressed_crashes(rows: Farm) -> None:
     """This needs neither a version number nor a command between the runs."""
     assert run(rows) == 0
@@ -61,6 +62,7 @@ def test_a_run_reports_fixed_and_regressed_crashes(rows: Farm) -> None:
     assert state(rows) == "regressed"
 
 
+@pytest.mark.integration
 def test_verify_distinguishes_a_fix_from_luck(rows: Farm) -> None:
     """A crash is fixed if its input passes after the code has changed."""
     (crash,) = rows.crashes
@@ -72,6 +74,7 @@ def test_verify_distinguishes_a_fix_from_luck(rows: Farm) -> None:
     assert f"{crash}  regressed: 2 of 2 " in done.stdout
 
 
+@pytest.mark.integration
 def test_a_replay_reports_its_result_as_json(rows: Farm) -> None:
     """The output is one JSON object with the first failure."""
     (crash,) = rows.crashes
@@ -83,6 +86,7 @@ def test_a_replay_reports_its_result_as_json(rows: Farm) -> None:
     assert (result["failed"], result["tries"], result["trace"]) == (0, 1, None)
 
 
+@pytest.mark.integration
 def test_which_crashes_fail_a_run_can_be_chosen(rows: Farm) -> None:
     """A known crash fails a run only on request.
 

@@ -262,6 +262,7 @@ def record_many(root: Path, letter: int) -> None:
         record(Home(root), seen(bytes([letter]) * size, subject_version=str(letter)))
 
 
+@pytest.mark.integration
 def test_two_processes_record_at_once(home: Home) -> None:
     """No occurrence is lost, and the smallest input is kept."""
     context = multiprocessing.get_context("spawn")
@@ -324,6 +325,7 @@ known = st.lists(known_once, min_size=1, max_size=3).map(
 )
 
 
+@pytest.mark.integration
 @given(known, known, known)
 def test_merging_is_a_union(a: Crash, b: Crash, c: Crash) -> None:
     """Merging is commutative, associative and idempotent."""
@@ -333,6 +335,7 @@ def test_merging_is_a_union(a: Crash, b: Crash, c: Crash) -> None:
     assert merge(merge(a, b), b) == merge(a, b)
 
 
+@pytest.mark.integration
 @given(known, known)
 def test_merging_forgets_nothing(a: Crash, b: Crash) -> None:
     """The result has the runs, subjects and checks of both, and the smallest confirmed input."""

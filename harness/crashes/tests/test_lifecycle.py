@@ -79,6 +79,7 @@ trials = st.builds(
 )
 
 
+@pytest.mark.integration
 @given(st.lists(trials, max_size=6), st.randoms())
 def test_the_order_of_the_trials_does_not_matter(several: list[Trial], rng: random.Random) -> None:
     """Any set of trials gives a state. Only a failed trial can make a crash regressed."""

@@ -17,6 +17,8 @@ from fuzzfarm.harness.diff.tests.projects import (
 )
 from fuzzfarm.harness.tests.farm import git
 
+pytestmark = pytest.mark.integration
+
 SOURCE = "src/shop/__init__.py"
 
 

@@ -66,6 +66,7 @@ class Simulation:
         return {name for name in self.jobs if any(name not in it[2] for it in self.nodes.values())}
 
 
+@pytest.mark.integration
 @settings(max_examples=60, deadline=None)
 @given(clusters([PARALLEL, EXCLUSIVE, COUNTED, SUITE, SCHEDULES]), st.randoms(use_true_random=True))
 def test_no_assignment_breaks_a_rule_while_jobs_end_and_nodes_are_lost(cluster, random):
@@ -82,6 +83,7 @@ def test_no_assignment_breaks_a_rule_while_jobs_end_and_nodes_are_lost(cluster, 
             run.lose(node)
 
 
+@pytest.mark.integration
 @settings(max_examples=40, deadline=None)
 @given(clusters([PARALLEL, EXCLUSIVE]))
 def test_every_job_that_can_run_gets_time(cluster):
@@ -92,6 +94,7 @@ def test_every_job_that_can_run_gets_time(cluster):
     assert set(run.board.homeless()) == run.jobs.keys() - run.runnable()
 
 
+@pytest.mark.integration
 @settings(max_examples=60, deadline=None)
 @given(clusters([COUNTED, SUITE]))
 def test_finite_jobs_run_exactly_once(cluster):

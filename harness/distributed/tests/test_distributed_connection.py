@@ -93,6 +93,7 @@ def processes():
     return keeper, *sorted(keeper.children(), key=lambda it: (it.create_time(), it.pid))
 
 
+@pytest.mark.integration
 def test_a_local_cluster_listens_only_for_dask_and_its_failures_are_noticed(tmp_path, monkeypatch):
     monkeypatch.setattr(dask_nodes, "LIST_S", 0.1)
     with (
@@ -205,6 +206,7 @@ def test_a_run_on_a_local_cluster_leaves_nothing_after_a_signal(farm, number):
         assert "1 node with 1 core took part" in done.stdout
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("command", ["run", "nightly"])
 def test_the_earlier_option_works_and_is_hidden(farm, command):
     new, old = (farm.fuzz(command, it, "a.invalid") for it in ("--distribute", "--cluster"))
@@ -213,6 +215,7 @@ def test_the_earlier_option_works_and_is_hidden(farm, command):
     assert " --cluster" not in farm.fuzz(command, "--help").stdout
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("group", [(), ("bench",)])
 def test_the_earlier_command_works_and_is_hidden(farm, group):
     new, old = (farm.fuzz(*group, name, "--help") for name in ("distributed", "cluster"))

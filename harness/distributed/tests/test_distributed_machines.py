@@ -26,6 +26,8 @@ from fuzzfarm.harness.tests.traced_project import (
     write_traced_project,
 )
 
+pytestmark = pytest.mark.integration
+
 LONG = ("--minutes", "30")
 """A budget that no test waits for, so that nothing ends merely because the time is up."""
 

@@ -80,6 +80,7 @@ def supervisor_of(node):
     return pid
 
 
+@pytest.mark.integration
 def test_orders_choose_the_jobs_and_the_last_one_cleans_up(new_node):
     node = new_node("many0", "many1", "many2", "unloadable")
     node.work_until({A: 1}, lambda: node.has_fuzzed(A))
@@ -107,6 +108,7 @@ def test_orders_choose_the_jobs_and_the_last_one_cleans_up(new_node):
     assert node.said("JobNotTested") == node.said("WorkerDied") == []
 
 
+@pytest.mark.integration
 def test_a_finite_job_is_reported_complete_and_the_node_takes_another(new_node):
     node = new_node("many0", "many1", executions=50, cores=2)
     node.work_until({A: 1}, lambda: node.report.ended_jobs == (A,))
@@ -117,6 +119,7 @@ def test_a_finite_job_is_reported_complete_and_the_node_takes_another(new_node):
     assert [event["job"] for event in node.said("JobFinished")] == [A, B]
 
 
+@pytest.mark.integration
 def test_a_cancelled_slice_ends_the_session_without_waiting_for_the_lease(new_node):
     node = new_node("many0")
     node.work_until({A: 1}, lambda: node.has_fuzzed(A))
@@ -126,6 +129,7 @@ def test_a_cancelled_slice_ends_the_session_without_waiting_for_the_lease(new_no
     assert node.farm.children() == []
 
 
+@pytest.mark.integration
 def test_errors_come_back_as_one_line(new_node, tmp_path):
     node = new_node("no-such-target")
     with pytest.raises(NodeError, match="no-such-target"):

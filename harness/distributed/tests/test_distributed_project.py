@@ -192,6 +192,7 @@ def test_built_in_targets_send_no_sources(project):
     assert sent("resp")[0] == set()
 
 
+@pytest.mark.integration
 def test_a_second_delivery_sends_only_changed_and_damaged_content(project, node):
     (project / "large").write_bytes(large := os.urandom(3 * BATCH_BYTES))
     (project / "large").chmod(0o751)
@@ -285,6 +286,7 @@ def test_the_ignored_program_of_a_server_is_sent_and_needs_the_platform(project,
             assert [reason in why for why in it.survey(node).missing.values()] == [True]
 
 
+@pytest.mark.integration
 def test_a_named_environment_imports_the_workspace(project, node):
     write(project, {"src/sqlparse/__init__.py": ""})  # the node has an installed copy of this
     table = '[tool.fuzzfarm.distributed]\npython = "node"\n'

@@ -150,6 +150,7 @@ def test_an_order_is_bounded_and_has_fresh_finds_first(unstarted, monkeypatch):
     assert corpus(cluster.node("b")) == corpus(cluster.home)
 
 
+@pytest.mark.integration
 def test_equivalent_inputs_of_many_nodes_are_kept_once(cluster):
     """Inputs are equivalent if their first bytes are equal."""
     names = [f"node{number}" for number in range(12)]
@@ -349,6 +350,7 @@ def test_the_log_does_not_grow_with_the_nodes(cluster):
     assert set(lengths) == {4}
 
 
+@pytest.mark.integration
 def test_no_field_of_an_event_is_trusted(cluster):
     test = events.SuiteTestFinished("t", 1, 1.0, 1, ("f",), "")
     samples = [progress(1), FINISHED, test, events.Noticed("m"), events.LeftOut("test", ("t",), "")]

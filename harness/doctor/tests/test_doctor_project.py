@@ -95,6 +95,7 @@ def test_a_python_project_needs_no_toolchain_and_is_left_as_it_is(project, tmp_p
     assert set(os.listdir()) - {"__pycache__"} == before  # noqa: PTH208 - only the names
 
 
+@pytest.mark.integration
 def test_each_kind_of_python_code_reports_its_missing_import(project):
     target = (
         "from fuzzfarm import Fuzz, Subject, Target\n"
@@ -152,6 +153,7 @@ def test_a_native_target_needs_only_its_own_toolchain(
     assert (code, missing - {"symbolizer"}) == (3, expected)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("settings", "code", "line"),
     [

@@ -77,6 +77,7 @@ def test_a_new_engine_gets_run_replay_and_minimize(tmp_path):
     assert farm.fuzz("replay", crash["id"]).code == 0
 
 
+@pytest.mark.integration
 def test_a_clean_run_of_a_new_engine_keeps_a_corpus(tmp_path):
     farm = toy_farm(tmp_path, "none")
     done, events = run(farm, 100)
@@ -85,6 +86,7 @@ def test_a_clean_run_of_a_new_engine_keeps_a_corpus(tmp_path):
     assert not any(event["event"] == "WorkerDied" for event in events)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("bug", "word"), [("hang", "hang"), ("memory", "MemoryError")])
 def test_the_supervisor_limits_a_program_that_does_not_limit_itself(tmp_path, bug, word):
     (tmp_path / "input").write_bytes(b"a!")
@@ -93,6 +95,7 @@ def test_the_supervisor_limits_a_program_that_does_not_limit_itself(tmp_path, bu
     assert word in done.stdout
 
 
+@pytest.mark.integration
 @pytest.mark.skipif(landlock.abi() < landlock.MINIMUM_ABI, reason="the kernel has no Landlock")
 def test_the_program_of_a_new_engine_runs_in_the_sandbox(tmp_path):
     farm = toy_farm(tmp_path, "write")
@@ -101,6 +104,7 @@ def test_the_program_of_a_new_engine_runs_in_the_sandbox(tmp_path):
     assert not (farm.project / "written").exists()
 
 
+@pytest.mark.integration
 def test_a_missing_program_is_one_line(tmp_path):
     done = toy_farm(tmp_path, program=("/no/such/program",)).fuzz(
         "run", "toys", "--executions", "5"
@@ -171,6 +175,7 @@ def test_the_guard_allows_other_uses_of_names(source):
     assert name_tests.lines_in(source) == []
 
 
+@pytest.mark.integration
 def test_only_engines_and_front_ends_test_names():
     assert name_tests.counts() == {
         # These two start the forks, and so depend on the field itself.
@@ -196,6 +201,7 @@ def test_no_code_looks_up_a_setting_of_a_subject_by_its_key():
     assert [path for path in sources if lookup.search(path.read_text("utf-8"))] == []
 
 
+@pytest.mark.integration
 def test_only_engines_test_the_kind_of_a_check():
     names = {kind.__name__ for kind in KINDS}
     found = set()

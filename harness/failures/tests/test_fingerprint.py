@@ -8,6 +8,7 @@ import types
 from collections.abc import Callable
 from pathlib import Path
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -82,6 +83,7 @@ def test_a_fingerprint_is_one_readable_line() -> None:
     assert fingerprint(failure, OWN) == "v2|exception|IndexError|subject|.rows[_]"
 
 
+@pytest.mark.integration
 @given(st.lists(own_frames, min_size=1, max_size=6), above, above, st.integers(1, 99), st.text())
 def test_incidental_details_do_not_change_a_fingerprint(
     frames: list[Frame],
@@ -108,6 +110,7 @@ def test_type_function_and_cause_change_a_fingerprint(one: Frame, other: Frame, 
     assert same == (fingerprint(first, OWN) == fingerprint(second, OWN))
 
 
+@pytest.mark.integration
 @given(
     st.lists(names, min_size=1, max_size=4, unique=True),
     st.integers(5, 40),

@@ -76,6 +76,7 @@ C_BUGS = {
 }
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "levels", [["-O0"], pytest.param(["-O0", "-O1"], marks=pytest.mark.nightly)]
 )

@@ -10,6 +10,8 @@ from fuzzfarm.harness.gate.state import FOLDER
 from fuzzfarm.harness.tests.farm import Farm, git
 from fuzzfarm.harness.tests.instrumented import left_out, target, titles, write
 
+pytestmark = pytest.mark.integration
+
 SERIALIZES = """
     import marshal
 

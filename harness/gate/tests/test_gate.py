@@ -71,6 +71,7 @@ def _seen(farm: Farm) -> bytes:
     return data
 
 
+@pytest.mark.integration
 def test_a_gate_executes_the_same_each_time(tmp_path: pathlib.Path) -> None:
     """The inputs and the output are identical each time.
 
@@ -97,6 +98,7 @@ def test_a_gate_executes_the_same_each_time(tmp_path: pathlib.Path) -> None:
     assert not (farm.home / "runs" / "gate").exists()
 
 
+@pytest.mark.integration
 def test_only_a_new_crash_that_repeats_fails(tmp_path: pathlib.Path) -> None:
     """Known crashes are counted, and flaky ones are reported separately."""
     seeds = {"failing": Example(FAILING, seeds=(b"K",)), "flaky": Example(FLAKY, seeds=(b"F",))}
@@ -123,6 +125,7 @@ def test_only_a_new_crash_that_repeats_fails(tmp_path: pathlib.Path) -> None:
     assert events[-1]["known_crashes"] == [crash]
 
 
+@pytest.mark.integration
 def test_a_change_of_documents_replays_regressions_only(tmp_path: pathlib.Path) -> None:
     """Regression inputs are replayed even for targets that are not fuzzed."""
     farm = _farm(tmp_path, failing=Example(FAILING))

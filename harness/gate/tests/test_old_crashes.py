@@ -131,6 +131,7 @@ def check_both(farm: Farm, name: str, *arguments: str, bug: tuple[str, str] = (B
     assert_new(gate(farm, *arguments))
 
 
+@pytest.mark.integration
 def test_an_editable_package_in_a_subfolder_with_a_generated_file(tmp_path):
     files = {f"python/{name}": text for name, text in PACKAGE.items()}
     top = committed(tmp_path, files | {"python/fuzz/fuzz_rows.py": HARNESS}).project

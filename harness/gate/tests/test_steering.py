@@ -6,6 +6,8 @@ import pytest
 
 from fuzzfarm.harness.diff.tests.projects import edit, repository
 
+pytestmark = pytest.mark.integration
+
 LIBRARY = "def parse(data):\n    kind = data[0] % 24 if len(data) > 15 else 0\n" + "".join(
     f"    if kind == {at}:\n        return part{at}(data)\n" for at in range(24)
 )

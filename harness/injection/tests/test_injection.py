@@ -57,10 +57,12 @@ def assert_nothing_found(folder: pathlib.Path, names: Iterable[str], executions:
     assert (run.code, keys_of(project)) == (0, set())
 
 
+@pytest.mark.integration
 def test_each_detector_steers_a_harmless_seed_to_its_finding(tmp_path: pathlib.Path) -> None:
     assert_found(tmp_path, ("swallowed", "in_literal", "unpickled", "joined", "sibling"), 250)
 
 
+@pytest.mark.integration
 def test_correct_code_is_not_reported(tmp_path: pathlib.Path) -> None:
     assert_nothing_found(tmp_path, ("quoted", "generated", "round_trip", "checked"), 150)
 
@@ -118,6 +120,7 @@ def test_a_harmful_input_is_not_executed(tmp_path: pathlib.Path, name: str) -> N
     assert "a dangerous call, which was not executed" in done.stderr
 
 
+@pytest.mark.integration
 def test_a_crash_is_private_and_survives_triage_without_being_executed(
     tmp_path: pathlib.Path,
 ) -> None:

@@ -13,6 +13,7 @@ from fuzzfarm.harness.tests.instrumented import left_out, python, target, titles
 from fuzzfarm.targets.frontends.pytest import distribution
 
 
+@pytest.mark.integration
 def test_modules_that_were_imported_before_the_subject_guide_the_run(
     tmp_path: pathlib.Path,
 ) -> None:
@@ -121,6 +122,7 @@ def test_functions_for_numba_are_recognized_in_the_source(tmp_path: pathlib.Path
     assert found == {"first", "second", "third", "Box.fourth", "factory.<locals>.fifth"}
 
 
+@pytest.mark.integration
 def test_a_sibling_package_and_one_that_a_plugin_imported_guide_a_suite(
     tmp_path: pathlib.Path,
 ) -> None:

@@ -22,6 +22,7 @@ WORDS = """
 """
 
 
+@pytest.mark.integration
 def test_libfuzzer_gets_its_words_and_branches(tmp_path: pathlib.Path) -> None:
     """Nothing at all is instrumented when libFuzzer starts."""
     steps = """
@@ -41,6 +42,7 @@ def test_libfuzzer_gets_its_words_and_branches(tmp_path: pathlib.Path) -> None:
     ]
 
 
+@pytest.mark.integration
 def test_a_suite_gets_its_words(tmp_path: pathlib.Path) -> None:
     tests = """
         import toy
@@ -58,6 +60,7 @@ def test_a_suite_gets_its_words(tmp_path: pathlib.Path) -> None:
     assert titles(farm) == ["KeyError in toy.formats.read: 'word'"]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "delay",
     [

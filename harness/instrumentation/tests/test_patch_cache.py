@@ -13,6 +13,8 @@ import pytest
 
 from fuzzfarm.harness.early_start import ROOT
 
+pytestmark = pytest.mark.integration
+
 SUBJECT = """
 LARGE = 0xFFFF_FFFF_FFFF_FFFF
 KNOWN = "a" in "abc" and "abc".startswith("a") and LARGE > 1

@@ -70,6 +70,7 @@ def test_an_environment_is_made_once(envs: pathlib.Path) -> None:
     assert (again.created, again.version) == (False, PINNED)
 
 
+@pytest.mark.integration
 def test_a_worker_finds_what_it_imports(envs: pathlib.Path) -> None:
     """The worker sees the pinned version, fuzzfarm's packages and the engine, but nothing else."""
     python = environments.prepare(envs, subject(), PINNED).python

@@ -113,6 +113,7 @@ def fix(farm: Farm) -> None:
     (farm.project / "lib" / "records.c").write_text(fixed, "utf-8")
 
 
+@pytest.mark.integration
 def test_the_build_leaves_the_sources_without_a_library(built: pathlib.Path) -> None:
     """The library has counters and words, and is in the state directory alone."""
     (library,) = built.rglob("*.so")
@@ -125,6 +126,7 @@ def test_the_build_leaves_the_sources_without_a_library(built: pathlib.Path) -> 
     assert elf.instrumented(__file__) is None
 
 
+@pytest.mark.integration
 def test_native_coverage_guides_the_search_and_failures_are_forgotten(farm: Farm) -> None:
     """Only C code distinguishes the inputs. Those that fail in Python stay out of the corpus."""
     name = harness(farm, "records.parse(data); assert not data.startswith(b'x')", b"x", b"abcdefgh")
@@ -137,6 +139,7 @@ def test_native_coverage_guides_the_search_and_failures_are_forgotten(farm: Farm
     assert not any(data.startswith(b"x") for data in kept)
 
 
+@pytest.mark.integration
 def test_a_targets_mutator_is_called_under_the_preload(farm: Farm) -> None:
     """Only the mutator can make the input, which overflows a small block of Python's allocator."""
     (farm.project / "pyproject.toml").write_text('[tool.fuzzfarm]\ntargets = ["mine"]\n', "utf-8")
@@ -169,6 +172,7 @@ def test_a_crash_is_minimized_and_verified_after_a_rebuild(farm: Farm) -> None:
     assert (done.code, "run fuzz instrument" in done.line) == (3, True)
 
 
+@pytest.mark.integration
 def test_a_library_built_by_hand_is_detected_and_children_get_no_preload(
     tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -196,6 +200,7 @@ def test_a_library_built_by_hand_is_detected_and_children_get_no_preload(
     assert done.code == 0, done.stdout + done.stderr
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("change", "message"),
     [

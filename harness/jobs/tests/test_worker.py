@@ -202,6 +202,7 @@ signal.pause()
 """
 
 
+@pytest.mark.integration
 def test_children_die_with_their_parent(tmp_path: Path) -> None:
     """A supervisor that is killed by SIGKILL leaves no worker behind."""
     parent = subprocess.Popen(

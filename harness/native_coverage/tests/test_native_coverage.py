@@ -182,6 +182,7 @@ def wrong_lines(farm, files):
     ]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "flags", [("-g",), EXACT, pytest.param(("-g", "-O1", "-no-pie"), marks=pytest.mark.nightly)]
 )
@@ -235,6 +236,7 @@ def test_cpp_has_plain_names_and_no_standard_library(tmp_path, flags):
     assert [it["name"] for it in record["uncalled"]] == ["text::unused(int)"]
 
 
+@pytest.mark.integration
 def test_a_run_leads_to_one_view_of_python_and_c(tmp_path):
     farm = parser(tmp_path, "a")
     (farm.project / "twice.py").write_text("def twice(text: str):\n    return text * 2\n")
@@ -255,6 +257,7 @@ def test_a_run_leads_to_one_view_of_python_and_c(tmp_path):
     assert (stored.lines, stored.notes) == (record["total"]["lines"], tuple(record["notes"]))
 
 
+@pytest.mark.integration
 def test_a_binary_without_debug_information_is_rejected_and_not_recommended(tmp_path):
     farm = parser(tmp_path, "a")
     compile_in(farm, "-s", "harness.c", "parser.c", "-o", "fuzz")
@@ -273,6 +276,7 @@ def test_a_server_is_rejected_before_it_starts(tmp_path, selection):
     assert f"{selection} cannot be measured: the code under test is a separate" in done.line
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("has_hooks", [True, pytest.param(False, marks=pytest.mark.nightly)])
 def test_go_continues_after_each_kind_of_failure(tmp_path, has_hooks):
     require("go")

@@ -298,6 +298,7 @@ hear(RunFinished("interrupted", 0, (), (), (), 2.0), None)
 """
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("rows", "columns"), [(24, 80), (40, 120)])
 def test_a_live_table_on_a_terminal(rows: int, columns: int) -> None:
     """The table lists all jobs, is redrawn in place, and disappears at the end."""

@@ -66,6 +66,7 @@ def test_an_extended_violation_keeps_its_values():
     assert (error.oracle, str(error)) == ("old in parts", "wrong when split: here\n  actual:   5")
 
 
+@pytest.mark.integration
 def test_a_run_shows_what_was_sent_expected_and_received(tmp_path):
     example = Example(SUBJECT, seeds=(b"ab", b"123456789"), read=CHECK)
     farm = Farm(tmp_path / "home", write_project(tmp_path / "project", {"double": example}))
@@ -106,6 +107,7 @@ def check(value, subject):
 """
 
 
+@pytest.mark.integration
 def test_a_hypothesis_test_case_shows_its_notes(tmp_path):
     (tmp_path / "values").mkdir()
     (tmp_path / "values" / "__init__.py").write_text(PROPERTY)

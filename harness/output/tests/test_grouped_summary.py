@@ -4,6 +4,8 @@ import pytest
 
 from fuzzfarm.harness.tests.farm import Example, Farm, write_project
 
+pytestmark = pytest.mark.integration
+
 SUBJECT = """
 def make():
     def run(command):

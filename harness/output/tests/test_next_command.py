@@ -10,6 +10,8 @@ from fuzzfarm.targets.discovery import real_subjects, requirements
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.discovery.selection import select
 
+pytestmark = pytest.mark.integration
+
 BRIEFLY = ("--executions", "3", "--jobs", "1", "--fail-on", "nothing")
 TARGETS = [name for name, found in discover().found.items() if "reference" in found.target.subjects]
 

@@ -89,6 +89,7 @@ def keep(farm, selection, *decision):
     return crash, kept
 
 
+@pytest.mark.integration
 def test_a_change_that_breaks_an_import_gives_no_verdict(farm):
     git(farm.project, "mv", "pairs.py", "couples.py")
     done = gate(farm)
@@ -118,6 +119,7 @@ REMOVALS = {
 }
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "how", ["deleted", *(pytest.param(it, marks=pytest.mark.nightly) for it in [*REMOVALS][1:])]
 )
@@ -145,6 +147,7 @@ def test_a_function_and_a_target_of_the_base_must_still_run(farm):
     assert (done.code, "rows:" in line, "pairs:parse" in line) == (3, True, True)
 
 
+@pytest.mark.integration
 def test_a_renamed_harness_keeps_its_regression_inputs_and_its_corpus(farm):
     crash, _ = keep(farm, "fuzz/fuzz_pairs.py")
     (corpus,) = farm.home.glob("corpus/pyharness/atheris-*")
@@ -178,6 +181,7 @@ def test_an_accepted_crash_stays_accepted_after_its_function_is_renamed_and_move
     assert (done.code, "accepted, confirmed" in done.stdout) == (0, True)
 
 
+@pytest.mark.integration
 def test_regression_inputs_that_nothing_replays_give_no_verdict(farm):
     crash, kept = keep(farm, "pairs:parse")
     assert "add it to [[tool.fuzzfarm.functions]]" in kept.stderr
@@ -223,6 +227,7 @@ def test_a_renamed_go_function_keeps_its_regression_inputs(tmp_path):
     )
 
 
+@pytest.mark.integration
 def test_a_kept_input_reaches_a_clone_unchanged_whatever_git_is_set_to(farm):
     write(farm, ".gitattributes", "* text eol=lf ident\n")
     write(farm, ".gitignore", "crash-*\n")
@@ -247,6 +252,7 @@ def test_a_rule_of_git_that_cannot_be_overridden_is_named(farm, file, rule, advi
     assert advice in regressions.git_problem(next(farm.project.rglob("crash-0")))
 
 
+@pytest.mark.integration
 def test_a_bare_run_finds_or_names_everything_in_the_project(farm):
     entry = "int LLVMFuzzerTestOneInput(const char *data, long size) { return 0; }\n"
     write(farm, ".clusterfuzzlite/fuzz_hidden.py", harness())
@@ -266,6 +272,7 @@ def test_a_bare_run_finds_or_names_everything_in_the_project(farm):
     }
 
 
+@pytest.mark.integration
 def test_the_setting_harnesses_keeps_the_binaries_of_the_builds(farm):
     add_settings(farm, 'harnesses = ["fuzz"]\n')
     add_settings(farm, '[[tool.fuzzfarm.builds]]\ncommand = "true"\nbinaries = ["out/fuzz_c"]\n')

@@ -15,6 +15,8 @@ from fuzzfarm.harness.tests.farm import LIMIT_S, ROOT, bytecode_settings, downlo
 from fuzzfarm.harness.tests.test_packaging import unzipped
 from fuzzfarm.targets.support.uv_program import find_uv
 
+pytestmark = pytest.mark.integration
+
 TARGETS = ("resp", "sql", "path", "mysql", "wasm", "kv", "gossip", "scheduler")
 OLDER = """anyio==3.6.2 attrs==21.4.0 click==7.1.2 hypothesis==6.90.0 jsonschema==3.2.0
     jsonschema-rs==0.38.1 packaging==22.0 schemathesis==3.39.0 sortedcontainers==2.0.5

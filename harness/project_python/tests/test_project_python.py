@@ -12,6 +12,8 @@ import pytest
 import fuzzfarm
 from fuzzfarm.harness.tests.farm import LIMIT_S
 
+pytestmark = pytest.mark.integration
+
 SCRIPTS = pathlib.Path(sys.executable).parent
 LIBRARY = """
 def parse(number):

@@ -171,6 +171,7 @@ def test_a_slow_input_that_passes_is_no_crash(farm):
     assert (done.code, farm.crashes) == (0, {}), done.stdout + done.stderr
 
 
+@pytest.mark.integration
 def test_a_regression_input_that_was_not_replayed_gives_no_verdict(farm):
     selection = harness(farm, "raise KeyError")
     assert farm.fuzz("run", selection, "--seeds", "seeds", "--executions", "5").code == 1

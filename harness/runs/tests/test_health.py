@@ -45,6 +45,7 @@ UNHEALTHY = {
 }
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", UNHEALTHY)
 def test_an_unhealthy_job_is_named_and_the_run_exits_with_3(tmp_path, name):
     checks, code, instrument, reason, words = UNHEALTHY[name]
@@ -54,6 +55,7 @@ def test_an_unhealthy_job_is_named_and_the_run_exits_with_3(tmp_path, name):
     assert words in problem["cause"]
 
 
+@pytest.mark.integration
 def test_failures_that_no_clean_process_shows_fail_the_run_in_every_report(tmp_path):
     code = """
     import os, pathlib
@@ -75,6 +77,7 @@ def test_failures_that_no_clean_process_shows_fail_the_run_in_every_report(tmp_p
         assert "id not test its subject" in report.stdout
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("code", "instrument", "expected"),
     [
@@ -123,6 +126,7 @@ def test_omissions_are_named_once_for_each_reason():
     ]
 
 
+@pytest.mark.integration
 def test_the_progress_of_a_suite_shows_its_scenario(tmp_path):
     code = "import time\ndef check(data, subject): time.sleep(1.3)"
     project = write_target(
@@ -133,6 +137,7 @@ def test_the_progress_of_a_suite_shows_its_scenario(tmp_path):
     assert "0 branches" not in done.stderr
 
 
+@pytest.mark.integration
 def test_a_death_in_the_last_execution_is_a_crash(tmp_path):
     code = "import os\ndef check(data, subject):\n    if data: os.abort()"
     run = write_target(tmp_path, FUZZ, code).run("mine", executions=2)

@@ -30,6 +30,8 @@ from fuzzfarm.harness.tests.farm import (
 )
 from fuzzfarm.targets.support.errors import FarmError
 
+pytestmark = pytest.mark.integration
+
 T = TypeVar("T")
 SECRET = "dummy-4711-not-a-real-token"
 PASSES = "def make():\n    return lambda data: data[:1] == b'a' and len(data)\n"

@@ -8,6 +8,10 @@ import pathlib
 import subprocess
 import sys
 
+import pytest
+
+pytestmark = pytest.mark.integration
+
 SETTINGS = "[pytest]\nmarkers = alone\n"
 TESTS = """
 import pathlib, time, pytest

@@ -55,6 +55,7 @@ print('folders', os.getcwd(), tempfile.gettempdir())
 """
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("mode", MODES)
 def test_ordinary_code_works_in_folders_of_its_own_that_are_removed(tmp_path, mode):
     project = with_notes(write_project(tmp_path, {"one": ORDINARY, "two": ORDINARY}))
@@ -72,6 +73,7 @@ def test_ordinary_code_works_in_folders_of_its_own_that_are_removed(tmp_path, mo
     assert len({folder for line in lines for folder in line.split()[1:]}) == 4
 
 
+@pytest.mark.integration
 def test_files_that_an_adapter_creates_stay_usable_by_their_relative_names(tmp_path):
     check = "shutil.rmtree('work'); os.mkdir('work'); open('log', 'a').write('more')"
     project = write_project(tmp_path, {"one": check}, adapter="os.mkdir('work'); open('log', 'w')")
@@ -98,6 +100,7 @@ def test_a_replay_does_not_see_the_files_of_the_one_before(tmp_path):
     assert json.loads(done.stdout)["failed"] == 8
 
 
+@pytest.mark.integration
 def test_the_summary_reports_an_attempt_once_with_its_input_and_the_setting(tmp_path):
     check = "with contextlib.suppress(OSError): (PROJECT / data.hex()).touch()"
     project = write_project(tmp_path, {"one": check})
@@ -111,6 +114,7 @@ def test_the_summary_reports_an_attempt_once_with_its_input_and_the_setting(tmp_
     assert again.stderr.splitlines()[0] == first
 
 
+@pytest.mark.integration
 def test_an_error_from_the_sandbox_is_no_crash_and_a_mostly_blocked_job_does_not_pass(tmp_path):
     check = f"try: {DAMAGE}\nexcept OSError as error: raise RuntimeError('not saved') from error"
     project = with_notes(write_project(tmp_path, {"one": check}))
@@ -127,6 +131,7 @@ def test_an_error_from_the_sandbox_is_no_crash_and_a_mostly_blocked_job_does_not
     assert notes(project) == "precious"
 
 
+@pytest.mark.integration
 @needs_landlock
 def test_every_command_that_runs_the_code_confines_it(tmp_path):
     check = f"os.system(f'echo lost > {{PROJECT}}/notes')\n{QUIET_DAMAGE}\nraise KeyError(data)"
@@ -148,6 +153,7 @@ def test_every_command_that_runs_the_code_confines_it(tmp_path):
     assert notes(project) == "lost"
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("mode", MODES)
 def test_an_undeclared_target_may_write_to_the_temporary_and_cache_folders_only(tmp_path, mode):
     check = f"""
@@ -164,6 +170,7 @@ def test_an_undeclared_target_may_write_to_the_temporary_and_cache_folders_only(
     assert [it["resource"] for it in run.of("AttemptBlocked")] == [str(tmp_path / "user/.profile")]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("declared", "settings"),
     [
@@ -262,6 +269,7 @@ def test_the_attempts_of_a_job_are_bounded_and_damaged_records_are_skipped(tmp_p
     assert list(unread.take()) == []
 
 
+@pytest.mark.integration
 @needs_landlock
 def test_a_timer_does_not_break_connections_that_the_monitor_examines(tmp_path):
     check = """

@@ -8,6 +8,8 @@ from fuzzfarm.harness.tests.projects import MODES, needs_landlock, write_project
 from fuzzfarm.targets.frontends.cluster.tests.relays import need_namespaces
 from fuzzfarm.targets.frontends.cluster.tests.test_network import IMPORTS, ORDINARY_USER
 
+pytestmark = pytest.mark.integration
+
 EMPTY_NETWORK = ("unshare", "--map-root-user", "--net")
 NODE = "('198.51.100.1', 7000)"
 NATIVE = "bytes([2, 0, 27, 88, 198, 51, 100, 1]) + bytes(8)"

@@ -76,6 +76,7 @@ def notices(run):
     return [event["message"] for event in run.of("Noticed") if "copies" in event["message"]]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("mode", [MODES[0], pytest.param("python", marks=pytest.mark.nightly)])
 def test_logs_and_databases_work_on_private_copies(tmp_path, mode):
     project = with_data(write_project(tmp_path, WRITERS))
@@ -87,6 +88,7 @@ def test_logs_and_databases_work_on_private_copies(tmp_path, mode):
     assert "data/history, data/rows, " in notice
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("adapter", "check"),
     [
@@ -126,6 +128,7 @@ def test_minimizing_and_coverage_use_private_copies(tmp_path):
     assert snapshot(project.folder) == before
 
 
+@pytest.mark.integration
 def test_a_path_from_the_input_is_blocked_and_reaches_the_detector(tmp_path):
     code = """
     import os
@@ -143,6 +146,7 @@ def test_a_path_from_the_input_is_blocked_and_reaches_the_detector(tmp_path):
     assert not (project.folder / "mine/logs").exists()
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", ["state.json", pytest.param("STATE", marks=pytest.mark.nightly)])
 def test_the_advice_allows_one_file_that_need_not_exist(tmp_path, name):
     check = f"""
@@ -185,6 +189,7 @@ while True:
 """
 
 
+@pytest.mark.integration
 @needs_landlock
 @pytest.mark.parametrize(
     "script", ["", pytest.param(IN_SHELL, id="shell", marks=pytest.mark.nightly)]

@@ -15,6 +15,8 @@ import pytest
 
 from fuzzfarm.harness.tests.projects import MODES, SEED, STRICT, snapshot, write_project
 
+pytestmark = pytest.mark.integration
+
 IN_PYTHON = {
     "overwrite": "open(victim, 'w').write('lost')",
     "relative": "open('relative/file', 'r+').write('lost')",

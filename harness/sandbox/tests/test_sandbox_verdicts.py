@@ -14,6 +14,8 @@ from fuzzfarm.harness.tests.projects import needs_landlock, snapshot, write_proj
 from fuzzfarm.targets.support.platform import host
 from fuzzfarm.targets.support.processes import waits
 
+pytestmark = pytest.mark.integration
+
 REPLACED = """
 try: (PROJECT / 'data/file').write_text('new')
 except OSError: data = None

@@ -9,6 +9,8 @@ import pytest
 
 from fuzzfarm.harness.tests.farm import Farm
 
+pytestmark = pytest.mark.integration
+
 pytest.importorskip("atheris")
 HARNESS = """
 import sys, atheris, shop

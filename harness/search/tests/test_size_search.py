@@ -131,6 +131,7 @@ def run_harness(tmp_path, name, *options, until=""):
     return " ".join(event["title"] for event in farm.said("CrashTold"))
 
 
+@pytest.mark.integration
 def test_a_harness_gets_sizes_beyond_the_default_of_libfuzzer(tmp_path):
     assert "netstring" in run_harness(tmp_path, "netstring", "--minutes", "10", until="netstring")
 

@@ -205,6 +205,7 @@ def backlog(farm: Farm) -> Backlog:
     return Backlog(farm)
 
 
+@pytest.mark.integration
 def test_mutations_begin_before_a_large_corpus_was_run(backlog: Backlog) -> None:
     """Mutation starts after half a second of CPU time. The rest of the corpus runs later."""
     backlog.fill(stored(STORED))
@@ -222,6 +223,7 @@ def test_mutations_begin_before_a_large_corpus_was_run(backlog: Backlog) -> None
     assert re.search(r"corpus minimized: \d+ of \d+ inputs removed as redundant", output)
 
 
+@pytest.mark.integration
 def test_a_killed_run_is_resumed(backlog: Backlog) -> None:
     """Measured inputs are not run again, and no needed input is lost."""
     backlog.fill(stored(MANY))
@@ -257,6 +259,7 @@ def test_two_runs_at_once_measure_nothing_twice(backlog: Backlog) -> None:
     assert set(map(name_of, stored(MANY))) <= counts.keys()
 
 
+@pytest.mark.integration
 def test_inputs_that_fail_hold_nothing_up(backlog: Backlog) -> None:
     """One input kills the process, one hangs and one raises. Each is executed once."""
     failing = backlog.fill([b"stored kills", b"stored fails", b"stored hangs"])
@@ -276,6 +279,7 @@ def test_inputs_that_fail_hold_nothing_up(backlog: Backlog) -> None:
     assert backlog.farm.said("WorkerDied") == []
 
 
+@pytest.mark.integration
 def test_inputs_that_a_user_copies_in_are_run(backlog: Backlog) -> None:
     """Inputs are added during the run, under any name. One is empty."""
     process = backlog.start()
@@ -302,6 +306,7 @@ def test_subjects_take_nothing_from_each_other(backlog: Backlog) -> None:
     assert len([data for data in left if re.fullmatch(rb"stored \w+", data)]) <= 2
 
 
+@pytest.mark.integration
 def test_a_damaged_input_is_not_run_but_named(backlog: Backlog) -> None:
     """The first process that reads the input detects the damage, and the run continues."""
     name = backlog.fill([b"stored whole"])[0]

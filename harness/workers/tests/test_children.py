@@ -268,6 +268,7 @@ HOARDER = Example(
 )
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("seed", [b"M", b"N"])
 def test_exhausted_memory_does_not_end_the_job(tmp_path: Path, seed: bytes) -> None:
     """A failure with no memory left is recorded like any other, and the job continues."""

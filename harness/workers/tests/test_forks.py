@@ -8,6 +8,8 @@ import pytest
 
 from fuzzfarm.harness.tests.farm import Example, Farm, write_project
 
+pytestmark = pytest.mark.integration
+
 FORKS = """
 import concurrent.futures, faulthandler, multiprocessing, os, signal, sys, threading
 

@@ -11,6 +11,8 @@ import pytest
 
 from fuzzfarm.harness.tests.projects import write_target
 
+pytestmark = pytest.mark.integration
+
 FUZZ = "{'one': Fuzz('mine.code:check', 'a check', memory_mib=64)}"
 PROPERTY = "{'one': Property('mine.code:values', 'mine.code:check', 'a check', memory_mib=64)}"
 FEW_FILES = ("prlimit", "--nofile=256")

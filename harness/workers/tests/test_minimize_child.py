@@ -203,6 +203,7 @@ def test_a_cancelled_batch_is_not_finished(child: Child, apart: bool) -> None:
     assert child.tried(b"x", b"one", apart=apart) == (None, 0)
 
 
+@pytest.mark.integration
 def test_a_candidate_may_wait_within_its_limit_before_it_fails(child: Child) -> None:
     child.want(Want(fingerprint_of(child, b"one"), limit_s=60))
     assert child.tried(b"late", apart=True) == (0, 1)

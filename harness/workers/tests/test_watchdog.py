@@ -119,6 +119,7 @@ def test_a_hang_is_in_the_function_that_does_not_return(
     assert second.watch.slowest_s < 2
 
 
+@pytest.mark.integration
 def test_a_known_path_is_cut_short(watch_in: WatchIn) -> None:
     """A hang that another worker has found is not waited for in full, but any other hang is."""
     first = watch_in(0.3)
@@ -161,6 +162,7 @@ def test_a_swallowed_hang_is_raised_again(watch_in: WatchIn) -> None:
     assert time.process_time() - began_s < 1.0
 
 
+@pytest.mark.integration
 def test_slow_code_elsewhere_is_no_hang(watch_in: WatchIn) -> None:
     """Time between executions, and time spent recording a failure, do not count."""
     watched = watch_in(0.1, burn.__code__)

@@ -1,13 +1,29 @@
-"""Leaves the slowest cells of the quick rows to the nightly tests."""
+"""Assigns each cell of the journey to a tier. CI has every row and every column."""
 
 import pytest
 
-SLOW_CELLS = (
-    *("test_bisect[function]", "test_minimize[libfuzzer]", "test_gate[libfuzzer]"),
-    "test_bisect[portable-package]",
-)
+from fuzzfarm.reports.tests.journey.rows import ROWS
+
+PYTHON_ROWS = {"function", "class", "package", "harness", "hypothesis", "target", "application"}
+"""The rows whose first run is a fast test."""
+WHOLE_ROWS = {"function", "libfuzzer", "portable-package"}
+BASIC_COLUMNS = {"list", "bare_run", "replay", "show"}
+ENGINE_COLUMNS = {"minimize", "keep", "export_pytest", "coverage", "corpus", "gate", "verify"}
+"""The commands that run different code for each kind of target."""
+SLOW_CELLS = {("gate", "wire"), ("bisect", "portable-package")}
+
+
+def is_in_ci(column, row):
+    if (column, row) in SLOW_CELLS:
+        return False
+    if row in WHOLE_ROWS or column in BASIC_COLUMNS:
+        return True
+    return column in ENGINE_COLUMNS and not ROWS[row].is_portable
 
 
 def pytest_itemcollected(item):
-    if item.name in SLOW_CELLS:
+    column, row = item.originalname.removeprefix("test_"), item.callspec.id
+    if not is_in_ci(column, row):
         item.add_marker(pytest.mark.nightly)
+    elif column != "bare_run" or row not in PYTHON_ROWS:
+        item.add_marker(pytest.mark.integration)

@@ -37,8 +37,6 @@ class Row:
     packages: tuple[str, ...] = ()
     exceptions: dict[str, str] = dataclasses.field(default_factory=dict)
     """The columns that cannot apply, each with the reason that the command gives in one line."""
-    is_quick: bool = False
-    """Whether the row is part of the default test run."""
     is_portable: bool = False
     """Whether the commands run without atheris and without the features of Linux."""
 
@@ -213,9 +211,7 @@ def _rust():
 
 
 ROWS = {
-    "function": _python(
-        {"pyproject.toml": _function("value_of")}, "pairs:value_of", "value_of", is_quick=True
-    ),
+    "function": _python({"pyproject.toml": _function("value_of")}, "pairs:value_of", "value_of"),
     "class": _python(
         {"pyproject.toml": _function("Table"), "pairs.py": TABLE},
         "pairs:Table",
@@ -253,7 +249,6 @@ ROWS = {
         executions=20000,
         programs=("clang", "make"),
         exceptions={"export_pytest": _NATIVE},
-        is_quick=True,
     ),
     "cargo": Row(
         _rust(),
@@ -350,8 +345,6 @@ ROWS = {
     ),
 }
 ROWS |= {
-    f"portable-{name}": dataclasses.replace(
-        ROWS[name], is_portable=True, is_quick=name == "package"
-    )
+    f"portable-{name}": dataclasses.replace(ROWS[name], is_portable=True)
     for name in ("function", "class", "package", "harness", "hypothesis", "target", "built-in")
 }

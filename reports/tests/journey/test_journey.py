@@ -22,15 +22,9 @@ from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import require
 from fuzzfarm.triage.tests.github_server import REPO, TOKEN, serving
 
 
-@pytest.fixture(
-    scope="module",
-    params=[
-        pytest.param(row, id=name, marks=() if row.is_quick else pytest.mark.nightly)
-        for name, row in ROWS.items()
-    ],
-)
+@pytest.fixture(scope="module", params=ROWS)
 def project(request, tmp_path_factory):
-    row = request.param
+    row = ROWS[request.param]
     require("git", *row.programs)
     missing = [name for name in row.packages if importlib.util.find_spec(name) is None]
     if missing and os.environ.get("FUZZ_REQUIRE") != "all":
@@ -219,7 +213,6 @@ def test_gate(project):
     assert ("running, because" in passed, "passed: 0 new crashes" in passed) == (True, True)
 
 
-@pytest.mark.nightly
 def test_gate_with_an_old_bug(project, tmp_path):
     row, other = project.row, Project.create(project.row, tmp_path)
     with (other.folder / row.source).open("a") as file:
@@ -229,7 +222,6 @@ def test_gate_with_an_old_bug(project, tmp_path):
     assert "passed: 0 new crashes, 1 known, 1 of them old" in passed.stdout
 
 
-@pytest.mark.nightly
 def test_diff(project):
     selection = shlex.quote(project.row.selection)
     command = f"fuzz diff {project.good} {selection} --executions 3000 --seed 1"

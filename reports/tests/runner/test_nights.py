@@ -13,6 +13,8 @@ from fuzzfarm.reports.tests.runner.projects import BUG, FIX, PACKAGE
 from fuzzfarm.reports.tests.runner.workflows import shown_in
 from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import require
 
+pytestmark = pytest.mark.integration
+
 NIGHTLY = shown_in("docs/guides/fuzz-every-night.md")[0]
 GATE = shown_in("docs/guides/check-pull-requests.md")[0]
 

@@ -9,6 +9,8 @@ import pytest
 
 from fuzzfarm.reports.tests.runner.repository import Repository
 
+pytestmark = pytest.mark.integration
+
 ONE_JOB = """
 on: [pull_request, workflow_dispatch]
 jobs:

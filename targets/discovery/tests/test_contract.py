@@ -23,6 +23,7 @@ KNOWN = registry.discover(pathlib.Path(registry.__file__).parent)
 SLOW = ("formats", "functions", "kv", "mysql", "mysql_proxy", "path", "sqlite_cluster")
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "name", [pytest.param(it, marks=[pytest.mark.nightly] * (it in SLOW)) for it in KNOWN.found]
 )

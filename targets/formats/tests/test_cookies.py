@@ -79,6 +79,7 @@ def test_an_encoder_that_does_not_quote_is_detected() -> None:
     assert "roundtrip: http-cookies does n" in found
 
 
+@pytest.mark.integration
 def test_a_parser_that_rescans_at_every_escape_is_detected(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

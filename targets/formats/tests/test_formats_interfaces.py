@@ -48,6 +48,7 @@ def test_an_entry_point_that_disagrees_is_detected() -> None:
         agree.check(b"[", _variant(lambda _: [1]))
 
 
+@pytest.mark.integration
 def test_reuse_applies_only_to_subjects_with_state() -> None:
     """A check with nothing to test would only take time from the other checks."""
     found = open_target("fuzzfarm.targets.formats")

@@ -145,6 +145,7 @@ def _looks_back_in_each_line(data: bytes) -> object:
     return data
 
 
+@pytest.mark.integration
 def test_a_line_is_grown_in_place(monkeypatch: pytest.MonkeyPatch) -> None:
     """The cost of one long line is detected even though the rest of the form is short."""
     monkeypatch.setattr(resource, "every", 1)

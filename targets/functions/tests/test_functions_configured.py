@@ -27,6 +27,7 @@ def started(request, monkeypatch):
     runtime._server.stop()
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("started", ["{key}"], indirect=True)
 def test_a_process_crash_is_reported_and_the_runtime_restarts(started):
     state = machine(started)()

@@ -22,6 +22,7 @@ def embedded():
         yield served
 
 
+@pytest.mark.integration
 def test_http_function_e2e(runtime):
     deploy(runtime, "a", "hello")
     assert runtime.invoke("a", {"name": "World"}).expect(200, "it") == {"message": "Hello, World!"}
@@ -45,6 +46,7 @@ def test_schedule_trigger_e2e(runtime):
     assert recorded(runtime, "a", "trigger") == ["schedule"]
 
 
+@pytest.mark.integration
 def test_timeout_enforcement(runtime):
     """The suite checks the upper limit of 3 s, because a busy machine may take longer."""
     deploy(runtime, "a", "loop", config={"timeout_s": 2})
@@ -56,10 +58,12 @@ def test_memory_limit_enforcement(runtime):
     assert stress.check(b"memory", runtime).startswith("507 for 128 MB")
 
 
+@pytest.mark.integration
 def test_no_memory_leak_after_1000_invocations(runtime):
     assert stress.check(b"leak", runtime).endswith("after 1,000 calls")
 
 
+@pytest.mark.integration
 def test_1000_concurrent_invocations(runtime):
     assert stress.check(b"concurrent", runtime).endswith("1,000 records")
 
@@ -91,6 +95,7 @@ def test_the_machine_runs_by_address(runtime, monkeypatch):
     assert recorded(runtime, "a", "user_id") == ["bob", "bob"]
 
 
+@pytest.mark.integration
 def test_the_commands_of_the_manual_work():
     if not all(map(shutil.which, ("curl", "openssl"))) and os.environ.get("FUZZ_REQUIRE") != "all":
         pytest.skip("the program curl or openssl is missing")

@@ -99,6 +99,7 @@ def test_an_expiring_value_does_not_delete_a_later_write() -> None:
         cluster.teardown()
 
 
+@pytest.mark.integration
 def test_the_reference_passes() -> None:
     machines.run(machine(reference()), 8, 1)
 

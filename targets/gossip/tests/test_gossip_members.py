@@ -50,6 +50,7 @@ def key_of(subject, body) -> str:
     return caught.value.oracle
 
 
+@pytest.mark.integration
 def test_a_member_that_leaves_is_gone_and_may_return() -> None:
     def body(members):
         members.begin(3)
@@ -64,6 +65,7 @@ def test_a_member_that_leaves_is_gone_and_may_return() -> None:
     assert run(program("serf"), body) == ({"n1", "n3"}, {"n1", "n2", "n3"})
 
 
+@pytest.mark.integration
 def test_a_paused_member_learns_later_who_left() -> None:
     def body(members):
         members.begin(3)
@@ -100,6 +102,7 @@ def test_a_late_handshake_does_not_keep_a_member_that_leaves() -> None:
     assert run(program("valkeylite"), body) == {"n1": True, "n2": True}
 
 
+@pytest.mark.integration
 def test_members_may_move_or_be_replaced() -> None:
     def body(members):
         members.begin(3)

@@ -33,6 +33,7 @@ def test_a_race_is_found(name: str, plan) -> None:
         pair.networked.stop()
 
 
+@pytest.mark.integration
 def test_servers_without_races_pass(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(resource, "every", 2)
     for pair in (subjects.reference(), subjects.valkeylite()):

@@ -58,6 +58,7 @@ def open_pair():
         yield open_pair
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("attach", [False, True], ids=["command", "address"])
 @pytest.mark.parametrize("quirk", ["plain", "own-words", "closes", "no-pipelines"])
 def test_a_correct_small_server_passes_every_check(open_pair, monkeypatch, quirk, attach) -> None:
@@ -86,6 +87,7 @@ def test_a_bug_after_an_unsupported_command_is_found_at_once(open_pair, quirk) -
         agree.check(b"HSET h f 1\nLPOP l\nGET s\n", open_pair(by_command(quirk, "wrong-get")))
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("quirk", ["plain", "closes"])
 def test_a_process_crash_comes_with_its_report_and_the_server_restarts(open_pair, quirk) -> None:
     pair = open_pair(by_command(quirk))

@@ -113,6 +113,7 @@ def test_the_machine_stops_before_its_values_reach_the_limit(server) -> None:
     assert NO_ROOM in remarks.describe()
 
 
+@pytest.mark.integration
 def test_the_storm_stays_within_its_estimate(server) -> None:
     estimate = storm.CLIENTS * (1000 * storm.KEY_BYTES + storm.CLIENT_BYTES)
     before = int(server.info(b"memory")[b"used_memory"])
@@ -152,6 +153,7 @@ def test_a_user_who_may_not_read_the_limit_must_declare_it(server, tmp_path) -> 
         stress(b"storm 1", pair)
 
 
+@pytest.mark.integration
 def test_the_acl_in_the_manual_is_enough(server) -> None:
     manual = pathlib.Path(__file__).resolve().parents[3] / "docs/reference/servers.md"
     (line,) = re.findall(r"^ACL SETUSER fuzz (.+)$", manual.read_text("utf-8"), re.MULTILINE)
@@ -220,6 +222,7 @@ def test_a_new_connection_has_the_login_and_the_database(server) -> None:
     assert not names(calls) & {b"RESET", b"HELLO"}
 
 
+@pytest.mark.integration
 def test_commands_that_walk_all_keys_or_allocate_much_are_not_sent(server) -> None:
     lines = (
         *(b"KEYS *", b"SCAN 0", b"RANDOMKEY", b'SORT l "BY\\x00" *', b"SORT l STORE q STORE l2"),
@@ -236,6 +239,7 @@ def test_commands_that_walk_all_keys_or_allocate_much_are_not_sent(server) -> No
     assert b"SET" in names(calls)
 
 
+@pytest.mark.integration
 def test_the_budget_lets_generated_message_sequences_through(server) -> None:
     pair, draw = subjects.at_address(server.address), from_random(random.Random(1))
     known = repertoire.current().commands
@@ -283,6 +287,7 @@ def test_only_the_keys_of_ended_workers_are_deleted_at_the_start(server) -> None
     assert server.ask(b"DEL", *kept) == len(kept)
 
 
+@pytest.mark.integration
 def test_a_terminated_worker_first_deletes_its_keys(server) -> None:
     code = (
         "from fuzzfarm.targets.kv import subjects;"

@@ -46,6 +46,7 @@ def test_current_mysql_mimic_behaves_as_documented() -> None:
     assert wrong <= {"session: SHOW VARIABLES by the start of a name: another answer"}
 
 
+@pytest.mark.integration
 def test_session_that_forgets_a_variable_is_detected() -> None:
     """The faulty server stores a different value from the one that was set."""
     pytest.importorskip("mysql_mimic")

@@ -25,6 +25,7 @@ def rig_of(**fields):
     return subjects.server({"server": dataclasses.asdict(ServerSettings("mine", **fields))})
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("has_primary", [False, True])
 def test_the_haproxy_of_the_manual_passes_and_restarts(servers, monkeypatch, has_primary):
     need("haproxy")

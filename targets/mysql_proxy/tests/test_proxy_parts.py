@@ -36,6 +36,7 @@ PIECES = (
 )
 
 
+@pytest.mark.integration
 def test_digests_match_those_of_the_sql_target():
     rng = random.Random(1)
     for _ in range(10_000):

@@ -98,6 +98,7 @@ def test_a_few_steps_fail_only_with_their_injected_bug(rig, name):
         play(rig, name)
 
 
+@pytest.mark.integration
 def test_a_result_before_an_error_is_not_the_id_of_a_server(rig):
     state = machine(rig)()
     texts = ["SELECT LAST_INSERT_ID()", "USE fuzzfarm_nowhere", said.ROWS]
@@ -121,6 +122,7 @@ def test_correct_proxies_pass_generated_sessions(rig):
     run(machine(rig), examples=6, start=1)
 
 
+@pytest.mark.integration
 @BOTH
 @pytest.mark.parametrize("name", integration.SCENARIOS)
 def test_correct_proxies_pass_the_suite(rig, name):
@@ -136,6 +138,7 @@ def test_the_suite_detects_injected_bugs(rig, name, fault):
         integration.check(name.encode(), rig)
 
 
+@pytest.mark.integration
 def test_a_proxy_is_attached_by_its_address(servers, tmp_path, monkeypatch):
     primary, replica = servers.ports
     proxy = stands.served(servers, str(replica), "--fault=never-reset", "--sticky-seconds=600")
@@ -186,6 +189,7 @@ def test_a_full_disk_is_reported(tmp_path, monkeypatch):
         mariadb.Servers(tmp_path / "data")
 
 
+@pytest.mark.integration
 def test_nothing_outlives_a_killed_command(servers, tmp_path):
     code = (
         "import os; from fuzzfarm.targets.mysql_proxy.backends.shared import backends;"

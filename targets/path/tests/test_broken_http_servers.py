@@ -125,6 +125,7 @@ def test_serve_applies_only_where_the_files_are_known() -> None:
     assert set(path.TARGET.checks["serve"].subjects) == known
 
 
+@pytest.mark.integration
 def test_a_run_that_kills_its_server_exits_with_3(start, tmp_path) -> None:
     server, farm = start(http(deadly=b"%00")), Farm(tmp_path / "home", tmp_path)
     process = farm.start("run", f"path:contain@tcp://{server.address}", "--executions", "9000")

@@ -34,6 +34,7 @@ def _server(request: pytest.FixtureRequest) -> Server:
     return made
 
 
+@pytest.mark.integration
 def test_ordinary_files_are_served_at_every_mount(server: Server) -> None:
     """This includes names with spaces, dots, escapes and non-ASCII characters."""
     for prefix in server.mounts:

@@ -224,6 +224,7 @@ def test_only_new_lines_of_a_configured_log_are_read(here: pathlib.Path) -> None
     assert (here.parent / "files" / "apps" / "shop" / "log-1-own.log").is_file()
 
 
+@pytest.mark.integration
 def test_a_run_that_is_killed_leaves_nothing(here: pathlib.Path) -> None:
     """Each application is a scenario, and its failure is a crash.
 

@@ -74,6 +74,7 @@ def test_a_correct_project_passes_and_its_packages_are_kept(here: pathlib.Path) 
     assert build.check(b"tests", mine).startswith("1 passed")
 
 
+@pytest.mark.integration
 def test_a_tool_runs_without_the_users_folder_of_tools(
     here: pathlib.Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -83,6 +84,7 @@ def test_a_tool_runs_without_the_users_folder_of_tools(
     assert not (here.parent / "tools").exists()
 
 
+@pytest.mark.integration
 def test_a_module_missing_from_the_package_is_detected(here: pathlib.Path) -> None:
     """Tests that run in the checkout would still pass."""
     text = PROJECT.replace(

@@ -169,6 +169,7 @@ def test_a_wrong_value_is_detected_by_comparison(decoder: Callable[[], Decoder])
     assert any(name.startswith(oracle) for name in names), names
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("decoder", "oracle"),
     [
@@ -206,6 +207,7 @@ def test_an_expensive_parser_is_detected_within_a_few_thousand_executions(
     assert any(name.startswith(oracle) for name in names), names
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("element", "size"),
     [
@@ -228,6 +230,7 @@ def test_the_reference_stays_far_below_the_bounds(element: bytes, size: int) -> 
         assert use.peak_bytes < meter.PEAK.at(len(data)) / 2
 
 
+@pytest.mark.integration
 def test_measuring_seeds_causes_no_false_positives(monkeypatch: pytest.MonkeyPatch) -> None:
     """Every execution is measured, as in a replay."""
     monkeypatch.setattr(resource, "every", 1)

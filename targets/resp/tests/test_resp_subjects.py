@@ -133,6 +133,7 @@ def test_pushes_of_redis_py_become_separate_frames(about: bytes) -> None:
         assert frames == (Array((Bulk(about), Integer(1))), Integer(2))
 
 
+@pytest.mark.integration
 def test_deep_values_are_converted_without_recursion() -> None:
     """Nesting beyond Python's recursion limit must not crash the adapter."""
     value: object = 1

@@ -84,6 +84,7 @@ def test_the_reference_defines_what_other_dialects_leave_open(
     assert (set(reading.schedule.weekdays), reading.schedule.either) == (weekdays, either)
 
 
+@pytest.mark.integration
 @settings(max_examples=500, database=None, deadline=None)
 @given(texts.texts())
 def test_the_reference_has_a_verdict_for_every_expression(text: str) -> None:

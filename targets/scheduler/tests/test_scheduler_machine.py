@@ -56,6 +56,7 @@ def test_an_injected_bug_is_found_within_a_few_sequences(name: str) -> None:
         assert any(fails(start) for start in STARTS)
 
 
+@pytest.mark.integration
 def test_the_reference_passes() -> None:
     run(REFERENCE, 40)
 
@@ -69,6 +70,7 @@ def test_a_tick_that_fires_in_a_different_order_than_it_returns_is_detected(
         run(REFERENCE, 200)
 
 
+@pytest.mark.integration
 def test_apscheduler_behaves_as_documented() -> None:
     pytest.importorskip("apscheduler")
     run(APSCHEDULER, 40)

@@ -83,6 +83,7 @@ def test_acknowledged_jobs_survive_a_kill(tmp_path: pathlib.Path, lines: int) ->
     assert list(scheduler(tmp_path).jobs()) == [*found, "next"]
 
 
+@pytest.mark.integration
 def test_two_processes_fire_once_for_each_match_and_lose_no_job(tmp_path: pathlib.Path) -> None:
     scheduler(tmp_path).add("each", "* * * * *")
     children = [child(TICKS, tmp_path, name) for name in ("left", "right")]

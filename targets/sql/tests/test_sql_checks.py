@@ -133,6 +133,7 @@ def test_exhausted_choices_select_the_first_option() -> None:
     assert implementation.divide(b"a\0b" + b"c" * 20) == (b"a\0b" + b"c" * 20, b"")
 
 
+@pytest.mark.integration
 def test_a_slow_short_input_is_a_crash_of_total() -> None:
     """An exponential regular expression is detected long before the timeout."""
     slow = Implementation(

@@ -11,6 +11,8 @@ from fuzzfarm.targets.tests import machines
 from fuzzfarm.targets.toolkit import faults
 from fuzzfarm.targets.toolkit.oracles import Violation
 
+pytestmark = pytest.mark.integration
+
 FIRST = {"number": 0}
 ALONE = ("cut_off", {"number": 0, "seconds": 30.0})
 SHOWN = {

@@ -53,6 +53,7 @@ def address_of(nodes, node) -> tuple[str, int]:
     return node.address, locations.parse(nodes.cluster.settings).port
 
 
+@pytest.mark.integration
 def test_a_client_reads_on_each_node_what_it_wrote_to_the_primary(nodes) -> None:
     # Write a full replication batch of rows with the maximum size.
     large = {f"large {number:03}": "x" * (MOST_ROW_BYTES - 17) for number in range(200)}
@@ -67,10 +68,12 @@ def test_a_client_reads_on_each_node_what_it_wrote_to_the_primary(nodes) -> None
     assert table == (("n1", 1, "primary"), ("n2", 1, "replica"), ("n3", 1, "replica"))
 
 
+@pytest.mark.integration
 def test_only_the_primary_reports_that_it_is_not_read_only(nodes) -> None:
     assert [access.is_leader(nodes.cluster, it) for it in nodes.running] == [True, False, False]
 
 
+@pytest.mark.integration
 def test_a_replica_rejects_writes_and_names_the_primary(nodes) -> None:
     host, port = address_of(nodes, nodes.running[0])
     for node in nodes.running[1:]:
@@ -78,6 +81,7 @@ def test_a_replica_rejects_writes_and_names_the_primary(nodes) -> None:
         assert (code, text.endswith(f"write to the primary, n1 at {host}:{port}")) == (1290, True)
 
 
+@pytest.mark.integration
 def test_of_two_clients_that_insert_a_key_at_once_one_is_rejected(nodes) -> None:
     node, result = nodes.running[0], []
     with nodes.connect(node) as one, nodes.connect(node) as other:
@@ -93,6 +97,7 @@ def test_of_two_clients_that_insert_a_key_at_once_one_is_rejected(nodes) -> None
     assert sorted(result) == [1, 1062]
 
 
+@pytest.mark.integration
 def test_an_uncommitted_row_reserves_its_key_and_is_invisible(nodes) -> None:
     node, *replicas = nodes.running
     with nodes.connect(node) as client:
@@ -108,6 +113,7 @@ def test_an_uncommitted_row_reserves_its_key_and_is_invisible(nodes) -> None:
         assert nodes.ask(node, seen) == (("v",),)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("statement", "code", "message"),
     [
@@ -132,6 +138,7 @@ def test_an_error_lists_the_supported_statements(
     assert (result[0], message in result[1]) == (code, True), result
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("sent", "code"),
     [(b"\1\0\0\1x", 1043), (b"\xff\xff\xff\1" + bytes(MOST_BYTES), 1153)],

@@ -73,6 +73,7 @@ def test_a_command_returns_its_exit_code_and_output(tmp_path: pathlib.Path) -> N
     assert done.raw_stderr == b"a\xff\r\n"
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("end", "own_group"), [("wait", False), ("exit", True)])
 def test_a_timeout_kills_what_the_command_started(end: str, own_group: bool) -> None:
     with pytest.raises(subprocess.TimeoutExpired) as caught:

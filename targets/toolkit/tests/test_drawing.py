@@ -45,6 +45,7 @@ def test_probabilities_are_as_specified(probability: float) -> None:
     assert abs(hits - 4000 * probability) <= 4 * (4000 * probability * (1 - probability)) ** 0.5
 
 
+@pytest.mark.integration
 def test_hypothesis_reaches_and_shrinks_every_part() -> None:
     """Each branch can be found, and shrinks to its simplest example."""
     strategy = drawing.strategy(build)

@@ -61,6 +61,7 @@ SLOW: list[tuple[Callable[[bytes], object], bytes]] = [
 ]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("run", "data"), SLOW, ids=lambda value: getattr(value, "__name__", ""))
 def test_superlinear_growth_is_a_violation(run: Callable[[bytes], object], data: bytes) -> None:
     """The cases are copies, rescans, nested loops and backtracking regular expressions."""
@@ -262,6 +263,7 @@ def in_thread() -> list[BaseException]:
     return errors
 
 
+@pytest.mark.integration
 def test_it_works_off_the_main_thread(in_thread: list[BaseException]) -> None:
     """Runs cannot be interrupted there, but growth is still detected."""
     assert len(in_thread) == 1

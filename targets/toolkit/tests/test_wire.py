@@ -92,6 +92,7 @@ def first(name: str, seed: int = 1, count: int = 200) -> list[bytes]:
         source.close()
 
 
+@pytest.mark.integration
 def test_a_graph_becomes_dialogs(graphs: None, tmp_path: pathlib.Path) -> None:
     """The sequences depend only on the seed, and hold boofuzz's data whole or in pieces."""
     dialogs = [read(data) for data in first("lines")]

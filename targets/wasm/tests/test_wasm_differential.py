@@ -70,6 +70,7 @@ class Wrong:
             return self._loader.start(data, budget)
 
 
+@pytest.mark.integration
 def test_wasmtime_agrees_with_the_interpreter() -> None:
     """Generated programs use all features. Hostile ones run with a budget."""
     pytest.importorskip("wasmtime")

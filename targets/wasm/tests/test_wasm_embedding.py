@@ -78,6 +78,7 @@ def test_output_of_a_package_is_detected() -> None:
         embedding.check(encode(things()), Talking())
 
 
+@pytest.mark.integration
 def test_wasmtime_differs_only_by_boxed_null_references() -> None:
     """It returns null references from tables and globals in wrapper objects."""
     pytest.importorskip("wasmtime")

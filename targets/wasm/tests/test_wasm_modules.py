@@ -39,6 +39,7 @@ def test_generated_modules_are_valid() -> None:
         assert isinstance(verdict(data), Checked)
 
 
+@pytest.mark.integration
 def test_modules_round_trip() -> None:
     """The shortest encoding of a module is a fixed point."""
     for data in modules(200):
@@ -109,6 +110,7 @@ def test_mutation_is_repeatable_fast_and_bounded(mutate: object) -> None:
     assert time.process_time() - started < 6
 
 
+@pytest.mark.integration
 def test_mutations_reach_all_verdicts() -> None:
     """They are valid, unsupported, or invalid under many different rules."""
     rng = random.Random(1)
@@ -122,6 +124,7 @@ def test_mutations_reach_all_verdicts() -> None:
     assert len(found) > 25
 
 
+@pytest.mark.integration
 def test_wasmtime_gives_the_same_verdict_on_seeds_and_mutations() -> None:
     pytest.importorskip("wasmtime")
     from fuzzfarm.targets.wasm.subjects import wasmtime

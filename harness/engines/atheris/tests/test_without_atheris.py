@@ -15,6 +15,8 @@ import pytest
 from fuzzfarm.harness.early_start import ROOT
 from fuzzfarm.harness.instrumentation import sys_monitoring
 
+pytestmark = pytest.mark.integration
+
 TARGET = """
 from fuzzfarm import Fuzz, Subject, Target
 

@@ -11,6 +11,8 @@ from hypothesis.database import choices_from_bytes
 
 from fuzzfarm.harness.tests.farm import Farm
 
+pytestmark = pytest.mark.integration
+
 DEEP = pathlib.Path(__file__).parent / "deep"
 MANY = ("--executions", "30000", "--seed", "1")
 """Several times the executions needed. A slow machine takes longer but finds the same bugs."""

@@ -8,6 +8,7 @@ import operator
 import random
 import zlib
 
+import pytest
 from hypothesis import HealthCheck, event, given, settings
 from hypothesis import strategies as st
 
@@ -79,6 +80,7 @@ def test_a_length_limit_is_reached_through_comparisons() -> None:
     assert max(lengths) > 3000
 
 
+@pytest.mark.integration
 def test_data_guarded_by_a_checksum_is_mutated(monkeypatch) -> None:
     """Any change to the body breaks the checksum, so only repaired test cases reach the code."""
 

@@ -129,6 +129,7 @@ def test_a_change_in_one_span_leaves_the_others_as_they_are() -> None:
     assert drawn[-1] == ([first[0]] * 2 + first, second)
 
 
+@pytest.mark.integration
 def test_every_way_to_mutate_makes_a_test_case() -> None:
     """Any executed test case can be mutated. The result is executable, and often different."""
     drawn: list[Any] = []

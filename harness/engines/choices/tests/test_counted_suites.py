@@ -17,6 +17,7 @@ def test_number(pause_s, number):
 """
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("is_guided", [True, False])
 def test_every_test_gets_its_share_of_the_executions(tmp_path, is_guided):
     farm = Farm(tmp_path / "home", tmp_path / "project")

@@ -9,6 +9,8 @@ import pytest
 
 from fuzzfarm.harness.tests.farm import Done, Farm
 
+pytestmark = pytest.mark.integration
+
 SOURCES = pathlib.Path(__file__).parent / "ordinary"
 INNER_BUGS = {
     "AssertionError in laws.check_identity.law",

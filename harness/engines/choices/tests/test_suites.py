@@ -17,6 +17,8 @@ from hypothesis.configuration import storage_directory
 from fuzzfarm.harness import early_start
 from fuzzfarm.harness.tests.farm import Done, Farm
 
+pytestmark = pytest.mark.integration
+
 DEATHS = 5
 """The number of process crashes that one test may cause."""
 MANY = 220

@@ -20,6 +20,8 @@ from hypothesis.database import choices_from_bytes, choices_to_bytes
 from fuzzfarm.harness.tests.farm import COMMAND, FEW_PLUGINS, ROOT, Done, Farm, bytecode_settings
 from fuzzfarm.targets.support import stored_choices
 
+pytestmark = pytest.mark.integration
+
 LINE = f"tests ran without coverage guidance on Hypothesis {hypothesis.__version__}, because"
 PRIVATE = (
     *("choice_permitted", "choices_from_bytes", "choices_to_bytes", "ConjectureRunner"),

@@ -65,6 +65,7 @@ def add_seed(farm, function, name, *arguments):
     (folder / name).write_bytes(values.write(arguments))
 
 
+@pytest.mark.integration
 def test_two_bugs_are_found_despite_a_failing_seed_and_one_becomes_a_go_test(farm):
     add_seed(farm, "FuzzBook", "stale", values.Value("float64", "1.5"))
     before = files_in(farm.project)

@@ -67,6 +67,7 @@ def test_scenarios_run_once_and_end_the_run(farm: Farm) -> None:
     assert [test["test"] for test in farm.said("SuiteTestFinished")] == ["calm", "stormy"]
 
 
+@pytest.mark.integration
 def test_a_scenario_that_fails_is_a_crash(farm: Farm) -> None:
     done = farm.fuzz("run", "scenes:play")
     assert done.code == 1, done.stdout + done.stderr
@@ -77,6 +78,7 @@ def test_a_scenario_that_fails_is_a_crash(farm: Farm) -> None:
     assert "too much of it" in again.stdout
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("check", "code", "state"), [("once", 1, "confirmed"), ("again", 0, "flaky")]
 )
@@ -87,6 +89,7 @@ def test_a_suite_specifies_whether_a_failure_is_rechecked(farm, check, code, sta
     assert record["state"] == state
 
 
+@pytest.mark.integration
 def test_scenarios_can_be_found_in_the_subject(farm: Farm) -> None:
     place = farm.project / "examples" / "scenes" / "__init__.py"
     text = TARGET.replace('("calm", "stormy")', '"examples.scenes:found"')
@@ -97,6 +100,7 @@ def test_scenarios_can_be_found_in_the_subject(farm: Farm) -> None:
     assert [test["test"] for test in farm.said("SuiteTestFinished")] == ["None-sea", "calm"]
 
 
+@pytest.mark.integration
 def test_a_run_is_written_as_junit(farm: Farm, tmp_path: pathlib.Path) -> None:
     file = tmp_path / "reports" / "run.xml"
     farm.fuzz("run", "scenes:play", "--junit", str(file))

@@ -12,6 +12,8 @@ from fuzzfarm.harness.doctor import servers as doctor
 from fuzzfarm.harness.tests.projects import write_project
 from fuzzfarm.targets.toolkit.servers.coverage.tests import servers
 
+pytestmark = pytest.mark.integration
+
 TARGET = '''"""A target."""
 from fuzzfarm.targets.toolkit.kinds import Fuzz, Property, Subject, Target
 DESCRIBE = "fuzzfarm.targets.discovery.server_subjects:described"

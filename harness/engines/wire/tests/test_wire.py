@@ -75,6 +75,7 @@ def test_a_process_crash_is_found_minimized_and_replayed(farm: Farm) -> None:
     assert farm.wait_until_alone(10) == []
 
 
+@pytest.mark.integration
 def test_a_file_is_replayed(farm: Farm, tmp_path: pathlib.Path) -> None:
     file = tmp_path / "dialog"
     file.write_text('{"send": "login me\\n"}\n{"send": "order 1 cups\\n", "connection": 2}\n')
@@ -85,6 +86,7 @@ def test_a_file_is_replayed(farm: Farm, tmp_path: pathlib.Path) -> None:
     assert "the input is not a message sequence: line 1 is not a message" in done.line
 
 
+@pytest.mark.integration
 def test_a_graph_that_cannot_be_used_is_reported(farm: Farm) -> None:
     graph = farm.project / "fuzz_targets" / "shop" / "graph.py"
     graph.write_text("def define_proto(session):\n    raise ValueError('no shop')\n")
@@ -93,6 +95,7 @@ def test_a_graph_that_cannot_be_used_is_reported(farm: Farm) -> None:
     assert "graph:define_proto raises ValueError: no shop" in done.stdout
 
 
+@pytest.mark.integration
 def test_a_run_continues_when_its_server_is_killed(farm: Farm) -> None:
     """The kill is not reported as a crash, and no process is left at the end."""
     (farm.project / "shop.py").write_text(SERVER.replace("os._exit(3)", "pass"), encoding="utf-8")

@@ -10,6 +10,8 @@ import pytest
 from fuzzfarm.harness.search.calls.tests import shop
 from fuzzfarm.harness.tests.farm import Farm
 
+pytestmark = pytest.mark.integration
+
 BRIEFLY = ("--jobs", "1", "--seed", "1", "--executions")
 SECRET = "tok_Zq81mLp0Xc7vRt45Ya"
 

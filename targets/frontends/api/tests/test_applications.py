@@ -192,6 +192,7 @@ def test_a_login_that_cannot_work_gets_one_line(opened, login, message):
         send(opened(login=LOGIN | login), PRODUCT)
 
 
+@pytest.mark.integration
 def test_the_planner_reaches_and_shrinks_failures_that_need_earlier_requests(opened):
     api = opened("duplicate", "dangling", "foreign-DELETE")
     planner, seen, smallest = Planner(api, random.Random(1)), set(), {}

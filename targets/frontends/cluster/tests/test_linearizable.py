@@ -59,6 +59,7 @@ def test_the_kind_of_a_contradiction_is_named(history, summary):
     assert (broken and broken.summary) == summary
 
 
+@pytest.mark.integration
 def test_it_agrees_with_brute_force_and_its_evidence_fails_alone():
     rng, failures = random.Random(1), 0
     for _ in range(4000):

@@ -61,6 +61,7 @@ def test_a_node_that_is_down_refuses_connections():
     assert with_cluster(settings(), body) == errno.ECONNREFUSED
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("before", "seen"), [(ORDINARY_USER, "198 2 True False"), (NO_NAMESPACES, "127 2 True")]
 )
@@ -72,6 +73,7 @@ def test_clusters_run_without_privileges_and_without_namespaces(before, seen):
     assert done.stdout.strip() == seen, done.stderr
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("send", "number"),
     [(os.killpg, signal.SIGINT), (os.killpg, signal.SIGKILL), (os.kill, signal.SIGKILL)],

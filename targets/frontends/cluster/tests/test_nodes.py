@@ -71,6 +71,7 @@ def test_a_sidecar_shares_the_faults_of_its_node():
     with_cluster(settings(sidecar=("sh", "-c", "sleep 99 & echo $! > {dir}/pid; wait")), body)
 
 
+@pytest.mark.integration
 def test_commands_are_retried_and_a_joining_node_is_restarted(tmp_path):
     def second_time(step):
         script = f"test -e {step}-{{name}} || {{ touch {step}-{{name}}; exit 1; }}"

@@ -12,6 +12,8 @@ from fuzzfarm.targets.frontends.cluster.schedules import parse
 from fuzzfarm.targets.mysql_proxy.tests.conftest import need
 from fuzzfarm.targets.toolkit.trial_evidence import OPERATIONS
 
+pytestmark = pytest.mark.integration
+
 TABLE = """
 [tool.fuzzfarm.clusters.mine]
 nodes = 1

@@ -34,6 +34,7 @@ def test_scenarios_that_do_not_fit_are_named_with_the_reason():
         registry.check(b"many-keys", cluster(promises=("membership",)))
 
 
+@pytest.mark.integration
 def test_nodes_that_never_meet_fail_with_the_limit_and_the_timeline(quiet):
     command = tuple(word.replace("{others}", "") for word in cluster().command)
     with pytest.raises(Violation, match=r"n1 does not list n2.*limits\.ten-nodes") as caught:
@@ -42,6 +43,7 @@ def test_nodes_that_never_meet_fail_with_the_limit_and_the_timeline(quiet):
     assert "join n2" in caught.value.__notes__[0]
 
 
+@pytest.mark.integration
 def test_churn_restarts_the_killed_nodes_of_a_cluster_that_cannot_grow():
     result = registry.check(b"churn 0.1", cluster(faults=(), promises=("convergence",)))
     assert result.startswith("1 killed and restarted; 10 keys reach all 5 nodes after ")

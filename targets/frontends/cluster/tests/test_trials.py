@@ -37,6 +37,7 @@ def summaries(verdict):
     return [it.summary for it in verdict.broken] or list(verdict.undecided)
 
 
+@pytest.mark.integration
 def test_a_replica_may_lose_its_disk_but_a_majority_may_not():
     promises = ("convergence", "durable", "one-leader")
     verdict = trial("0.3 wipe n2; 0.3 wipe n1; 0.5 end", promises=promises)

@@ -138,6 +138,7 @@ def test_the_dictionary_has_the_words_of_the_instrumented_code_alone(build):
     assert len(found) < 5
 
 
+@pytest.mark.integration
 def test_every_way_to_run_an_input_gives_the_same_name(build, runner_of, tmp_path):
     moved = shutil.copy(build(), tmp_path / "other name")
     usual, plain = runner_of(build()), runner_of(moved, preload=False)
@@ -153,6 +154,7 @@ def test_every_way_to_run_an_input_gives_the_same_name(build, runner_of, tmp_pat
             assert (failure.kind, failure.frames[-1].function) == ("hang", function)
 
 
+@pytest.mark.integration
 def test_quick_runs_give_each_input_its_own_verdict(build, runner_of):
     runner = runner_of(build())
     inputs = [*[b"plain"] * 150, KEY, b"plain", VALUE, KEY, b"hHh!", b"plain"]
@@ -161,6 +163,7 @@ def test_quick_runs_give_each_input_its_own_verdict(build, runner_of):
     assert found == [*[None] * 150, "copy_key", None, "copy_value", "copy_key", "spin", None]
 
 
+@pytest.mark.integration
 def test_replays_share_a_driver_until_the_binary_changes(farm, build):
     install(farm, build())
     (job,), _ = make_jobs(selections_of("./commands"), discover(), Home(farm.home), (), 1)
@@ -214,6 +217,7 @@ def test_a_binary_that_cannot_start_is_no_crash(build, runner_of):
         runner_of(build("-DSTART=abort()")).run(b"", 5)
 
 
+@pytest.mark.integration
 @pytest.mark.usefixtures("without_library")
 def test_without_the_library_each_crash_restarts_the_binary(farm, build):
     install(farm, build(), b"plain", NULL, b"uUu!")

@@ -125,6 +125,7 @@ def test_the_gate_fuzzes_a_binary_if_its_sources_may_have_changed(farm, sources,
     assert choice.runs == runs
 
 
+@pytest.mark.integration
 def test_coverage_builds_a_copy_and_leaves_the_binary_alone(farm):
     require("clang", "llvm-cov")
     done = farm.fuzz("coverage", "--json")
@@ -136,6 +137,7 @@ def test_coverage_builds_a_copy_and_leaves_the_binary_alone(farm):
     assert b"__llvm_covmap" not in (farm.project / "out/parse").read_bytes()
 
 
+@pytest.mark.integration
 def test_coverage_does_not_repeat_a_build_that_names_the_project(farm):
     require("clang", "llvm-cov")
     edit(farm.project / "pyproject.toml", "-o out/", f"-o {farm.project}/out/")

@@ -153,6 +153,7 @@ def test_libafl_is_recognized_in_the_binary(server):
         selections_of(str(binary))
 
 
+@pytest.mark.integration
 def test_a_panic_is_found_located_and_fixed(tmp_path):
     require("cargo", "clang")
     farm = Farm(tmp_path / "home", rust_server.write(tmp_path / "server", ("header",)))

@@ -164,6 +164,7 @@ def starts(farm):
     return log.read_text(errors="replace").count("INFO: Seed: ")
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("flag", "sanitizers"),
     [
@@ -187,6 +188,7 @@ def test_a_target_that_takes_the_breakpoints_runs_without_the_library(farm):
     assert crashes(farm) == [("real_bug", "confirmed")]
 
 
+@pytest.mark.integration
 def test_a_failure_that_needs_the_library_is_no_crash(farm):
     build()
     done = run(farm, 50, *habits("l"))

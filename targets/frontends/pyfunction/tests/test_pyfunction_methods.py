@@ -32,6 +32,7 @@ def search(name, limit):
     return subject, case, failures
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("name", "expected"), [("Cart", KeyError), ("Reader", TypeError)])
 def test_a_failing_sequence_is_shown_and_exported_as_source(name, expected):
     subject, case, ((kind, data),) = search(name, 1000)
@@ -50,6 +51,7 @@ def test_a_failing_sequence_is_shown_and_exported_as_source(name, expected):
         exec("\n".join((*script.imports, script.helpers, *script.body)), {})
 
 
+@pytest.mark.integration
 def test_a_correct_class_passes_without_the_methods_that_cannot_be_called():
     subject, _, failures = search("Stack", 80)
     assert not failures

@@ -344,6 +344,7 @@ def talk(world: World) -> str:
     return digest.hexdigest()
 
 
+@pytest.mark.integration
 def test_a_seed_gives_one_history_in_every_process() -> None:
     histories = set()
     for seed in ("1", "2"):
@@ -359,6 +360,7 @@ def test_a_seed_gives_one_history_in_every_process() -> None:
     assert talk(World(seed=4)) not in histories
 
 
+@pytest.mark.integration
 @pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning")
 def test_the_example_of_the_manual_finds_its_bug() -> None:
     """A client that retries after a late answer is counted twice.

@@ -53,6 +53,7 @@ def test_datagrams_go_over_loopback(world) -> None:
     assert world.waits(lambda: len(one.received) > 2, 10) is not None
 
 
+@pytest.mark.integration
 def test_streams_end_with_their_server(world) -> None:
     server, client = world.host("server"), world.host("client")
     server.start(Server)

@@ -45,6 +45,7 @@ def explore(server, request):
     raise AssertionError("the same request keeps having new features")
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("name", "mode", "kind", "compares"),
     [
