@@ -134,7 +134,6 @@ def test_the_standard_library_is_instrumented_when_it_executes(farm):
     assert farm.said("JobFinished")[0]["edges"] < 10
 
 
-@pytest.mark.nightly
 def test_code_in_a_thread_is_instrumented_and_a_fixed_port_gets_one_worker(farm):
     code = """
     import socket, shelf

@@ -113,7 +113,6 @@ def test_a_right_store_passes(farm: Farm) -> None:
     assert "400 keys" in done.stdout
 
 
-@pytest.mark.nightly
 def test_a_shared_store_keeps_its_data_and_passes(farm: Farm, tmp_path_factory) -> None:
     """Checks that run at once have separate keys, and DEL is not judged as one atomic step."""
     path = tmp_path_factory.mktemp("store") / "data.sqlite"

@@ -40,7 +40,7 @@ def canary(tmp_path_factory: pytest.TempPathFactory, project: pathlib.Path) -> C
     """Run the canary three times."""
     place = tmp_path_factory.mktemp("canary")
     first, other = Farm(place / "first", project), Farm(place / "other", project)
-    arguments = ("run", "canary", "--seconds", "60", "--jobs", "1", "--seed")
+    arguments = ("run", "canary", "--minutes", "4", "--jobs", "1", "--seed")
     first_run = first.hunt(*arguments, "1", crashes=3)
     other_run = other.hunt(*arguments, "2", crashes=3)
     count = {crash: record["count"] for crash, record in first.crashes.items()}

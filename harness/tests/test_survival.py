@@ -92,7 +92,6 @@ def test_an_uncaught_error_in_a_thread_or_task_is_a_crash(farm: Farm) -> None:
         assert "this failure matches the stored crash" in farm.fuzz("replay", crash).stdout
 
 
-@pytest.mark.nightly
 def test_hangs_without_cpu_time_or_with_the_lock_held_are_ended(farm: Farm) -> None:
     """Blocking forever, looping in C code and swallowing the interrupt are all hangs.
 

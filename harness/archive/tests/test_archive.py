@@ -127,6 +127,10 @@ def test_prune_removes_what_this_home_removed_and_nothing_else(
     new = open_home(place.parent / "new")
     assert pulled(new, place).whole
     assert everything(new)[PARSE].keys() == {*names[6:], *map(sha256, some(5, 2))}
+    (local_corpus.folder(home, PARSE) / names[6]).unlink()
+    command = ["corpus", "push", str(place), "--prune", "--home", str(home.root)]
+    assert exit_status.run(fuzz, command) == 0
+    assert pushed(home, place).there == 8
 
 
 def test_packs_are_merged(home: Home, place: pathlib.Path) -> None:

@@ -164,3 +164,13 @@ def test_no_path_to_a_crash_is_a_blocker(tmp_path: pathlib.Path) -> None:
     record = json.loads(farm.fuzz("coverage", "ways:parse", "--json").stdout)
     assert len(list(farm.home.glob("crashes/crash-*"))) == 1
     assert (record["blockers"], record["total"]["lines"]) == ([], 7)
+
+
+def test_top_limits_the_list_of_uncalled_functions(tmp_path: pathlib.Path) -> None:
+    spare = "".join(f"def spare{number}():\n    return {number}\n" for number in range(12))
+    (tmp_path / "ways.py").write_text(TWO_WAYS + spare)
+    farm = Farm(tmp_path / "home", tmp_path)
+    for top, listed in (("2", 2), ("0", 12)):
+        done = farm.fuzz("coverage", "ways:parse", "--top", top)
+        assert done.stdout.count("spare") == listed, done
+        assert ("and 10 more" in done.stdout) == (listed == 2)

@@ -155,7 +155,7 @@ def test_few_runs_cover_the_whole_corpus_and_files_run_alone(farm):
     assert len(farm.crashes) == 2
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_zero_runs_include_the_seeds_and_the_stored_corpus(farm):
     assert farm.fuzz("run", "fuzz_scale.py", "-runs=-1", "--executions", "50").code == 0
     (corpus,) = farm.home.glob("corpus/pyharness/*fuzz_scale*")
@@ -183,6 +183,32 @@ def test_zero_runs_include_the_seeds_and_the_stored_corpus(farm):
 def test_words_after_dashes_go_to_libfuzzer_or_to_the_harness(farm, monkeypatch, line, expected):
     monkeypatch.chdir(farm.project)
     assert translated(line.split(), ["--jobs"], print) == expected.replace("+", "--arg=").split()
+
+
+@pytest.mark.parametrize(
+    ("flag", "options"),
+    [
+        ("-atheris_runs=7", "--libfuzzer=runs=7"),
+        ("-max_total_time=9", "--seconds 9"),
+        ("-max_total_time=0", ""),
+        ("-jobs=2", "--jobs 2"),
+        ("-workers=2", "--jobs 2"),
+        ("-fork=2", "--jobs 2"),
+        ("-ignore_crashes=1", ""),
+        ("-merge=0", ""),
+    ],
+)
+def test_a_flag_of_libfuzzer_becomes_its_option_or_has_no_effect(flag, options):
+    assert translated([flag], (), pytest.fail) == options.split()
+
+
+@pytest.mark.parametrize(
+    ("flag", "command"),
+    [("-merge=1", "fuzz corpus prune"), ("-minimize_crash=1", "triage minimize")],
+)
+def test_a_flag_that_does_not_fuzz_is_rejected_with_its_command(flag, command):
+    with pytest.raises(FarmError, match=command):
+        translated([flag], (), print)
 
 
 def test_a_misspelled_flag_after_dashes_is_not_passed_to_the_harness():
@@ -267,7 +293,7 @@ def test_a_cargo_fuzz_target_replays_a_folder(tmp_path):
     assert farm.fuzz("run", "header", "old", "--", "-runs=0").code == 1
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_a_file_that_is_no_test_case_does_not_pass_a_hypothesis_test(farm):
     code = "import hypothesis as h\n@h.given(h.strategies.none())\ndef test_x(it): assert it"
     (farm.project / "test_x.py").write_text(code)
@@ -276,7 +302,7 @@ def test_a_file_that_is_no_test_case_does_not_pass_a_hypothesis_test(farm):
     assert found == {"none/case": "failed", "old/a": "not-run"}
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_a_binary_replays_a_folder_with_its_arguments(farm):
     require("clang")
     command = ["clang", "-g", "-fsanitize=fuzzer,address", "-xc", "-", "-o", farm.project / "bin"]

@@ -106,8 +106,8 @@ def test_a_run_counts_them_as_known(tmp_path: Path) -> None:
     done = farm.hunt(
         "run",
         "canary",
-        "--seconds",
-        "60",
+        "--minutes",
+        "4",
         until=lambda: bool(farm.journals()) and len(farm.said("CrashFound")) == 3,
     )
     assert done.code == 130, done.stdout

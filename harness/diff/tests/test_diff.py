@@ -96,7 +96,6 @@ def test_the_report_of_the_run_can_be_built(run):
 LOOSE = {"words.py": "def clean(text: str):\n    return text.strip()\n"}
 
 
-@pytest.mark.nightly
 def test_an_accepted_difference_passes_until_its_code_changes_again(tmp_path):
     farm = repository(tmp_path, LOOSE)
     edit(farm, "words.py", {"strip": "lstrip"})
@@ -153,6 +152,23 @@ def peek(text: str) -> int:
 """
 
 
+def test_a_new_hang_a_slowdown_and_a_death_each_have_their_group(tmp_path):
+    source = "import ctypes\n" + "".join(
+        f"def {name}():\n    return {name!r}\n" for name in ("spin", "count", "peek")
+    )
+    farm = repository(tmp_path, {"costs.py": source})
+    changes = {
+        "return 'spin'": "while True: pass",
+        "'count'": "sum(range(10**7)) and 'count'",
+        "'peek'": "ctypes.string_at(0)",
+    }
+    edit(farm, "costs.py", changes)
+    done = farm.fuzz("diff", "main", "--json", *BRIEFLY, "60")
+    found = {it["title"]: it["is_private"] for it in events(done.stdout, "DifferenceFound")}
+    expected = {"peek now crashes": True, "spin now hangs": False, "count is much slower": False}
+    assert (done.code, found) == (1, expected)
+
+
 @pytest.mark.nightly
 def test_new_hangs_slowdowns_and_deaths_are_found_and_old_hangs_are_not(tmp_path):
     farm = repository(tmp_path, {"costs.py": COSTS})
@@ -166,7 +182,6 @@ def test_new_hangs_slowdowns_and_deaths_are_found_and_old_hangs_are_not(tmp_path
     assert (done.code, found) == (1, expected)
 
 
-@pytest.mark.nightly
 def test_a_branch_is_compared_where_the_working_tree_has_left_it(tmp_path):
     farm = repository(tmp_path, LOOSE)
     git(farm.project, "branch", "work")
@@ -202,7 +217,6 @@ def test_a_release_is_compared_with_the_working_tree(tmp_path):
     assert "no longer exported: gone" in done.stdout
 
 
-@pytest.mark.nightly
 def test_two_releases_are_compared(tmp_path):
     release(tmp_path, "1.0", LOOSE["words.py"])
     variables = release(tmp_path, "2.0", LOOSE["words.py"].replace("strip", "lstrip"))

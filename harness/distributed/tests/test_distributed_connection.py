@@ -120,9 +120,8 @@ def test_a_local_cluster_listens_only_for_dask_and_its_failures_are_noticed(tmp_
     assert not any(process.is_running() for process in everything)
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_each_unusable_scheduler_gets_its_own_advice(tmp_path, monkeypatch):
-    monkeypatch.setattr(dask_nodes, "CONNECT_S", 2.0)
     monkeypatch.setattr(connection, "NODES_S", 0.0)
     stranger = Security.temporary()
     with local_cluster.started(0) as (address, security), socket.socket() as unused:
@@ -136,6 +135,8 @@ def test_each_unusable_scheduler_gets_its_own_advice(tmp_path, monkeypatch):
             request = request_for(where, tmp_path, authority, own)
             with pytest.raises(MissingError, match=words), connect(request):
                 pass
+            # Only the first connection succeeds. The others would be retried until the limit.
+            monkeypatch.setattr(dask_nodes, "CONNECT_S", 2.0)
         request = RunRequest(cluster=str(address._replace(scheme="tcp")))
         with pytest.raises(MissingError, match="write tls://"), connect(request):
             pass
@@ -165,7 +166,7 @@ def test_an_adaptive_cluster_has_a_node_for_as_long_as_the_run_lasts(farm, tmp_p
         assert [change["status"] for _, change in adaptive.log].count("up") == 1
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_a_cluster_manager_gets_more_time_to_start_a_node(tmp_path, monkeypatch, capsys):
     monkeypatch.setattr(connection, "NODES_S", 0.0)
     with managed_cluster(tmp_path) as cluster:
@@ -180,7 +181,7 @@ def test_a_cluster_manager_gets_more_time_to_start_a_node(tmp_path, monkeypatch,
     assert "waiting up to 10 minutes for the cluster" in capsys.readouterr().err
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_a_run_from_python_ends_on_a_local_cluster_when_its_finite_job_is_done(tmp_path):
     request = {"selections": ["resp:parse"], "executions": 300, "cluster": "local", "jobs": 1}
     events = list(fuzzfarm.run({**request, "home": tmp_path}))

@@ -191,7 +191,6 @@ def test_a_finite_job_moves_to_another_node(rig):
     interrupt(rig)
 
 
-@pytest.mark.nightly
 def test_a_node_that_joins_is_used(rig):
     (first,) = fuzzing(rig, "first")
     finds(rig, first, KEYS[0])
@@ -210,8 +209,7 @@ def test_a_run_that_loses_all_nodes_does_not_pass(rig):
     print(f"ended after {ends_with_summary(rig, 3).wall_s:.1f} s")
 
 
-@pytest.mark.nightly
-@pytest.mark.parametrize("failure", ["kill", "freeze"])
+@pytest.mark.parametrize("failure", ["kill", pytest.param("freeze", marks=pytest.mark.nightly)])
 def test_nodes_stop_without_the_scheduler(rig, failure):
     first, _ = fuzzing(rig, "first", "second")
     finds(rig, first, KEYS[0])
@@ -250,7 +248,6 @@ def test_nodes_stop_when_their_dask_worker_is_killed(rig):
     interrupt(rig)
 
 
-@pytest.mark.nightly
 def test_ctrl_c_collects_the_last_findings(rig):
     first, _ = fuzzing(rig, "first", "second")
     hint(first, KEYS[0])
@@ -269,7 +266,6 @@ def test_a_job_runs_where_its_program_is(rig, tmp_path):
     assert rig.events("JobRefused") == []
 
 
-@pytest.mark.nightly
 def test_a_program_that_no_node_has_is_reported_at_once(rig):
     rig.add_node("bare")
     rig.start("run", "tool", *LONG)
@@ -278,7 +274,6 @@ def test_a_program_that_no_node_has_is_reported_at_once(rig):
     assert "mytool" in done.stderr
 
 
-@pytest.mark.nightly
 def test_the_sandbox_applies_on_nodes(rig):
     (node,) = fuzzing(rig, "only")
     hint(node, ESCAPE)
@@ -324,10 +319,11 @@ def test_check_lists_the_nodes_and_what_they_can_run(rig, tmp_path):
     assert nodes["equipped"]["can_run"] == ["plain:read@own", "tool:read@own"]
 
 
-@pytest.mark.nightly
-def test_nightly_runs_on_the_cluster(rig):
+def test_nightly_runs_on_the_cluster_until_its_plateau(rig):
     with (rig.farm.project / "pyproject.toml").open("a") as settings:
-        settings.write('[tool.fuzzfarm.nightly]\nselect = ["plain"]\nminutes = 0.3\n')
+        settings.write(
+            '[tool.fuzzfarm.nightly]\nselect = ["plain"]\nminutes = 4\nplateau_minutes = 0.05\n'
+        )
     node = rig.add_node("only")
     hint(node, CRASHES[0])
     rig.start("nightly")
@@ -335,4 +331,5 @@ def test_nightly_runs_on_the_cluster(rig):
     assert done.code == 1, done
     assert len(rig.farm.crashes) == 1
     assert executed(node, CRASHES[0])
+    assert rig.events("RunFinished")[0]["reason"] == "plateau"
     rig.wait_until_idle()

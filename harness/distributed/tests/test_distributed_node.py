@@ -149,7 +149,7 @@ def test_a_job_that_joins_late_does_not_catch_up():
     assert turns.next([0, 1]) == 0
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_one_job_gets_all_cores_and_gives_them_up(new_node):
     node = new_node("many0", "many1", cores=2)
     node.work_until({A: 1}, lambda: node.has_fuzzed(A) and node.has_fuzzed(f"{A}#2"))
@@ -178,7 +178,7 @@ def test_the_oldest_paused_worker_is_ended_and_can_start_again(new_node):
     assert node.said("WorkerDied") == []
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_a_job_whose_program_is_missing_does_not_stop_the_others(new_node, tmp_path):
     folder = write_project(tmp_path / "project", dict.fromkeys(MANY[:2], Example(CLEAN)))
     init = folder / "examples" / "many1" / "__init__.py"
@@ -204,7 +204,7 @@ def test_a_crash_that_another_node_confirmed_is_not_replayed(new_node):
     assert len(after["runs"]) == 2
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_the_lease_pauses_then_stops_then_expires(new_node):
     node = new_node("many0")
     node.work_until({A: 1}, lambda: node.has_fuzzed(A))
@@ -248,8 +248,10 @@ node.work_until({{"{A}": 1}}, lambda: False)
 """
 
 
-@pytest.mark.nightly
-@pytest.mark.parametrize("number", [signal.SIGKILL, signal.SIGSTOP])
+@pytest.mark.integration
+@pytest.mark.parametrize(
+    "number", [signal.SIGKILL, pytest.param(signal.SIGSTOP, marks=pytest.mark.nightly)]
+)
 def test_nothing_outlives_a_killed_or_frozen_worker(tmp_path, project, number):
     temporary, home = tmp_path / "tmp", tmp_path / "workspaces" / "copy" / "home"
     temporary.mkdir()
@@ -282,7 +284,7 @@ PRYING = """
 """
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 @pytest.mark.skipif(landlock.abi() < landlock.MINIMUM_ABI, reason="the kernel has no Landlock")
 def test_the_code_under_test_gets_neither_the_key_nor_the_scheduler(
     new_node, tmp_path, monkeypatch
@@ -305,7 +307,7 @@ def test_the_code_under_test_gets_neither_the_key_nor_the_scheduler(
     assert key.read_text() == "private"
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_a_node_reports_that_it_does_not_confine(new_node, monkeypatch):
     monkeypatch.setenv("FUZZ_SANDBOX", "off")
     node = new_node("many0")
@@ -313,7 +315,7 @@ def test_a_node_reports_that_it_does_not_confine(new_node, monkeypatch):
     assert "sandbox on this node: turned off" in node.said("Noticed")[0]["message"]
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_a_suite_cannot_be_paused_so_it_is_ended_and_starts_again(new_node):
     node, suite = new_node("gossip:stress@reference", "many0"), "gossip:stress@reference"
     node.work_until({suite: 1}, lambda: node.said("JobReady"))

@@ -301,7 +301,7 @@ def test_a_named_environment_imports_the_workspace(project, node):
         it.survey(node)
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_a_cached_environment_imports_the_new_workspace(project, node):
     write(project, {"pyproject.toml": PACKAGE.format('"iniconfig"'), "src/shop/__init__.py": ""})
     (project / "shop.py").unlink()
@@ -313,7 +313,7 @@ def test_a_cached_environment_imports_the_new_workspace(project, node):
     assert len(list(cache.shared_folder("environments").glob("*/made.json"))) == 1
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_a_failed_build_names_its_cause(project, node):
     write(project, {"requirements.txt": "./vendor/absent\n"})
     with pytest.raises(NodeError, match=r"`uv pip` failed: .*vendor/absent.*`python` in"):
@@ -367,7 +367,7 @@ def test_a_moved_project_gives_the_same_names_and_crashes(project, node):
     assert tuple(map(len, local)) == (1, 2)
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_cluster_check_lists_nodes_and_jobs(project):
     server = '[tool.fuzzfarm.servers.db]\ntarget = "kv"\ncommand = ["no-such-server", "{port}"]\n'
     write(project, {"pyproject.toml": server})

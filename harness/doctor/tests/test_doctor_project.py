@@ -83,7 +83,7 @@ def python_files(module):
     }
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_a_python_project_needs_no_toolchain_and_is_left_as_it_is(project, tmp_path, monkeypatch):
     monkeypatch.setenv("PATH", str(tmp_path))
     project(FUNCTION, python_files("json"))

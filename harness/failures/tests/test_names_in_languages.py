@@ -95,7 +95,7 @@ def test_c_and_c_plus_plus(versions, levels, monkeypatch):
     check_names(C_BUGS, outputs)
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_rust_whether_inlined_or_not(versions, monkeypatch):
     require("rustc")
     bugs = {"header": "Header::checksum", "frame": "Frame::checksum", "width": "width"}
@@ -152,7 +152,7 @@ def test_go_with_testify_and_helpers(versions, monkeypatch):
     ],
     ids=["node", "php", "java"],
 )
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_fatal_and_logged_stack_traces(versions, command, bugs, monkeypatch):
     require(command[0])
     outputs = []

@@ -39,7 +39,6 @@ def test_code_that_serializes_itself_passes_a_short_run(tmp_path: pathlib.Path) 
     assert finished["edges"] > 0
 
 
-@pytest.mark.nightly
 def test_a_genuine_failure_of_the_same_input_hides_nothing(tmp_path: pathlib.Path) -> None:
     farm = write(tmp_path, {**target(), "toy.py": SERIALIZES.format(fails="len(data) < 2")})
     assert farm.fuzz("run", "toy", *SHORT).code == 1

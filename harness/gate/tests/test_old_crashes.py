@@ -154,7 +154,7 @@ def test_the_console_and_junit_show_an_old_crash_as_no_failure(tmp_path, capsys)
     assert ('failures="0"' in junit, "crash-1 is old" in junit) == (True, True)
 
 
-@nightly
+@pytest.mark.integration
 def test_all_outputs_agree_on_an_old_test_failure_and_a_new_one(tmp_path):
     farm = committed(tmp_path, {"pyproject.toml": "", "rows.py": LIBRARY, "test_rows.py": TEST})
     append(farm.project / "test_rows.py", FAILING_TEST)
@@ -171,16 +171,18 @@ def test_all_outputs_agree_on_an_old_test_failure_and_a_new_one(tmp_path):
     assert "the base has it too" in cases["test_rows.py::test_parse"].findtext("system-out")
 
 
-@nightly
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("files", "changed", "arguments"),
     [
-        (FLAT, "rows.py", ()),
-        ({"pyproject.toml": FUNCTION, "rows.py": LIBRARY}, "rows.py", ()),
-        (PACKAGE, "src/rows/core.py", ("rows:parse",)),
+        pytest.param(FLAT, "rows.py", (), marks=nightly),
+        pytest.param(
+            {"pyproject.toml": FUNCTION, "rows.py": LIBRARY}, "rows.py", (), marks=nightly
+        ),
+        pytest.param(PACKAGE, "src/rows/core.py", ("rows:parse",), marks=nightly),
         (PACKAGE, "src/rows/core.py", ("--executions", "2000")),
-        (PACKAGE | {"tests/test_rows.py": TEST}, "src/rows/core.py", ()),
-        (SERVED, "rows.py", ("--executions", "5")),
+        pytest.param(PACKAGE | {"tests/test_rows.py": TEST}, "src/rows/core.py", (), marks=nightly),
+        pytest.param(SERVED, "rows.py", ("--executions", "5"), marks=nightly),
     ],
     ids=["harness", "function", "function in src", "package", "test", "server"],
 )
@@ -223,7 +225,7 @@ def test_a_target_of_the_user(tmp_path):
     check_both(Farm(tmp_path / "home", project), "examples/rows/subject.py")
 
 
-@nightly
+@pytest.mark.integration
 def test_a_binary_with_a_build_command(tmp_path):
     require("clang")
     farm = committed(tmp_path, C)
@@ -235,7 +237,7 @@ def test_a_binary_with_a_build_command(tmp_path):
     assert_old(gate(farm))
 
 
-@nightly
+@pytest.mark.integration
 def test_a_base_that_does_not_build_or_has_no_build_command(tmp_path):
     require("clang")
     farm = committed(tmp_path, C | {"pyproject.toml": ""})
@@ -245,11 +247,17 @@ def test_a_base_that_does_not_build_or_has_no_build_command(tmp_path):
     commit(farm.project, "Break the build")
     edit(farm.project / "src/parse.c", "broken", "")
     assert_new(gate(farm), f"see its log {farm.home}/gate/builds/base.log")
+
+
+@nightly
+def test_a_base_whose_build_outlasts_the_time_limit(tmp_path):
+    require("clang")
+    farm = committed(tmp_path, C)
     edit(farm.project / "pyproject.toml", "mkdir", "grep -q broken src/parse.c && sleep 600; mkdir")
     append(farm.project / "src/parse.c", "// broken")
     commit(farm.project, "Slow the build down")
     edit(farm.project / "src/parse.c", "// broken", "")
-    assert_new(gate(farm, "--minutes", "0.2"), "the time limit was reached")
+    assert_new(gate(farm, "--minutes", "0.5"), "the time limit was reached")
     assert farm.wait_until_alone(10) == []
 
 
@@ -272,10 +280,14 @@ def test_go(tmp_path):
     assert_old(gate(farm))
 
 
-@nightly
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "files",
-    [{"fuzz_rows.py": HARNESS}, {"pyproject.toml": FUNCTION}, {"test_rows.py": TEST}],
+    [
+        {"fuzz_rows.py": HARNESS},
+        pytest.param({"pyproject.toml": FUNCTION}, marks=nightly),
+        pytest.param({"test_rows.py": TEST}, marks=nightly),
+    ],
     ids=["harness", "function", "test"],
 )
 def test_renamed_and_moved_code_keeps_its_old_crash(tmp_path, files):
@@ -287,8 +299,11 @@ def test_renamed_and_moved_code_keeps_its_old_crash(tmp_path, files):
     assert_old(gate(farm))
 
 
-@nightly
-@pytest.mark.parametrize(("name", "text"), [("fuzz/fuzz_new.py", HARNESS), ("test_new.py", TEST)])
+@pytest.mark.integration
+@pytest.mark.parametrize(
+    ("name", "text"),
+    [("fuzz/fuzz_new.py", HARNESS), pytest.param("test_new.py", TEST, marks=nightly)],
+)
 def test_a_new_harness_may_find_an_old_crash_but_not_excuse_its_own(tmp_path, name, text):
     farm = committed(tmp_path, {"pyproject.toml": "", "rows.py": LIBRARY})
     append(farm.project / name, text)
@@ -297,7 +312,7 @@ def test_a_new_harness_may_find_an_old_crash_but_not_excuse_its_own(tmp_path, na
     assert_new(gate(farm, name), f"it fails in {name}, which the base lacks")
 
 
-@nightly
+@pytest.mark.integration
 def test_a_new_module_is_not_taken_from_an_editable_installation(tmp_path):
     path = f"{ROOT}:{tmp_path}/project/src"
     farm = committed(tmp_path, {"pyproject.toml": ""}, PYTHONPATH=path)
@@ -306,7 +321,7 @@ def test_a_new_module_is_not_taken_from_an_editable_installation(tmp_path):
     assert_new(gate(farm), "it would use src/rows.py of the working tree")
 
 
-@nightly
+@pytest.mark.integration
 def test_the_base_keeps_its_own_harness(tmp_path):
     calm = HARNESS.replace("rows.parse(", 'rows.parse("," + ')
     farm = committed(tmp_path, FLAT | {"fuzz_rows.py": calm})
@@ -314,14 +329,14 @@ def test_the_base_keeps_its_own_harness(tmp_path):
     assert_new(gate(farm))
 
 
-@nightly
+@pytest.mark.integration
 def test_another_crash_of_the_same_class_is_no_excuse(tmp_path):
     farm = committed(tmp_path, FLAT)
     edit(farm.project / "rows.py", "    return", "    [text][len(text) + 1]\n    return")
     assert_new(gate(farm))
 
 
-@nightly
+@pytest.mark.integration
 def test_an_incomplete_fix_fails_and_so_does_the_option(tmp_path):
     farm = committed(tmp_path, FLAT)
     append(farm.project / "rows.py")
@@ -337,7 +352,7 @@ def test_an_incomplete_fix_fails_and_so_does_the_option(tmp_path):
     assert_new(gate(farm, "--fail-on-old"))
 
 
-@nightly
+@pytest.mark.integration
 @pytest.mark.parametrize("condition", ['text[:1] == "k"', 'text[:4] == "kkkk"'])
 def test_one_input_that_fails_on_the_base_makes_a_crash_old(tmp_path, condition):
     """The base fails for the smallest input, or only for the seed that the search shortens."""
@@ -348,7 +363,7 @@ def test_one_input_that_fails_on_the_base_makes_a_crash_old(tmp_path, condition)
     assert_old(gate(farm, "--executions", "2000"))
 
 
-@nightly
+@pytest.mark.integration
 def test_the_base_cannot_excuse_a_crash_in_a_dependency_that_changed(tmp_path):
     library = "import packaging.version\n\ndef parse(text):\n    packaging.version.Version(text)\n"
     farm = committed(tmp_path, FLAT | {"rows.py": library, "requirements.txt": "packaging>=1\n"})
@@ -371,7 +386,7 @@ def test_a_build_may_use_a_submodule_and_ask_git_for_its_version(tmp_path):
     assert_old(gate(farm))
 
 
-@nightly
+@pytest.mark.integration
 def test_shallow_and_partial_clones(tmp_path):
     origin = committed(tmp_path, FLAT).project
     append(origin / "rows.py")

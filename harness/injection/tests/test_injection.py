@@ -79,7 +79,7 @@ def test_no_correct_code_is_reported(tmp_path: pathlib.Path) -> None:
     assert_nothing_found(tmp_path, CORRECT, 1500)
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_the_detectors_need_neither_the_sandbox_nor_atheris(tmp_path: pathlib.Path) -> None:
     blocked = tmp_path / "blocked"
     blocked.mkdir()
@@ -97,13 +97,7 @@ class Harmful:
         return os.mkdir, (str(self.path),)
 
 
-@pytest.mark.parametrize(
-    "name",
-    [
-        "swallowed",
-        *(pytest.param(it, marks=pytest.mark.nightly) for it in ("code", "unpickled", "written")),
-    ],
-)
+@pytest.mark.parametrize("name", ["swallowed", "code", "unpickled", "written"])
 def test_a_harmful_input_is_not_executed(tmp_path: pathlib.Path, name: str) -> None:
     marker = tmp_path / "project/mine/marker"
     body, data = {
@@ -170,7 +164,7 @@ def test_minimizing_keeps_the_crash_id(tmp_path: pathlib.Path) -> None:
     assert (after.id, after.data) == (before.id, canaries.CALL.encode())
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_a_property_can_opt_in_and_a_fuzz_check_can_opt_out(tmp_path: pathlib.Path) -> None:
     code = (
         "import contextlib\nfrom hypothesis import strategies as st\n"
@@ -190,7 +184,7 @@ def test_a_property_can_opt_in_and_a_fuzz_check_can_opt_out(tmp_path: pathlib.Pa
     assert [crash.checks for crash in crashes_of(project)] == [("on",)]
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_a_harness_is_steered_through_its_data_provider(tmp_path: pathlib.Path) -> None:
     pytest.importorskip("atheris")
     project = project_of(tmp_path, {})
@@ -208,7 +202,7 @@ def test_a_harness_is_steered_through_its_data_provider(tmp_path: pathlib.Path) 
     assert keys_of(project) == {"command injection in fuzz_ping.ping"}
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_functions_are_steered_with_text_and_with_typed_arguments(tmp_path: pathlib.Path) -> None:
     project = project_of(tmp_path, {})
     (project.folder / "app.py").write_text(

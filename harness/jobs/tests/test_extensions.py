@@ -130,7 +130,7 @@ def test_the_build_leaves_the_sources_without_a_library(built: pathlib.Path) -> 
 def test_native_coverage_guides_the_search_and_failures_are_forgotten(farm: Farm) -> None:
     """Only C code distinguishes the inputs. Those that fail in Python stay out of the corpus."""
     name = harness(farm, "records.parse(data); assert not data.startswith(b'x')", b"x", b"abcdefgh")
-    done = farm.hunt("run", name, "-max_len=8", "--seconds", "60", *ONE_JOB, crashes=2)
+    done = farm.hunt("run", name, "-max_len=8", "--minutes", "4", *ONE_JOB, crashes=2)
     assert "AddressSanitizer SEGV in read_null" in done.stdout
     assert "records.c:" in done.stdout
     assert "not instrumented" not in done.stdout
@@ -151,7 +151,7 @@ def test_a_targets_mutator_is_called_under_the_preload(farm: Farm) -> None:
     assert "heap-buffer-overflow in copy_name: WRITE of size 9" in done.stdout
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_a_crash_is_minimized_and_verified_after_a_rebuild(farm: Farm) -> None:
     """It does not slip to the shorter crashes, and does not count as fixed without a sanitizer."""
     name = harness(farm, "records.run(data[:1].replace(b'h', b'').replace(b'f', b'') + data[1:])")
@@ -245,7 +245,7 @@ def test_each_kind_of_failure_is_confirmed_and_the_run_continues(farm: Farm) -> 
     """One huge allocation and many large ones are memory findings."""
     name = only_seeds(farm, b"c12345678", b"n", b"t", b"f", b"a", b"h")
     flags = ("-timeout=2", "-rss_limit_mb=128")
-    done = farm.hunt("run", name, *flags, "--seconds", "60", *ONE_JOB, crashes=6)
+    done = farm.hunt("run", name, *flags, "--minutes", "4", *ONE_JOB, crashes=6)
     records = farm.crashes.values()
     assert sorted(it["kind"] for it in records) == [*["death"] * 3, "hang", "memory", "memory"]
     assert {it["state"] for it in records} == {"confirmed"}
@@ -261,7 +261,7 @@ def test_the_compiler_does_not_join_two_aborts(farm: Farm) -> None:
     assert " in reject_digits" in done.stdout
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_one_allocation_has_a_limit_of_its_own(farm: Farm) -> None:
     """The flag applies as it does under atheris."""
     name = only_seeds(farm, b"m")
@@ -270,7 +270,7 @@ def test_one_allocation_has_a_limit_of_its_own(farm: Farm) -> None:
     assert (done.code, "out-of-memory in run" in done.stdout) == (1, True), done.stdout
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_a_release_is_located_by_its_package_and_file(
     tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -289,8 +289,8 @@ def test_a_release_is_located_by_its_package_and_file(
     assert " records/records.c:" in farm.fuzz("run", only_seeds(farm, b"n"), "-runs=0").stdout
 
 
-@pytest.mark.nightly
-@pytest.mark.parametrize("leaks", [False, True])
+@pytest.mark.integration
+@pytest.mark.parametrize("leaks", [pytest.param(False, marks=pytest.mark.nightly), True])
 def test_only_real_leaks_are_reported(farm: Farm, leaks: bool) -> None:
     """The freed memory that the sanitizer holds back is no leak."""
     name = harness(farm, "records.run(b'l')" if leaks else "records.parse(bytes(300_000))")
@@ -302,7 +302,7 @@ def test_only_real_leaks_are_reported(farm: Farm, leaks: bool) -> None:
 @pytest.mark.nightly
 def test_a_function_is_fuzzed_and_its_corpus_is_pruned_by_native_coverage(farm: Farm) -> None:
     """Pruning keeps one input for each path through the C code."""
-    done = farm.hunt("run", "records:parse", "--seconds", "60", *ONE_JOB, crashes=1)
+    done = farm.hunt("run", "records:parse", "--minutes", "4", *ONE_JOB, crashes=1)
     assert "SEGV in read_null" in done.stdout
     (corpus,) = farm.home.glob("corpus/pyfunction/[!.]*")
     for path in corpus.iterdir():
@@ -336,7 +336,7 @@ def test_bisection_builds_each_revision_with_the_sanitizer(farm: Farm) -> None:
     git(library, "commit", "-qm", "good")
     (library / "records.c").write_text(SOURCE, "utf-8")
     git(library, "commit", "-qam", "bad")
-    farm.hunt("run", only_seeds(farm, b"c12345678"), "--seconds", "60", *ONE_JOB, crashes=1)
+    farm.hunt("run", only_seeds(farm, b"c12345678"), "--minutes", "4", *ONE_JOB, crashes=1)
     (crash,) = farm.crashes
     done = farm.triage("bisect", crash, "--git", "lib", "--good", "HEAD~", "--json")
     assert done.code == 0, done.stderr

@@ -49,7 +49,6 @@ def test_three_crashes_with_one_cause_are_shown_once(farm, arguments):
     assert "3 new crashes" in done.stdout
 
 
-@pytest.mark.nightly
 def test_all_lists_every_crash_and_keeps_the_event(farm):
     assert farm.fuzz(*RUN, "--all").stdout.count("fuzz replay") == 3
     (group,) = farm.said("CrashesGrouped")

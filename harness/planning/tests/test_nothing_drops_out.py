@@ -99,7 +99,7 @@ def test_a_change_that_breaks_an_import_gives_no_verdict(farm):
     assert gate(farm).code == 0
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_a_new_harness_and_one_that_loses_its_requirement_must_load(farm):
     write(farm, "fuzz/fuzz_new.py", harness("not_installed", "not_installed.f(data)"))
     assert gate(farm).code == 3
@@ -134,7 +134,7 @@ def test_a_harness_of_the_base_that_is_gone_gives_no_verdict_unless_it_is_ignore
     assert (done.code, "left out" in done.stdout) == (0, False)
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_a_function_and_a_target_of_the_base_must_still_run(farm):
     (farm.project / "pyproject.toml").write_text("")
     assert farm.fuzz("new", "rows").code == 0
@@ -164,7 +164,7 @@ def test_a_renamed_harness_keeps_its_regression_inputs_and_its_corpus(farm):
     assert (done.code, "earlier name" in done.stderr) == (1, False)
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_an_accepted_crash_stays_accepted_after_its_function_is_renamed_and_moved(farm):
     shutil.rmtree(farm.project / "fuzz")
     add_settings(farm, FUNCTION.format("pairs:parse"))
@@ -189,7 +189,7 @@ def test_regression_inputs_that_nothing_replays_give_no_verdict(farm):
     assert (done.code, crash in done.stdout) == (3, True)
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_the_regression_input_of_a_test_follows_it_or_is_missed(farm):
     shutil.rmtree(farm.project / "fuzz")
     write(farm, "test_pairs.py", TEST)
@@ -301,7 +301,7 @@ PROVIDER = "fdp = atheris.FuzzedDataProvider(data); "
 REST = "; pairs.parse(fdp.ConsumeUnicodeNoSurrogates(9))"
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("body", "code", "text"),
     [
@@ -312,8 +312,18 @@ REST = "; pairs.parse(fdp.ConsumeUnicodeNoSurrogates(9))"
             "ConsumeBytes at fuzz_pairs.py:6 takes",
         ),
         (f"{PROVIDER}fdp.ConsumeBytes(500){REST}", 0, ""),
-        (f"{PROVIDER}fdp.ConsumeBytes(fdp.ConsumeIntInRange(0, len(data))){REST}", 0, ""),
-        (f"{PROVIDER}fdp.ConsumeBytes(500); fdp.ConsumeBytes(fdp.ConsumeUInt(1)){REST}", 0, ""),
+        pytest.param(
+            f"{PROVIDER}fdp.ConsumeBytes(fdp.ConsumeIntInRange(0, len(data))){REST}",
+            0,
+            "",
+            marks=pytest.mark.nightly,
+        ),
+        pytest.param(
+            f"{PROVIDER}fdp.ConsumeBytes(500); fdp.ConsumeBytes(fdp.ConsumeUInt(1)){REST}",
+            0,
+            "",
+            marks=pytest.mark.nightly,
+        ),
     ],
     ids=["never called", "drained", "short inputs", "some bytes left", "a size of zero"],
 )

@@ -108,8 +108,12 @@ def binary(farm):
     return "./slow"
 
 
-@pytest.mark.parametrize("variables", [{}, {"FUZZ_NO_PRELOAD": "1"}], ids=["library", "plain"])
-@pytest.mark.nightly
+@pytest.mark.parametrize(
+    "variables",
+    [pytest.param({}, marks=pytest.mark.nightly), {"FUZZ_NO_PRELOAD": "1"}],
+    ids=["library", "plain"],
+)
+@pytest.mark.integration
 def test_a_native_crash_that_is_being_replayed_is_confirmed(farm, binary, variables):
     farm = dataclasses.replace(farm, variables=variables)
     done = run_until_marked(farm, binary)
@@ -130,7 +134,7 @@ def test_a_native_crash_without_time_for_a_replay_is_stored_under_its_real_name(
     assert {it: record["state"] for it, record in farm.crashes.items()} == {name: "confirmed"}
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_the_next_run_confirms_an_unconfirmed_crash(farm):
     # Only the replay is slow and ends the budget, because it comes after the worker's failure.
     seen = marker_file(farm).with_name("seen")
@@ -157,7 +161,7 @@ def test_a_known_crash_without_a_replay_leaves_no_verdict(changes, fail_on, unju
     assert sorted_crashes({"crash-1": found._replace(**changes)}, options).unjudged == unjudged
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_a_hang_that_began_before_the_end_is_found(farm):
     selection = harness(farm, "time.sleep(1.5)\nMARK.touch()\nwhile True: pass")
     done = run_until_marked(farm, selection, "-timeout=2")
@@ -165,7 +169,7 @@ def test_a_hang_that_began_before_the_end_is_found(farm):
     assert [(it["kind"], it["state"]) for it in farm.said("CrashFound")] == [("hang", "confirmed")]
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_a_slow_input_that_passes_is_no_crash(farm):
     done = run_until_marked(farm, harness(farm, "time.sleep(1.5)\nMARK.touch()\ntime.sleep(1)"))
     assert (done.code, farm.crashes) == (0, {}), done.stdout + done.stderr

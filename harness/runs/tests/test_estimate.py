@@ -112,8 +112,8 @@ def test_a_branch_that_another_node_has_is_no_discovery():
     assert (totals.history.executions, totals.history.active_s) == (3000, 6.0)
 
 
-@pytest.mark.nightly
-@pytest.mark.parametrize("engine", CHECKS)
+@pytest.mark.integration
+@pytest.mark.parametrize("engine", ["atheris", pytest.param("choices", marks=pytest.mark.nightly)])
 def test_loading_the_corpus_is_no_discovery_and_earlier_runs_count(tmp_path, engine):
     project = write_target(tmp_path, CHECKS[engine], SMALL)
     (first,) = project.run("mine", executions=400).of("JobFinished")

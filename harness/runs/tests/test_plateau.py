@@ -48,7 +48,7 @@ def test_a_bad_duration_is_rejected(seconds):
         RunRequest(until_plateau=seconds)
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_a_stopped_job_leaves_its_core_to_the_other_and_the_run_ends_by_itself(tmp_path):
     project = write_target(tmp_path, CHECKS, CODE)
     done = project.command("run", "mine", "--until-plateau", "1.5s", "--jobs", "2", "--json")

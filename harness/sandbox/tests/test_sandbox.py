@@ -10,6 +10,7 @@ import pytest
 
 from fuzzfarm.harness.sandbox import attempts, landlock
 from fuzzfarm.harness.sandbox.policy import ATTEMPTS, Rules
+from fuzzfarm.harness.tests.farm import Farm
 from fuzzfarm.harness.tests.projects import (
     MODES,
     SEED,
@@ -91,7 +92,7 @@ def test_a_process_that_an_adapter_starts_is_confined(tmp_path):
     assert notes(project) == "precious"
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_a_replay_does_not_see_the_files_of_the_one_before(tmp_path):
     check = "assert not os.path.exists('mark'); open('mark', 'w'); raise KeyError(data)"
     project = write_project(tmp_path, {"one": check})
@@ -104,7 +105,13 @@ def test_a_replay_does_not_see_the_files_of_the_one_before(tmp_path):
 def test_the_summary_reports_an_attempt_once_with_its_input_and_the_setting(tmp_path):
     check = "with contextlib.suppress(OSError): (PROJECT / data.hex()).touch()"
     project = write_project(tmp_path, {"one": check})
-    done = project.command("run", "mine", "--seconds", "3", "--jobs", "2")
+    farm = Farm(project.folder / ".fuzz", project.folder)
+
+    def both_have_fuzzed():
+        progress = farm.said("Progress") if farm.journals() else []
+        return len({it["job"] for it in progress if it["executions"] > 100}) == 2
+
+    done = farm.hunt("run", "mine", "--minutes", "4", "--jobs", "2", until=both_have_fuzzed)
     assert (done.stdout + done.stderr).count("the sandbox blocked") == 1
     first, shown, replay, setting = done.stdout.splitlines()[:4]
     assert first.startswith("mine:one@own: the sandbox blocked an attempt to create ")
@@ -189,6 +196,19 @@ def test_settings_and_declarations_allow_just_their_paths(tmp_path, declared, se
     assert (project.folder / "mine/code.py").exists() == (landlock.abi() >= landlock.MINIMUM_ABI)
 
 
+@pytest.mark.integration
+def test_the_permissions_of_a_check_replace_those_of_its_target(tmp_path):
+    check = "pathlib.Path.home().joinpath('.cache/mark').touch(); open('notes', 'w')"
+    declared = "permissions=Permissions(write=('notes',)),"
+    project = with_notes(write_project(tmp_path, {"one": check}, declared))
+    target = project.folder / "mine/__init__.py"
+    own = '"a check", permissions=Permissions(system_folders=True)'
+    target.write_text(target.read_text().replace('"a check"', own))
+    (blocked,) = project.run("mine").of("AttemptBlocked")
+    assert (blocked["setting"], notes(project)) == ('write = ["file:notes"]', "precious")
+    assert (tmp_path / "user/.cache/mark").exists()
+
+
 @pytest.mark.parametrize(
     ("settings", "variable", "line"),
     [
@@ -221,7 +241,7 @@ def test_fails(number):
 """
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 @pytest.mark.parametrize("opted_in", [False, True])
 def test_hypothesis_tests_are_confined_only_on_request(tmp_path, opted_in):
     project = with_notes(write_project(tmp_path, {"one": "pass"}))

@@ -211,7 +211,7 @@ def test_a_server_may_keep_its_log_and_database_in_the_project(tmp_path, script)
     assert len(notices(run)) == (0 if script else 1)
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_only_an_import_may_write_any_file(tmp_path):
     project = write_project(tmp_path, {})
     (project.folder / "app.py").write_text(

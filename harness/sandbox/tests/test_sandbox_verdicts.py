@@ -68,7 +68,6 @@ def test_a_failure_is_a_crash_only_if_it_stays_without_the_block(tmp_path):
     assert snapshot(project.folder) == before
 
 
-@pytest.mark.nightly
 def test_a_replaced_error_is_recognized_without_landlock(tmp_path):
     project = with_file(write_project(tmp_path, {"one": REPLACED, "after": GENUINE["after"]}))
     run = project.run("mine", executions=2, FUZZ_SANDBOX="python")
@@ -97,7 +96,6 @@ def test_a_job_that_catches_every_block_is_healthy_only_if_it_works(tmp_path):
 
 
 @needs_landlock
-@pytest.mark.nightly
 def test_a_job_whose_child_is_always_blocked_is_not_healthy(tmp_path):
     check = "subprocess.run('echo x > data/file', shell=True, check=True)"
     project = for_every_input(with_file(write_project(tmp_path, {"one": check})))
@@ -105,7 +103,6 @@ def test_a_job_whose_child_is_always_blocked_is_not_healthy(tmp_path):
     assert (run.code, run.of("CrashFound"), len(run.of("JobNotTested"))) == (3, [], 1)
 
 
-@pytest.mark.nightly
 def test_a_run_warns_once_without_landlock(tmp_path):
     project = write_project(tmp_path, {"one": "pass"})
     words = "-m http.server -b 127.0.0.1 -d mine {port}"

@@ -135,7 +135,6 @@ def test_the_same_seed_and_executions_give_the_same_run(tmp_path, what, executio
     assert results[0][2]
 
 
-@pytest.mark.nightly
 def test_value_profile_leads_through_a_comparison_of_a_computed_value(tmp_path):
     code = """
     def check(data):
@@ -148,3 +147,11 @@ def test_value_profile_leads_through_a_comparison_of_a_computed_value(tmp_path):
         until=lambda: "OverflowError" in titles(farm),
     )
     assert "OverflowError" in titles(farm)
+
+
+def test_flags_turn_off_comparisons_and_bytes_beyond_ascii(tmp_path):
+    code = "def check(data):\n    assert data.isascii()\n    return data == b'word'\n"
+    for flags in ((), ("-use_cmp=0", "-only_ascii=1")):
+        farm = project(tmp_path / str(len(flags)), code, "shop.check(data)")
+        names = {it["name"] for it in run(farm, 1000, *flags)["strategies"]}
+        assert ("operands" in names) == ("AssertionError" in titles(farm)) == (not flags)

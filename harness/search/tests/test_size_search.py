@@ -136,7 +136,7 @@ def test_a_harness_gets_sizes_beyond_the_default_of_libfuzzer(tmp_path):
     assert "netstring" in run_harness(tmp_path, "netstring", "--minutes", "10", until="netstring")
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_the_size_limit_of_a_harness_holds(tmp_path):
     assert not run_harness(tmp_path, "netstring", "-max_len=5000", "--executions", "15000")
 

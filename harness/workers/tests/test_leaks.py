@@ -94,7 +94,6 @@ def test_a_leak_is_one_crash_with_its_growth_and_line_and_the_job_continues(tmp_
     assert run.of("WorkerDied") == run.of("JobNotTested") == []
 
 
-@pytest.mark.nightly
 def test_a_leak_is_found_before_memory_runs_out_and_is_fixed_by_a_bound(tmp_path):
     project = write_target(tmp_path, FUZZ, MEMORY)
     run = project.run("mine", executions=300)

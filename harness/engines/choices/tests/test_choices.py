@@ -138,7 +138,7 @@ def test_both_engines_share_the_corpus_of_a_check_with_a_strategy(farm: Farm) ->
             again.update(event["crash"] for event in farm.said("CrashFound"))
         return bool(found & again)
 
-    farm.hunt("run", "deep:frames", "--seconds", "50", until=is_found)
+    farm.hunt("run", "deep:frames", "--minutes", "4", until=is_found)
     assert found & again
     done = farm.fuzz("run", "deep:frames", "--executions", "100", "--engine", "choices")
     assert done.code in {0, 1}

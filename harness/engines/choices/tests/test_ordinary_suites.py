@@ -113,7 +113,6 @@ def test_a_test_that_is_not_fuzzed_in_full_has_a_note(inner: tuple[Farm, Done]) 
     assert not any(test["idle"] for test in tests.values())
 
 
-@pytest.mark.nightly
 def test_a_test_that_skips_every_test_case_is_named_as_skipped(tmp_path: pathlib.Path) -> None:
     """The run ends by itself, because no test is left."""
     (tmp_path / "test_x.py").write_text(
@@ -127,7 +126,6 @@ def test_a_test_that_skips_every_test_case_is_named_as_skipped(tmp_path: pathlib
     assert done.code == 3, done.stdout
 
 
-@pytest.mark.nightly
 def test_patches_apply_to_the_test_and_not_to_the_farm(tmp_path: pathlib.Path) -> None:
     """The tests assert that they see their fakes, and that the farm has not touched them."""
     # The sandbox's guard resolves the paths that a test writes to.

@@ -279,3 +279,13 @@ def test_a_missing_path_is_rejected(farm: Farm) -> None:
     done = farm.fuzz("run", "--pytest", "tests/test_y.py", "--seconds", "20", "--jobs", "1")
     assert done.code == 2
     assert "file or directory not found: tests/test_y.py" in done.stderr
+
+
+def test_a_variable_keeps_failures_out_of_the_database_of_hypothesis(
+    tmp_path: pathlib.Path,
+) -> None:
+    code = "import hypothesis as h\n@h.given(h.strategies.booleans())\ndef test_x(it): assert it"
+    (tmp_path / "test_x.py").write_text(code, encoding="utf-8")
+    farm = Farm(tmp_path / "home", tmp_path, variables={"FUZZ_NO_HYPOTHESIS_DATABASE": "1"})
+    assert farm.fuzz("run", "test_x.py", "--executions", "20", "--seed", "1").code == 1
+    assert not list(tmp_path.glob(".hypothesis/examples/*/*"))

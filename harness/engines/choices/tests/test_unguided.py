@@ -298,7 +298,6 @@ def test_checks_run_without_guidance(renamed: pathlib.Path, tmp_path: pathlib.Pa
     assert "state.subtract(amount=" in done.stdout
 
 
-@pytest.mark.nightly
 def test_a_process_crash_is_confirmed_and_never_called_fixed(
     renamed: pathlib.Path, tmp_path: pathlib.Path
 ) -> None:

@@ -106,7 +106,7 @@ def test_a_go_with_other_sources_gets_no_overlay(tmp_path):
     assert overlay.write(tmp_path, tmp_path / "hooks") is None
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_each_kind_of_failure_is_one_crash_and_none_blocks_the_run(farm):
     for command in COMMANDS:
         add_seed(farm, "FuzzObey", command, values.Value("string", command.encode()))
@@ -140,9 +140,13 @@ def test_a_pause_beyond_the_deadline_of_go_invents_no_failure(farm):
     assert not farm.said("WorkerDied")
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 @pytest.mark.parametrize(
-    ("function", "reason"), [("FuzzSkips", "t.Skip"), ("FuzzUnready", "the database is missing")]
+    ("function", "reason"),
+    [
+        ("FuzzSkips", "t.Skip"),
+        pytest.param("FuzzUnready", "the database is missing", marks=pytest.mark.nightly),
+    ],
 )
 def test_a_function_that_tests_nothing_does_not_pass(farm, function, reason):
     done = farm.fuzz("run", f"./ledger:{function}", "--executions", "50")
@@ -150,7 +154,7 @@ def test_a_function_that_tests_nothing_does_not_pass(farm, function, reason):
     assert reason in done.stdout + done.stderr
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_a_failed_build_names_the_error_and_the_log(farm):
     (farm.project / "ledger/broken.go").write_text("package ledger\n\nvar _ = missing\n")
     done = farm.fuzz("run", "./ledger")
@@ -160,7 +164,7 @@ def test_a_failed_build_names_the_error_and_the_log(farm):
     assert "undefined: missing" in pathlib.Path(message.rpartition(" ")[2]).read_text()
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_without_the_hooks_the_fuzzer_restarts_and_finds_the_same_crash(farm):
     source = farm.project / "ledger/ledger_test.go"
     source.write_text(source.read_text().replace('f.Add("", 5, true)', ""))
@@ -196,7 +200,7 @@ def test_pruning_keeps_the_coverage(farm):
     assert 0 < pruned["inputs"] < pruned["inputs_before"] - 90
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 @pytest.mark.skipif(landlock.abi() < landlock.MINIMUM_ABI, reason="the kernel has no Landlock")
 def test_the_sandbox_protects_the_files_behind_the_links(farm):
     source = farm.project / "ledger/ledger_test.go"

@@ -215,7 +215,7 @@ def test_the_corpus_is_not_copied_for_tests_that_walk_no_folder(tmp_path):
     assert (corpora / "FuzzWorld").is_symlink()
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_a_failure_that_needs_the_hooks_is_no_crash_and_hides_none(farm):
     done = farm.fuzz("run", "./p:FuzzAllergic", "--executions", "300", "--jobs", "1")
     ((title, state),) = [(it["title"], it["state"]) for it in farm.crashes.values()]

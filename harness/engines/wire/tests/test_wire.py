@@ -61,7 +61,7 @@ def farm(tmp_path: pathlib.Path) -> Farm:
 
 @pytest.mark.nightly
 def test_a_process_crash_is_found_minimized_and_replayed(farm: Farm) -> None:
-    done = farm.hunt("run", "shop", "--seconds", "50", "--jobs", "1", "--seed", "1", crashes=1)
+    done = farm.hunt("run", "shop", "--minutes", "4", "--jobs", "1", "--seed", "1", crashes=1)
     assert done.code == 1, done.stdout + done.stderr
     assert "exit 3 in the server: out of cups" in done.stdout
     (crash,) = named(done)
@@ -109,7 +109,7 @@ def test_a_run_continues_when_its_server_is_killed(farm: Farm) -> None:
             os.kill(servers[0], signal.SIGKILL)
         return bool(killed and servers and servers[0] != killed[0])
 
-    done = farm.hunt("run", "shop", "--seconds", "50", "--jobs", "1", until=kill_once)
+    done = farm.hunt("run", "shop", "--minutes", "4", "--jobs", "1", until=kill_once)
     assert done.code == INTERRUPTED, done.stdout
     assert "1 restarts of a server that was killed by another process" in done.stdout
     assert farm.crashes == {}

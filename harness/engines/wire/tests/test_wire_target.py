@@ -21,6 +21,7 @@ from fuzzfarm.targets.toolkit.generation import length_fields
 from fuzzfarm.targets.toolkit.servers.launcher import open_server
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
 from fuzzfarm.targets.toolkit.wire.dialogs import SEND, Message, read
+from fuzzfarm.targets.toolkit.world.process import free_port
 
 DESK = pathlib.Path(__file__).parents[4] / "targets/frontends/wire/tests/desk.py"
 COMMAND = (sys.executable, "-S", str(DESK), "{port}")
@@ -67,7 +68,7 @@ def test_recorded_traffic_leads_to_a_crash(tmp_path):
     done = farm.fuzz(*record())
     assert done.code == 0, done.stderr
     assert "recorded 3 messages on 1 connection, and saved 1 seed" in done.stdout
-    done = farm.hunt("run", "wire@desk", "--seconds", "90", "--jobs", "1", "--seed", "1", crashes=1)
+    done = farm.hunt("run", "wire@desk", "--minutes", "4", "--jobs", "1", "--seed", "1", crashes=1)
     (crash,) = named(done)
     assert "the drawer is full" in farm.fuzz("replay", crash).stdout
     assert all(read(path.read_bytes()) for path in farm.home.glob("corpus/wire/messages-desk/*"))
@@ -82,6 +83,15 @@ def test_a_failing_client_keeps_its_traffic_without_the_password(tmp_path):
     assert "the client exited with code 5" in done.stderr
     (seed,) = seeds(farm)
     assert read(seed)[0].data == b"login {password}\n"
+
+
+@pytest.mark.integration
+def test_a_fixed_port_is_used_and_named_in_the_variables_of_the_client(tmp_path):
+    farm, port = project(tmp_path, command=COMMAND), free_port()
+    _, *words = record("print(os.environ['FUZZ_PORT'], os.environ['FUZZ_ADDRESS'])")
+    done = farm.fuzz("record", "--port", str(port), *words)
+    assert (done.code, len(seeds(farm))) == (0, 1), done
+    assert f"{port} 127.0.0.1:{port}" in done.stdout
 
 
 def test_a_client_that_never_connects_is_an_error(tmp_path):
@@ -106,8 +116,8 @@ def test_an_address_needs_consent(tmp_path):
     assert "sends arbitrary bytes" in done.line
 
 
-@pytest.mark.nightly
-@pytest.mark.parametrize("by_address", [False, True])
+@pytest.mark.integration
+@pytest.mark.parametrize("by_address", [False, pytest.param(True, marks=pytest.mark.nightly)])
 def test_a_graph_is_used(tmp_path, by_address):
     pytest.importorskip("boofuzz")
     server = open_server(ServerSettings("desk", command=COMMAND))

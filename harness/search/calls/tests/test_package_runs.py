@@ -110,7 +110,6 @@ def test_an_exported_test_is_plain_and_passes_after_the_fix(run, title, bug, fix
         file.unlink()
 
 
-@pytest.mark.nightly
 def test_settings_skip_callables_and_reject_properties_so_that_only_possible_bugs_remain(tmp_path):
     settings = """
 [tool.fuzzfarm.package]
@@ -208,6 +207,19 @@ def test_neither_the_tests_nor_the_programs_reach_another_server_or_process(tmp_
         ["deploy", "flush", "flush_locally", "stop"],
         2,
     )
+
+
+@pytest.mark.parametrize("setting", ["isolated = false", "network = true"])
+def test_a_setting_lifts_the_isolation(tmp_path, setting):
+    with socket.socket(type=socket.SOCK_DGRAM) as server:
+        server.bind(("127.0.0.1", 0))
+        source = (
+            "import socket\ndef ping():\n    with socket.socket(type=socket.SOCK_DGRAM) as it:\n"
+            f"        it.sendto(b'ping', {server.getsockname()})\n"
+        )
+        files = {"pyproject.toml": f"[tool.fuzzfarm.sandbox]\n{setting}", "admin.py": source}
+        assert farm_with(tmp_path, files).fuzz("run", "admin", *BRIEFLY, "20").code == 0
+        assert server.recv(9, socket.MSG_DONTWAIT) == b"ping"
 
 
 @pytest.mark.parametrize(

@@ -74,13 +74,13 @@ def found(tmp_path_factory):
     return [json.loads(it.read_text()) for it in farm.home.glob("crashes/*/crash.json")]
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_only_three_equal_failures_on_an_empty_text_are_likely(found):
     doubts = sorted(it.get("doubt", "") for it in found if "check_" in it["title"])
     assert doubts == [""] * 3 + ["3 or more other calls fail alike on an empty text"] * 2
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 @pytest.mark.parametrize("words", ["parts._", "Colours.add", "parts.version"])
 def test_a_callers_mistake_is_only_a_possible_bug(found, words):
     doubts = [it.get("doubt") for it in found if words in it["title"]]
