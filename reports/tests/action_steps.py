@@ -86,6 +86,7 @@ def start(
     folder: pathlib.Path,
     after: Step | None = None,
     argument: str = SWITCHED,
+    module: str = "fuzzfarm.reports.action",
     **variables: str,
 ) -> Step:
     """Start the step with the cache of `after`. Lower-case names are inputs of the action."""
@@ -104,7 +105,7 @@ def start(
         },
     }
     process = subprocess.Popen(
-        [sys.executable, "-m", "fuzzfarm.reports.action", argument],
+        [sys.executable, "-m", module, argument],
         cwd=project,
         env=environment,
         stdout=subprocess.PIPE,

@@ -107,7 +107,7 @@ class Layout:
     @property
     def workflow(self) -> str:
         """Return a workflow with one job, `fuzz`."""
-        inputs = {"select": "tests/test_cents.py --executions 300", **self.inputs}
+        inputs = {"select": "tests/test_cents.py --executions 300 --seed 1", **self.inputs}
         steps = [CHECKOUT, *self.steps, {"uses": "OWNER/fuzzfarm@COMMIT", "with": inputs}]
         return yaml.safe_dump({"jobs": {"fuzz": {"steps": steps}}})
 

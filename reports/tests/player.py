@@ -21,6 +21,8 @@ import venv
 
 import yaml
 
+from fuzzfarm.targets.support.uv_program import find_uv
+
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 TOKEN = re.compile(r"\s*('(?:[^']|'')*'|&&|\|\||==|!=|[!()]|[A-Za-z_][\w.-]*)")
 WORDS = {"&&": " and ", "||": " or ", "!": " not ", "==": "==", "!=": "!=", "(": "(", ")": ")"}
@@ -79,8 +81,8 @@ class Github:
     lost: tuple[str, ...] = ()
     """Jobs whose artifacts never arrive."""
 
-    shares_uv: bool = False
-    """Whether only the first job installs uv, which takes half of the time of a short job."""
+    installs_uv: bool = False
+    """Whether each job installs uv, which takes half of the time of a short job."""
 
     pythons: dict[str, str] = dataclasses.field(default_factory=dict)
     """The interpreters that actions/setup-python offers by version, if not the current one."""
@@ -137,10 +139,10 @@ class Machine:
         self.workspace, self.temporary = folder / "work", folder / "temp"
         self.temporary.mkdir(parents=True)
         self.workspace.mkdir()
-        uv = pathlib.Path("fuzzfarm", "tools", "bin", "uv")
-        if hub.shares_uv and (installed := next(hub.folder.glob(f"run-*/*/temp/{uv}"), None)):
-            (self.temporary / uv).parent.mkdir(parents=True)
-            (self.temporary / uv).hardlink_to(installed)
+        if not hub.installs_uv:
+            uv = self.temporary / "fuzzfarm" / "tools" / "bin" / "uv"
+            uv.parent.mkdir(parents=True)
+            uv.symlink_to(find_uv())
         self.failed = False
         self.log = ""
         self.github = {
@@ -161,13 +163,14 @@ class Machine:
     ) -> dict:
         """Run steps in order, and return the outputs of those that have an ID."""
         outputs: dict = {}
+        earlier = (around or {}).get("steps", {})
         for number, step in enumerate(steps):
             context = {
                 **(around or {}),
                 "inputs": inputs,
                 "github": self.github,
                 "runner": {"temp": str(self.temporary)},
-                "steps": {key: {"outputs": outcome} for key, outcome in outputs.items()},
+                "steps": earlier | {key: {"outputs": one} for key, one in outputs.items()},
             }
             condition = str(step.get("if", "")).strip()
             if self.failed and "always()" not in condition:

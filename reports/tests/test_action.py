@@ -104,7 +104,7 @@ jobs:
     steps:
       - uses: actions/checkout@COMMIT
       - uses: OWNER/fuzzfarm@COMMIT
-        with: {select: price --executions 2000, name: price}
+        with: {select: price --executions 2000 --seed 1, name: price}
   publish:
     steps:
       - uses: actions/checkout@COMMIT
@@ -119,7 +119,7 @@ if "IMPORTED" in os.environ:
 """
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_one_artifact_is_published_without_running_the_project(project, tmp_path) -> None:
     for name in ("fuzz_targets/__init__.py", "venv.py", "sitecustomize.py"):
         (project / name).write_text(TRIPWIRE, encoding="utf-8")
@@ -247,7 +247,7 @@ def test_the_nightly_of_the_farm_itself(tmp_path: pathlib.Path) -> None:
         subprocess.run([*git, *words], check=True)
     workflow = (folder / ".github" / "workflows" / "nightly.yml").read_text(encoding="utf-8")
     with serving(repo="me/farm", apps=frozenset({"farm-bot"})) as server:
-        hub = Github(tmp_path / "hub", server.url, TOKEN, server.repo, shares_uv=True)
+        hub = Github(tmp_path / "hub", server.url, TOKEN, server.repo)
         hub.lost = ("path-policy",)
         done = hub.play(folder, workflow)
         titles = sorted(issue["title"] for issue in server.issues.values())

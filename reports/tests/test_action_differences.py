@@ -3,6 +3,7 @@
 import pytest
 
 from fuzzfarm.harness.diff.tests.projects import edit, repository
+from fuzzfarm.reports.tests import counted_diff
 from fuzzfarm.reports.tests.action_steps import leaks, start
 from fuzzfarm.triage.tests.github_server import REPO, TOKEN, serving
 
@@ -21,7 +22,8 @@ def checked(tmp_path, changes, **inputs):
     farm = repository(tmp_path, FILES)
     edit(farm, "words.py", changes)
     given = {"select": "words:clean --executions 100", "diff_minutes": "3s", **inputs}
-    return start(farm.project, tmp_path / "runner", **given, **PULL_REQUEST).wait()
+    module = counted_diff.__name__
+    return start(farm.project, tmp_path / "runner", module=module, **given, **PULL_REQUEST).wait()
 
 
 def comment(hub, folder, page, differences="true"):
@@ -32,15 +34,15 @@ def comment(hub, folder, page, differences="true"):
     return start(folder, folder, None, "comment", **inputs, **access).wait()
 
 
-@pytest.mark.nightly
-@pytest.mark.parametrize(("diff", "code"), [("report", "0"), ("differences", "1")])
+@pytest.mark.parametrize(
+    ("diff", "code"), [pytest.param("report", "0", marks=pytest.mark.nightly), ("differences", "1")]
+)
 def test_the_summary_has_the_differences(tmp_path, diff, code):
     step = checked(tmp_path, {"strip": "lstrip"}, diff=diff)
     assert "clean returns another result" in step.summary, step.log
     assert (step.outputs["code"], step.outputs["differences"]) == (code, "true")
 
 
-@pytest.mark.nightly
 def test_a_possible_security_bug_stays_out_of_everything_public(tmp_path):
     deadly = 'len(ctypes.string_at(0) if text == "kaboom7" else text)'
     step = checked(tmp_path, {"len(text)": deadly}, diff="crashes", diff_minutes="10s")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import pathlib
 import subprocess
 import sys
@@ -10,18 +11,21 @@ import venv
 import pytest
 
 from fuzzfarm.harness.project_python import layout
-from fuzzfarm.reports.action.project import earlier, versions
+from fuzzfarm.reports.action.action_inputs import read
+from fuzzfarm.reports.action.native import Contents
+from fuzzfarm.reports.action.project import earlier, environment, versions
+from fuzzfarm.reports.tests.action_steps import start
 from fuzzfarm.reports.tests.layouts import LAYOUTS, OLD_POETRY, TOO_OLD, Layout, pep_621
-from fuzzfarm.reports.tests.player import Github, Machine
+from fuzzfarm.reports.tests.player import OWN, Github, Machine
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.triage.tests.github_server import TOKEN, serving
 
 QUICK = ("tomlkit",)
 
 
-def play(project: Layout, folder: pathlib.Path) -> Machine:
+def play(project: Layout, folder: pathlib.Path, installs_uv: bool = False) -> Machine:
     with serving(repo="me/prices") as server:
-        hub = Github(folder / "hub", server.url, TOKEN, server.repo)
+        hub = Github(folder / "hub", server.url, TOKEN, server.repo, installs_uv=installs_uv)
         return hub.play(project.write(folder / "project"), project.workflow)["fuzz"]
 
 
@@ -32,13 +36,51 @@ def play(project: Layout, folder: pathlib.Path) -> Machine:
 )
 def test_the_injected_bug_is_found(name: str, tmp_path: pathlib.Path) -> None:
     project = LAYOUTS[name]
-    done = play(project, tmp_path)
+    done = play(project, tmp_path, installs_uv=name == "pep-621")
     assert (done.outputs["code"], done.outputs["new-crashes"]) == ("1", "1"), done.log
     assert ", ".join(project.versions) in done.summary
     assert ("environment of an earlier step" in done.log) == bool(project.steps)
     assert "installing the subjects" not in done.log
     status = ["git", "status", "--porcelain", "--ignored"]
     assert project.steps or subprocess.check_output(status, cwd=done.workspace) == b""
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize(
+    "name",
+    [
+        *("uv-workspace", "poetry-without-lock", "setup-py", "requirements"),
+        *("tomlkit-with-its-release", "install-command"),
+    ],
+)
+def test_the_checkout_is_installed_with_its_dependencies(name, tmp_path, monkeypatch) -> None:
+    project = LAYOUTS[name]
+    monkeypatch.chdir(project.write(tmp_path / "project"))
+    variables = {key: it for key, it in os.environ.items() if not key.startswith(OWN)}
+    variables |= {f"FUZZFARM_{key.upper()}": it for key, it in project.inputs.items()}
+    venv.create(tmp_path / "bare", symlinks=True)
+    variables["PATH"] = f"{tmp_path}/bare/bin:{variables['PATH']}"
+    variables |= {"RUNNER_TEMP": str(tmp_path), "UV_PYTHON_DOWNLOADS": "never"}
+    prepared = environment.prepare(read(variables), variables, Contents())
+    done = subprocess.run(
+        [prepared.python, "-BPc", f"import {project.package.split('/')[-1]} as it; it.cents(501)"],
+        env={"PYTHONPATH": os.pathsep.join(prepared.sources)},
+        capture_output=True,
+        text=True,
+        check=False,
+    )
+    assert ", ".join(project.versions) in done.stderr
+    assert str(tmp_path / "project" / project.package) in done.stderr
+    assert subprocess.check_output(["git", "status", "--porcelain", "--ignored"]) == b""
+
+
+@pytest.mark.integration
+def test_mode_release_keeps_the_packages_and_fails_with_a_command(tmp_path) -> None:
+    table = f'[tool.fuzzfarm.release]\ncommands = ["false"]\npythons = ["{sys.executable}"]\n'
+    done = play(Layout({"pyproject.toml": pep_621() + table}, inputs={"mode": "release"}), tmp_path)
+    assert (done.failed, done.outputs["code"]) == (True, "1"), done.log
+    assert "`false` failed" in done.summary
+    assert list(done.hub.folder.glob("artifacts/1/*/reports/files/packages/prices-1.0-*.whl"))
 
 
 @pytest.mark.nightly
@@ -57,6 +99,20 @@ def test_a_mistake_is_one_line(project: Layout, code: str, cause: str, tmp_path)
     assert (done.failed, done.outputs["code"]) == (True, code)
     assert cause in error
     assert "Traceback" not in done.log
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize(
+    ("inputs", "code", "cause"),
+    [
+        ({"mode": "publish"}, "3", "no job of this run uploaded an artifact"),
+        ({"name": "a|b"}, "2", "invalid name input"),
+    ],
+)
+def test_a_step_reports_a_mistake_in_one_line(inputs, code, cause, tmp_path) -> None:
+    step = start(tmp_path, tmp_path, **inputs).wait()
+    (line,) = step.log.splitlines()
+    assert (step.outputs["code"], line.startswith("::error::"), cause in line) == (code, True, True)
 
 
 @pytest.mark.nightly

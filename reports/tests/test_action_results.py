@@ -171,6 +171,43 @@ def test_a_security_bug_is_filed_only_in_private(
 
 
 @pytest.mark.integration
+def test_an_issue_waits_for_max_issues_and_stays_deleted(words, hunt, tmp_path):
+    def publish(name, after=None, **inputs):
+        upload(hunt, tmp_path / name / "fuzzfarm" / "arrived" / "fuzzfarm-word")
+        github = {"GITHUB_API_URL": server.url, "GITHUB_REPOSITORY": server.repo}
+        inputs |= {"mode": "publish", "repository_private": "true", "GITHUB_TOKEN": TOKEN}
+        return start(words, tmp_path / name, after, **inputs, **github).wait()
+
+    with serving(private=True) as server:
+        assert "postponed because of --limit" in publish("first", max_issues="0").log
+        assert server.issues == {}
+        filed = publish("second")
+        assert filed.outputs["changed"] == "true"
+        del server.issues[1]
+        assert "#1 was deleted or moved" in publish("third", filed).log
+    assert server.issues == {}
+
+
+@pytest.mark.integration
+def test_lost_state_fails_one_run_and_its_crash_is_later_fixed_and_regressed(hunt, tmp_path):
+    def verdict(step):
+        states = [crash.state for crash in artifacts.crashes(step.wait().farm)]
+        return step.outputs["code"], step.outputs["corpus"], states
+
+    fixed = WORDS.replace('raise ValueError("an ordinary bug")', "return 0")
+    project = write_project(tmp_path / "words", FILES | {"words.py": fixed})
+    inputs = ONLY_SEEDS | {"select": "word --executions 20 --seed 1 --jobs 1"}
+    lost = start(project, tmp_path / "lost", earlier="yes", **inputs)
+    assert verdict(lost) == ("4", "lost", [])
+    shutil.copytree(hunt.kept, read({"RUNNER_TEMP": str(tmp_path / "next")}).missed)
+    recovered = start(project, tmp_path / "next", lost, **inputs)
+    assert verdict(recovered) == ("0", "restored", ["fixed"])
+    (project / "words.py").write_text(WORDS)
+    back = start(project, tmp_path / "back", recovered, **inputs)
+    assert verdict(back) == ("1", "restored", ["regressed"])
+
+
+@pytest.mark.integration
 def test_a_plan_passes_on_the_scale_and_what_only_reports(tmp_path):
     settings = f'{PROJECT}\n[tool.fuzzfarm.nightly]\nreport_only = ["sql@sqlparse"]\n'
     project = write_project(tmp_path / "words", FILES | {"pyproject.toml": settings})

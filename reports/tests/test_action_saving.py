@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import http.server
+import math
 import pathlib
 import signal
 import threading
@@ -90,7 +91,7 @@ def stored(remote: pathlib.Path, scratch: pathlib.Path) -> set:
     return inputs(home)
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_inputs_that_a_bucket_rejects_are_uploaded_by_the_next_run(project, tmp_path) -> None:
     with rejecting_bucket(400, "<Code>ExpiredToken</Code>") as url:
         bucket = {"corpus": "s3://corpora/all", "AWS_ENDPOINT_URL": url, **ACCESS_KEY}
@@ -118,9 +119,16 @@ def test_a_pull_request_without_credentials_starts_from_the_seeds(project, tmp_p
     assert "needs credentials" in night.log
 
 
-@pytest.mark.parametrize(("private", "sign"), [("true", "an ordinary bug"), ("false", " 1 crash,")])
-@pytest.mark.nightly
-def test_a_cancelled_run_saves_its_results_in_time(project, tmp_path, private, sign) -> None:
+@pytest.mark.parametrize(
+    ("private", "sign", "limit_s"),
+    [
+        ("false", " 1 crash,", math.inf),  # a busy machine cannot keep to the runner's 10 s
+        pytest.param("false", " 1 crash,", 10, marks=pytest.mark.nightly),
+        pytest.param("true", "an ordinary bug", 10, marks=pytest.mark.nightly),
+    ],
+)
+@pytest.mark.integration
+def test_a_cancelled_run_saves_its_results_in_time(project, tmp_path, private, sign, limit_s):
     step = start(project, tmp_path / "job", select="word", repository_private=private)
     while sign not in step.log:
         line = step.process.stdout.readline()
@@ -129,7 +137,7 @@ def test_a_cancelled_run_saves_its_results_in_time(project, tmp_path, private, s
     began_s = time.monotonic()
     step.process.send_signal(signal.SIGINT)
     step.wait()
-    assert time.monotonic() - began_s < 10
+    assert time.monotonic() - began_s < limit_s
     assert (step.outputs["new-crashes"], step.outputs["changed"]) == ("1", "true")
     assert "the run was interrupted" in step.summary
     assert len(list(step.kept.glob("crashes/crash-*"))) == len(list(step.kept.glob("runs/*"))) == 1

@@ -70,6 +70,15 @@ def test_python_code_in_a_selection_is_recognized(server, mode, select, files, h
     assert native.contents(inputs).has_python == has_python
 
 
+def test_cargo_uses_the_cache_and_takes_its_files_for_outdated(server, tmp_path):
+    inputs = read({"RUNNER_TEMP": str(tmp_path)})
+    selected, cache = native.contents(inputs), inputs.build_cache / "cargo"
+    write(cache, {"release/header": ""})
+    assert native.use_cache(inputs, selected, {})["CARGO_TARGET_DIR"] == str(cache)
+    assert (cache / "release/header").stat().st_mtime < (server / "src/lib.rs").stat().st_mtime
+    assert "CARGO_TARGET_DIR" not in native.use_cache(inputs, selected, {"CARGO_TARGET_DIR": "x"})
+
+
 def test_the_build_cache_follows_the_dependencies_and_not_the_sources(server):
     first = native.cache_key(read({}), {})
     edit(server / "src/lib.rs", BUG, FIX)

@@ -118,7 +118,7 @@ def test_unknown_baselines_and_bugs_are_reported(tmp_path: pathlib.Path) -> None
     assert (done.code, SEGV.id in done.line) == (2, True)
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_only_what_the_fixed_version_passes_shows_a_bug(tmp_path: pathlib.Path) -> None:
     """An input that fails on both versions, or on neither, does not count."""
     home = open_home(tmp_path / "home")

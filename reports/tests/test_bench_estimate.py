@@ -56,7 +56,7 @@ def test_no_subject_is_both_fitted_and_scored():
     assert not fitted & scored
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_the_scored_prediction_is_the_one_that_the_run_reported():
     runs = list(chains.chain("resp:parse@reference", 500, 1, 0.0))
     (pair,) = pairs.real_pairs(runs)

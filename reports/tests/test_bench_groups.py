@@ -46,7 +46,7 @@ def test_a_target_without_bugs_is_rejected(capsys):
     assert "has no bugs to inject" in capsys.readouterr().err
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_a_bug_is_fuzzed_and_grouped(capsys):
     assert exit_status.run(command, ["sql", "--bugs", "1", "--executions", "600"]) == 0
     assert "1 of 1 injected bugs were found" in capsys.readouterr().out

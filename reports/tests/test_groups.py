@@ -159,7 +159,7 @@ def test_the_public_page_groups_only_public_crashes(home, ids):
     assert (MORE in page, private.id in page, ids[1] in page) == (True, False, True)
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_the_page_folds_a_group_into_one_row(browser, home, ids):
     address = test_pages.built(home).as_uri()
     browser.open(address)

@@ -147,6 +147,17 @@ def test_a_nightly_run_is_executed_and_reported(
     assert "1 of 1 job passed" in page.read_text(encoding="utf-8")
 
 
+@pytest.mark.integration
+def test_a_scaled_job_is_listed_and_stops_at_its_plateau(project, tmp_path) -> None:
+    with (project / "pyproject.toml").open("a") as file:
+        file.write("\n[tool.fuzzfarm.nightly]\nminutes = 300\nplateau_minutes = 1\n")
+    farm, job = Farm(tmp_path / "home", project), ("--job", "quiet", "--scale", "0.01")
+    assert re.search(r"quiet +3 min", farm.fuzz("nightly", "--list", *job).stdout)
+    assert not farm.journals()
+    farm.fuzz("nightly", *job)
+    assert [event["reason"] for event in farm.said("RunFinished")] == ["plateau"]
+
+
 @pytest.mark.parametrize(
     ("text", "expected"),
     [

@@ -4,6 +4,7 @@ import dataclasses
 import http.client
 import os
 import random
+import re
 import shutil
 
 import pytest
@@ -17,6 +18,7 @@ from fuzzfarm.harness.tests.farm import Farm
 from fuzzfarm.reports.cli import reports
 from fuzzfarm.reports.tests import homes
 from fuzzfarm.reports.tests.browser import PROGRAMS, Browser
+from fuzzfarm.reports.tests.player import ROOT
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.toolkit import notes
 from fuzzfarm.targets.toolkit.oracles import Violation
@@ -91,8 +93,10 @@ def test_a_link_unfolds_its_crash_and_its_command_is_copied(browser, usual):
     )
 
 
-@pytest.mark.parametrize(("width", "scheme"), [(1280, "light"), (390, "dark")])
-@pytest.mark.nightly
+@pytest.mark.parametrize(
+    ("width", "scheme"), [pytest.param(1280, "light", marks=pytest.mark.nightly), (390, "dark")]
+)
+@pytest.mark.integration
 def test_all_parts_fit_and_are_accessible(browser, usual, width, scheme):
     address, ids = usual
     browser.open(f"{address}#{ids[30]}", width, scheme)
@@ -230,6 +234,9 @@ def test_the_page_is_served_live(browser, home, tmp_path):
             refused = ask(port, Host="a.example"), ask(port, "POST"), ask(port, path="/../x")
             assert [status for status, _ in refused] == [403, 501, 404]
             assert f'fuzzfarm_executions_total{{check="{homes.JOB}"}} 1980' in ask(metrics)[1]
+            guide = (ROOT / "docs/guides/read-reports.md").read_text("utf-8")
+            served = re.findall(r"(?m)^fuzzfarm_\w+", ask(metrics)[1])
+            assert set(served) == set(re.findall(r"fuzzfarm_\w+", guide))
             taken = Farm(home.root, tmp_path).fuzz("run", "resp", "--metrics-port", str(metrics))
             assert (taken.code, "already in use" in taken.line) == (2, True)
         finally:

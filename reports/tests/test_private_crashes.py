@@ -11,6 +11,13 @@ import sys
 
 import pyrage
 import pytest
+from cryptography.hazmat.primitives.asymmetric import ed25519, rsa
+from cryptography.hazmat.primitives.serialization import (
+    Encoding,
+    NoEncryption,
+    PrivateFormat,
+    PublicFormat,
+)
 
 from fuzzfarm.harness.archive.push import Push
 from fuzzfarm.harness.archive.remote import Folder
@@ -150,7 +157,7 @@ def test_coverage_is_not_measured_while_a_crash_is_private(night) -> None:
     assert not (night.farm / "reports" / "lcov.info").exists()
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_coverage_is_published_without_private_crashes(project, tmp_path) -> None:
     step = start(project, tmp_path, select="image:measure --executions 50", coverage="true").wait()
     assert "SF:images.py" in (step.farm / "reports" / "lcov.info").read_text()
@@ -192,7 +199,7 @@ def test_the_owner_decrypts_and_replays_a_crash(night, project, tmp_path) -> Non
     assert LEAK_FUNCTION.encode() in pyrage.decrypt(log, [IDENTITY])
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_a_private_crash_fails_each_night_until_it_is_accepted(night, tmp_path) -> None:
     project, ids = write_project(tmp_path / "project", SOURCES), private_ids(night)
     imported(night, ids["serve"], project, tmp_path / "home")
@@ -208,7 +215,7 @@ def test_a_private_crash_fails_each_night_until_it_is_accepted(night, tmp_path) 
     assert leaks(later.published(), *MARKERS) == set()
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_an_old_cache_is_cleaned_and_a_run_without_a_key_names_its_seed(
     readable, project, tmp_path
 ) -> None:
@@ -220,7 +227,7 @@ def test_an_old_cache_is_cleaned_and_a_run_without_a_key_names_its_seed(
     assert not list(later.farm.rglob("*.age"))
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_crashing_inputs_are_removed_from_a_corpus_remote(readable, project, tmp_path) -> None:
     remote = shutil.copytree(readable.kept / "corpus", tmp_path / "remote")
     assert leaks(files(remote), SEGV_INPUT)
@@ -248,7 +255,7 @@ def test_a_whole_workflow_publishes_no_private_crash(tmp_path) -> None:
 
 
 @pytest.mark.parametrize(("is_known", "code"), [(False, "1"), (True, "0")])
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_the_gate_fails_only_for_a_private_crash_that_the_base_lacks(
     night, project, tmp_path, is_known, code
 ) -> None:
@@ -265,7 +272,7 @@ def test_the_gate_fails_only_for_a_private_crash_that_the_base_lacks(
     assert (gate.kept / "private" / f"{private_ids(night)['serve']}.tar.age").exists()
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_a_private_crash_that_the_base_has_too_is_old_and_stays_private(tmp_path) -> None:
     project = write_project(tmp_path / "project", SOURCES)
     (project / "images.py").write_text(f"{IMAGES}# changed\n")
@@ -277,7 +284,7 @@ def test_a_private_crash_that_the_base_has_too_is_old_and_stays_private(tmp_path
 
 
 @pytest.mark.parametrize("mode", ["merge", "publish"])
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_later_jobs_clean_what_another_job_left_readable(readable, project, tmp_path, mode) -> None:
     for name in ("kept", "reports"):
         arrived = tmp_path / "fuzzfarm" / "arrived" / "fuzzfarm-image"
@@ -313,13 +320,15 @@ def test_numbers(number):
 """
 
 
-@pytest.mark.nightly
-def test_a_private_failure_of_a_hypothesis_test_stays_out_of_its_database(tmp_path) -> None:
+@pytest.mark.integration
+@pytest.mark.parametrize("has_public_bug", [False, pytest.param(True, marks=pytest.mark.nightly)])
+def test_a_private_failure_of_a_hypothesis_test_stays_out_of_its_database(tmp_path, has_public_bug):
+    select = "tests/test_names.py" + ("" if has_public_bug else "::test_names")
     project = write_project(tmp_path / "project", {"tests/test_names.py": TESTS})
-    step = start(project, tmp_path / "job", select="tests/test_names.py --executions 30").wait()
-    assert step.outputs["new-crashes"] == "2", step.log
+    step = start(project, tmp_path / "job", select=f"{select} --executions 30 --seed 1").wait()
+    assert step.outputs["new-crashes"] == str(1 + has_public_bug), step.log
     assert leaks(step.published(), *MARKERS) == set()
-    assert "an ordinary bug" in step.summary
+    assert ("an ordinary bug" in step.summary) == has_public_bug
     assert not files(project / ".hypothesis" / "examples")
 
 
@@ -342,6 +351,17 @@ def test_each_of_several_keys_decrypts(tmp_path) -> None:
     PublicKeys(f"{KEY}\n# a second maintainer\n {other.to_public()}\n").write(tmp_path / "x", b"y")
     for identity in (IDENTITY, other):
         assert pyrage.decrypt((tmp_path / "x").read_bytes(), [identity]) == b"y"
+
+
+@pytest.mark.parametrize("kind", ["ssh-ed25519", "ssh-rsa"])
+def test_an_ssh_key_decrypts(tmp_path, kind) -> None:
+    is_rsa = kind == "ssh-rsa"
+    key = rsa.generate_private_key(65537, 2048) if is_rsa else ed25519.Ed25519PrivateKey.generate()
+    public = key.public_key().public_bytes(Encoding.OpenSSH, PublicFormat.OpenSSH)
+    PublicKeys(f"{public.decode()} me@laptop").write(tmp_path / "x", b"y")
+    private = key.private_bytes(Encoding.PEM, PrivateFormat.OpenSSH, NoEncryption())
+    identity = pyrage.ssh.Identity.from_buffer(private)
+    assert pyrage.decrypt((tmp_path / "x").read_bytes(), [identity]) == b"y"
 
 
 @pytest.mark.parametrize("state", ["flaky", "unconfirmed", "killed"])

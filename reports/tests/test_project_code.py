@@ -152,3 +152,12 @@ def test_a_wrong_harness_setting_is_explained(value, message):
     configure(f"[tool.fuzzfarm]\nharnesses = {value}\n")
     with pytest.raises(FarmError, match=message):
         project_code.own_code(print)
+
+
+@pytest.mark.integration
+def test_the_number_of_suggestions_can_be_limited(farm):
+    source = FILES["pairs.py"]
+    names = ("parse", "parse_header", "decode")
+    pathlib.Path("pairs.py").write_text("".join(source.replace("parse", it) for it in names))
+    suggested = json.loads(farm.fuzz("suggest", "--limit", "2", "--json").stdout)
+    assert len(suggested["suggestions"]) == 2

@@ -83,7 +83,10 @@ def found_in(project: pathlib.Path, name: str, files: dict[str, str]) -> str:
 
 @pytest.mark.parametrize(
     "name",
-    [pytest.param(it, marks=[pytest.mark.nightly] * (it != "set-later")) for it in PROJECTS],
+    [
+        pytest.param(it, marks=[pytest.mark.nightly] * (it not in ("set-later", "server")))
+        for it in PROJECTS
+    ],
 )
 def test_no_command_shows_or_stores_the_secret(tmp_path, monkeypatch, name):
     project, home = tmp_path / "project", tmp_path / "home"
@@ -99,7 +102,6 @@ def test_no_command_shows_or_stores_the_secret(tmp_path, monkeypatch, name):
     assert leaking_files(home) == []
 
 
-@pytest.mark.nightly
 def test_the_id_does_not_depend_on_whether_the_secret_is_known(tmp_path, monkeypatch):
     monkeypatch.setenv("FUZZ_HOME", str(tmp_path / "home"))
     masked = found_in(tmp_path / "project", "", function(at_import=SET))

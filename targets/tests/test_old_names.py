@@ -144,16 +144,23 @@ TABLE = "[tool.fuzzfarm]\n"
     ("settings", "options", "served"),
     [
         (TABLE, [], True),
-        ('[project.entry-points."fuzzfarm.targets"]\nmine = "mine"\n', [], True),
+        pytest.param(
+            '[project.entry-points."fuzzfarm.targets"]\nmine = "mine"\n',
+            [],
+            True,
+            marks=pytest.mark.nightly,
+        ),
         ('[project]\ndependencies = ["fuzzfarm"]\n', [], False),
-        ("[tool.fuzzfarm", [], False),
-        ("tool = 3  # fuzzfarm", [], False),
-        (None, [], False),
-        (None, ["-p", PLUGIN], True),
-        (TABLE, ["-p", "fuzzfarm.targets.pytest_plugin"], True),
+        pytest.param("[tool.fuzzfarm", [], False, marks=pytest.mark.nightly),
+        pytest.param("tool = 3  # fuzzfarm", [], False, marks=pytest.mark.nightly),
+        pytest.param(None, [], False, marks=pytest.mark.nightly),
+        pytest.param(None, ["-p", PLUGIN], True, marks=pytest.mark.nightly),
+        pytest.param(
+            TABLE, ["-p", "fuzzfarm.targets.pytest_plugin"], True, marks=pytest.mark.nightly
+        ),
     ],
 )
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_the_plugin_acts_only_in_a_project_of_the_farm(
     tmp_path: pathlib.Path, settings: str | None, options: list[str], served: bool
 ) -> None:

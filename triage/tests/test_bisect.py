@@ -100,7 +100,7 @@ def ran(capsys: pytest.CaptureFixture[str], *args: str) -> tuple[int, str, str]:
     return code, shown.out, shown.err
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_names_the_release_that_brought_a_bug_and_the_one_that_fixed_it(
     home: Home, project: pathlib.Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -124,7 +124,7 @@ def test_names_the_release_that_brought_a_bug_and_the_one_that_fixed_it(
     assert YANKED not in [line.partition(":")[0] for line in err.splitlines()]
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_a_release_that_does_not_install_is_skipped(
     home: Home, project: pathlib.Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -140,7 +140,7 @@ def test_a_release_that_does_not_install_is_skipped(
     assert record["skipped"] == ["1.11"]
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_a_search_resumes_where_it_ended(
     home: Home, project: pathlib.Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

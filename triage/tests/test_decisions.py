@@ -114,10 +114,12 @@ def test_the_life_of_a_crash(farm: Farm, hunted: Path) -> None:
     assert states[number.id] == "regressed"
 
 
-@pytest.mark.nightly
 @pytest.mark.parametrize(
     ("data", "reason"),
-    [(b"addr", "differs between processes"), (b"time", "differs within one process")],
+    [
+        (b"addr", "differs between processes"),
+        pytest.param(b"time", "differs within one process", marks=pytest.mark.nightly),
+    ],
 )
 def test_a_nondeterministic_crash_is_flaky_with_a_suspected_cause(
     farm: Farm, data: bytes, reason: str
@@ -181,8 +183,9 @@ def test_a_kept_input_is_replayed_first(farm: Farm, hunted: Path) -> None:
 def test_an_accepted_crash_ends_no_run_with_1(farm: Farm, hunted: Path) -> None:
     """The crash is still counted, and a run reports when it stops occurring."""
     home, number, key = found(farm, hunted)
+    reason = ("--reason", "known for years", "--upstream", "https://bugs.example/7")
     for crash in (number, key):
-        assert farm.triage("accept", crash.id, "--reason", "known for years").code == 0
+        assert farm.triage("accept", crash.id, *reason).code == 0
     before = load(home, number.id).count
     fresh = str(farm.home) + "2"
     done = farm.fuzz(*RUN, "--home", fresh)
@@ -191,7 +194,7 @@ def test_an_accepted_crash_ends_no_run_with_1(farm: Farm, hunted: Path) -> None:
     assert farm.fuzz(*RUN).code == 0
     assert load(home, number.id).count > before
     assert "accepted" in farm.triage("list").stdout
-    assert "known for years" in farm.triage("show", number.id).stdout
+    assert "known for years https://bugs.example/7" in farm.triage("show", number.id).stdout
     alerts = farm.triage("export", "--format", "sarif")
     assert '"results":[]' in alerts.stdout
     assert alerts.stderr.endswith("open alerts: 2 accepted\n")
@@ -226,7 +229,6 @@ def test_an_accepted_crash_is_gone_only_if_each_subject_of_its_package_passes(fa
     assert farm.fuzz(*run).stderr.count("no longer reproduces") == 1
 
 
-@pytest.mark.nightly
 def test_a_user_can_merge_and_split_crashes(farm: Farm, hunted: Path) -> None:
     """Merges and splits apply from then on, also in runs."""
     home, number, key = found(farm, hunted)

@@ -166,6 +166,15 @@ def test_an_interrupted_close_is_finished_by_the_next_run(desk: Desk) -> None:
     assert desk.file()[1].startswith("skip")
 
 
+def test_close_after_sets_the_number_of_passing_replays(desk: Desk) -> None:
+    crash = desk.seen()
+    desk.file()
+    noted_trial(desk.home, crash, "5.0.2", 0, tries=4)
+    for replays, state in (("5", "open"), ("4", "closed")):
+        desk.file("--close-after", replays)
+        assert desk.ours == [(1, state)]
+
+
 @pytest.mark.parametrize("label", ["wontfix", "fuzz-ignore"])
 def test_an_issue_that_a_user_labelled_is_never_touched(desk: Desk, label: str) -> None:
     """This holds even if the issue is closed and the crash returns."""

@@ -36,7 +36,6 @@ def test_an_exported_call_fails_until_the_input_is_rejected(tmp_path: pathlib.Pa
     assert test() == ""
 
 
-@pytest.mark.nightly
 def test_a_round_trip_keeps_its_oracle_in_all_commands(tmp_path: pathlib.Path) -> None:
     code = READ.format("pass") + WRITE
     farm = project_with(tmp_path, code.format("value.upper()"))
@@ -86,7 +85,7 @@ def test_other_findings_are_exported(tmp_path: pathlib.Path, code: str, error: s
     if error == "Hang":
         imported(farm)
     else:
-        farm.hunt("run", "lamp:read", "--jobs", "1", "--seconds", "60", crashes=1)
+        farm.hunt("run", "lamp:read", "--jobs", "1", "--executions", "100000", crashes=1)
     test = exported_test(farm, only_crash(farm))
     assert error in test()
     write(farm.project, {"src/lamp.py": "def read(*_, **__):\n    return 0\n"})

@@ -79,7 +79,7 @@ def test_tracing_joins_the_crashes_of_one_line(farm):
     assert group.suspicious[0].file == str(farm.project / "examples/sums/subject.py")
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_a_split_takes_a_crash_out_of_its_group(farm):
     _, (one, _) = imported(farm, FAILING[:2])
     assert "groups: 1 " in farm.triage("group").stdout
@@ -91,7 +91,7 @@ def test_a_split_takes_a_crash_out_of_its_group(farm):
     assert "groups: 1 " in farm.triage("group").stdout
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_a_subject_that_does_not_load_is_reported(farm):
     imported(farm, FAILING)
     (farm.project / "examples/sums/subject.py").write_text("raise OSError('no disk')")
@@ -109,3 +109,11 @@ def test_an_import_brings_the_newest_spectrum(tmp_path, capsys):
     for source in (homes[0], homes[1], homes[0], homes[2]):
         assert ran(capsys, "import", source.root, "--home", homes[3].root)[0] == 0
     assert traces.load(homes[3], crash).spectrum.passing == 1
+
+
+@pytest.mark.integration
+def test_tracing_stops_at_the_time_limit(farm):
+    imported(farm, FAILING[:1])
+    (farm.project / "examples/sums/subject.py").write_text("import time\ntime.sleep(600)")
+    done = farm.triage("group", "--seconds", "1")
+    assert (done.code, "the time ran out with 1 left" in done.stderr) == (1, True), done.stderr

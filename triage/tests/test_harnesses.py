@@ -191,7 +191,7 @@ def test_clean_removes_collected_seeds(farm: Farm) -> None:
     assert not folder.exists()
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_the_printed_command_reproduces_the_crash_with_atheris(farm: Farm) -> None:
     shown = farm.triage("show", imported(farm, "fuzz/fuzz_other.py")).stdout
     _, *words = shlex.split(shown.partition("with atheris ")[2].partition("\n")[0])
@@ -206,11 +206,11 @@ def test_the_printed_command_reproduces_the_crash_with_atheris(farm: Farm) -> No
     assert "IndexError" in done.stdout + done.stderr
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("body", "error"),
     [
-        ("while 'boom' in text: pass", "Hang"),
+        pytest.param("while 'boom' in text: pass", "Hang", marks=pytest.mark.nightly),
         ("__import__('os').system('true ' + text.replace(chr(0), ''))", "command injection"),
     ],
 )
@@ -218,7 +218,7 @@ def test_hangs_and_injections_are_exported_safely(farm: Farm, body: str, error: 
     options = "[libfuzzer]\ntimeout = 1\n"
     files = {"lamp.py": f"def read(text):\n    {body}\n", "fuzz/fuzz_lamp.options": options}
     write(farm.project, {**files, "fuzz/fuzz_lamp_seed_corpus/a": FILES["crash-1"]})
-    farm.hunt("run", "fuzz/fuzz_lamp.py", "--jobs", "1", "--minutes", "2", crashes=1)
+    farm.hunt("run", "fuzz/fuzz_lamp.py", "--jobs", "1", "--executions", "100000", crashes=1)
     crash = only_crash(farm)
     assert ("with atheris" in farm.triage("show", crash).stdout) == (error == "Hang")
     test = exported_test(farm, crash)

@@ -240,7 +240,6 @@ def refused(
     return fire_each(project, commands)
 
 
-@pytest.mark.nightly
 @pytest.mark.parametrize("kind", GARBAGE)
 def test_garbage_files_are_rejected(
     refused: dict[str, list[tuple[list[str], Ended]]], kind: str

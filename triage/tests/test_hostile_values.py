@@ -22,7 +22,6 @@ from fuzzfarm.harness.tests.farm import write_project
 from fuzzfarm.triage.tests.barrage import Ended, fire, of_crash, of_home, verbs
 from fuzzfarm.triage.tests.stores import seen
 
-VARIANTS = 80
 SEED = 11
 RUNNING = ("verify", "minimize", "bisect", "keep", "file")
 """The slow subcommands, which read the same data as the others."""
@@ -62,12 +61,12 @@ def value_paths(value: object, at: tuple[Any, ...] = ()) -> Iterator[tuple[Any, 
             yield from value_paths(value[key], (*at, key))
 
 
-def variants(record: dict[str, Any]) -> Iterator[str]:
+def variants(record: dict[str, Any], count: int) -> Iterator[str]:
     """Yield JSON documents that differ from a valid one in one or two values, each in turn."""
     rng = random.Random(SEED)
     ways = [way for way in value_paths(record) if way]
     rng.shuffle(ways)
-    for number in range(VARIANTS):
+    for number in range(count):
         changed: Any = copy.deepcopy(record)
         _put(changed, ways[number % len(ways)], rng)
         if number % 3 == 0:
@@ -88,15 +87,16 @@ def _put(record: Any, way: tuple[Any, ...], rng: random.Random) -> None:
         return  # the other change removed this path
 
 
-@pytest.mark.nightly
-def test_no_value_breaks_a_subcommand(tmp_path: Path) -> None:
+@pytest.mark.integration
+@pytest.mark.parametrize("count", [4, pytest.param(80, marks=pytest.mark.nightly)])
+def test_no_value_breaks_a_subcommand(tmp_path: Path, count: int) -> None:
     """For any `crash.json`, no subcommand crashes, prints invalid JSON or prints raw text."""
     project = write_project(tmp_path / "project", {"once": EXAMPLES["once"]})
     good = open_home(tmp_path / "good")
     crash, other = stored(good)
     facts = json.loads((good.crash(crash.id) / "crash.json").read_text())
     commands: list[list[str]] = []
-    for number, text in enumerate(variants(facts)):
+    for number, text in enumerate(variants(facts, count)):
         home = tmp_path / f"home-{number}"
         shutil.copytree(good.root, home)
         (Home(home).crash(crash.id) / "crash.json").write_text(text)

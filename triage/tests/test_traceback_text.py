@@ -339,7 +339,7 @@ def test_a_long_chain_keeps_both_ends(size: int) -> None:
     assert kept == [f"E{number}" for number in (*range(size - 1, size - 6, -1), 3, 2, 1, 0)]
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_the_command_names_every_file(
     tracebacks: dict[str, str], tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -51,7 +51,7 @@ class Repository:
         self.github = github
         """The server's state, with `issues`, `comments_of`, `alerts` and `artifacts`."""
         self.path = folder / "origin"
-        self.defaults: dict[str, object] = {"diff-minutes": 0.2}
+        self.defaults: dict[str, object] = {}
         """Replacements for the defaults of the action's inputs."""
         self.variables: dict[str, str] = {}
         """Further environment variables for all steps. An empty value removes a variable."""

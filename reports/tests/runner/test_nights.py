@@ -130,7 +130,6 @@ def test_a_memory_error_is_filed_or_keeps_failing(repository, is_private):
     assert len(Checkout(repository, first).import_artifacts(first, second)) == is_private
 
 
-@pytest.mark.nightly
 def test_the_crash_of_a_pull_request_can_be_replayed(repository):
     repository.commit(PACKAGE | FIX)
     failed = repository.pull_request(GATE, BUG)

@@ -15,6 +15,7 @@ from fuzzfarm.harness.tests.farm import git
 from fuzzfarm.reports.tests.runner.supplies import HERE, ROOT
 
 STAND_INS = HERE / "actions"
+DIFFERENCES = "reports/action/differences.py"
 
 
 def shown_in(page: str | pathlib.Path) -> list[str]:
@@ -34,7 +35,8 @@ def copy_working_tree(folder: pathlib.Path) -> None:
 def set_defaults(fuzzfarm: pathlib.Path, defaults: Mapping[str, object], executions: int) -> None:
     """Give a copy of fuzzfarm the original action, but with these defaults for its inputs.
 
-    Its nightly runs have a seed and count executions, so that they repeat on a busy machine.
+    Its nightly runs and `fuzz diff` have a seed and count executions, so that they repeat on a busy
+    machine.
     """
     action = yaml.safe_load((ROOT / "action.yml").read_bytes())
     for name, value in defaults.items():
@@ -44,6 +46,11 @@ def set_defaults(fuzzfarm: pathlib.Path, defaults: Mapping[str, object], executi
     budget = f"' --seed 1 --executions {executions}'"
     step["env"]["FUZZFARM_SELECT"] += f"${{{{ {is_night} && {budget} || '' }}}}"
     (fuzzfarm / "action.yml").write_text(yaml.safe_dump(action, sort_keys=False), "utf-8")
+    source = (ROOT / DIFFERENCES).read_text("utf-8")
+    timed = '"--minutes", f"{inputs.diff_minutes:g}"'
+    assert timed in source
+    counted = f'"--seed", "1", "--executions", "{executions}"'
+    (fuzzfarm / DIFFERENCES).write_text(source.replace(timed, counted), "utf-8")
 
 
 def local_actions(workflow: dict[str, Any], fuzzfarm: pathlib.Path) -> dict[str, pathlib.Path]:

@@ -70,7 +70,7 @@ def play(fault: str) -> None:
 
 
 @pytest.mark.parametrize("name", [name for name in FAULTS if not FAULTS[name].checks])
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_a_schedule_fails_only_with_its_injected_bug(name: str) -> None:
     play(name)
     with faults.planted(name), pytest.raises(Violation):

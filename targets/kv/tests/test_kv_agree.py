@@ -244,9 +244,10 @@ def test_a_server_that_dies_is_reported_and_replaced(pair) -> None:
 
 
 @pytest.mark.parametrize(
-    ("number", "message"), [(signal.SIGKILL, "killed"), (signal.SIGSTOP, "frozen")]
+    ("number", "message"),
+    [(signal.SIGKILL, "killed"), pytest.param(signal.SIGSTOP, "frozen", marks=pytest.mark.nightly)],
 )
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_a_server_killed_or_frozen_externally_is_not_a_finding(pair, number, message) -> None:
     """This holds whether it is noticed between two inputs or during one."""
     repertoire.current()

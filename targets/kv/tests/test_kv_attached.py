@@ -24,8 +24,9 @@ def begun(farm: Farm, selection: str, *budget: str) -> subprocess.Popen[str]:
     return process
 
 
-@pytest.mark.parametrize("number", [signal.SIGSTOP, signal.SIGKILL])
-@pytest.mark.nightly
+@pytest.mark.parametrize(
+    "number", [pytest.param(signal.SIGSTOP, marks=pytest.mark.nightly), signal.SIGKILL]
+)
 def test_a_run_ends_soon_when_its_server_is_gone(tmp_path, number: signal.Signals) -> None:
     """The output asks the user to restart the server."""
     server = subjects.judge()

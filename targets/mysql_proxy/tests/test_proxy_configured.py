@@ -60,8 +60,10 @@ def test_an_incomplete_entry_is_rejected(fields, message):
         rig_of(**fields)
 
 
-@pytest.mark.parametrize("counter", ["query_total", "query_active_digests"])
-@pytest.mark.nightly
+@pytest.mark.parametrize(
+    "counter", ["query_total", pytest.param("query_active_digests", marks=pytest.mark.nightly)]
+)
+@pytest.mark.integration
 def test_the_statistics_of_a_proxy_are_read_from_its_second_port(servers, monkeypatch, counter):
     program = ("-P", "-m", "fuzzfarm.targets.mysql_proxy.server", "{primary_port}")
     options = ("--port", "{sql_port}", "--metrics-port", "{http_port}")

@@ -91,7 +91,7 @@ def play(rig, name):
 @pytest.mark.parametrize(
     "name", [name for name, it in TARGET.faults.items() if it.checks[0] in ("session", "stream")]
 )
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_a_few_steps_fail_only_with_their_injected_bug(rig, name):
     play(rig, name)
     with faults.planted(name), pytest.raises(Violation):
@@ -172,7 +172,7 @@ def test_a_proxy_is_attached_by_its_address(servers, tmp_path, monkeypatch):
 @pytest.mark.parametrize(
     ("number", "word"), [(signal.SIGKILL, "killed"), (signal.SIGSTOP, "frozen")]
 )
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_a_killed_or_frozen_server_is_replaced_and_reported(rig, servers, number, word):
     play(rig, "commit-stays")
     os.kill(servers.pids[0], number)

@@ -56,7 +56,7 @@ def here(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> pathlib.Pat
     return folder
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_a_correct_project_passes_and_its_packages_are_kept(here: pathlib.Path) -> None:
     mine = project()
     assert re.match(

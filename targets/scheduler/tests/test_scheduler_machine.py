@@ -49,7 +49,7 @@ def fails(start: int) -> bool:
 
 
 @pytest.mark.parametrize("name", [*JOBS, *FROM_THE_FIELDS])
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_an_injected_bug_is_found_within_a_few_sequences(name: str) -> None:
     assert name in FAULTS
     with faults.planted(name):

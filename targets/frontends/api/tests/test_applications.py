@@ -168,6 +168,14 @@ def test_a_function_can_log_in(opened):
     assert send(api, PRODUCT, ORDER) == [201, 201]
 
 
+def test_the_signup_may_have_its_own_body(opened):
+    bodies = {"json": {"name": "{user}", "password": "same"}}
+    bodies["signup_json"] = {"name": "{user}", "password": "other"}
+    with pytest.raises(FarmError, match="gets status 401"):
+        send(opened(login=LOGIN | bodies), PRODUCT)
+    assert shop.users["alice"] == "other"
+
+
 def test_a_user_whose_password_has_changed_is_replaced(opened):
     api = opened()
     send(api, PRODUCT)

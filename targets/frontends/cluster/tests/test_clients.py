@@ -113,10 +113,10 @@ def test_a_resp_replica_rejects_writes():
     assert seen == [(True, "it's é\\", None), (False, "rejected", None)]
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_resp_redirects_are_followed():
     need("redis-server")
-    create = "redis-cli --distribute create $(echo {peers} | tr , ' ') --cluster-yes"
+    create = "redis-cli --cluster create $(echo {peers} | tr , ' ') --cluster-yes"
     settings = redis(
         command=(*REDIS, "--cluster-enabled", "yes", "--bind-source-addr", "{address}"),
         arguments={},
@@ -126,7 +126,7 @@ def test_resp_redirects_are_followed():
     assert with_cluster(settings, roles_and_outcomes) == [(True, "it's é\\", None)] * 3
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_the_mysql_client_creates_its_table_and_respects_read_only():
     need("mariadbd")
     server = "mariadbd --no-defaults --datadir={dir} --socket={dir}/socket --user=root"

@@ -19,8 +19,10 @@ def test_the_example_is_short():
     assert len(list(filter(None, BLOCKS["python"].splitlines()))) <= 25
 
 
-@pytest.mark.nightly
-@pytest.mark.parametrize(("client", "code"), [("Etcd", 0), ("Stale", 1)])
+@pytest.mark.integration
+@pytest.mark.parametrize(
+    ("client", "code"), [pytest.param("Etcd", 0, marks=pytest.mark.nightly), ("Stale", 1)]
+)
 def test_only_serializable_reads_are_stale_in_a_partition(tmp_path, client, code):
     need("etcd")
     need_namespaces()

@@ -48,7 +48,6 @@ def test_a_node_that_does_not_start_is_no_pass(farm):
     assert "no-such-option" in done.stdout
 
 
-@pytest.mark.nightly
 def test_a_run_in_which_no_trial_ends_is_no_pass(farm):
     done = farm.fuzz("run", "cluster@mine", "--seconds", "6")
     assert done.code == 3

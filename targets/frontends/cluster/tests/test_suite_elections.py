@@ -63,8 +63,11 @@ def test_a_broken_promise_names_the_nodes_and_the_limit(play, name, promise, cha
         play(name, redis(promise, limits={name: limit}, **changes))
 
 
-@pytest.mark.nightly
-@pytest.mark.parametrize(("promise", "error"), [("one-leader", Violation), ("durable", Undecided)])
+@pytest.mark.integration
+@pytest.mark.parametrize(
+    ("promise", "error"),
+    [("one-leader", Violation), pytest.param("durable", Undecided, marks=pytest.mark.nightly)],
+)
 def test_a_missing_successor_is_a_finding_only_if_a_leader_is_promised(play, promise, error):
     with pytest.raises(error):
         play("failover", redis(promise, limits={"failover": 5.0}))

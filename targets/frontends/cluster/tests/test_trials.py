@@ -47,7 +47,7 @@ def test_a_replica_may_lose_its_disk_but_a_majority_may_not():
     assert {"wipe n2", "skipped wipe n1", "start n2"} <= {*texts}
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_a_cluster_that_is_never_healthy_is_one_line_with_its_output():
     with pytest.raises(MissingError, match=r"port 6380.*last output is n1") as caught:
         trial("0 end", nodes=1, client="resp://{address}:6380", start_seconds=2)
@@ -62,13 +62,13 @@ def test_a_replica_that_is_cut_off_serves_stale_reads():
     assert len(verdict.broken[0].operations) <= 5
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_the_faults_last_until_a_leader_in_a_minority_is_overdue():
     verdict = trial("0 kill n2 n3; 0.1 end", promises=("one-leader",), limits={"step-down": 1})
     assert summaries(verdict) == [leaders.IN_MINORITY]
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_a_replica_that_returns_on_its_own_diverges():
     arguments = {"first": [], "found": REPLICA}
     verdict = trial("0.5 kill n2; 1 end", arguments=arguments, limits={"convergence": 1})
@@ -127,6 +127,6 @@ def test_a_node_that_exits_is_a_death(tmp_path):
     assert "exit code 0" in str(with_client("Ends", tmp_path).death)
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_a_client_that_blocks_is_undecided(tmp_path):
     assert summaries(with_client("Blocks", tmp_path)) == [f"durable: {TOO_FEW}"]

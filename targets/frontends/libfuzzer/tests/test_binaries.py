@@ -175,7 +175,7 @@ def test_replays_share_a_driver_until_the_binary_changes(farm, build):
         assert "function_at_" in replayer.run(KEY).fingerprint
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_a_later_crash_does_not_hide_a_leak_in_a_folder(farm, build):
     install(farm, build(), b"plain", b"eEe!", b"plain too", NULL, b"last")
     done = farm.fuzz("replay", "commands_seed_corpus", "./commands", "--json")
@@ -227,8 +227,8 @@ def test_without_the_library_each_crash_restarts_the_binary(farm, build):
     assert "every crash restarts the binary" in done.stdout
 
 
-@pytest.mark.nightly
-@pytest.mark.parametrize("has_library", [True, False])
+@pytest.mark.integration
+@pytest.mark.parametrize("has_library", [True, pytest.param(False, marks=pytest.mark.nightly)])
 def test_all_kinds_of_failures_are_found_and_verified(farm, build, request, has_library):
     if not has_library:
         request.getfixturevalue("without_library")
@@ -241,14 +241,14 @@ def test_all_kinds_of_failures_are_found_and_verified(farm, build, request, has_
     assert {crash["state"] for crash in farm.crashes.values()} == {"fixed"}
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_growing_memory_is_limited(farm, build):
     install(farm, build(), b"plain", b"oOo!")
     assert run(farm, 3, "-rss_limit_mb=200").code == 1
     assert any("out-of-memory in hoard" in event["title"] for event in farm.said("CrashFound"))
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_a_lock_that_stays_held_is_no_hang(farm, build):
     install(farm, build("-DLOCKED"), b"plain", NULL)
     done = run(farm, 100)
@@ -256,7 +256,7 @@ def test_a_lock_that_stays_held_is_no_hang(farm, build):
     assert "continuing proved unreliable" in done.stdout
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_a_crash_that_needs_earlier_inputs_is_flaky(farm, build):
     install(farm, build(), b"wWw!", b"wWw!!")
     run(farm, 4)
@@ -291,7 +291,7 @@ def test_a_slow_corpus_is_sampled_after_crashes(farm, build):
     assert text.count("inputs/sample") > text.count("inputs/kept")
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("flag", "message"),
     [
@@ -315,7 +315,7 @@ def test_failing_seeds_alone_do_not_end_the_run(farm, build):
     assert farm.said("JobFinished")[0]["executions"] == 500
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_pruning_keeps_the_coverage(farm, build):
     install(farm, build("-DFIXED"), b"plain")
     assert run(farm, 300).code == 0

@@ -147,7 +147,7 @@ def test_coverage_does_not_repeat_a_build_that_names_the_project(farm):
     assert b"__llvm_covmap" not in (farm.project / "out/parse").read_bytes()
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_bisect_skips_a_broken_revision_and_leaves_the_working_tree_alone(farm):
     require("clang")
     source = farm.project / "src/parse.c"
@@ -168,7 +168,7 @@ def test_bisect_skips_a_broken_revision_and_leaves_the_working_tree_alone(farm):
     assert (farm.project / "out/parse").stat().st_mtime_ns == binary.st_mtime_ns
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_a_kept_input_fails_the_gate_when_the_bug_returns(farm):
     require("clang")
     source = farm.project / "src/parse.c"
@@ -189,7 +189,7 @@ def test_a_kept_input_fails_the_gate_when_the_bug_returns(farm):
     assert farm.crashes[crash]["state"] == "regressed"
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_bisect_needs_a_command_for_a_binary_without_one(farm):
     require("clang")
     (farm.project / "pyproject.toml").unlink()

@@ -178,16 +178,19 @@ def test_a_panic_is_found_located_and_fixed(tmp_path):
     assert farm.crashes[crash]["state"] == "fixed"
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_a_workspace_with_features_and_flags_is_built(server, monkeypatch):
     require("cargo", "clang")
     with (server / "Cargo.toml").open("a") as file:
         file.write('[workspace]\nmembers = ["fuzz"]\n[profile.release]\nlto = true\nstrip = true\n')
     with (server / "fuzz/Cargo.toml").open("a") as file:
         file.write('required-features = ["own"]\n[features]\nown = []\nall = []\n')
+        file.write('default = ["usual"]\nusual = []\n')
         file.write('[package.metadata.fuzzfarm]\nfeatures = ["all"]\nsanitizer = "none"\n')
+        file.write("default-features = false\n")
     with (server / "fuzz/fuzz_targets/range.rs").open("a") as file:
         file.write('#[cfg(not(all(mine, fuzzing, feature = "all")))]\ncompile_error!("flags");\n')
+        file.write('#[cfg(feature = "usual")]\ncompile_error!("default features");\n')
     (server / "fuzz/fuzz_targets/frame.rs").write_text("not Rust")
     monkeypatch.setenv("RUSTFLAGS", "--cfg mine")
     monkeypatch.setenv("CARGO_TARGET_DIR", "my output")
@@ -205,7 +208,7 @@ if [ "$*" = "--print sysroot" ]; then dirname "$0"; else exec rustc "$@"; fi
 """
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_a_toolchain_without_the_sanitizer_builds_with_a_warning(server, monkeypatch, capsys):
     require("cargo", "clang")
     (server / "rustc").write_text(RUSTC_WITHOUT_SANITIZERS)
@@ -232,7 +235,7 @@ def install_cargo_fuzz(folder, monkeypatch):
     monkeypatch.setenv("PATH", f"{folder}:{os.environ['PATH']}")
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_cargo_fuzz_builds_all_targets_once_if_it_is_installed(server, monkeypatch, tmp_path):
     require("cargo", "clang")
     install_cargo_fuzz(tmp_path, monkeypatch)
@@ -282,7 +285,7 @@ def test_the_compiler_does_not_join_two_panics(server, tmp_path):
     assert "in server::right" in done.stdout
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_a_crash_shows_the_typed_input(server, tmp_path):
     require("cargo", "clang")
     edit(server / "src/range.rs", "self.last.saturating_sub(self.first)", "self.last - self.first")
@@ -292,7 +295,7 @@ def test_a_crash_shows_the_typed_input(server, tmp_path):
     assert "Range {" in farm.triage("show", crash).stdout
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_the_gate_fuzzes_the_targets_that_are_built_from_a_changed_file(server, tmp_path):
     require("cargo", "clang")
     edit(server / "src/lib.rs", BUG, FIX)
@@ -315,7 +318,7 @@ def test_the_gate_fuzzes_the_targets_that_are_built_from_a_changed_file(server, 
         commit(server, name)
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_bisect_reaches_revisions_that_are_older_than_the_fuzz_folder(tmp_path):
     require("cargo", "clang")
     server = rust_server.write(tmp_path / "server", ("header",))

@@ -271,7 +271,7 @@ def test_another_release_answers_from_its_own_process():
         prepare("lax_loads", **other | {"same_as": "json:lods@json==1"})
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_only_superlinear_time_is_reported(monkeypatch):
     monkeypatch.setattr(resource, "every", 1)  # as in a replay, for which this form is kept
     measurement = REPEAT.join((b"", b"a", b""))

@@ -67,7 +67,7 @@ def test_the_placeholder_is_sent_as_the_password(monkeypatch):
         assert replies(play(player, b"login {password}\n")) == b"welcome\n"
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_a_server_that_spins_hangs():
     with desk("spins") as player, pytest.raises(ServerFailure, match="hangs"):
         play(player, b"spin\n")

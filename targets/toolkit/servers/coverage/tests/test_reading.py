@@ -18,10 +18,6 @@ from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
 WRONG = b"let me in, quick"
 
 
-def nightly(*values):
-    return pytest.param(*values, marks=pytest.mark.nightly)
-
-
 @contextlib.contextmanager
 def running(*command):
     server = open_server(ServerSettings("door", "wire", project="/", command=command))
@@ -53,10 +49,10 @@ def explore(server, request):
         ("asan", "worker", "SanitizerCoverage", True),
         ("library", "one", "SanitizerCoverage", True),
         ("inline", "worker", "SanitizerCoverage", False),
-        nightly("gcc", "one", "SanitizerCoverage", True),
-        nightly("afl", "fork", "AFL++", False),
-        nightly("rust", "one", "SanitizerCoverage", True),
-        nightly("go", "one", "Go", True),
+        ("gcc", "one", "SanitizerCoverage", True),
+        ("afl", "fork", "AFL++", False),
+        ("rust", "one", "SanitizerCoverage", True),
+        ("go", "one", "Go", True),
     ],
 )
 def test_a_new_path_has_new_features(built, name, mode, kind, compares):
