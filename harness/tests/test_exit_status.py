@@ -96,3 +96,23 @@ def test_a_reader_that_leaves_early_is_no_bug() -> None:
     shown = process.stderr.read()
     process.stderr.close()
     assert (process.wait(20), shown) == (141, b"")
+
+
+def test_output_to_a_full_disk_is_one_line_and_a_mistake() -> None:
+    program = (
+        "import sys, click; from fuzzfarm.harness import exit_status\n"
+        "sys.exit(exit_status.run(click.Command('tool', callback=lambda: click.echo('x')), []))"
+    )
+    command = ["sh", "-c", '"$@" >/dev/full', "sh", sys.executable, "-E", "-c", program]
+    done = subprocess.run(command, capture_output=True, text=True, check=False)
+    (line,) = done.stderr.splitlines()
+    assert (done.returncode, "the disk is full" in line) == (2, True)
+
+
+def test_a_missing_file_is_blamed_on_the_working_directory_only_if_that_is_gone(
+    tmp_path, monkeypatch
+):
+    monkeypatch.chdir(tmp_path)
+    assert exit_status.system_problem(FileNotFoundError()) == ""
+    tmp_path.rmdir()
+    assert "working directory was removed" in exit_status.system_problem(FileNotFoundError())

@@ -36,6 +36,7 @@ def feed(data):
         pass
 
 def main():
+    atheris.enabled_hooks.add("RegEx")
     atheris.instrument_all()
     atheris.Setup(sys.argv, feed, enable_python_coverage=True)
     atheris.Fuzz()

@@ -110,3 +110,17 @@ def test_the_id_does_not_depend_on_whether_the_secret_is_known(tmp_path, monkeyp
     _, output = printed(tmp_path / "project", *arguments)
     assert leaks(output)
     assert masked in output
+
+
+@pytest.mark.parametrize("folder", [".", "services/billing"])
+def test_a_secret_in_a_dotenv_file_is_masked_and_never_becomes_a_word(tmp_path, folder):
+    project = tmp_path / "project"
+    (project / "services/billing").mkdir(parents=True)
+    files = {f"services/billing/{name}": text for name, text in function("COPY = stored()").items()}
+    files |= {"pyproject.toml": "", f"{folder}/.env": f"API_TOKEN={TOKEN}"}
+    for name, text in files.items():
+        (project / name).write_text(text)
+    options = ("--executions", "2000", "--jobs", "1", "--seed", "1", "--home", "../home")
+    code, output = run(project, "harness", "run", "services/billing/client.py:parse", *options)
+    assert (code, "no login for ***" in output) == (1, True), output
+    assert leaking_files(tmp_path / "home") == []

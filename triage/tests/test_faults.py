@@ -160,3 +160,13 @@ def test_a_race_and_a_slow_check_get_further_rounds(rounds, given, left) -> None
     result = in_rounds(minimize, b"abc")
     assert (asked, result and result.data) == (given, left)
     assert result is None or result.reproducible
+
+
+@pytest.mark.integration
+def test_the_input_of_a_fault_is_minimized_unless_that_is_turned_off(farm: Farm) -> None:
+    command = ("faults", "lengths", "--only", "greedy", "--executions", "20000", "--json")
+    found, minimized = (
+        str(rows(farm.fuzz(*command, *options))["greedy"]["input"])
+        for options in (("--no-minimize",), ())
+    )
+    assert found != minimized == b"G0".hex()

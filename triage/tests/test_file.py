@@ -269,6 +269,9 @@ def test_a_security_bug_is_written_to_a_file_only(
     assert str(report) in out
     assert stat.S_IMODE(report.stat().st_mode) == 0o600
     assert stat.S_IMODE(report.parent.stat().st_mode) == 0o700
+    assert "report unchanged in" in desk.file()[1]
+    report.write_text("an outdated report", encoding="utf-8")
+    assert "report written to" in desk.file()[1]
     assert "Not filed in public" in report.read_text(encoding="utf-8")
     assert not [request for request in desk.hub.requests if crash.id in request]
     desk.hub.private = True

@@ -91,3 +91,7 @@ def test_the_order_of_the_trials_does_not_matter(several: list[Trial], rng: rand
     assert expected == state_of(*known)
     if not any(trial.failed for trial in known):
         assert expected in ("new", "flaky")
+
+
+def test_a_crash_that_never_passed_has_not_regressed() -> None:
+    assert state_of(failed(None, 1.0), failed("2.0", 2.0)) == "confirmed"

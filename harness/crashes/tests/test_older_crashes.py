@@ -134,3 +134,12 @@ def test_the_first_command_on_an_older_home_may_write(tmp_path: Path) -> None:
     done = farm.triage("minimize", "crash-3c0f912f754f", "--seconds", "5")
     assert done.code == 0, done.stderr
     assert "replays failed" in done.stdout
+
+
+def test_an_old_folder_that_is_copied_in_after_the_migration_gets_its_place(home: Home) -> None:
+    crash, _ = record(home, hang(b"long"))
+    mark = home.crashes / ".fingerprint-version"
+    version = mark.read_bytes()
+    make_older(home, crash)
+    mark.write_bytes(version)
+    assert (crashes.place(home, crash.id) / "input").read_bytes() == b"long"

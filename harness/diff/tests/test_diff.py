@@ -6,6 +6,7 @@ import zipfile
 
 import pytest
 
+from fuzzfarm.harness.diff import report
 from fuzzfarm.harness.diff.tests.projects import (
     BRIEFLY,
     FILES,
@@ -253,3 +254,13 @@ def test_same_as_follows_a_local_wrapper_into_its_library(tmp_path, pin):
     )
     (crash,) = farm.crashes.values()
     assert (done.code, "a string differs" in crash["title"]) == (1, True), done.stderr
+
+
+def test_all_shows_the_examples_that_a_long_report_leaves_out(tmp_path):
+    count = report.IN_FULL + 1
+    source = "".join(f"def name{number}():\n    return 'before'\n" for number in range(count))
+    farm = repository(tmp_path, {"names.py": source})
+    (farm.project / "names.py").write_text(source.replace("before", "later"))
+    for options, shown in (((), count - 1), (("--all",), count)):
+        done = farm.fuzz("diff", "main", *options, *BRIEFLY, "200")
+        assert done.stdout.count("'before'") == shown, done.stdout

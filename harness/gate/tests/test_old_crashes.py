@@ -249,7 +249,7 @@ def test_a_base_that_does_not_build_or_has_no_build_command(tmp_path):
     assert_new(gate(farm), f"see its log {farm.home}/gate/builds/base.log")
 
 
-@nightly
+@pytest.mark.integration
 def test_a_base_whose_build_outlasts_the_time_limit(tmp_path):
     require("clang")
     farm = committed(tmp_path, C)

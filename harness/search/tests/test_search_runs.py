@@ -155,3 +155,11 @@ def test_flags_turn_off_comparisons_and_bytes_beyond_ascii(tmp_path):
         farm = project(tmp_path / str(len(flags)), code, "shop.check(data)")
         names = {it["name"] for it in run(farm, 1000, *flags)["strategies"]}
         assert ("operands" in names) == ("AssertionError" in titles(farm)) == (not flags)
+
+
+def test_a_variable_turns_off_strategies(tmp_path):
+    farm = project(tmp_path, "def check(data):\n    return data == b'word'\n", "shop.check(data)")
+    farm.variables["FUZZ_WITHOUT"] = "operands,growth"
+    names = {strategy["name"] for strategy in run(farm, 1000)["strategies"]}
+    assert names
+    assert names.isdisjoint({"operands", "growth"})

@@ -20,13 +20,10 @@ from fuzzfarm.targets.toolkit import dictionaries, growth
 from fuzzfarm.targets.toolkit.kinds import Fuzz, Property, Subject, Target
 
 KNOWN = registry.discover(pathlib.Path(registry.__file__).parent)
-SLOW = ("formats", "functions", "kv", "mysql", "mysql_proxy", "path", "sqlite_cluster")
 
 
 @pytest.mark.integration
-@pytest.mark.parametrize(
-    "name", [pytest.param(it, marks=[pytest.mark.nightly] * (it in SLOW)) for it in KNOWN.found]
-)
+@pytest.mark.parametrize("name", KNOWN.found)
 def test_every_target_of_the_farm_keeps_its_contract(
     name: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:

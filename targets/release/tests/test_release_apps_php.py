@@ -17,7 +17,7 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 PROJECTS = pathlib.Path(__file__).parent / "projects"
 WORDPRESS = "/usr/share/wordpress/wp-load.php"
 LARAVEL = "/usr/share/php/Illuminate/autoload.php"
-pytestmark = pytest.mark.nightly
+pytestmark = pytest.mark.integration
 
 
 @pytest.fixture
@@ -37,7 +37,10 @@ def bring(name: str, here: pathlib.Path, *needed: str) -> None:
     shutil.copytree(PROJECTS / name, here, dirs_exist_ok=True)
 
 
-@pytest.mark.parametrize(("database", "program"), [("mariadb", "mariadbd"), ("sqlite", "npm")])
+@pytest.mark.parametrize(
+    ("database", "program"),
+    [("mariadb", "mariadbd"), pytest.param("sqlite", "npm", marks=pytest.mark.nightly)],
+)
 def test_wordpress_is_installed_and_accepts_content(
     here: pathlib.Path, database: str, program: str
 ) -> None:

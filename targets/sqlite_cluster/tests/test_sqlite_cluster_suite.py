@@ -275,6 +275,7 @@ def test_the_reference_passes_every_scenario(name: str) -> None:
 
 
 @pytest.mark.nightly
+@pytest.mark.alone  # on a busy machine, a missed deadline is no finding
 @pytest.mark.parametrize(
     ("fault", "scenario", "key"),
     [

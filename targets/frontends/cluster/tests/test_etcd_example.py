@@ -34,8 +34,17 @@ def test_only_serializable_reads_are_stale_in_a_partition(tmp_path, client, code
     assert (STALE_READ in done.stdout) == bool(code)
 
 
-@pytest.mark.nightly
-@pytest.mark.parametrize("name", ["election", "replication", "failover", "split-brain"])
+@pytest.mark.integration
+@pytest.mark.parametrize(
+    "name",
+    [
+        "election",
+        *(
+            pytest.param(name, marks=pytest.mark.nightly)
+            for name in ("replication", "failover", "split-brain")
+        ),
+    ],
+)
 def test_etcd_passes_the_election_scenarios(tmp_path, name):
     need("etcd")
     (tmp_path / "pyproject.toml").write_text(BLOCKS["toml"])

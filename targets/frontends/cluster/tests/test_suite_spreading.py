@@ -49,8 +49,13 @@ def test_churn_restarts_the_killed_nodes_of_a_cluster_that_cannot_grow():
     assert result.startswith("1 killed and restarted; 10 keys reach all 5 nodes after ")
 
 
-@pytest.mark.nightly
-@pytest.mark.parametrize("name", stress.SCENARIOS)
+FIRST, *OTHERS = stress.SCENARIOS
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize(
+    "name", [FIRST, *(pytest.param(name, marks=pytest.mark.nightly) for name in OTHERS)]
+)
 def test_the_reference_passes_as_real_programs(name):
     assert " after " in stress.check(f"real-{name}".encode(), reference())
 

@@ -17,8 +17,12 @@ def test_the_example_has_at_most_twenty_lines():
     assert len(BLOCKS["toml"].splitlines()) <= 20
 
 
-@pytest.mark.nightly
-@pytest.mark.parametrize(("schedule", "code"), [("5 end", 0), (BLOCKS[""], 1)], ids=["calm", "cut"])
+@pytest.mark.integration
+@pytest.mark.parametrize(
+    ("schedule", "code"),
+    [pytest.param("5 end", 0, marks=pytest.mark.nightly), (BLOCKS[""], 1)],
+    ids=["calm", "cut"],
+)
 def test_writes_are_lost_only_in_a_failover(tmp_path, schedule, code):
     need("redis-server")
     need_namespaces()

@@ -202,5 +202,6 @@ def test_bisect_needs_a_command_for_a_binary_without_one(farm):
     (crash,) = farm.crashes
     assert "give the command with --build" in farm.triage("bisect", crash).line
     assert farm.triage("bisect", crash, "--build", "false").code == 2
-    done = farm.triage("bisect", crash, "--build", COMMAND, "--json")
+    (farm.project / "untracked.sh").write_text(COMMAND)
+    done = farm.triage("bisect", crash, "--build", 'sh "$FUZZ_PROJECT/untracked.sh"', "--json")
     assert json.loads(done.stdout)["first_bad"] == bad, done.stderr

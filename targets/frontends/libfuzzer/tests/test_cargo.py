@@ -280,9 +280,10 @@ def test_the_compiler_does_not_join_two_panics(server, tmp_path):
     require("cargo", "clang")
     edit(server / "src/lib.rs", "pub fn header", f"{SAME_PANIC}pub fn unused")
     (server / "fuzz/corpus/header/left").write_text("L")
-    done = Farm(tmp_path / "home", server).fuzz("run", "header", "-runs=0")
-    assert "in server::left" in done.stdout
-    assert "in server::right" in done.stdout
+    farm = Farm(tmp_path / "home", server)
+    farm.fuzz("run", "header", "-runs=0")
+    stacks = [crash["example"]["failure"]["frames"] for crash in farm.crashes.values()]
+    assert sorted(stack[-1]["function"] for stack in stacks) == ["server::left", "server::right"]
 
 
 @pytest.mark.integration
