@@ -264,14 +264,25 @@ func farmPath(calls []string) (path string) {
 // farmWithoutCallers returns the calls from the innermost one outside the standard library on.
 // One hang may have many callers, and each would otherwise take the whole time limit.
 func farmWithoutCallers(calls []string) []string {
-	_, file, _, _ := runtime.Caller(0)
-	library := "\t" + strings.TrimSuffix(file, "testing/fuzzfarm.go")
 	for at := len(calls) - 1; at >= 0; at-- {
-		if !strings.HasPrefix(farmLine(calls[at]), library) {
+		if !farmIsStandard(calls[at]) {
 			return calls[at:]
 		}
 	}
 	return calls
+}
+
+// farmIsStandard returns whether a call is in the standard library. Its files have no common
+// prefix, because the build cache keeps the paths of a toolchain that has since moved.
+func farmIsStandard(call string) bool {
+	importPath, _, _ := strings.Cut(call, ".")
+	file := farmLine(call)
+	for _, folder := range []string{importPath, "runtime"} { // the runtime implements time.Sleep
+		if strings.Contains(file, "/src/"+folder+"/") || strings.HasPrefix(file, "\t"+folder+"/") {
+			return true
+		}
+	}
+	return false
 }
 
 func farmAbandonIfKnown() {
