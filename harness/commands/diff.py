@@ -41,7 +41,7 @@ EXPORT = "Print a difference of an earlier run as a pytest file, and do not fuzz
 @click.argument("selections", nargs=-1, metavar="[PACKAGE...]")
 @click.option("--minutes", type=MINUTES, help="Search for this many minutes (default: 1).")
 @click.option("--seconds", type=SECONDS, help="Search for this many seconds instead.")
-@click.option("--executions", type=int, metavar="N", help="Stop after N executions instead.")
+@click.option("--executions", type=int, metavar="N", help="Stop after about N executions instead.")
 @click.option("--jobs", type=int, metavar="N", help=help_texts.JOBS)
 @click.option("--seed", metavar="SEED", help="Set the random seed (default: random).")
 @click.option(

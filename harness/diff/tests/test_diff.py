@@ -153,6 +153,14 @@ def peek(text: str) -> int:
 """
 
 
+def test_the_last_executions_are_compared_too(tmp_path):
+    farm = repository(tmp_path, {"answers.py": "def answer():\n    return 41\n"})
+    edit(farm, "answers.py", {"41": "42"})
+    done = farm.fuzz("diff", "main", "--json", *BRIEFLY, "2")
+    found = [event["direction"] for event in events(done.stdout, "DifferenceFound")]
+    assert found == ["result"]
+
+
 def test_a_new_hang_a_slowdown_and_a_death_each_have_their_group(tmp_path):
     source = "import ctypes\n" + "".join(
         f"def {name}():\n    return {name!r}\n" for name in ("spin", "count", "peek")

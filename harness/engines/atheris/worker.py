@@ -211,11 +211,14 @@ class AtherisWorker:
     def _milestone(self, execution: int) -> int:
         """Do what is due before this execution, and return the number of the next such one."""
         if execution > self._limit >= 0:
-            self._leave(signal.SIGTERM, None)
+            self._reach_limit()
         if execution.bit_count() == 1 and execution > 1 and self._leaks is not None:
             self._leaks.look()
         doubled = 1 << execution.bit_length()
         return min(doubled, self._limit + 1) if self._limit >= 0 else doubled
+
+    def _reach_limit(self) -> None:
+        self._leave(signal.SIGTERM, None)
 
     def _on_tick(self) -> None:
         self._has_ticked, now_s = True, time.monotonic()

@@ -7,6 +7,7 @@ import json
 import os
 import pathlib
 import random
+import signal
 import time
 from typing import Final
 
@@ -45,6 +46,7 @@ class ComparingWorker(ProgramsWorker):
             self._comparing, self._nearness, self._base, self._log, self._new_crash
         )
         self._batches, self._tallied_s = 0, 0.0
+        self._has_reached_limit = False
         self._greet()
 
     def _new_session(self, context: WorkerContext, rng: random.Random) -> ComparingSession:
@@ -96,7 +98,14 @@ class ComparingWorker(ProgramsWorker):
                 self._search.measure(data)
         self._investigation.batches.exchange()
 
+    def _reach_limit(self) -> None:
+        """Continue until the end of the batch, because the base has yet to run its programs."""
+        self._limit, self._has_reached_limit = -1, True
+
     def _after_batch(self) -> None:
+        if self._has_reached_limit:
+            self._investigation.finish()
+            self._leave(signal.SIGTERM, None)
         self._batches += 1
         if self._batches % TRACED_EVERY == 0 and self._search.latest:
             with self._session.interruptions.hurried():

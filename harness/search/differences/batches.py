@@ -79,6 +79,12 @@ class Batches:
             self._sent = [self._waiting.popleft() for _ in range(min(len(self._waiting), BATCH))]
             self._ask(self._sent)
 
+    def flush(self) -> None:
+        """Wait until the base has answered for every program."""
+        while self._waiting or self._sent:
+            self.settle()
+            self.exchange()
+
     def settle(self) -> None:
         """Wait for the answer to the batch that was sent."""
         if sent := self._sent:

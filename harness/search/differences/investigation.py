@@ -32,6 +32,8 @@ from fuzzfarm.targets.support.effort import clock
 SHRINK_TRIES, SLOW_TRIES = 400, 15
 """The number of candidates for shrinking a difference, and for one that takes long."""
 SHRINK_S: Final = 0.5
+LAST_LOOKS: Final = 20
+"""The most suspects that are looked at after the last execution of the search."""
 REPEATS: Final = 2
 """The number of further times that both versions must give the same outcomes."""
 
@@ -116,6 +118,16 @@ class Investigation:
                     self._look_at(self.suspects.take())
         finally:
             self._is_looking = False
+
+    def finish(self) -> None:
+        """Compare the programs that still wait, and look at the differences of a new kind."""
+        self.batches.flush()
+        self._is_looking = True
+        for _ in range(LAST_LOOKS):
+            if not self.suspects.has_novel():
+                break
+            with self._session.interruptions.hurried():
+                self._look_at(self.suspects.take())
 
     def _look_at(self, suspect: Executed) -> None:
         program = loads(suspect.data) or Program([])
