@@ -116,3 +116,14 @@ def test_a_missing_file_is_blamed_on_the_working_directory_only_if_that_is_gone(
     assert exit_status.system_problem(FileNotFoundError()) == ""
     tmp_path.rmdir()
     assert "working directory was removed" in exit_status.system_problem(FileNotFoundError())
+
+
+def test_no_file_gets_the_number_of_a_closed_stream():
+    program = (
+        "import os, sys, click; from fuzzfarm.harness import exit_status\n"
+        "command = click.Command('tool', callback=lambda: os.open('.', os.O_RDONLY))\n"
+        "sys.exit(exit_status.run(command, []))"
+    )
+    command = ["sh", "-c", '"$@" <&- >&-', "sh", sys.executable, "-c", program]
+    done = subprocess.run(command, capture_output=True, text=True, check=False)
+    assert (done.returncode, done.stderr) == (3, "")

@@ -112,13 +112,17 @@ def test_the_id_does_not_depend_on_whether_the_secret_is_known(tmp_path, monkeyp
     assert masked in output
 
 
-@pytest.mark.parametrize("folder", [".", "services/billing"])
-def test_a_secret_in_a_dotenv_file_is_masked_and_never_becomes_a_word(tmp_path, folder):
+@pytest.mark.parametrize(
+    ("folder", "other_file"),
+    [(".", "pyproject.toml"), ("deploy", "pyproject.toml"), ("services/billing", "notes.txt")],
+    ids=["at the root", "elsewhere in the project", "next to code that is in no project"],
+)
+def test_a_secret_in_a_dotenv_file_is_masked_and_never_becomes_a_word(tmp_path, folder, other_file):
     project = tmp_path / "project"
-    (project / "services/billing").mkdir(parents=True)
     files = {f"services/billing/{name}": text for name, text in function("COPY = stored()").items()}
-    files |= {"pyproject.toml": "", f"{folder}/.env": f"API_TOKEN={TOKEN}"}
+    files |= {other_file: "", f"{folder}/.env": f"API_TOKEN={TOKEN}"}
     for name, text in files.items():
+        (project / name).parent.mkdir(parents=True, exist_ok=True)
         (project / name).write_text(text)
     options = ("--executions", "2000", "--jobs", "1", "--seed", "1", "--home", "../home")
     code, output = run(project, "harness", "run", "services/billing/client.py:parse", *options)

@@ -86,6 +86,7 @@ def test_an_issue_is_closed_when_all_are_fixed_and_reopened_when_one_returns(des
     desk.file()
     fix(desk, first)
     assert (filed(desk), desk.ours) == (["update"], [(1, "open")])
+    assert desk.hub.issues[1]["body"].count("(fixed in `5.0.2`)") == 1
     assert f"not verified as fixed yet: {second.id}" in desk.file()[1]
     # The other state directory has never seen the first crash, and this one misses the second fix.
     fix(other, member(other.home, "hget"), version="5.0.3")

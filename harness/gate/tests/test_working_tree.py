@@ -39,3 +39,17 @@ def test_only_the_same_statement_counts_as_moved(tmp_path, before, after, is_mov
     top = tmp_path / "after"
     tree = WorkingTree(top, top, frozenset(top.iterdir()))
     assert tree.is_moved(*failures, ("a", "b"), tmp_path / "before") == is_moved
+
+
+@pytest.mark.parametrize(("expression", "is_moved"), [("row[0]", True), ("row.cells[7]", False)])
+def test_an_unchanged_line_must_fail_in_the_same_expression(tmp_path, expression, is_moved):
+    line = "return row[0] + row.cells[7]"
+    failures = []
+    for side, failing in (("after", expression), ("before", "row[0]")):
+        file = tmp_path / side / "a.py"
+        append(file, f"def {side}(row):\n    {line}\n")
+        frame = Frame("a", side, 2, str(file), failing, line)
+        failures.append(Failure("exception", "IndexError", frames=(frame,)))
+    top = tmp_path / "after"
+    tree = WorkingTree(top, top, frozenset(top.iterdir()))
+    assert tree.is_moved(*failures, ("a",), tmp_path / "before") == is_moved
