@@ -144,6 +144,8 @@ def _keeps_growing(callback: Callback, stream: Iterator[bytes], resource: str) -
         rounds.append((now - before, max(count, 1)))
         before = now
     (earlier, earlier_count), (last, last_count) = rounds[-2:]
+    if earlier < least / 4:  # a single step, as when one of the interpreter's tables is resized
+        return False
     return last >= least and 2 * last / last_count >= earlier / earlier_count
 
 
