@@ -140,9 +140,6 @@ def steps(n: int) -> int:
         n, count = n // 2, count + 1
     return count
 
-def unique(text: str) -> int:
-    return len(set(text.split(",")))
-
 def settle(n: int) -> int:
     while n == 7:
         time.sleep(1)
@@ -179,16 +176,24 @@ def test_a_new_hang_a_slowdown_and_a_death_each_have_their_group(tmp_path):
 
 
 @pytest.mark.nightly
-def test_new_hangs_slowdowns_and_deaths_are_found_and_old_hangs_are_not(tmp_path):
+def test_new_hangs_and_deaths_are_found_and_old_hangs_are_not(tmp_path):
     farm = repository(tmp_path, {"costs.py": COSTS})
-    slow = 'sum(it not in text.split(",")[:at] for at, it in enumerate(text.split(",")))'
     deadly = 'len(ctypes.string_at(0) if text == "boom" else text)'
-    changes = {"n > 0": "n != 0", 'len(set(text.split(",")))': slow, "len(text)": deadly}
-    edit(farm, "costs.py", changes | {"n == 7": "n in (7,)"})
-    done = farm.fuzz("diff", "main", "--seconds", "40", "--jobs", "1", "--json")
+    edit(farm, "costs.py", {"n > 0": "n != 0", "len(text)": deadly, "n == 7": "n in (7,)"})
+    done = farm.fuzz("diff", "main", "--json", *BRIEFLY, "5000")
     found = {it["title"]: it["is_private"] for it in events(done.stdout, "DifferenceFound")}
-    expected = {"peek now crashes": True, "steps now hangs": False, "unique is much slower": False}
-    assert (done.code, found) == (1, expected)
+    assert (done.code, found) == (1, {"peek now crashes": True, "steps now hangs": False})
+
+
+@pytest.mark.nightly
+def test_a_slowdown_that_needs_a_long_input_is_found(tmp_path):
+    quick = 'len(set(text.split(",")))'
+    slow = 'sum(it not in text.split(",")[:at] for at, it in enumerate(text.split(",")))'
+    farm = repository(tmp_path, {"costs.py": f"def unique(text: str):\n    return {quick}\n"})
+    edit(farm, "costs.py", {quick: slow})
+    done = farm.fuzz("diff", "main", "--json", *BRIEFLY, "25000")
+    titles = [event["title"] for event in events(done.stdout, "DifferenceFound")]
+    assert titles == ["unique is much slower"]
 
 
 def test_a_branch_is_compared_where_the_working_tree_has_left_it(tmp_path):

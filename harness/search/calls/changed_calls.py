@@ -26,6 +26,7 @@ from fuzzfarm.targets.frontends.pyfunction.programs.program import (
     tag_of,
 )
 from fuzzfarm.targets.support.effort import clock
+from fuzzfarm.targets.toolkit import vocabulary
 
 MOST_CUT: Final = 8
 SWEPT_FIELDS, MOST_TOKENS = 3, 30
@@ -117,9 +118,13 @@ class ChangedCalls:
     def _long(self, _budget_s: float) -> None:
         """Execute an input in which a part of one text is repeated. It is too slow to be kept."""
         rng, field = self._rng, self._search.field_of(self._search.pick())
-        if field.site is not None and field.data:
-            start = rng.choice((0, rng.randrange(len(field.data))))
-            part = field.data[start : start + rng.choice((1, 2, 5, len(field.data)))]
+        start = rng.choice((0, rng.randrange(len(field.data) or 1)))
+        part = field.data[start : start + rng.choice((1, 2, 5, len(field.data)))]
+        # Splitting a text takes no branch, so the corpus may have no text with a separator.
+        separators = [word for word in vocabulary.words() if len(word) == 1]
+        if separators and rng.random() < 0.5:
+            part += rng.choice(separators)
+        if field.site is not None and part:
             many = part * (rng.choice((LONG_BYTES // 10, LONG_BYTES)) // len(part))
             self._search.time(field.put(field.data[:start] + many + field.data[start:]))
 
