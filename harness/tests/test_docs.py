@@ -290,7 +290,7 @@ def test_ci_runs_the_command_of_the_readme() -> None:
     _, test_command = next(line for line in text.splitlines() if "pytest" in line).split("&&", 1)
     script = (ROOT / ".ci" / "run").read_text(encoding="utf-8")
     command = test_command.split("#")[0].strip()
-    assert script.splitlines()[-2:] == [command, f"{command} -m integration"]
+    assert script.splitlines()[-2:] == [command, f"{command} -m integration -n 4"]
 
 
 def test_the_readme_opens_with_two_commands() -> None:

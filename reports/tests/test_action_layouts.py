@@ -20,7 +20,10 @@ from fuzzfarm.reports.tests.player import OWN, Github, Machine
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.triage.tests.github_server import TOKEN, serving
 
-QUICK = ("tomlkit",)
+QUICK = (
+    "poetry",
+    "tomlkit",
+)
 
 
 def play(project: Layout, folder: pathlib.Path, installs_uv: bool = False) -> Machine:
@@ -83,14 +86,21 @@ def test_mode_release_keeps_the_packages_and_fails_with_a_command(tmp_path) -> N
     assert list(done.hub.folder.glob("artifacts/1/*/reports/files/packages/prices-1.0-*.whl"))
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("project", "code", "cause"),
     [
-        (TOO_OLD, "3", ".python-version asks for 3.10"),
+        pytest.param(TOO_OLD, "3", ".python-version asks for 3.10", marks=pytest.mark.nightly),
         (Layout({}, inputs={"install": "false"}), "2", "the input `install` failed"),
-        (Layout({}, inputs={"mode": "publish"}), "3", "no job of this run uploaded an artifact"),
-        (Layout({}, inputs={"name": "a|b"}), "2", "invalid name input"),
+        pytest.param(
+            Layout({}, inputs={"mode": "publish"}),
+            "3",
+            "no job of this run uploaded an artifact",
+            marks=pytest.mark.nightly,
+        ),
+        pytest.param(
+            Layout({}, inputs={"name": "a|b"}), "2", "invalid name input", marks=pytest.mark.nightly
+        ),
     ],
 )
 def test_a_mistake_is_one_line(project: Layout, code: str, cause: str, tmp_path) -> None:
@@ -115,7 +125,7 @@ def test_a_step_reports_a_mistake_in_one_line(inputs, code, cause, tmp_path) -> 
     assert (step.outputs["code"], line.startswith("::error::"), cause in line) == (code, True, True)
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_a_selected_subject_is_installed(tmp_path: pathlib.Path) -> None:
     done = play(Layout({}, inputs={"select": "sql@sqlglot --executions 20"}), tmp_path)
     assert done.outputs["code"] in ("0", "1"), done.log

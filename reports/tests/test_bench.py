@@ -34,7 +34,7 @@ def test_the_sandboxed_worker_logs_the_bugs_that_it_triggers(tmp_path: pathlib.P
         assert keepgoing.ours(seed, 60.0, folder, enough=1).bugs > 0
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_both_sides_of_the_overhead_are_measured(tmp_path: pathlib.Path) -> None:
     """Both sides have a positive rate of executions per CPU second, and the ratio matches.
 
@@ -73,7 +73,7 @@ def test_the_overhead_table_states_which_ratio_has_grammars_on() -> None:
     assert without.endswith("the check has no grammar")
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_all_starts_are_measured(tmp_path: pathlib.Path) -> None:
     """The time to the first execution is measured for atheris, and each kind of state directory."""
     measured = start.measure(start.chosen("canary:sing"), 1, tmp_path)
@@ -107,7 +107,7 @@ def test_a_start_that_cannot_be_measured_is_rejected(
     assert expected in done.line
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_dialogs_per_second_are_measured(tmp_path: pathlib.Path) -> None:
     """The rates of our engine and of plain boofuzz are both positive."""
     measured = wire.measure(1, 1.0, tmp_path)

@@ -80,7 +80,7 @@ def test_another_command_of_the_same_release_lacks_the_symptom() -> None:
     assert not symptom.matches(from_exception(other), b"")
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_another_bug_that_the_same_release_fixed_does_not_count(tmp_path: pathlib.Path) -> None:
     """Both inputs fail in sqlparse 0.5.3 and pass in 0.5.4, and each shows only its own bug."""
     home = open_home(tmp_path / "home")

@@ -197,11 +197,11 @@ def test_speed_is_the_number_of_test_cases_in_the_time_that_was_used() -> None:
     )
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "rival",
     [pytest.param(one, marks=pytest.mark.nightly) if one != PLAIN else one for one in RIVALS],
 )
-@pytest.mark.nightly
 def test_the_command_runs_both_sides_of_a_case(rival: str, tmp_path: pathlib.Path) -> None:
     """One small case gets a short budget, and each side really runs the test."""
     path = tmp_path / "results.json"

@@ -10,7 +10,7 @@ import pytest
 from fuzzfarm.harness.tests.farm import Farm
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_each_side_has_its_branches_and_its_ratio(tmp_path: pathlib.Path) -> None:
     """The output has the file's branch counts and their ratio, and the exit code reflects both."""
     pytest.importorskip("pymysql")

@@ -179,7 +179,7 @@ def test_shifting_moves_lines_only() -> None:
     assert len(moved.splitlines()) > len(SOURCE.splitlines())
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_every_route_is_really_run(package: planted.Package, tmp_path: pathlib.Path) -> None:
     """Each route that needs no other package gives one occurrence, with its bug and paths."""
     python = (pathlib.Path(sys.executable), "3.11")

@@ -195,7 +195,7 @@ def test_targets_are_not_loaded_and_hints_not_read_again_for_each_candidate(insi
     assert work(2) == work(6)
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_the_benchmark_measures_every_command_at_both_sizes():
     command = fuzz("bench", "size", "--crashes", "20", "--modules", "20")
     lines = subprocess.check_output(command, text=True, timeout=600).splitlines()

@@ -55,7 +55,7 @@ def test_a_command_that_exceeds_its_limit_is_ended(tmp_path: pathlib.Path) -> No
     assert not pathlib.Path(f"/proc/{pid}").exists()
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_pytest_is_run_again_until_it_fails(
     tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -70,13 +70,16 @@ def test_a_function_is_bisected_verified_and_kept(tmp_path: pathlib.Path) -> Non
     assert " fixed: " in farm.triage("verify", crash, "--times", "1").stdout
 
 
-@pytest.mark.nightly
 @pytest.mark.parametrize(
     ("code", "error"),
     [
         (READ.format("while True: pass"), "Hang"),
         (READ.format("__import__('os').system('true ' + text.replace(chr(0), ''))"), "injection"),
-        ("def read(items: list[int], at: int):\n    return items and 1 // at\n", "ZeroDivision"),
+        pytest.param(
+            "def read(items: list[int], at: int):\n    return items and 1 // at\n",
+            "ZeroDivision",
+            marks=pytest.mark.nightly,
+        ),
     ],
     ids=["hang", "injection", "typed"],
 )

@@ -249,9 +249,7 @@ node.work_until({{"{A}": 1}}, lambda: False)
 
 
 @pytest.mark.integration
-@pytest.mark.parametrize(
-    "number", [signal.SIGKILL, pytest.param(signal.SIGSTOP, marks=pytest.mark.nightly)]
-)
+@pytest.mark.parametrize("number", [signal.SIGKILL, signal.SIGSTOP])
 def test_nothing_outlives_a_killed_or_frozen_worker(tmp_path, project, number):
     temporary, home = tmp_path / "tmp", tmp_path / "workspaces" / "copy" / "home"
     temporary.mkdir()

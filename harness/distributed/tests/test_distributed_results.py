@@ -368,7 +368,7 @@ def test_no_field_of_an_event_is_trusted(cluster):
     assert sum("invalid event" in text for text in log) == 1
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_the_benchmark_runs(farm):
     done = farm.fuzz("bench", "distributed", JOB, "--nodes", "6", "--seconds", "9")
     assert done.code == 0, done.stderr

@@ -192,8 +192,8 @@ def test_each_kind_of_python_code(tmp_path, files, changed, arguments):
     check_both(farm, changed, *arguments)
 
 
-@nightly
-@pytest.mark.parametrize("is_editable", [True, False])
+@pytest.mark.integration
+@pytest.mark.parametrize("is_editable", [True, pytest.param(False, marks=nightly)])
 def test_an_installation_in_the_environment_of_the_project(tmp_path, is_editable):
     files = {name.replace("src/", "lib/"): text for name, text in PACKAGE.items()}
     farm = committed(tmp_path, files | {"fuzz_rows.py": HARNESS})
@@ -373,7 +373,7 @@ def test_the_base_cannot_excuse_a_crash_in_a_dependency_that_changed(tmp_path):
     assert_new(gate(farm), "it fails in packaging")
 
 
-@nightly
+@pytest.mark.integration
 def test_a_build_may_use_a_submodule_and_ask_git_for_its_version(tmp_path):
     require("clang")
     commit(repository(tmp_path / "library", {"parse.c": test_builds.SOURCE}), "Begin")

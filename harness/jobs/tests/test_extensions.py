@@ -325,7 +325,7 @@ def test_a_harness_keeps_its_own_crossover(farm: Farm) -> None:
     assert "SEGV in read_null" in done.stdout
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_bisection_builds_each_revision_with_the_sanitizer(farm: Farm) -> None:
     """An ordinary build of the bad revision would pass. The builds download setuptools."""
     farm.variables.update(download_settings(), UV_NO_BUILD_ISOLATION="0")

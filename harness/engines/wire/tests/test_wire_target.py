@@ -100,7 +100,7 @@ def test_a_client_that_never_connects_is_an_error(tmp_path):
     assert "never connected to the proxy" in done.line
 
 
-@pytest.mark.nightly
+@pytest.mark.integration
 def test_an_interrupted_recording_is_saved(tmp_path):
     farm = project(tmp_path, command=COMMAND)
     with farm.start(*record("time.sleep(99)")) as running:

@@ -54,7 +54,6 @@ def test_a_run_in_which_no_trial_ends_is_no_pass(farm):
     assert farm.wait_until_alone(30) == []
 
 
-@pytest.mark.nightly
 def test_an_interrupted_run_keeps_its_finding(farm):
     done = farm.hunt("run", "cluster@mine", "--minutes", "4", until=lambda: bool(farm.crashes))
     assert done.code == 1

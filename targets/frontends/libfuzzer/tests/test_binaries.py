@@ -265,8 +265,8 @@ def test_a_crash_that_needs_earlier_inputs_is_flaky(farm, build):
     )
 
 
-@pytest.mark.nightly
-@pytest.mark.parametrize("has_library", [True, False])
+@pytest.mark.integration
+@pytest.mark.parametrize("has_library", [True, pytest.param(False, marks=pytest.mark.nightly)])
 def test_a_pause_is_no_hang(farm, build, request, has_library):
     if not has_library:
         request.getfixturevalue("without_library")
