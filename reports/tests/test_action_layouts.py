@@ -8,6 +8,7 @@ import subprocess
 import sys
 import venv
 
+import pyrage
 import pytest
 
 from fuzzfarm.harness.project_python import layout
@@ -20,10 +21,7 @@ from fuzzfarm.reports.tests.player import OWN, Github, Machine
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.triage.tests.github_server import TOKEN, serving
 
-QUICK = (
-    "poetry",
-    "tomlkit",
-)
+QUICK = ("tomlkit",)
 
 
 def play(project: Layout, folder: pathlib.Path, installs_uv: bool = False) -> Machine:
@@ -52,7 +50,7 @@ def test_the_injected_bug_is_found(name: str, tmp_path: pathlib.Path) -> None:
 @pytest.mark.parametrize(
     "name",
     [
-        *("uv-workspace", "poetry-without-lock", "setup-py", "requirements"),
+        *("uv-workspace", "poetry", "poetry-without-lock", "setup-py", "requirements"),
         *("tomlkit-with-its-release", "install-command"),
     ],
 )
@@ -126,8 +124,10 @@ def test_a_step_reports_a_mistake_in_one_line(inputs, code, cause, tmp_path) -> 
 
 
 @pytest.mark.integration
-def test_a_selected_subject_is_installed(tmp_path: pathlib.Path) -> None:
-    done = play(Layout({}, inputs={"select": "sql@sqlglot --executions 20"}), tmp_path)
+def test_a_selected_subject_and_the_encryption_are_installed(tmp_path: pathlib.Path) -> None:
+    key = str(pyrage.x25519.Identity.generate().to_public())
+    inputs = {"select": "sql:total@sqlglot --executions 20", "public-key": key}
+    done = play(Layout({}, inputs=inputs), tmp_path)
     assert done.outputs["code"] in ("0", "1"), done.log
     assert "@sqlglot" in done.summary
 

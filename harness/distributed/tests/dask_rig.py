@@ -2,11 +2,13 @@
 
 import contextlib
 import json
+import os
 import re
 import shutil
 import signal
 import subprocess
 import sys
+import sysconfig
 import time
 
 import psutil
@@ -49,7 +51,7 @@ def wait_for(condition, describe=lambda: ""):
 
 def fuzzing_processes(node):
     """Return the command lines of a node's processes other than dask's own."""
-    own = re.compile(r"-m dask |from multiprocessing\.")
+    own = re.compile(r"-m dask |/dask worker |from multiprocessing\.")
     return [command for command in node.processes().values() if not own.search(command)]
 
 
@@ -100,6 +102,15 @@ class Rig:
         node = self.machine(name, "node")
         options = (f"--name={name}", "--nthreads=1", "--memory-limit=0", "--no-nanny", *options)
         self._dask(node, "node", "worker", self.address, *options, **variables)
+        self.nodes.append(node)
+        return node
+
+    def add_slurm_node(self, name):
+        """Start a node with the manual's batch script, and the variables that Slurm would set."""
+        node = self.machine(name, "node")
+        variables = {"SLURM_JOB_ID": "7", "SLURM_CPUS_PER_TASK": "1", "HOME": str(node.folder)}
+        variables["PATH"] = f"{sysconfig.get_path('scripts')}:{os.defpath}"
+        node.start("sh", "-c", recipe("Slurm"), "node.sbatch", self.scheduler.address, **variables)
         self.nodes.append(node)
         return node
 

@@ -194,7 +194,7 @@ def test_a_finite_job_moves_to_another_node(rig):
 def test_a_node_that_joins_is_used(rig):
     (first,) = fuzzing(rig, "first")
     finds(rig, first, KEYS[0])
-    late, added_s = rig.add_node("late"), time.time()
+    late, added_s = rig.add_slurm_node("late"), time.time()
     print(f"had the corpus after {rig.until(lambda: executed(late, KEYS[0])) - added_s:.1f} s")
     finds(rig, late, KEYS[1])
     rig.until(lambda: executed(first, KEYS[1]))

@@ -10,7 +10,11 @@ WHOLE_ROWS = {"function", "libfuzzer", "portable-package"}
 BASIC_COLUMNS = {"list", "bare_run", "replay", "show"}
 ENGINE_COLUMNS = {"minimize", "keep", "export_pytest", "coverage", "corpus", "gate", "verify"}
 """The commands that run different code for each kind of target."""
-SLOW_CELLS = {("gate", "wire"), ("bisect", "portable-package")}
+VARIANT_ROWS = {"class", "application"}
+"""The rows that have the engine of `package` and of `api`, and are only selected in another way."""
+SLOW_CELLS = {("gate", "wire")} | {
+    (column, "portable-package") for column in ("bisect", "export", "file", "reports")
+}
 
 
 def is_in_ci(column, row):
@@ -18,6 +22,8 @@ def is_in_ci(column, row):
         return False
     if row in WHOLE_ROWS or column in BASIC_COLUMNS:
         return True
+    if row in VARIANT_ROWS:
+        return column == "gate"
     return column in ENGINE_COLUMNS and not ROWS[row].is_portable
 
 
