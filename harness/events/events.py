@@ -235,6 +235,19 @@ class LeftOut(NamedTuple):
     reason: str
 
 
+class Evidence(NamedTuple):
+    """A job's report on items of one kind of `Owed`. Sinks see only the sum, in `Accounted`.
+
+    `detail` is what shows that they were tested, or the reason why they were not. A later report
+    replaces an earlier one, but an item that was tested stays so.
+    """
+
+    kind: str
+    names: tuple[str, ...]
+    is_tested: bool
+    detail: str
+
+
 class JobRefused(NamedTuple):
     """A job that cannot run, for example because a package is missing or an import fails."""
 
@@ -482,6 +495,7 @@ Event = (
     | Noticed
     | AttemptBlocked
     | LeftOut
+    | Evidence
     | JobRefused
     | JobNotTested
     | SuiteTestFinished

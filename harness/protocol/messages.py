@@ -197,6 +197,15 @@ class LeftOut(NamedTuple):
     reason: str
 
 
+class Evidence(NamedTuple):
+    """A worker's report on some items, with the fields of `events.Evidence`."""
+
+    what: str
+    names: tuple[str, ...]
+    is_tested: bool
+    detail: str
+
+
 class Loading(NamedTuple):
     """An execution has started or finished importing or compiling code.
 
@@ -288,6 +297,7 @@ Message = (
     | Blocked
     | Growing
     | LeftOut
+    | Evidence
     | Loading
     | Environment
     | Suspicious

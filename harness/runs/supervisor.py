@@ -27,6 +27,7 @@ from fuzzfarm.harness.corpora.corpus_secrets import screened
 from fuzzfarm.harness.events.events import (
     Envelope,
     Event,
+    Evidence,
     InputKept,
     JobNotTested,
     JobReady,
@@ -309,6 +310,8 @@ class Supervisor:
             case messages.LeftOut(what=kind, names=names, reason=reason):
                 if event := self._omissions.add(kind, names, reason):
                     yield self._envelope(event, running.job)
+            case messages.Evidence():
+                yield self._envelope(Evidence(*message), running.job)
             case messages.Test(name=test, note=note, idle=True) if note:
                 self._trials.add_idle_test(running.job, test, note)
             case Measured(verdicts=verdicts, damaged=damaged):

@@ -1,0 +1,21 @@
+"""The kinds of things that a command has to account for."""
+
+from __future__ import annotations
+
+import enum
+
+
+class Owed(enum.StrEnum):
+    """The kind of an item. The values appear in JSON."""
+
+    JOB = "job"
+    KEPT_INPUT = "kept input"
+    """A regression input. Evidence names it by its file name, which is usually a crash ID."""
+    FINDING = "finding"
+    """A failure that still had to be confirmed, or a program that had to be compared."""
+    FILE = "changed file"
+    STATEMENT = "changed statement"
+    """Evidence names it by its index in `Focus.points`."""
+    MODULE = "public module"
+    OPERATION = "operation"
+    """An operation of an HTTP API, such as `GET /notes/{id}`."""
