@@ -10,13 +10,12 @@ from fuzzfarm.harness.blockers.calls import Calls
 from fuzzfarm.harness.blockers.results import Uncalled
 from fuzzfarm.harness.blockers.source import package_of, short_path
 from fuzzfarm.harness.blockers.symbols import Measured, Program
-from fuzzfarm.harness.failures.ownership import TEST_FILE
+from fuzzfarm.targets.support.inventory.package_files import is_test
 from fuzzfarm.targets.support.source.imports import Imported
 from fuzzfarm.targets.support.source.scopes import Function
 
 _DECLARATIONS: Final = frozenset(("overload", "abstractmethod", "abstractproperty"))
 """The decorators of definitions that are not meant to run."""
-_TEST_PACKAGES: Final = frozenset(("test", "tests"))
 
 
 def uncalled(
@@ -45,8 +44,8 @@ def _is_public(module: Measured, packages: Sequence[str]) -> bool:
     """Return whether a module is public. One that the subject names is, whatever its name."""
     name = module.source.module
     parts = name.removeprefix(package_of(name, packages)).split(".")
-    is_test = TEST_FILE.search(module.source.coverage.path) or _TEST_PACKAGES.intersection(parts)
-    return not is_test and not any(part.startswith("_") for part in parts)
+    is_private = any(part.startswith("_") for part in parts)
+    return not is_private and not is_test(name, module.source.coverage.path)
 
 
 def _exports(module: Measured, symbols: Program) -> list[str]:

@@ -8,9 +8,9 @@ import pathlib
 import shutil
 from collections.abc import Collection
 
-from fuzzfarm.harness.changes.file_kinds import is_compiled
 from fuzzfarm.targets.support import git
 from fuzzfarm.targets.support.checkouts import DEPENDENCIES
+from fuzzfarm.targets.support.inventory.file_kinds import is_compiled
 
 _SUBMODULE = "160000 "
 """The mode with which Git lists a submodule."""

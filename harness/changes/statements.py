@@ -41,9 +41,11 @@ class Statement:
     @property
     def end(self) -> int:
         """The last line."""
-        is_simple = not any(hasattr(self.node, it) for it in _BLOCKS)
-        parts = self.parts[: 1 if is_simple else None][not is_simple :]
-        return max(self.line, *(getattr(it, "end_lineno", None) or 0 for it in parts), 0)
+        if not any(hasattr(self.node, field) for field in _BLOCKS):
+            return int(self.node.end_lineno or self.line)
+        # A compound statement itself ends with its last block.
+        ends = (getattr(part, "end_lineno", None) or 0 for part in self.parts[1:])
+        return max((self.line, *ends))
 
     @property
     def is_definition(self) -> bool:
@@ -122,14 +124,23 @@ def _of_block(nodes: Sequence[Any], scope: str, block: str, *, runs: bool) -> It
 def _is_inert(node: Any, *, is_field: bool) -> bool:
     """Return whether a statement is only for readers and type checkers."""
     if isinstance(node, ast.If):
-        return ast.unparse(node.test).endswith("TYPE_CHECKING") and not node.orelse
+        return _last_name(node.test) == "TYPE_CHECKING" and not node.orelse
     if isinstance(node, _FUNCTIONS):
-        return any(ast.unparse(it).endswith("overload") for it in node.decorator_list)
+        return any(_last_name(it) == "overload" for it in node.decorator_list) and all(
+            _is_inert(statement, is_field=False) for statement in node.body
+        )
     if isinstance(node, ast.AnnAssign):
         return node.value is None and not is_field
     return isinstance(node, ast.Pass) or (
         isinstance(node, ast.Expr) and isinstance(node.value, ast.Constant)
     )
+
+
+def _last_name(node: ast.AST) -> str:
+    """Return the last part of a dotted name, or "" for any other expression."""
+    if isinstance(node, ast.Attribute):
+        return node.attr
+    return node.id if isinstance(node, ast.Name) else ""
 
 
 def _headers(node: Any, *, is_field: bool) -> Iterator[Any]:
@@ -143,10 +154,10 @@ def _headers(node: Any, *, is_field: bool) -> Iterator[Any]:
     elif isinstance(node, ast.AnnAssign) and node.value and not is_field:
         yield ast.copy_location(ast.Assign([node.target], node.value), node)
     else:
-        plain = ("property", "staticmethod", "classmethod", ".setter")
+        plain = ("property", "staticmethod", "classmethod", "setter")
         # Other decorators may read the hints, to validate arguments or to dispatch on them.
         if isinstance(node, _FUNCTIONS) and all(
-            ast.unparse(it).endswith(plain) for it in node.decorator_list
+            _last_name(it) in plain for it in node.decorator_list
         ):
             header.returns = None
             for argument in (it for it in ast.walk(header.args) if isinstance(it, ast.arg)):

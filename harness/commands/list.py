@@ -4,19 +4,37 @@ from __future__ import annotations
 
 import fnmatch
 import json
+import os
 import pathlib
 import re
 import shlex
-from collections.abc import Callable, Iterator, Sequence
-from typing import Any
+from collections.abc import Iterator, Sequence
+from typing import Any, Final
 
 import click
 
 from fuzzfarm.harness import completion
 from fuzzfarm.harness.commands import help_texts
-from fuzzfarm.targets.discovery.registry import Found, Registry
+from fuzzfarm.targets.discovery import project_code
+from fuzzfarm.targets.discovery.hypothesis_files import has_tests
+from fuzzfarm.targets.discovery.own_code import selections_of, suite_of
+from fuzzfarm.targets.discovery.project_code import Part, PartKind
+from fuzzfarm.targets.discovery.registry import Found, Registry, discover
+from fuzzfarm.targets.frontends.project_parts import Parts
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.inventory.project_files import Inventory
+from fuzzfarm.targets.support.user_code import project_root
 from fuzzfarm.targets.toolkit import front_ends
+
+_HEADINGS: Final = {
+    PartKind.HARNESS: "your harnesses and functions",
+    PartKind.FUNCTION: "your harnesses and functions",
+    PartKind.TESTS: "your Hypothesis tests",
+    PartKind.SERVER: "your servers",
+    PartKind.CLUSTER: "your clusters",
+    PartKind.PACKAGE: "your packages",
+    PartKind.APPLICATION: "your applications",
+}
 
 
 @click.command("list")
@@ -24,7 +42,8 @@ from fuzzfarm.targets.toolkit import front_ends
     "selections", nargs=-1, metavar="[SELECTION...]", shell_complete=completion.selections
 )
 @click.option("--json", "as_json", is_flag=True, help=help_texts.JSON_OBJECT)
-def command(selections: tuple[str, ...], as_json: bool) -> None:
+@click.option("--files", is_flag=True, help="List the role of each file of the project instead.")
+def command(selections: tuple[str, ...], as_json: bool, files: bool) -> None:
     """List the available targets, checks and subjects.
 
     \b
@@ -36,147 +55,87 @@ def command(selections: tuple[str, ...], as_json: bool) -> None:
     test, shown as @SUBJECT).
 
     Each SELECTION is TARGET[:CHECK][@SUBJECT] and may contain globs, for example resp, 'resp:*' or
-    '*@hiredis'. The default is to list everything, including the harnesses, functions, Hypothesis
-    tests, servers and clusters of your project.
+    '*@hiredis'. The default is to list everything, including the packages, applications, harnesses,
+    functions, Hypothesis tests, servers and clusters of your project.
     """
-    from fuzzfarm.targets.discovery import registry
-
-    known = registry.discover()
+    if files:
+        if selections:
+            raise FarmError("--files lists the whole project: leave out the selection")
+        _list_files(as_json=as_json)
+        return
+    known = discover()
     broken = [{"name": item.name, "error": str(item.error)} for item in known.broken]
-    code, others = _own_code(selections, broken)
+
+    def mistaken(_kind: PartKind, error: FarmError) -> None:
+        if all(str(error) != item["error"] for item in broken):
+            broken.append({"name": "pyproject.toml", "error": str(error)})
+
+    project = Parts(known, lambda line: click.echo(line, err=True), on_error=mistaken)
+    named = {text: _named(text) for text in selections}
+    others = tuple(text for text in selections if not named[text])
     shown = _shown(others, known) if others or not selections else []
     targets = [_record(found, names) for found, names in shown]
-    tests = _tests(selections, broken)
-    # A target that is named without a subject is listed with the project's entries for it.
-    bare = {text.partition(":")[0].casefold() for text in others if "@" not in text}
-    if any(found.runs_named_code and found.name in bare for found, _ in shown):
-        code += _of_targets(_own_code((), broken)[0], bare)
-    if any(front_ends.named(name).collects_tests for name in bare):
-        tests += _tests((), broken)
-    servers, clusters = _servers(known, broken), _clusters(known, broken)
-    if not (selections or code or tests or servers or clusters or broken):
-        code = _packages(known)
     if selections:
-        servers, clusters = (_of_targets(it, bare, others) for it in (servers, clusters))
+        parts = [part for found in named.values() for part in found]
+        parts += _of_targets(project, others)
+    else:
+        parts = project.of(*_HEADINGS)
     if as_json:
-        project = [*code, *tests, *servers, *clusters]
-        record = {"targets": targets, "project": project, "broken": broken}
+        record = {"targets": targets, "project": [*map(_entry, parts)], "broken": broken}
         click.echo(json.dumps(record, indent=2, ensure_ascii=False))
         return
-    own = [
-        "\n".join([heading, *(f"  {it['kind']:8}  {it['command']}" for it in records)])
-        for heading, records in (
-            ("your packages", [it for it in code if it["kind"] == "package"]),
-            (
-                "your harnesses and functions",
-                [it for it in code if it["kind"] in ("harness", "function")],
-            ),
-            ("your applications", [it for it in code if it["kind"] == "application"]),
-            ("your Hypothesis tests", tests),
-            ("your servers", servers),
-            ("your clusters", clusters),
-        )
-        if records
-    ]
-    click.echo("\n\n".join([*map(_text, targets), *own]))
+    sections: dict[str, list[str]] = {}
+    for part in parts:
+        heading = _HEADINGS[part.kind]
+        sections.setdefault(heading, [heading]).append(f"  {part.kind:8}  {_command(part)}")
+    click.echo("\n\n".join([*map(_text, targets), *map("\n".join, sections.values())]))
     for item in broken:
         click.echo(f"broken: {item['name']}: {item['error']}", err=True)
 
 
-def _packages(known: Registry) -> list[dict[str, Any]]:
-    """Return the records of the project's packages, unless it has targets that run instead."""
-    from fuzzfarm.targets.discovery.project_code import own_packages
-    from fuzzfarm.targets.discovery.project_targets import own_targets
-
-    found = [] if own_targets(known) else own_packages()
-    return [_entry(it.name, it.kind, it.selections[0], it.name) for it in found]
-
-
-def _of_targets(
-    records: list[dict[str, Any]], names: set[str], selections: Sequence[str] = ()
-) -> list[dict[str, Any]]:
-    """Return the records of these targets, and those whose name is the subject of a selection."""
-    subjects = {text.partition("@")[2].rpartition("://")[2] for text in selections}
-    return [
-        it
-        for it in records
-        if re.split("[:@]", it["selections"][0])[0] in names or it["name"] in subjects
-    ]
+def _list_files(*, as_json: bool) -> None:
+    inventory = Inventory(project_root())
+    entries = {os.path.relpath(file): inventory.entry(file) for file in inventory.files()}
+    if as_json:
+        records = [{"path": path, **entry._asdict()} for path, entry in entries.items()]
+        click.echo(json.dumps({"files": records}, indent=2))
+        return
+    for path, entry in entries.items():
+        click.echo(f"{entry.role:8}  {path}: {entry.reason}")
 
 
-def _tests(selections: tuple[str, ...], broken: list[dict[str, str]]) -> list[dict[str, Any]]:
-    """Return the records of the selected Hypothesis tests, or without selections the project's."""
-    from fuzzfarm.targets.discovery.own_code import suite_of
-    from fuzzfarm.targets.discovery.project_targets import own_tests
-
-    texts = [*filter(_is_suite, selections)] if selections else _configured(own_tests, broken)
-    return [_entry(text, "tests", suite_of(text), text) for text in texts]
-
-
-def _is_suite(text: str) -> bool:
-    """Return whether an argument is a file with Hypothesis tests, or a folder that holds one."""
-    from fuzzfarm.targets.discovery.hypothesis_files import has_tests
-    from fuzzfarm.targets.discovery.own_code import selections_of, suite_of
-
+def _named(text: str) -> list[Part]:
+    """Return the user's code and the Hypothesis tests that an argument names."""
+    parts = project_code.named(text)
     path = pathlib.Path(text.partition("::")[0])
-    return suite_of(text) in selections_of(text) and (path.is_file() or has_tests(path))
+    if suite_of(text) in selections_of(text) and (path.is_file() or has_tests(path)):
+        parts.append(Part(text, PartKind.TESTS, (suite_of(text),), (text,)))
+    return parts
 
 
-def _servers(known: Registry, broken: list[dict[str, str]]) -> list[dict[str, Any]]:
-    """Return the records of the project's servers with a command. Add an error to `broken`."""
-    from fuzzfarm.targets.discovery.server_subjects import own_selections
-
-    texts = _configured(lambda: own_selections(known.found), broken)
-    return [_entry(text.partition("@")[2], "server", text, text) for text in texts]
-
-
-def _clusters(known: Registry, broken: list[dict[str, str]]) -> list[dict[str, Any]]:
-    """Return the records of the project's clusters. Add an error to `broken`."""
-    from fuzzfarm.targets.frontends.cluster.describing import is_available, own_selections
-
-    texts = _configured(own_selections, broken) if is_available(known) else ()
-    return [_entry(text.partition("@")[2], "cluster", text, text) for text in texts]
-
-
-def _configured(read: Callable[[], Sequence[str]], broken: list[dict[str, str]]) -> Sequence[str]:
-    try:
-        return read()
-    except FarmError as error:
-        if all(str(error) != item["error"] for item in broken):
-            broken.append({"name": "pyproject.toml", "error": str(error)})
-        return []
-
-
-def _entry(name: str, kind: str, selection: str, argument: str) -> dict[str, Any]:
-    command = shlex.join(["fuzz", "run", argument])
-    return {"name": name, "kind": kind, "selections": [selection], "command": command}
-
-
-def _own_code(
-    selections: tuple[str, ...], broken: list[dict[str, str]]
-) -> tuple[list[dict[str, Any]], tuple[str, ...]]:
-    """Return the records of the selected harnesses and functions, and the other selections.
-
-    Without selections, these are the project's own, and an error in them is added to `broken`.
-    """
-    from fuzzfarm.targets.discovery import project_code
-
-    found = {text: project_code.named(text) for text in selections}
-    code = [own for group in found.values() for own in group]
-    try:
-        code += [] if selections else project_code.own_code(lambda it: click.echo(it, err=True))
-    except FarmError as error:
-        broken.append({"name": "pyproject.toml", "error": str(error)})
-    records = [
-        {
-            "name": own.name,
-            "kind": own.kind,
-            "selections": own.selections,
-            "command": shlex.join(["fuzz", "run", *own.arguments]),
-        }
-        for own in code
+def _of_targets(project: Parts, selections: Sequence[str]) -> list[Part]:
+    """Return the parts of the targets that are named without a subject, and the named entries."""
+    bare = {text.partition(":")[0].casefold() for text in selections if "@" not in text}
+    subjects = {text.partition("@")[2].rpartition("://")[2] for text in selections}
+    kinds: list[PartKind] = []
+    if any(found.runs_named_code for name, found in project.registry.found.items() if name in bare):
+        kinds += (PartKind.HARNESS, PartKind.FUNCTION)
+    if any(front_ends.named(name).collects_tests for name in bare):
+        kinds.append(PartKind.TESTS)
+    return [
+        part
+        for part in project.of(*kinds, PartKind.SERVER, PartKind.CLUSTER)
+        if re.split("[:@]", part.selections[0])[0] in bare or part.name in subjects
     ]
-    return records, tuple(text for text in selections if not found[text] and not _is_suite(text))
+
+
+def _command(part: Part) -> str:
+    return shlex.join(["fuzz", "run", *part.arguments])
+
+
+def _entry(part: Part) -> dict[str, Any]:
+    record = {"name": part.name, "kind": part.kind, "selections": part.selections}
+    return record | {"command": _command(part)}
 
 
 def _shown(selections: tuple[str, ...], known: Registry) -> list[tuple[Found, set[str] | None]]:

@@ -10,7 +10,6 @@ import time
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
-from fuzzfarm.harness.changes.file_kinds import Kind, kind_of
 from fuzzfarm.harness.changes.hunks import Change, change_of
 from fuzzfarm.harness.diff import confirmation, intentions, versions
 from fuzzfarm.harness.diff.review import Compared, Review
@@ -30,6 +29,7 @@ from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.frontends.pyfunction import package_names
 from fuzzfarm.targets.frontends.pyfunction.seeds.files import is_test
 from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.support.inventory.file_kinds import Kind, kind_of
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 from fuzzfarm.targets.toolkit import front_ends
 

@@ -13,7 +13,6 @@ import sys
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
-from fuzzfarm.harness.changes.file_kinds import Kind, is_compiled, kind_of
 from fuzzfarm.harness.gate.changes import changes
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import checkouts
@@ -24,6 +23,7 @@ from fuzzfarm.targets.frontends.pyfunction.names import canonical
 from fuzzfarm.targets.frontends.pyfunction.seeds import files
 from fuzzfarm.targets.support import git
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.inventory.file_kinds import Kind, is_compiled, kind_of
 from fuzzfarm.targets.support.user_code import project_root
 
 _RELEASE: Final = re.compile(r"([A-Za-z0-9][\w.-]*)==([\w.!+-]+)")

@@ -12,9 +12,9 @@ from fuzzfarm.harness.distributed.coordinator.nodes import Member, Nodes, call_o
 from fuzzfarm.harness.distributed.messages import NodeError
 from fuzzfarm.harness.distributed.project.machine import Machine
 from fuzzfarm.harness.distributed.project.shipment import Shipment, describe, shipped
-from fuzzfarm.harness.planning import planning
 from fuzzfarm.harness.planning.request import RunRequest
 from fuzzfarm.targets.discovery.own_code import short_form
+from fuzzfarm.targets.frontends.project_parts import Parts
 
 ALL_BUILT_IN: Final = "*@*"
 AT_ONCE: Final = 32
@@ -54,7 +54,7 @@ class ClusterCheck:
 
 def check(request: RunRequest, warn: Callable[[str], None]) -> ClusterCheck:
     """Survey all nodes. Without selections, use the project's jobs or else the built-in ones."""
-    if not request.selections and not planning.has_own_jobs():
+    if not request.selections and not Parts().default():
         request = dataclasses.replace(request, selections=[ALL_BUILT_IN])
     with connect(request) as nodes, shipped(request, "fuzz distributed check", warn) as shipment:
         members = sorted(nodes.members(), key=lambda it: (len(it.name), it.name))

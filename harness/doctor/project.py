@@ -14,12 +14,13 @@ from fuzzfarm.harness.doctor.finding import Finding, of_error
 from fuzzfarm.harness.jobs import single_task
 from fuzzfarm.harness.jobs.interpreter import Environment
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.targets.discovery import attached_servers, cluster_tables, project_code, requirements
+from fuzzfarm.targets.discovery import attached_servers, cluster_tables, requirements
 from fuzzfarm.targets.discovery.own_code import short_form, suite_of
-from fuzzfarm.targets.discovery.project_targets import own_tests
+from fuzzfarm.targets.discovery.project_code import PartKind
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.discovery.selection import Selected, select
 from fuzzfarm.targets.frontends.cluster import describing as clusters
+from fuzzfarm.targets.frontends.project_parts import Parts
 from fuzzfarm.targets.support import install_advice
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.platform import host
@@ -40,6 +41,13 @@ _OTHER_TABLES: Final = {
     "distributed": "fuzzfarm.harness.distributed.settings:settings",
 }
 """The functions that read the tables which a plain run ignores."""
+_HEADINGS: Final = {
+    PartKind.TARGET: "targets",
+    PartKind.HARNESS: "harnesses",
+    PartKind.FUNCTION: "functions",
+    PartKind.TESTS: "tests",
+    PartKind.PACKAGE: "packages",
+}
 
 
 def of_project(registry: Registry) -> list[Finding]:
@@ -97,21 +105,22 @@ def _own_selections(registry: Registry, found: list[Finding]) -> dict[str, list[
     def left_out(line: str) -> None:
         found.append(of_error("harnesses", FarmError(line.removeprefix("left out: "))))
 
-    own = [it for it in registry.found.values() if not it.built_in]
-    # A subject that takes an argument is checked through the entry of its server.
-    plain = [it for it in own if not all(one.argument for one in it.target.subjects.values())]
-    groups = {"targets": [it.name for it in plain]}
-    with _reporting("harnesses", found):
-        harnesses = project_code.own_harnesses(left_out)
-        groups["harnesses"] = [text for it in harnesses for text in it.selections]
-    with _reporting("functions", found):
-        groups["functions"] = [
-            text for it in project_code.own_functions() for text in it.selections
-        ]
-    with _reporting("tests", found):
-        tests = own_tests()
-        is_large = len(tests) > SEPARATE_TESTS and not any(" " in text for text in tests)
-        groups["tests"] = [*map(suite_of, [" ".join(tests)] if is_large else tests)]
+    def mistaken(kind: PartKind, error: FarmError) -> None:
+        if kind in _HEADINGS:  # servers and clusters have checks of their own
+            found.append(of_error(_HEADINGS[kind], error))
+
+    groups: dict[str, list[str]] = {}
+    parts = Parts(registry, left_out, on_error=mistaken).default()
+    for part in parts:
+        subjects = registry.found[part.name].target.subjects if part.kind is PartKind.TARGET else {}
+        # A subject that takes an argument is checked through the entry of its server.
+        if subjects and all(subject.argument for subject in subjects.values()):
+            continue
+        if part.kind in _HEADINGS:
+            groups.setdefault(_HEADINGS[part.kind], []).extend(part.selections)
+    tests = [part.name for part in parts if part.kind is PartKind.TESTS]
+    if len(tests) > SEPARATE_TESTS and not any(" " in text for text in tests):
+        groups["tests"] = [suite_of(" ".join(tests))]
     return groups
 
 

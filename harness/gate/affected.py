@@ -10,7 +10,6 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Any, Final
 
 from fuzzfarm.harness import gate
-from fuzzfarm.harness.changes.file_kinds import Kind, kind_of
 from fuzzfarm.harness.crashes import rulings
 from fuzzfarm.harness.engines.registry import engine_of
 from fuzzfarm.harness.gate import native
@@ -18,6 +17,7 @@ from fuzzfarm.harness.gate.changes import Changes
 from fuzzfarm.harness.gate.import_graph import Project, Reach, names_of
 from fuzzfarm.targets.discovery.registry import Found
 from fuzzfarm.targets.discovery.selection import Selected
+from fuzzfarm.targets.support.inventory.file_kinds import Kind, kind_of
 from fuzzfarm.targets.support.user_code import split_options
 from fuzzfarm.targets.toolkit import front_ends
 from fuzzfarm.targets.toolkit.front_ends import CommonSettings

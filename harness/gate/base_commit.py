@@ -11,7 +11,6 @@ import sys
 from collections.abc import Sequence
 from typing import Final, NamedTuple
 
-from fuzzfarm.harness.changes.file_kinds import Kind, kind_of
 from fuzzfarm.harness.gate import base_checkout
 from fuzzfarm.harness.gate.affected import name_of
 from fuzzfarm.harness.gate.changes import Changes
@@ -25,6 +24,7 @@ from fuzzfarm.targets.discovery.selection import Selected, select
 from fuzzfarm.targets.frontends.pyfunction import WHOLE
 from fuzzfarm.targets.support import git, renames
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.inventory.file_kinds import Kind, kind_of
 from fuzzfarm.targets.support.user_code import portable, project_root
 
 LIMIT_S: Final = 300.0

@@ -9,7 +9,6 @@ import re
 from collections.abc import Iterator, Sequence
 
 from fuzzfarm.harness.changes import commits
-from fuzzfarm.harness.changes.file_kinds import Kind, is_compiled, kind_of
 from fuzzfarm.harness.crashes import regressions, store
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.failures.ownership import TEST_FILE
@@ -27,6 +26,7 @@ from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.discovery.selection import select
 from fuzzfarm.targets.support import git, renames
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.inventory.file_kinds import Kind, is_compiled, kind_of
 from fuzzfarm.targets.support.user_code import project_root
 from fuzzfarm.targets.toolkit import input_sequences
 

@@ -7,9 +7,9 @@ import pathlib
 from collections.abc import Iterable, Sequence
 from typing import Final
 
-from fuzzfarm.harness.changes.file_kinds import Kind, kind_of
 from fuzzfarm.harness.crashes import rulings
 from fuzzfarm.targets.discovery.selection import Selected
+from fuzzfarm.targets.support.inventory.file_kinds import Kind, kind_of
 from fuzzfarm.targets.toolkit import front_ends
 from fuzzfarm.targets.toolkit.front_ends import CommonSettings
 

@@ -7,13 +7,13 @@ import os
 import pathlib
 from collections.abc import Sequence
 
-from fuzzfarm.harness.changes.file_kinds import Kind, kind_of
 from fuzzfarm.harness.changes.hunks import change_of
 from fuzzfarm.harness.engines.python_program import outside_python
 from fuzzfarm.harness.gate.changes import Changes
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.targets.frontends.pyfunction.seeds.files import is_test
 from fuzzfarm.targets.support import git
+from fuzzfarm.targets.support.inventory.file_kinds import Kind, kind_of
 
 MOST_FILES, MOST_NEIGHBOURS = 300, 400
 """The numbers of changed files above which nothing is steered, and of modules that are read."""

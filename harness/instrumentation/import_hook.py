@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import ast
 import importlib.machinery
-import pathlib
 import sys
 import types
 from collections.abc import Callable, Iterable, Sequence
@@ -171,12 +170,6 @@ def report_without_source(name: str, path: str) -> None:
     omissions.report("module", [name], COMPILED if is_compiled else FOREIGN)
 
 
-def is_test(name: str, path: str) -> bool:
-    """Return whether a module looks like a test or a conftest.py."""
-    words = (*name.replace(".", "_").split("_"), pathlib.PurePath(path).parent.name)
-    return not {"test", "tests", "conftest"}.isdisjoint(words)
-
-
 def finders() -> Iterable[Finder]:
     """Return the finders that are installed in this process."""
     return [finder for finder in sys.meta_path if isinstance(finder, Finder)]
@@ -196,6 +189,7 @@ def install_project(
     from _pytest.assertion import rewrite as rewriting
 
     from fuzzfarm.targets.frontends.pytest.distribution import local_modules
+    from fuzzfarm.targets.support.inventory.package_files import is_test
 
     finder = ProjectFinder((*modules, *local_modules()), is_own, rewrite, hooks)
 

@@ -24,6 +24,7 @@ from fuzzfarm.harness.instrumentation.import_hook import Finder, ProjectFinder
 from fuzzfarm.harness.instrumentation.patch_cache import Hooks
 from fuzzfarm.harness.instrumentation.variants import Source, sources
 from fuzzfarm.targets.support.effort import clock
+from fuzzfarm.targets.support.inventory.package_files import is_test
 
 CHANGED: Final = (
     "a plugin or an import hook loaded such code before the farm did, and changed it; "
@@ -85,7 +86,7 @@ def _missed(finder: Finder) -> Iterator[tuple[str, str, dict[str, Any]]]:
         is_waiting = type(namespace.get("__loader__")) is import_hook.Loader  # as with LazyLoader
         if is_alias or is_waiting:
             continue
-        if is_project and (not path or _MACHINERY.covers(name) or import_hook.is_test(name, path)):
+        if is_project and (not path or _MACHINERY.covers(name) or is_test(name, path)):
             continue
         _seen.add(name)
         if _MACHINERY.covers(name):

@@ -14,6 +14,7 @@ from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.targets.discovery.own_code import selections_of, suite_of
 from fuzzfarm.targets.support import user_code
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.inventory.roles import is_collected
 from fuzzfarm.targets.toolkit import front_ends
 from fuzzfarm.targets.toolkit.front_ends import CommonSettings
 
@@ -66,7 +67,7 @@ def _is_other(text: str) -> bool:
 def _has_tests(path: pathlib.Path) -> bool:
     if not path.is_dir():
         return path.suffix == ".py"
-    return any(next(path.rglob(name), None) for name in ("test_*.py", "*_test.py"))
+    return any(map(is_collected, path.rglob("*.py")))
 
 
 def runs_of(flags: Sequence[str]) -> int | None:

@@ -27,13 +27,10 @@ from fuzzfarm.targets.discovery.patterns import names_in, with_fault
 from fuzzfarm.targets.discovery.project_code import (
     buildable,
     is_discovered,
-    own_code,
-    own_packages,
     with_settings,
 )
-from fuzzfarm.targets.discovery.project_targets import own_targets, own_tests
 from fuzzfarm.targets.discovery.registry import Registry, discover
-from fuzzfarm.targets.frontends.cluster import describing as clusters
+from fuzzfarm.targets.frontends.project_parts import Parts
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.platform import host
 from fuzzfarm.targets.support.project_folders import MIRROR
@@ -212,19 +209,14 @@ def selected(
     Paths and names of functions become the selections that run them, with `options`.
     """
     if not selections and not suites:
-        code = [text for own in own_code(warn, options) for text in own.selections]
-        selections, suites = own_targets(discover()), own_tests()
+        parts = Parts(warn=warn, options=options).default()
+        selections = tuple(text for part in parts for text in part.selections)
         skipped: list[str] = []
-        usable = code if for_nodes else buildable(code, skipped.append)
-        if selections or suites or usable:  # otherwise the build reports the missing compiler
-            code = usable
+        # If nothing else can run, the build reports the missing compiler.
+        if not for_nodes and (usable := buildable(selections, skipped.append)):
+            selections = tuple(usable)
             for line in skipped:
                 warn(line)
-        selections = (*selections, *code)
-    if not selections and not suites:  # a cluster cannot share a worker slot with other jobs
-        selections = clusters.own_selections()
-    if not selections and not suites:
-        selections = tuple(text for own in own_packages(options) for text in own.selections)
     if not selections and not suites:
         raise FarmError(
             "nothing is selected, and this project has no targets or packages: name a package "
@@ -233,12 +225,6 @@ def selected(
         )
     named = (one for text in selections for one in with_settings(text, options))
     return (*named, *map(suite_of, suites))
-
-
-def has_own_jobs() -> bool:
-    """Return whether the project has anything that a run without a selection would take."""
-    found = own_code(lambda _: None) or own_targets(discover()) or own_tests()
-    return bool(found or clusters.own_selections() or own_packages())
 
 
 def optional(jobs: Sequence[Job]) -> frozenset[str]:

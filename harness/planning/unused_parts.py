@@ -14,10 +14,10 @@ from fuzzfarm.harness.engines.registry import engine_of
 from fuzzfarm.harness.events.events import LeftOut
 from fuzzfarm.targets.discovery import attached_servers, cluster_tables, project_code
 from fuzzfarm.targets.discovery.former_names import C_SUFFIXES
-from fuzzfarm.targets.discovery.hypothesis_files import is_foreign
 from fuzzfarm.targets.discovery.ignored import SETTING, is_ignored
 from fuzzfarm.targets.discovery.registry import Found, Registry
 from fuzzfarm.targets.discovery.selection import Selected
+from fuzzfarm.targets.support.inventory.roles import is_foreign
 from fuzzfarm.targets.support.project import find_project
 from fuzzfarm.targets.support.user_code import project_root
 from fuzzfarm.targets.toolkit.binaries.companions import SEED_PARENTS

@@ -18,10 +18,11 @@ import click
 from fuzzfarm.reports.action.action_inputs import ActionInputs
 from fuzzfarm.reports.nightly.limits import is_native
 from fuzzfarm.targets.discovery import attached_servers, project_code
-from fuzzfarm.targets.discovery.hypothesis_files import has_tests, is_foreign
+from fuzzfarm.targets.discovery.hypothesis_files import has_tests
 from fuzzfarm.targets.discovery.own_code import recognized
 from fuzzfarm.targets.discovery.project_targets import own_tests
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.inventory.roles import is_foreign
 from fuzzfarm.targets.support.project import find_project
 from fuzzfarm.targets.support.user_code import project_root
 from fuzzfarm.targets.toolkit import front_ends

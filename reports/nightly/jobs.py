@@ -20,11 +20,10 @@ from typing import Final
 from fuzzfarm.reports.nightly.limits import is_native, margin_minutes
 from fuzzfarm.targets.discovery.own_code import selections_of, suite_of
 from fuzzfarm.targets.discovery.patterns import parse
-from fuzzfarm.targets.discovery.project_code import Own, named, own_code, own_packages
-from fuzzfarm.targets.discovery.project_targets import own_targets, own_tests
+from fuzzfarm.targets.discovery.project_code import Part, PartKind, named
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.discovery.selection import Selected, select
-from fuzzfarm.targets.frontends.cluster import describing as clusters
+from fuzzfarm.targets.frontends.project_parts import Parts
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.project import find_project
 from fuzzfarm.targets.support.settings_tables import read
@@ -118,27 +117,30 @@ def plan(registry: Registry, config: Settings, scale: float = 1.0) -> list[Job]:
     have no `select`, each harness, function and cluster of the project gets a job, and one more job
     runs its Hypothesis tests.
     """
-    texts = config.select or (*own_targets(registry), *clusters.own_selections())
-    tests = () if config.select else own_tests()
-    code = [] if config.select else own_code(lambda line: print(line, file=sys.stderr))
-    code = code if texts or tests or code else own_packages()
-    if not (texts or tests or code or config.report_only):
+    project = Parts(registry, warn=lambda line: print(line, file=sys.stderr))
+    parts = [] if config.select else project.default(is_one_run=False)
+    if not (parts or config.select or config.report_only):
         raise FarmError(
             "there are no nightly jobs, because this project has no targets or Hypothesis tests: "
             "add functions with `fuzz suggest --write`, create a target with `fuzz new NAME`, or "
             f'set select = ["resp"] in [{TABLE}]'
         )
     minutes = config.minutes * scale
-    jobs = [job for text in texts for job in _of_text(text, registry, minutes)]
-    jobs += (_of_own(own, minutes) for own in code)
-    jobs += [Job("tests", tests, minutes)] if tests else []
+    jobs = [job for text in config.select for job in _of_text(text, registry, minutes)]
+    for part in parts:
+        if part.kind in (PartKind.TARGET, PartKind.SERVER, PartKind.CLUSTER):
+            jobs += _of_text(part.selections[0], registry, minutes)
+        elif part.kind is not PartKind.TESTS:
+            jobs.append(_of_own(part, minutes))
+    if tests := tuple(part.name for part in parts if part.kind is PartKind.TESTS):
+        jobs.append(Job("tests", tests, minutes))
     for text in config.report_only:
         for job in _of_text(text, registry, minutes):
             jobs.append(dataclasses.replace(job, is_report_only=True))
     return _unique(dataclasses.replace(job, scale=scale) for job in jobs)
 
 
-def _of_own(own: Own, minutes: float) -> Job:
+def _of_own(own: Part, minutes: float) -> Job:
     return Job(_named(own.name), (own.name,), minutes, builds=any(map(is_native, own.selections)))
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import enum
 import os
 import pathlib
 import shutil
@@ -46,35 +47,32 @@ _PROJECT_FILES: Final = (*ROOT_MARKERS, "Cargo.toml", "go.mod", "CMakeLists.txt"
 Warn = Callable[[str], object]
 
 
+class PartKind(enum.StrEnum):
+    """The kinds of things that a project has to fuzz. The values appear in JSON."""
+
+    TARGET = "target"
+    PACKAGE = "package"
+    HARNESS = "harness"
+    FUNCTION = "function"
+    APPLICATION = "application"
+    TESTS = "tests"
+    SERVER = "server"
+    CLUSTER = "cluster"
+
+
 @dataclasses.dataclass(frozen=True, slots=True)
-class Own:
-    """One harness or function of the project."""
+class Part:
+    """One thing of the project that can be fuzzed."""
 
     name: str
-    """The function's name, or the harness's path relative to the working directory."""
-    kind: str
-    """`package`, `function`, `application` or `harness`."""
+    """Its name, or its path relative to the working directory."""
+    kind: PartKind
     selections: tuple[str, ...]
     arguments: tuple[str, ...]
     """The arguments with which `fuzz run` runs it alone."""
 
 
-def own_code(warn: Warn, options: Options | None = None) -> list[Own]:
-    """Return the harnesses and functions of the project around the working directory.
-
-    `options` override those in the settings. `warn` receives a line for each harness that was found
-    but is unusable. Raise FarmError if something that the settings name is unusable.
-    """
-    return [*own_harnesses(warn, options), *own_functions(options)]
-
-
-def own_packages(options: Options | None = None) -> list[Own]:
-    """Return the packages of the project, which run if it has nothing else."""
-    found = load(f"{FRONTENDS}.pyfunction.package_names:own_packages")(options)
-    return [Own(name, "package", (text,), (name,)) for name, text in found.items()]
-
-
-def own_functions(options: Options | None = None, only: str | None = None) -> list[Own]:
+def own_functions(options: Options | None = None, only: str | None = None) -> list[Part]:
     """Return the functions in the project's settings, or those that are named `only`.
 
     Raise FarmError if one is unusable.
@@ -100,7 +98,7 @@ def own_functions(options: Options | None = None, only: str | None = None) -> li
         except FarmError as error:  # the settings alone are valid, so an option is the cause
             raise type(error)(as_settings(str(error), kept, " in the settings")) from None
         words = (word for key, values in own.items() for it in values for word in (f"--{key}", it))
-        found.append(Own(name, "function", selections, (name, *words)))
+        found.append(Part(name, PartKind.FUNCTION, selections, (name, *words)))
     return found
 
 
@@ -119,7 +117,7 @@ def with_settings(text: str, options: Options | None = None) -> tuple[str, ...]:
     return tuple(it for own in functions for it in own.selections) or selections_of(text, options)
 
 
-def named(text: str) -> list[Own]:
+def named(text: str) -> list[Part]:
     """Return the harnesses or the function that a command-line argument names, if any.
 
     A function that is in the settings has the options that are given there.
@@ -130,13 +128,13 @@ def named(text: str) -> list[Own]:
         return []
     if not recognized(text):
         selections = tuple(it for it in selections_of(text) if it != suite_of(text))
-        return [Own(text, "package", selections, (text,))]
+        return [Part(text, PartKind.PACKAGE, selections, (text,))]
     if os.path.lexists(text):
         return [own for path in _at(pathlib.Path(text)) for own in _harnesses(path, None)]
     selections = recognized(text)
-    kind = "function" if front_ends.of(selections[0]).generates_calls else "harness"
-    kind = "application" if parse(selections[0]).subject == APPLICATION else kind
-    return [Own(text, kind, selections, (text,))]
+    kind = PartKind.FUNCTION if front_ends.of(selections[0]).generates_calls else PartKind.HARNESS
+    kind = PartKind.APPLICATION if parse(selections[0]).subject == APPLICATION else kind
+    return [Part(text, kind, selections, (text,))]
 
 
 def buildable(selections: Sequence[str], warn: Warn) -> list[str]:
@@ -176,7 +174,7 @@ def is_project(folder: pathlib.Path) -> bool:
     return bool(find_project(folder)) or any((folder / name).exists() for name in _PROJECT_FILES)
 
 
-def own_harnesses(warn: Warn, options: Options | None = None) -> Iterator[Own]:
+def own_harnesses(warn: Warn, options: Options | None = None) -> Iterator[Part]:
     """Yield the harnesses that the settings name, or else the usable ones in the project."""
     here = pathlib.Path.cwd().resolve()
     project = find_project(here)
@@ -200,17 +198,17 @@ def own_harnesses(warn: Warn, options: Options | None = None) -> Iterator[Own]:
             yield from found
 
 
-def _harnesses(path: pathlib.Path, options: Options | None) -> list[Own]:
+def _harnesses(path: pathlib.Path, options: Options | None) -> list[Part]:
     """Return the harness in a file, or each Fuzz function of the Go package in a folder."""
     name, selections = os.path.relpath(path), recognized(str(path), options)
     if not path.is_dir():
-        return [Own(name, "harness", selections, (name,))]
+        return [Part(name, PartKind.HARNESS, selections, (name,))]
     found = []
     for selection in selections:
         package, given = split_options(parse(selection).argument)
         if package == portable(path) and "func" in given:  # other packages lie below this one
             text = f"{name if name.startswith('.') else f'./{name}'}:{given['func'][-1]}"
-            found.append(Own(text, "harness", (selection,), (text,)))
+            found.append(Part(text, PartKind.HARNESS, (selection,), (text,)))
     return found
 
 

@@ -8,21 +8,20 @@ import pathlib
 from fuzzfarm.targets.discovery.hypothesis_files import tests_in
 from fuzzfarm.targets.discovery.ignored import is_ignored
 from fuzzfarm.targets.discovery.registry import Registry
-from fuzzfarm.targets.discovery.server_subjects import own_selections, takes_servers
+from fuzzfarm.targets.discovery.server_subjects import takes_servers
 from fuzzfarm.targets.support.project import find_project
 from fuzzfarm.targets.support.settings_tables import as_strings
 from fuzzfarm.targets.support.user_code import ROOT_MARKERS
 
 
 def own_targets(registry: Registry) -> tuple[str, ...]:
-    """Return selections for the targets that are not built in, and the servers with a command."""
+    """Return selections for the targets that are not built in."""
     own = [found for found in registry.found.values() if not found.built_in]
-    servers = own_selections(registry.found)
     # A target whose only subject is `server://NAME` runs through the project's entries.
     only_served = {
         it.name for it in own if takes_servers(it.target) and len(it.target.subjects) == 1
     }
-    return (*(it.name for it in own if it.name not in only_served), *servers)
+    return tuple(it.name for it in own if it.name not in only_served)
 
 
 def own_tests(start: pathlib.Path | None = None) -> tuple[str, ...]:

@@ -9,7 +9,6 @@ from collections.abc import Iterator, Mapping
 
 import pytest
 
-from fuzzfarm.harness.changes.file_kinds import Kind, kind_of
 from fuzzfarm.harness.gate.affected import choose
 from fuzzfarm.harness.gate.changes import changes
 from fuzzfarm.harness.tests.farm import git
@@ -17,6 +16,7 @@ from fuzzfarm.targets.discovery.own_code import selections_of
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.discovery.selection import select
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.inventory.file_kinds import Kind, kind_of
 
 TARGET = '''"""A target."""
 from fuzzfarm.targets.toolkit.kinds import Fuzz, Subject, Target

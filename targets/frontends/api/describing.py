@@ -6,16 +6,18 @@ import dataclasses
 import pathlib
 
 from fuzzfarm.targets.discovery import attached_servers, patterns, requirements, server_subjects
+from fuzzfarm.targets.discovery.registry import FARM
 from fuzzfarm.targets.frontends.api import SCHEMATHESIS, TARGET, documents, logins, transport
 from fuzzfarm.targets.frontends.pyfunction import locating, names
 from fuzzfarm.targets.support import install_advice, user_code
 from fuzzfarm.targets.support.errors import FarmError, MissingExtraError
+from fuzzfarm.targets.support.inventory.project_files import Inventory
 from fuzzfarm.targets.toolkit import injection
 from fuzzfarm.targets.toolkit.kinds import Described, Inputs, Subject
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
 
-_OF_APPS = ("apps", "lib", "src")
-_NO_CODE = frozenset({"test", "tests", "docs", "venv", "env", "setup", "conftest", "fuzzfarm"})
+_NOT_IN_IDS = frozenset(("docs", "setup", FARM))
+"""The names that crash IDs do not count as an application's own code."""
 
 
 def describe(name: str) -> Subject:
@@ -63,16 +65,17 @@ def _neighbours(module: locating.Module) -> list[str]:
     if not module.folder:
         return []
     found = set[str]()
-    for path in pathlib.Path(module.folder).iterdir():
-        if not path.stem.isidentifier() or path.stem in _NO_CODE or path.stem.startswith("test_"):
-            continue
-        inner = [it.parent.name for it in path.glob("*/*.py") if it.parent.name.isidentifier()]
-        if path.suffix == ".py" or any(path.glob("*.py")) or any(path.glob("*/__init__.py")):
-            found.add(path.stem)
-        # The settings may put such a folder on the search path.
-        found.update(inner if path.name in _OF_APPS else ())
+    for package in Inventory(pathlib.Path(module.folder)).code:
+        top = package.import_root / package.name.partition(".")[0]
+        found.add(top.name)
+        if top.name == "apps":  # the settings may put this folder on the search path
+            found.update(file.parent.name for file in top.glob("*/*.py"))
+        if package.import_root != pathlib.Path(module.folder):
+            found.add(package.import_root.name)
     # A folder that an installed package hides is never imported.
-    modules = {it: locating.find(it, [module.folder]) for it in found - _NO_CODE}
+    modules = {
+        it: locating.find(it, [module.folder]) for it in found - _NOT_IN_IDS if it.isidentifier()
+    }
     return sorted(name for name, it in modules.items() if it is None or it.folder)
 
 

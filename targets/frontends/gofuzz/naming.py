@@ -7,10 +7,10 @@ import pathlib
 import re
 from typing import Final
 
-from fuzzfarm.targets.discovery.hypothesis_files import is_foreign
 from fuzzfarm.targets.discovery.own_code import Options
 from fuzzfarm.targets.frontends.gofuzz.source import TAGS_ADVICE, functions_in, is_test_file
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.inventory.roles import is_foreign
 from fuzzfarm.targets.support.user_code import portable, with_options
 
 FLAGS: Final = ("timeout", "rss_limit_mb", "dict")

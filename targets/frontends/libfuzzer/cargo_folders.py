@@ -8,9 +8,9 @@ import pathlib
 from collections.abc import Iterator
 from typing import Any, Final
 
-from fuzzfarm.targets.discovery.hypothesis_files import is_foreign
 from fuzzfarm.targets.support import settings_tables
 from fuzzfarm.targets.support.errors import FarmError, one_line
+from fuzzfarm.targets.support.inventory.roles import is_foreign
 
 MANIFEST: Final = "Cargo.toml"
 SANITIZERS: Final = ("auto", "address", "leak", "thread", "none")

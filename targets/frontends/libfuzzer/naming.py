@@ -6,7 +6,6 @@ import os
 import pathlib
 
 from fuzzfarm.targets.discovery.harness_arguments import options_for
-from fuzzfarm.targets.discovery.hypothesis_files import is_foreign
 from fuzzfarm.targets.discovery.own_code import Options
 from fuzzfarm.targets.frontends.libfuzzer import build_settings
 from fuzzfarm.targets.frontends.libfuzzer.content import (
@@ -16,6 +15,7 @@ from fuzzfarm.targets.frontends.libfuzzer.content import (
     is_libafl,
 )
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.inventory.roles import is_foreign
 from fuzzfarm.targets.support.user_code import portable, with_options
 from fuzzfarm.targets.toolkit.binaries import companions, elf
 

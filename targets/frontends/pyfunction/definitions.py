@@ -14,6 +14,7 @@ from typing import Final
 
 from fuzzfarm.targets.frontends.pyfunction import locating
 from fuzzfarm.targets.frontends.pyfunction.locating import Module
+from fuzzfarm.targets.support.source.imports import Imported
 from fuzzfarm.targets.support.source.scopes import Function, Scope, statements
 
 MAX_STEPS: Final = 8
@@ -67,6 +68,18 @@ class Sources:
                 found = self.lookup(origin, wanted, steps - 1) if origin else None
                 if found or bound_name != "*":
                     return found
+        return None
+
+    def resolve(self, module: Module, node: ast.expr) -> Definition | None:
+        """Return the definition of `NAME`, or of `MODULE.NAME`, as a module uses it."""
+        first, *rest = ast.unparse(node).split(".")
+        if not rest:
+            return self.lookup(module, first)
+        scope = _scope_of(module)
+        for name, bound in scope.bindings if scope else ():
+            if name == first and isinstance(bound, Imported):
+                origin = self._find(".".join((bound.dotted, *rest[:-1])))
+                return self.lookup(origin, rest[-1]) if origin else None
         return None
 
     def names(self, module: Module, steps: int = MAX_STEPS) -> set[str] | None:

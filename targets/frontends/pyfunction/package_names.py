@@ -7,13 +7,16 @@ import re
 import sys
 from typing import Final
 
+from fuzzfarm.targets.discovery.ignored import is_ignored
 from fuzzfarm.targets.discovery.own_code import Options
 from fuzzfarm.targets.frontends.pyfunction import WHOLE, locating, names
 from fuzzfarm.targets.frontends.pyfunction.naming import FOLDER, PACKAGE, exception_names
-from fuzzfarm.targets.frontends.pyfunction.seeds.files import is_test
 from fuzzfarm.targets.frontends.pyfunction.suggesting import packages
 from fuzzfarm.targets.support import user_code
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.inventory.declarations import has_metadata
+from fuzzfarm.targets.support.inventory.project_files import Inventory
+from fuzzfarm.targets.support.inventory.roles import names_tests
 from fuzzfarm.targets.toolkit.references import is_dotted
 
 _RELEASE: Final = re.compile(r"(?:([\w.]+)@)?([A-Za-z0-9][\w.-]*)==([\w.!+-]+)")
@@ -30,7 +33,9 @@ def recognize(text: str, options: Options) -> list[str]:
     is_folder = (path / "__init__.py").is_file()
     if not (is_folder or re.fullmatch(r"[\w.-]+", text)) or path.is_file() or not text.strip("."):
         return []
-    if is_test(pathlib.PurePath(path.name, "x")) or (path.is_dir() and not any(path.rglob("*.py"))):
+    if path.is_dir() and not any(path.rglob("*.py")):
+        return []
+    if names_tests(path.name) and path.name not in own_packages():
         return []
     if is_dotted(text) and text.partition(".")[0] in sys.stdlib_module_names and not path.exists():
         return [_selection(text, options, {})]
@@ -45,27 +50,17 @@ def recognize(text: str, options: Options) -> list[str]:
 
 def own_packages(options: Options | None = None, *, needs_metadata: bool = True) -> dict[str, str]:
     """Return the selection for each package of the project, by the name that `fuzz run` takes."""
-    root, names = user_code.project_root(), ("pyproject.toml", "setup.py", "setup.cfg")
-    if needs_metadata and not any((root / it).is_file() for it in names):
-        return {}
-    found = packages.sources_of(None) or _namespaces(root)
-    # Next to a package, a loose file is usually a script.
-    found = [it for it in found if it.top.is_dir()] or found
-    inner = [it for source in found for it in _below_namespace(source)]
-    return {it.module: text for it in inner for text in _of_source(it, options or {})}
-
-
-def _namespaces(root: pathlib.Path) -> list[packages.Source]:
-    tops = sorted({it.parent.parent for it in root.glob("*/*/__init__.py")})
-    return [packages.Source(it.name, it) for it in tops if packages.is_library(it)]
-
-
-def _below_namespace(source: packages.Source) -> list[packages.Source]:
-    """Return the packages inside a namespace, which other distributions share, or else itself."""
-    if not source.top.is_dir() or any(source.top.glob("*.py")):
-        return [source]
-    inner = sorted(it.parent.name for it in source.top.glob("*/__init__.py"))
-    return [packages.Source(f"{source.module}.{it}", source.top) for it in inner] or [source]
+    inventory = Inventory(user_code.project_root())
+    found = {}
+    for package in inventory.public_packages:
+        folders = (it for it in package.location.parents if it.is_relative_to(inventory.root))
+        is_packaged = any(map(has_metadata, (inventory.root, *folders)))
+        if is_ignored(package.location) or is_ignored(package.name):
+            continue
+        if is_packaged or not needs_metadata:
+            for text in _of_source(packages.source_of(package), options or {}):
+                found[package.name] = text
+    return found
 
 
 def _of_source(source: packages.Source, options: Options) -> list[str]:

@@ -8,10 +8,11 @@ import re
 from typing import Final
 
 from fuzzfarm.targets.discovery.harness_arguments import options_for
-from fuzzfarm.targets.discovery.hypothesis_files import is_foreign, is_test
+from fuzzfarm.targets.discovery.hypothesis_files import is_test
 from fuzzfarm.targets.discovery.own_code import Options
 from fuzzfarm.targets.frontends.pyharness.source import is_harness
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.inventory.roles import is_foreign
 from fuzzfarm.targets.support.user_code import portable, with_options
 from fuzzfarm.targets.toolkit.binaries import companions
 

@@ -7,8 +7,8 @@ import enum
 import functools
 import importlib
 import inspect
+import pathlib
 import pkgutil
-import re
 import sys
 import types
 from collections.abc import Iterator, Sequence
@@ -17,15 +17,12 @@ from typing import Any, Final
 from fuzzfarm.targets.frontends.pyfunction.programs.operators import SPECIAL
 from fuzzfarm.targets.frontends.pyfunction.programs.program import CALL, GET, METHOD, SET
 from fuzzfarm.targets.support.errors import one_line
+from fuzzfarm.targets.support.inventory import package_files
+from fuzzfarm.targets.support.inventory.roles import Role
+from fuzzfarm.targets.support.inventory.signs import is_gateway
 from fuzzfarm.targets.toolkit.references import import_module
 
 MOST_MODULES: Final = 400
-_NO_API: Final = re.compile(
-    r"_.*|tests?|test_\w+|\w+_tests?|testing|conftest|setup|migrations|examples?|demos?|docs?|"
-    r"benchmarks?|scripts?|bin|vendor(ed)?|extern|third_?party|cli|main|cmdline|manage|[aw]sgi"
-)
-"""The names of modules that are no part of a public interface, or that act when imported."""
-_TESTS: Final = re.compile(r"(^|\.)(tests?|test_\w+|\w+_tests?|conftest|__main__)(\.|$)")
 
 
 @dataclasses.dataclass(frozen=True, slots=True, eq=False)
@@ -54,10 +51,13 @@ class Api:
         self._prefixes = tuple(f"{name}." for name in own)
         self.unimportable: dict[str, str] = {}
         """The error of each public module that cannot be imported."""
+        self.left_out: dict[str, str] = {}
+        """The reason for each module with a public name that is not called."""
+        self._own_modules: dict[str, bool] = {}
         self.modules = [(root, import_module(root, root))]
         """The modules with their names, which some of them overwrite in `__name__`."""
-        for name, module in self.modules if is_whole else ():
-            self.modules += self._submodules(name, module)
+        if is_whole:
+            self._import_submodules(root)
         self._root = root
         self.names: dict[int, str] = {}
         """The name of each public function and class, by its `id`."""
@@ -72,7 +72,14 @@ class Api:
 
     def is_own_module(self, name: str) -> bool:
         """Return whether a module belongs to the code under test, and not to its tests."""
-        return _is_own(name, self._prefixes)
+        if name not in self._own_modules:
+            is_own = f"{name}.".startswith(self._prefixes)
+            is_named = f"{self._root}.".startswith(f"{name}.") or f"{name}." in self._prefixes
+            if is_own and not is_named:
+                file = getattr(sys.modules.get(name), "__file__", None) or ""
+                is_own = not package_files.is_test(name, file)
+            self._own_modules[name] = is_own
+        return self._own_modules[name]
 
     def name_of(self, thing: Any) -> str | None:
         """Return a name by which a function or class can be imported, or None."""
@@ -98,19 +105,24 @@ class Api:
             member = Member(kind, f"{name}.{attribute}", function, thing, is_exported)
             self.members[member.key] = member
 
-    def _submodules(self, parent: str, package: object) -> Iterator[tuple[str, types.ModuleType]]:
-        for found in pkgutil.iter_modules(getattr(package, "__path__", ())):
-            name = f"{parent}.{found.name}"
-            if (
-                _NO_API.fullmatch(found.name)
-                or not found.name.isidentifier()
-                or len(self.modules) >= MOST_MODULES
-            ):
-                continue
-            try:
-                yield name, importlib.import_module(name)
-            except (Exception, SystemExit) as error:  # it may need an optional package
-                self.unimportable[name] = f"{type(error).__name__}: {one_line(error)}"
+    def _import_submodules(self, root: str) -> None:
+        folders = [*getattr(self.modules[0][1], "__path__", ())]
+        if not folders:
+            return
+        package = package_files.Package(root, pathlib.Path(folders[0]))
+        for parent, module in self.modules:
+            for name in (f"{parent}.{child}" for child in _children(module)):
+                entry = package.entry_of_module(name)
+                if entry.role is not Role.PUBLIC:
+                    if entry != package_files.AMONG_TESTS:
+                        self.left_out[name] = entry.reason
+                elif len(self.modules) >= MOST_MODULES:
+                    self.left_out[name] = f"a run takes {MOST_MODULES} modules; name a subpackage"
+                else:
+                    try:
+                        self.modules.append((name, importlib.import_module(name)))
+                    except (Exception, SystemExit) as error:  # it may need an optional package
+                        self.unimportable[name] = f"{type(error).__name__}: {one_line(error)}"
 
     def _add_module(self, home: str, module: types.ModuleType) -> None:
         listed = getattr(module, "__all__", None)
@@ -140,18 +152,28 @@ class Api:
                 yield from [(SET, attribute, found.fset)] if found.fset else ()
             elif isinstance(found, functools.cached_property):
                 yield GET, attribute, found.func
-            elif inspect.isroutine(found) and callable(found):
+            elif inspect.isroutine(found) and callable(found) and not _is_application(found):
                 yield METHOD, attribute, found
 
 
-@functools.cache
-def _is_own(module: str, prefixes: tuple[str, ...]) -> bool:
-    prefix = next((it for it in prefixes if f"{module}.".startswith(it)), None)
-    return prefix is not None and not _TESTS.search(module[len(prefix) :])
+def _children(package: types.ModuleType) -> list[str]:
+    """Return the public names of a package's modules, also in folders without `__init__.py`."""
+    folders = [*getattr(package, "__path__", ())]
+    names = {found.name for found in pkgutil.iter_modules(folders)}
+    names.update(file.parent.name for it in folders for file in pathlib.Path(it).glob("*/*.py"))
+    return sorted(name for name in names if name.isidentifier() and not name.startswith("_"))
+
+
+def _is_application(function: object) -> bool:
+    """Return whether a function takes HTTP requests, which only the target `api` can make."""
+    if not isinstance(function, types.FunctionType):
+        return False
+    names = function.__code__.co_varnames[: function.__code__.co_argcount]
+    return is_gateway(names[1:] if names[:1] == ("self",) else names)
 
 
 def _is_callable(thing: object) -> bool:
     if isinstance(thing, type):
         is_protocol = getattr(thing, "_is_protocol", False) or hasattr(thing, "__required_keys__")
         return not (is_protocol or issubclass(thing, BaseException | type))
-    return inspect.isroutine(thing) and not inspect.ismethod(thing)
+    return inspect.isroutine(thing) and not inspect.ismethod(thing) and not _is_application(thing)

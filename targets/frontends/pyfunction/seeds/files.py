@@ -15,15 +15,13 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
 from fuzzfarm.targets.support import git
+from fuzzfarm.targets.support.inventory.package_files import Package
+from fuzzfarm.targets.support.inventory.roles import suggests_tests
 from fuzzfarm.targets.support.user_code import ROOT_MARKERS, project_root
 
 MOST_FILES: Final = 20_000
 """The number of files at which the search below one folder stops."""
 GIT_LIMIT_S: Final = 10.0
-_TEST_FOLDER: Final = re.compile(
-    r"(?i)(?:\w+_|unit)?test(?:s|ing|suite)?(?:[_-]?(?:data|files|cases))?"
-    r"|fixtures?|examples?|samples?"
-)
 _FOREIGN: Final = frozenset(("__pycache__", "node_modules", "site-packages", "build", "dist"))
 _DOCS: Final = (("doc",), ("docs",))
 _DOCUMENTS: Final = (".md", ".rst", ".txt", "")
@@ -58,13 +56,6 @@ def locate(module: str, folders: Sequence[str] = ()) -> pathlib.Path | None:
     if found.origin == "frozen":
         return _standard_library() / f"{module}.py"
     return pathlib.Path(found.origin).absolute() if found.origin and found.has_location else None
-
-
-def is_test(relative: pathlib.PurePath) -> bool:
-    """Return whether a path, relative to a project or package, belongs to tests or examples."""
-    if any(map(_TEST_FOLDER.fullmatch, relative.parts[:-1])):
-        return True
-    return re.fullmatch(r"(?:test_\w+|\w+_tests?|tests?|conftest)\.py", relative.name) is not None
 
 
 def of_packages(locations: Iterable[pathlib.Path]) -> Files:
@@ -117,16 +108,18 @@ def text_in(file: pathlib.Path) -> str:
 def _add(
     found: Files, files: Iterable[pathlib.Path], root: pathlib.Path, package: pathlib.Path
 ) -> None:
+    own = Package(package.stem, package)
     for file in files:
         is_inside = file.is_relative_to(package)
         # A package may itself be named `examples`, or lie in such a folder.
         relative = file.relative_to(package if is_inside else root)
         is_readme = file.name.upper().startswith("README")
-        if file.suffix == ".py" and is_test(relative):
+        has_examples = suggests_tests(relative)
+        if file.suffix == ".py" and has_examples and not (is_inside and own.entry(file).is_library):
             found.tests.append(file)
         elif file.suffix in (".py", ".pyi"):
             found.code.extend([file] if is_inside else [])
-        elif is_test(relative) and not is_readme:
+        elif has_examples and not is_readme:
             found.data.extend([] if file.suffix in _NO_DATA else [file])
         elif file.suffix in _DOCUMENTS and (is_readme or relative.parts[:1] in _DOCS):
             found.documents.append(file)

@@ -7,17 +7,15 @@ import importlib.metadata
 import os
 import pathlib
 import re
-from typing import Final
 
 from fuzzfarm.targets.discovery.own_code import names_target
-from fuzzfarm.targets.frontends.pyfunction.seeds.files import is_test, locate
+from fuzzfarm.targets.frontends.pyfunction.seeds.files import locate
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.inventory.declarations import has_metadata
+from fuzzfarm.targets.support.inventory.package_files import Package
+from fuzzfarm.targets.support.inventory.project_files import Inventory
+from fuzzfarm.targets.support.inventory.roles import names_tool
 from fuzzfarm.targets.support.user_code import distribution_of, project_root
-
-_NO_LIBRARY: Final = re.compile(
-    r"[._].*|(?:setup|noxfile|tasks|fabfile|manage|hatch_build|build|dist|docs?|tools|scripts?"
-    r"|bench(?:marks?)?|fuzz(?:ing|ers?|_\w+)?|\w+_fuzzer)(?:\.py)?"
-)
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -42,14 +40,20 @@ def sources_of(text: str | None) -> list[Source]:
         top = text.partition(".")[0]
         location = _imported(top)
         # A checkout that is named like its package looks like a namespace package.
-        if location is not None and not (path.is_dir() and _in_project(path.absolute())):
+        is_checkout = path.is_dir() and _in_project(path.absolute())
+        if is_checkout and any(source.module == text for source in _in_project(root)):
+            is_checkout = has_metadata(path)
+        if location is not None and not is_checkout:
             return [Source(text, location, distribution_of(top))]
     if text and path.exists():
         found = _at(path.resolve())
         if not found:
             raise FarmError(f"{text} has no Python packages or modules: name the folder with them")
         return found
-    return _of_distribution(text)
+    # The member of a workspace need not be installed.
+    return [source for source in _in_project(root) if source.module == text] or _of_distribution(
+        text
+    )
 
 
 def name_for_run(module: str, file: pathlib.Path) -> str:
@@ -62,11 +66,10 @@ def name_for_run(module: str, file: pathlib.Path) -> str:
     return os.path.relpath(file)
 
 
-def is_library(path: pathlib.Path) -> bool:
-    """Return whether the name of a file or folder may be that of a project's own package."""
-    inner = pathlib.PurePath(path.name, "x" if path.is_dir() else "")
-    is_other = _NO_LIBRARY.fullmatch(path.name) or is_test(inner)
-    return not is_other and path.name.removesuffix(".py").isidentifier()
+def source_of(package: Package) -> Source:
+    """Return the source for a package of the inventory."""
+    top, dot, _ = package.name.partition(".")
+    return Source(package.name, package.import_root / top if dot else package.location)
 
 
 def _imported(top: str) -> pathlib.Path | None:
@@ -87,19 +90,9 @@ def _at(path: pathlib.Path) -> list[Source]:
 
 def _in_project(root: pathlib.Path) -> list[Source]:
     """Return the packages and modules in a project's folder, except for tests and scripts."""
-    if (root / "__init__.py").is_file():
-        return _at(root) if root == project_root() else []
-    found: list[Source] = []
-    for folder in (root, root / "src", root / "lib", root / "python"):
-        if not folder.is_dir() or (folder / "__init__.py").is_file():
-            continue
-        for path in sorted(folder.iterdir()):
-            is_code = path.suffix == ".py" or (path / "__init__.py").is_file()
-            if folder != root and path.is_dir():  # it may be a namespace package
-                is_code = any(path.rglob("*.py"))
-            if is_code and is_library(path):
-                found.append(Source(path.stem, path))
-    return found
+    if (root / "__init__.py").is_file() and root != project_root():
+        return []
+    return [source_of(package) for package in Inventory(root).public_packages]
 
 
 def _of_distribution(name: str) -> list[Source]:
@@ -114,7 +107,9 @@ def _of_distribution(name: str) -> list[Source]:
     tops = {it.parts[0].partition(".")[0] for it in code}
     tops.update((distribution.read_text("top_level.txt") or "").split())
     tops = tops or {re.sub(r"[-.]", "_", name.lower())}  # an editable installation lists no code
-    public = (it for it in sorted(tops) if it.isidentifier() and not _NO_LIBRARY.fullmatch(it))
+    public = (
+        it for it in sorted(tops) if it.isidentifier() and it[0] != "_" and not names_tool(it)
+    )
     found = [Source(it, path, distribution.name) for it in public if (path := locate(it))]
     if not found:
         raise FarmError(f"{name} has no public modules that can be found: give its import name")

@@ -1,4 +1,4 @@
-"""Classifies a changed file by its path alone."""
+"""Classifies a file by its format, which its path shows."""
 
 from __future__ import annotations
 

@@ -1,0 +1,90 @@
+"""Lists all that can be fuzzed in the project around the working directory.
+
+Every command that works without a selection starts from this list.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+from collections.abc import Callable, Iterable, Sequence
+from typing import Final
+
+from fuzzfarm.targets.discovery import project_code, server_subjects
+from fuzzfarm.targets.discovery.own_code import Options, suite_of
+from fuzzfarm.targets.discovery.project_code import Part, PartKind, Warn
+from fuzzfarm.targets.discovery.project_targets import own_targets, own_tests
+from fuzzfarm.targets.discovery.registry import Registry, discover
+from fuzzfarm.targets.frontends.cluster import describing as clusters
+from fuzzfarm.targets.support.errors import FarmError
+
+WRITTEN: Final = (
+    *(PartKind.TARGET, PartKind.SERVER, PartKind.HARNESS, PartKind.FUNCTION, PartKind.TESTS),
+)
+"""The kinds that somebody has written or configured for fuzzing, and that can share a run."""
+DISCOVERED: Final = (PartKind.PACKAGE, PartKind.APPLICATION)
+"""The kinds that a project has without any work on fuzzing."""
+
+
+@dataclasses.dataclass(frozen=True)
+class Parts:
+    """The parts of the project. Each kind is looked up only when it is asked for."""
+
+    registry: Registry = dataclasses.field(default_factory=discover)
+    warn: Warn = lambda _: None
+    """The receiver of a line for each harness that was found but is unusable."""
+    options: Options | None = None
+    """The options that override those in the settings."""
+    on_error: Callable[[PartKind, FarmError], object] | None = None
+    """The receiver of a mistake in the settings, which is otherwise raised."""
+
+    def of(self, *kinds: PartKind) -> list[Part]:
+        """Return the parts of these kinds."""
+        found: list[Part] = []
+        for kind in kinds:
+            try:
+                found += self._of_kind(kind)
+            except FarmError as error:
+                if self.on_error is None:
+                    raise
+                self.on_error(kind, error)
+        return found
+
+    def default(self, *, is_one_run: bool = True) -> list[Part]:
+        """Return what is fuzzed without a selection: the packages, unless there is anything else.
+
+        A cluster cannot share a run with other jobs.
+        """
+        found = self.of(*WRITTEN)
+        if not (found and is_one_run):
+            found += self.of(PartKind.CLUSTER)
+        return found or self.of(PartKind.PACKAGE)
+
+    def _of_kind(self, kind: PartKind) -> Iterable[Part]:
+        match kind:
+            case PartKind.TARGET:
+                return _named(kind, own_targets(self.registry))
+            case PartKind.SERVER:
+                return _named(kind, server_subjects.own_selections(self.registry.found))
+            case PartKind.CLUSTER:
+                is_available = clusters.is_available(self.registry)
+                return _named(kind, clusters.own_selections() if is_available else ())
+            case PartKind.HARNESS:
+                return project_code.own_harnesses(self.warn, self.options)
+            case PartKind.FUNCTION:
+                return project_code.own_functions(self.options)
+            case PartKind.TESTS:
+                return [Part(text, kind, (suite_of(text),), (text,)) for text in own_tests()]
+            case PartKind.PACKAGE | PartKind.APPLICATION:
+                return self._discovered(kind)
+
+    def _discovered(self, kind: PartKind) -> list[Part]:
+        # These imports would delay the start of every run that has a selection.
+        from fuzzfarm.targets.frontends.api.naming import own_applications
+        from fuzzfarm.targets.frontends.pyfunction.package_names import own_packages
+
+        found = own_packages(self.options) if kind is PartKind.PACKAGE else own_applications()
+        return [Part(name, kind, (text,), (name,)) for name, text in found.items()]
+
+
+def _named(kind: PartKind, selections: Sequence[str]) -> list[Part]:
+    return [Part(text.rpartition("@")[2], kind, (text,), (text,)) for text in selections]
