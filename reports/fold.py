@@ -11,6 +11,7 @@ import dataclasses
 from collections.abc import Callable, Iterable
 
 from fuzzfarm.harness.events.events import (
+    Accounted,
     AttemptBlocked,
     Compared,
     CrashesGrouped,
@@ -19,7 +20,9 @@ from fuzzfarm.harness.events.events import (
     DiffFinished,
     Envelope,
     Event,
+    Evidence,
     InputKept,
+    Item,
     JobFinished,
     JobNotTested,
     JobRefused,
@@ -86,6 +89,8 @@ class Run:
     differences: list[DifferenceFound] = dataclasses.field(default_factory=list)
     compared: DiffFinished | None = None
     """The results of `fuzz diff`."""
+    items: tuple[Item, ...] = ()
+    """The account of the run, which the logs of earlier versions lack."""
     problems: list[str] = dataclasses.field(default_factory=list)
     renamed: dict[str, str] = dataclasses.field(default_factory=dict)
     """The current ID of each crash that the event log calls by another ID; see `aliases`."""
@@ -154,7 +159,7 @@ def _apply(run: Run, entry: Envelope, number: int) -> None:
             jobs = run.crash_jobs.setdefault(event.crash, [])
             if entry.job and entry.job not in jobs:
                 jobs.append(entry.job)
-        case Compared() | TargetChosen() | NodeJoined() | CrashesGrouped():
+        case Compared() | TargetChosen() | NodeJoined() | CrashesGrouped() | Evidence():
             # The command itself prints why it selected each target, and which nodes it used.
             # Reports group the stored crashes, whose evidence may have grown since the run.
             pass
@@ -166,6 +171,8 @@ def _apply_to_part(run: Run, entry: Envelope) -> None:
     match event := entry.event:
         case DifferenceFound():
             run.differences.append(event)
+        case Accounted():
+            run.items = event.items
         case DiffFinished():
             run.compared = event
         case _:

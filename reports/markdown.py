@@ -7,7 +7,6 @@ import datetime
 from collections.abc import Iterator, Mapping, Sequence
 
 from fuzzfarm.harness.crashes.crash import Crash
-from fuzzfarm.harness.diff import report as diff_report
 from fuzzfarm.harness.events.events import (
     CrashesGrouped,
     CrashFound,
@@ -15,11 +14,12 @@ from fuzzfarm.harness.events.events import (
     Progress,
     RunStarted,
 )
-from fuzzfarm.harness.output import outlook
+from fuzzfarm.harness.output import account_lines, outlook
 from fuzzfarm.harness.output.findings import OLD, more_members
 from fuzzfarm.harness.output.job_names import full_name
 from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.harness.planning.options import ENDLESS_S
+from fuzzfarm.harness.revisions.diff import report as diff_report
 from fuzzfarm.reports.fold import Job, Run
 from fuzzfarm.targets.discovery.own_code import short_form
 from fuzzfarm.triage.markup import code, fence, group_items, inline
@@ -53,8 +53,12 @@ def _lines(
         yield ""
         yield from (f"- {inline(problem)}" for problem in run.problems)
     if run.compared is not None:
-        text = "\n".join(diff_report.lines(run.differences, run.compared, is_complete=True))
+        text = "\n".join(
+            diff_report.lines(run.differences, run.compared, run.items, is_complete=True)
+        )
         yield from ("", "## Differences", "", fence(text))
+    elif account := [*account_lines.lines(run.items), *account_lines.unexecuted(run.items)]:
+        yield from ("", "## What was tested", "", fence("\n".join(account)))
     yield ""
     yield "## Jobs"
     yield ""

@@ -14,17 +14,17 @@ from fuzzfarm.harness.commands import help_texts
 from fuzzfarm.harness.commands.interrupted import summarized
 from fuzzfarm.harness.commands.output import sinks
 from fuzzfarm.harness.commands.sandbox_option import no_sandbox
-from fuzzfarm.harness.diff import examples, intentions
-from fuzzfarm.harness.diff.report import DiffConsole
-from fuzzfarm.harness.diff.review import CRASHES, FAIL_ON
-from fuzzfarm.harness.diff.running import Diff
-from fuzzfarm.harness.diff.versions import base_of
 from fuzzfarm.harness.durations import MINUTES, SECONDS
 from fuzzfarm.harness.events.event_log import NAME
 from fuzzfarm.harness.events.events import DifferenceFound, from_json
 from fuzzfarm.harness.help_pages import GroupedOptions
 from fuzzfarm.harness.home import Home, default_root, home_option, open_home
 from fuzzfarm.harness.planning.request import RunRequest
+from fuzzfarm.harness.revisions.diff import examples, intentions
+from fuzzfarm.harness.revisions.diff.report import DiffConsole
+from fuzzfarm.harness.revisions.diff.review import CRASHES, FAIL_ON
+from fuzzfarm.harness.revisions.diff.running import Diff
+from fuzzfarm.harness.revisions.versions import base_of
 from fuzzfarm.harness.subcommands import python_option
 from fuzzfarm.targets.support.errors import FarmError
 
@@ -78,7 +78,7 @@ def command(
     `fuzz gate`. Each PACKAGE is a package, a module, MODULE:NAME or a release, and the default is
     the project's packages.
 
-    Exits with code 1 for a new crash or hang.
+    Exits with code 1 for a new crash or hang, and for a module that no longer imports.
     """
     request = RunRequest(fail_on=(), **fields)
     home = open_home(fields["home"] or default_root())

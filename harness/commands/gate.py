@@ -9,43 +9,29 @@ import pathlib
 import shlex
 import sys
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Final
 
 import click
 
 from fuzzfarm.harness import completion
+from fuzzfarm.harness.changes.changed_files import changes
 from fuzzfarm.harness.commands import help_texts, libfuzzer_flags
 from fuzzfarm.harness.commands.interrupted import summarized
 from fuzzfarm.harness.commands.output import sinks
 from fuzzfarm.harness.commands.sandbox_option import no_sandbox
 from fuzzfarm.harness.durations import MINUTES, Typed
-from fuzzfarm.harness.gate import base_commit, old_crashes
-from fuzzfarm.harness.gate.affected import Choice, choose, name_of
-from fuzzfarm.harness.gate.changes import Changes, changes
-from fuzzfarm.harness.gate.state import working_home
-from fuzzfarm.harness.gate.steering import steered
 from fuzzfarm.harness.home import default_root, open_home
-from fuzzfarm.harness.jobs.plan import Job, make_jobs
 from fuzzfarm.harness.output.listeners import Sink
 from fuzzfarm.harness.planning.options import Options
-from fuzzfarm.harness.planning.planning import (
-    Plan,
-    optional,
-    selected,
-    with_project,
-    with_recordings,
-)
+from fuzzfarm.harness.revisions.gate.state import working_home
 from fuzzfarm.harness.runs.execution import execute
 from fuzzfarm.harness.subcommands import python_option
-from fuzzfarm.targets.discovery import harness_arguments, ignored
-from fuzzfarm.targets.discovery.registry import Registry, discover
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.platform import host
 
 if TYPE_CHECKING:
-    from fuzzfarm.harness.events.events import Event
-    from fuzzfarm.harness.gate.console import GateConsole
+    from fuzzfarm.harness.revisions.gate.console import GateConsole
 
 EXECUTIONS: Final = 20_000
 LIMIT_MINUTES: Final = 60.0
@@ -55,7 +41,7 @@ BASE = (
     "Find the changed files by comparing with the commit REV (default: the target branch of the "
     "pull request, or else origin/HEAD, or else HEAD~1)."
 )
-OLD = "Exit with code 1 even for a crash that the base has too, and never run crashes on the base."
+OLD = "Exit with code 1 even for a crash that the base has too, unless it is known."
 LIMIT = "Give up and exit with code 3 after this many minutes (default: 60)."
 HOME = (
     "Read the corpus and the known crashes from the state directory DIR (default: $FUZZ_HOME, or "
@@ -118,35 +104,26 @@ def command(**given: Any) -> int:
     same result on any machine.
 
     Each SELECTION is TARGET[:CHECK][@SUBJECT[==VERSION]], a path or a function, as for `fuzz run`.
-    The default is all targets, harnesses, functions and Hypothesis tests of the project.
+    The default is all that `fuzz list` shows of the project.
 
-    Exits with code 1 only for a new or regressed crash that reproduces in clean processes, and
-    that the base does not have. Exits with code 3 if something that ran on the base, or that has
-    regression inputs, no longer runs.
+    Exits with code 1 for a crash that reproduces in clean processes, that the base does not have
+    and that is not accepted, and for a module that no longer imports. Exits with code 3 if a job or
+    a regression input was not tested.
     """
     arguments = _Arguments(**given)
     limit_s = _limit_s(arguments)
     change = changes(pathlib.Path.cwd(), arguments.base, os.environ)
-    registry = discover()
-    unusable: list[str] = []
-    named = _given(arguments, registry, change)
-    texts = selected(named, (), {harness_arguments.OPTION: arguments.arguments}, unusable.append)
-    harness_arguments.require_use(arguments.arguments, texts)
-    with working_home(open_home(arguments.home or default_root())) as store:
-        jobs, missing = make_jobs(texts, registry, store, (), 1)
-        broken = (f"{one.name}: {one.error}" for one in registry.broken)
-        unusable += (f"left out: {line}" for line in (*missing, *broken))
-        for line in unusable:
-            click.echo(line, err=True)
-        if not arguments.selections:  # bugs in third-party packages must not fail the gate
-            jobs = [job for job in jobs if _is_own(job)]
-        jobs = with_recordings(jobs, lambda line: click.echo(line, err=True))
-        jobs = steered(jobs, change, store.root / "focus.json")
-        choices = choose([job.selected for job in jobs], registry.found.values(), change)
-        base = old_crashes.Base(store, change, time.monotonic() + limit_s)
+    # These imports would delay the help, and the message about a wrong option.
+    from fuzzfarm.harness.revisions.gate import old_crashes
+    from fuzzfarm.harness.revisions.gate.planning import Gate
+
+    warn = functools.partial(click.echo, err=True)
+    gate = Gate(change, arguments.selections, arguments.arguments, warn)
+    known = open_home(arguments.home or default_root())
+    with working_home(known) as home:
         options = Options(
             run="gate",
-            selections=texts,
+            selections=gate.selections,
             budget_s=limit_s,
             seed=SEED,
             parallel=arguments.parallel or len(host.cores()),
@@ -154,27 +131,13 @@ def command(**given: Any) -> int:
             elsewhere=True,
             executions=arguments.executions,
             deterministic=True,
-            resting=_unaffected(jobs, choices),
-            optional=frozenset() if arguments.selections else optional(jobs),
-            is_required=functools.partial(base_commit.has_broken, change),
-            compare_with_base=None if arguments.fail_on_old else base.compare,
         )
-        plan = with_project(Plan(store, jobs, options), registry, is_whole=not named)
-        plan = _strict(plan, base_commit.dropped(change, named, has_unusable=bool(unusable)))
+        plan, opening, code = gate.plan(home, options)
+        strict = {job.name for job in plan.jobs if arguments.fail_on_old} - gate.added
+        base = old_crashes.Base(home, known, code, time.monotonic() + limit_s, strict)
+        options = dataclasses.replace(plan.options, compare_with_base=base.compare)
         listeners = _sinks(arguments.as_json, arguments.junit)
-        return execute(plan, listeners, _opening_events(change, choices))
-
-
-def _strict(plan: Plan, dropped: Sequence[str]) -> Plan:
-    """Return a plan that cannot pass if regression inputs or targets of the base do not run."""
-    from fuzzfarm.harness.events.events import LeftOut
-    from fuzzfarm.harness.planning.unused_parts import REGRESSIONS
-
-    reason = f"this ran on the base; if it is meant to stop, add the name to {ignored.SETTING}"
-    notes = (*plan.notes, *[LeftOut("target", tuple(dropped), reason)] * bool(dropped))
-    has_lost = any(isinstance(it, LeftOut) and it.kind == REGRESSIONS for it in notes)
-    options = dataclasses.replace(plan.options, is_incomplete=bool(dropped) or has_lost)
-    return plan._replace(options=options, notes=notes)
+        return execute(plan._replace(options=options), listeners, opening)
 
 
 def _limit_s(arguments: _Arguments) -> float:
@@ -191,44 +154,7 @@ def _limit_s(arguments: _Arguments) -> float:
     return limit_s
 
 
-def _given(arguments: _Arguments, registry: Registry, change: Changes) -> tuple[str, ...]:
-    """Return the given selections, or in fuzzfarm's own repository the built-in targets."""
-    given = arguments.selections
-    if not given and not any(not found.built_in for found in registry.found.values()):
-        own = [
-            found.name
-            for found in registry.found.values()
-            if found.folder.is_relative_to(change.root.resolve())
-            and not found.target.on_purpose
-            and not all(subject.argument for subject in found.target.subjects.values())
-            and not all(check.needs_full_name for check in found.target.checks.values())
-        ]
-        given = tuple(own)
-    return given
-
-
-def _is_own(job: Job) -> bool:
-    """Return whether a job that was selected by default tests the project's own code."""
-    is_test = job.engine.capabilities.tests_project
-    return job.is_reference or is_test or job.selected.is_users
-
-
-def _unaffected(jobs: Sequence[Job], choices: Sequence[Choice]) -> frozenset[str]:
-    """Return the names of the jobs whose targets the change does not affect."""
-    runs = {choice.name for choice in choices if choice.runs}
-    return frozenset(job.name for job in jobs if name_of(job.selected) not in runs)
-
-
-def _opening_events(change: Changes, choices: Sequence[Choice]) -> list[Event]:
-    """Return the events that report the changed files and the decision for each target."""
-    from fuzzfarm.harness.events.events import Compared, TargetChosen
-
-    files = tuple(str(file.relative_to(change.root)) for file in change.files)
-    compared = Compared(change.base, files, change.unknown)
-    return [compared, *(TargetChosen(one.name, one.runs, one.why) for one in choices)]
-
-
 def _console() -> GateConsole:
-    from fuzzfarm.harness.gate.console import GateConsole
+    from fuzzfarm.harness.revisions.gate.console import GateConsole
 
     return GateConsole()

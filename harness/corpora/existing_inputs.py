@@ -5,7 +5,7 @@ from __future__ import annotations
 import hashlib
 import os
 import pathlib
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 
 from fuzzfarm.harness.crashes import regressions
 from fuzzfarm.harness.home import Home
@@ -22,10 +22,7 @@ def of(
     Those are the files in the folders, the regression inputs, the seeds and the stored corpus. As
     in libFuzzer, the empty input runs too, and `-max_len` truncates each input.
     """
-    described = job.selected.subject.described
-    max_len = (CommonSettings.of(described.settings if described else {}).flags or {}).get(
-        "max_len"
-    ) or None
+    max_len = _max_len(job)
     named = map(read, files_in((*files, *folders)))
     seen: set[bytes] = set()
     for is_named, inputs in ((True, named), (False, () if files else _own(home, job))):
@@ -41,6 +38,20 @@ def of(
 def count(home: Home, job: Job, folders: Sequence[pathlib.Path]) -> int:
     """Return the number of the job's inputs."""
     return sum(1 for _ in of(home, job, folders, ()))
+
+
+def kept_by_content(job: Job, inherited: Mapping[str, bytes]) -> dict[bytes, list[str]]:
+    """Return the names of the job's regression inputs, by the bytes with which they run."""
+    own = ((name, data[: _max_len(job)]) for name, data in regressions.of(job.selected))
+    names: dict[bytes, list[str]] = {}
+    for name, data in (*inherited.items(), *own):
+        names.setdefault(data, []).append(name)
+    return names
+
+
+def _max_len(job: Job) -> int | None:
+    flags = CommonSettings.of_subject(job.selected.subject).flags or {}
+    return flags.get("max_len") or None
 
 
 def _own(home: Home, job: Job) -> Iterator[Input]:

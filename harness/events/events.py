@@ -253,6 +253,8 @@ class JobRefused(NamedTuple):
 
     message: str
     exit_code: int
+    is_optional: bool = False
+    """Whether only a pattern selected the job of a distributed run, which may pass without it."""
 
 
 class JobNotTested(NamedTuple):
@@ -428,7 +430,7 @@ class DiffFinished(NamedTuple):
     callables: tuple[str, ...] = ()
     """The public callables that were seen to execute changed code."""
     removed: tuple[str, ...] = ()
-    """The exported callables that only the base has."""
+    """The public modules and names that only the base has."""
     compared: int = 0
     reworded: int = 0
     unstable: int = 0
@@ -437,6 +439,26 @@ class DiffFinished(NamedTuple):
     repeat, and of those that differ but have arguments of the wrong type."""
     unconfirmed: int = 0
     """The number of groups that were left out, because there were too many to repeat."""
+
+
+class Item(TypedDict):
+    """Something that a run owed, of a kind in `Owed`."""
+
+    kind: str
+    name: str
+    job: str
+    """The job that it belongs to, or ""."""
+    tested: bool
+    detail: str
+    """The evidence that it was tested, or the reason why it was not."""
+    exit_code: int
+    """The exit code that it asks for, which is 0 if it was tested or is only listed."""
+
+
+class Accounted(NamedTuple):
+    """The account from which the exit code follows. It is the last event before `RunFinished`."""
+
+    items: tuple[Item, ...]
 
 
 class RunFinished(NamedTuple):
@@ -502,6 +524,7 @@ Event = (
     | JobFinished
     | DifferenceFound
     | DiffFinished
+    | Accounted
     | RunFinished
 )
 

@@ -39,6 +39,8 @@ _BUILDS: Final = {
     "uv": ("$UV_CACHE_DIR", "$XDG_CACHE_HOME/uv", "~/.cache/uv"),
 }
 """The candidates for the folder that a tool writes to before it runs a server, the best first."""
+ISOLATED: Final = "FUZZ_ISOLATED_APPLICATIONS"
+"""The variable with the applications that nobody has selected, so that they may reach no server."""
 _VARIABLE: Final = re.compile(r"\$\{?(\w+)")
 _TEMPORARY: Final = ("/tmp", "/var/tmp", "$TMPDIR", "$XDG_RUNTIME_DIR")
 _CACHES: Final = ("~/.cache", "$XDG_CACHE_HOME")
@@ -119,6 +121,8 @@ def permissions_of(selected: Selected, project: Project) -> Permissions:
         declared = selected.check.permissions or selected.found.target.permissions or usual
     if declared is UNDECLARED and project.sets_network:
         declared = dataclasses.replace(declared, network=False)
+    if selected.subject_name.partition("://")[2] in os.environ.get(ISOLATED, "").split():
+        declared = dataclasses.replace(declared, is_isolated=True)
     # A server that the user names may be on another machine.
     server = entry_of(selected.subject)
     is_remote = selected.subject.argument == ADDRESS or bool(server and server.address)

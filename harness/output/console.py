@@ -194,7 +194,7 @@ class Console:
         sys.stdout.flush()
 
     def _idle(self, run: RunFinished) -> str:
-        """Return a line about the jobs that never started, which a passing run has not tested."""
+        """Return a line about the jobs that never started."""
         began = self._began | self._record.finished.keys() | self._record.refused.keys()
         stopped = {job for job, end in self._record.finished.items() if end.plateau_s}
         idle = [job for job in self._jobs if job not in began and job.split("#")[0] not in stopped]

@@ -5,19 +5,22 @@ from __future__ import annotations
 import pathlib
 import re
 import xml.etree.ElementTree as ET
-from collections.abc import Collection
+from collections.abc import Collection, Iterable
 from typing import Final
 
 from fuzzfarm.harness.events.events import (
+    Accounted,
     CrashFound,
     CrashTold,
     Envelope,
+    Item,
     JobFinished,
     JobNotTested,
     JobRefused,
     RunFinished,
     SuiteTestFinished,
 )
+from fuzzfarm.harness.exit_status import INTERRUPTED
 from fuzzfarm.harness.output.findings import OLD
 from fuzzfarm.targets.support.escaping import for_markup
 from fuzzfarm.targets.support.secrets.masking import mask
@@ -45,7 +48,8 @@ class Junit:
             case CrashFound() as found if found.failed_again and not (
                 found.accepted or found.is_optional
             ):
-                self._crashes.setdefault(job, []).append(found)
+                others = [it for it in self._crashes.get(job, ()) if it.crash != found.crash]
+                self._crashes[job] = [*others, found]
             case CrashTold(crash=crash, test=name):
                 self._tests[crash] = name
             case SuiteTestFinished() as test:
@@ -59,6 +63,8 @@ class Junit:
                 ET.SubElement(
                     case, "error", type=_safe(problem.reason), message=_safe(problem.text)
                 )
+            case Accounted(items=items):
+                self._add_gaps(items)
             case RunFinished(old_crashes=old):
                 for result in self._results:
                     self._settle(*result, old)
@@ -68,6 +74,13 @@ class Junit:
         case = _case(job, name, time_s)
         self._jobs.setdefault(job, []).append(case)
         return case
+
+    def _add_gaps(self, items: Iterable[Item]) -> None:
+        """Add an error for each item that fails the run and has no case yet."""
+        for item in items:
+            if item["exit_code"] not in (0, INTERRUPTED) and item["name"] not in self._jobs:
+                case = self._add(item["job"] or item["kind"], item["name"], 0.0)
+                ET.SubElement(case, "error", type="not tested", message=_safe(item["detail"]))
 
     def _settle(
         self, job: str, case: ET.Element, end: SuiteTestFinished | JobFinished, old: Collection[str]

@@ -26,6 +26,11 @@ class Omissions:
         known.update(dict.fromkeys(new))
         return LeftOut(kind, new, reason) if new else None
 
+    @property
+    def reasons(self) -> set[str]:
+        """The reasons that `lines` gives."""
+        return {reason for _, reason in self._names}
+
     def lines(self) -> Iterator[str]:
         """Yield one line for each kind and reason."""
         for (kind, reason), known in self._names.items():

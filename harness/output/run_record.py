@@ -6,11 +6,13 @@ import dataclasses
 from collections import Counter
 
 from fuzzfarm.harness.events.events import (
+    Accounted,
     AttemptBlocked,
     CrashesGrouped,
     CrashFound,
     CrashTold,
     Event,
+    Item,
     JobFinished,
     JobNotTested,
     JobRefused,
@@ -42,6 +44,7 @@ class RunRecord:
     blocked: list[tuple[str, AttemptBlocked]] = dataclasses.field(default_factory=list)
     omissions: Omissions = dataclasses.field(default_factory=Omissions)
     not_tested: dict[str, JobNotTested] = dataclasses.field(default_factory=dict)
+    items: tuple[Item, ...] = ()
     has_lost_guidance: bool = False
     full_names: dict[str, str] = dataclasses.field(default_factory=dict)
     """The full name of each job that is recorded under a shorter one."""
@@ -71,10 +74,10 @@ class RunRecord:
                 self.refused[job] = message
             case SuiteTestFinished() as test:
                 self.tests.append(test)
+            case Accounted(items=items):
+                self.items = items
             case JobFinished() as finished:
                 self.finished[job] = finished
-            case _:
-                pass
 
     def refusals(self) -> dict[str, str]:
         """Return the reason for each job that did not run. Parallel workers count as one job."""

@@ -13,7 +13,7 @@ from fuzzfarm.harness.events.events import (
     RunFinished,
 )
 from fuzzfarm.harness.exit_status import INTERRUPTED
-from fuzzfarm.harness.output import findings, fitting, job_lines
+from fuzzfarm.harness.output import account_lines, findings, fitting, job_lines
 from fuzzfarm.harness.output.run_record import RunRecord
 from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.harness.project_python import finding
@@ -34,7 +34,8 @@ def summary(
     """Yield the lines of the summary. `remarks` are further lines about the jobs."""
     lines = [*findings.blocked_attempts(record)]
     lines += job_lines.verbose(record) if layout.is_verbose else job_lines.brief(record)
-    lines += [*shortcomings(record), *remarks, *_references(record, layout), _last(run)]
+    lines += [*shortcomings(record), *remarks, *_references(record, layout)]
+    lines += [*account_lines.lines(record.items, record.omissions.reasons), _last(run)]
     if command := _next_command(record, run):
         lines.append(f"next: {command}")
     lines = [*fitting.fitted(lines, layout.terminal)]

@@ -9,17 +9,22 @@ from fuzzfarm.harness.jobs.plan import Job
 
 
 class Failing(NamedTuple):
-    """A crash that would fail the run."""
+    """A confirmed crash that nobody has accepted."""
 
     crash: str
     job: Job
     inputs: Collection[bytes]
     """The inputs that have shown the crash in this run."""
+    is_known: bool
+    """Whether the state directory had it as an open crash before the run."""
+    is_possible: bool
+    """Whether it is only a possible bug of a package."""
 
 
 class Comparison(NamedTuple):
-    """The crashes that the base of a change has too."""
+    """The crashes that the base of a change has too, and those that the change has brought."""
 
     old: Sequence[str]
+    new: Sequence[str] = ()
     notices: Sequence[tuple[Job, str]] = ()
     """The reasons why other crashes were not compared with the base."""

@@ -68,12 +68,12 @@ class Options:
     """The names of jobs that only replay their regression inputs."""
     optional: frozenset[str] = frozenset()
     """The names of jobs that nobody asked for, which are left out if they cannot be loaded."""
+    supplementary: frozenset[str] = frozenset()
+    """The names of jobs whose crashes count, but which the run does not need for a verdict."""
     is_required: Callable[[Job, str], bool] | None = None
     """A function that returns whether an optional job with this error counts nevertheless."""
     compare_with_base: Callable[[Sequence[Failing]], Comparison] | None = None
-    """A function that finds the crashes which the base of a change has too, and so do not count."""
-    is_incomplete: bool = False
-    """Whether something that had to run is not among the jobs, so that the run cannot pass."""
+    """A function that asks the base of a change which crashes count."""
     inherited: Mapping[str, Mapping[str, bytes]] = dataclasses.field(default_factory=dict)
     """The regression inputs that each job has from its earlier names."""
     fail_on: tuple[str, ...] = ("new", "regressed")

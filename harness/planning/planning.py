@@ -37,11 +37,16 @@ from fuzzfarm.targets.support.project_folders import MIRROR
 from fuzzfarm.targets.toolkit.servers.settings import TABLE
 
 if TYPE_CHECKING:
-    from fuzzfarm.harness.events.events import Envelope, Event
+    from fuzzfarm.harness.events.events import Envelope, Event, Item
+    from fuzzfarm.harness.planning.obligations import Results
 
 DEFAULT_S: Final = 60.0
 MakeJobs = Callable[..., tuple[list[Job], list[str]]]
 """A function with the parameters and the result of `make_jobs`."""
+
+
+class NothingSelectedError(FarmError):
+    """There is no selection, and the project has nothing that runs by default."""
 
 
 class Plan(NamedTuple):
@@ -58,6 +63,11 @@ class Plan(NamedTuple):
     """The events about the parts of the project that the jobs inherit or leave out."""
     review: Callable[[Iterable[Envelope]], Iterable[Envelope]] = iter
     """A function that may add to the events of the run, and change its last one."""
+    omitted: Sequence[Item] = ()
+    """The items of the account that no job will report on."""
+    conclude: Callable[[Results], Iterable[Item]] = lambda _: ()
+    """A function that returns the items of a change, once the jobs have ended."""
+    owes_kept_inputs: bool = True
 
 
 @contextlib.contextmanager
@@ -128,10 +138,18 @@ def _plan(request: RunRequest, command: str, warn: Callable[[str], None], make: 
         fail_on=tuple(request.fail_on),
     )
     if executions == 0:
-        plan = Plan(home, jobs, _for_replay(options), files=files)
+        plan = Plan(home, jobs, _for_replay(options), files=files, owes_kept_inputs=not files)
     else:
         plan = Plan(home, jobs, options, next(iter(folders), None))
+    if missing:
+        plan = _with_missing(plan, missing)
     return with_project(plan, registry, is_whole=is_default)
+
+
+def _with_missing(plan: Plan, lines: Sequence[str]) -> Plan:
+    from fuzzfarm.harness.planning import obligations  # the events would delay the first worker
+
+    return plan._replace(omitted=[*map(obligations.left_out, lines)])
 
 
 def with_recordings(jobs: list[Job], warn: Callable[[str], object]) -> list[Job]:
@@ -152,10 +170,13 @@ def _seed_folders(folders: tuple[pathlib.Path, ...]) -> tuple[pathlib.Path, ...]
     return folders
 
 
-def with_project(plan: Plan, registry: Registry, *, is_whole: bool) -> Plan:
+def with_project(
+    plan: Plan, registry: Registry, *, is_whole: bool, is_strict: bool = False
+) -> Plan:
     """Return the plan with the inputs of renamed code, and with notes on what no job uses.
 
-    `is_whole` is whether the jobs are meant to be all of the project.
+    `is_whole` is whether the jobs are meant to be all of the project. With `is_strict`, the run
+    cannot pass if a regression input has lost its code.
     """
     is_own = (it.selected.is_users or it.engine.capabilities.tests_project for it in plan.jobs)
     if MIRROR in os.environ or not (is_whole or any(is_own)):  # a node has no history
@@ -169,7 +190,9 @@ def with_project(plan: Plan, registry: Registry, *, is_whole: bool) -> Plan:
     unused = unused_parts.of_selection(chosen, inherited.paths)
     unused += unused_parts.of_project(chosen, registry, inherited.paths) if is_whole else []
     options = dataclasses.replace(plan.options, inherited=inherited.inputs)
-    return plan._replace(options=options, notes=(*map(Noticed, inherited.notices), *unused))
+    notes: Sequence[Event] = (*map(Noticed, inherited.notices), *unused)
+    omitted = (*plan.omitted, *unused_parts.items_of(unused, is_strict=is_strict))
+    return plan._replace(options=options, notes=notes, omitted=omitted)
 
 
 def _with_whole_corpus(
@@ -218,7 +241,7 @@ def selected(
             for line in skipped:
                 warn(line)
     if not selections and not suites:
-        raise FarmError(
+        raise NothingSelectedError(
             "nothing is selected, and this project has no targets or packages: name a package "
             "(fuzz run mylib), a built-in target (fuzz run resp) or your Hypothesis tests (fuzz "
             "run tests/test_x.py), or create a target with fuzz new NAME"

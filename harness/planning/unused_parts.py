@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import contextlib
 import difflib
+import functools
 import os
 import pathlib
 import re
@@ -11,12 +13,16 @@ from typing import Final
 
 from fuzzfarm.harness.crashes import regressions
 from fuzzfarm.harness.engines.registry import engine_of
-from fuzzfarm.harness.events.events import LeftOut
+from fuzzfarm.harness.events.events import Item, LeftOut
+from fuzzfarm.harness.planning.obligations import not_tested
+from fuzzfarm.harness.protocol.evidence import Owed
 from fuzzfarm.targets.discovery import attached_servers, cluster_tables, project_code
 from fuzzfarm.targets.discovery.former_names import C_SUFFIXES
 from fuzzfarm.targets.discovery.ignored import SETTING, is_ignored
 from fuzzfarm.targets.discovery.registry import Found, Registry
-from fuzzfarm.targets.discovery.selection import Selected
+from fuzzfarm.targets.discovery.selection import Selected, select
+from fuzzfarm.targets.frontends.project_parts import DISCOVERED, Parts
+from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.inventory.roles import is_foreign
 from fuzzfarm.targets.support.project import find_project
 from fuzzfarm.targets.support.user_code import project_root
@@ -51,6 +57,14 @@ def of_project(
         *_unbuilt_sources(selected),
         *_regressions(selected, registry, taken),
     ]
+
+
+def items_of(unused: Sequence[LeftOut], *, is_strict: bool) -> Iterator[Item]:
+    """Yield the items of the account for the kept inputs that no job replays."""
+    for event in unused:
+        if event.kind in (REGRESSIONS, OTHER_INPUTS):
+            code = MissingError.exit_code if is_strict and event.kind == REGRESSIONS else 0
+            yield from (not_tested(Owed.KEPT_INPUT, it, event.reason, code) for it in event.names)
 
 
 def _event(kind: str, parts: Iterable[pathlib.Path | str], reason: str) -> Iterator[LeftOut]:
@@ -157,13 +171,14 @@ def _regressions(
     claimed = {*taken, *(folder for it in selected for folder in regressions.folders_of(it))}
     named_only = {it.name for it in attached_servers.entries().values() if it.address}
     named_only.update(cluster_tables.tables()[1])
+    of_the_gate = functools.cache(lambda: _discovered_folders(registry))
     lost, others = list[pathlib.Path](), list[pathlib.Path]()
     for folder, found in _regression_folders(selected, registry):
         if folder in claimed or folder.name.partition("-")[2] in named_only:
             continue
         check = found.target.checks.get(folder.name) if found else None
         is_suite = check is not None and engine_of(check).capabilities.tests_project
-        is_optional = check is not None and not is_suite
+        is_optional = (check is not None and not is_suite) or folder in of_the_gate()
         (others if is_optional else lost).extend(regressions.files_in(folder))
     reason = (
         "the harness, function or check is not part of the project; restore it, add it to the "
@@ -171,6 +186,16 @@ def _regressions(
     )
     yield from _event(REGRESSIONS, lost, reason)
     yield from _event(OTHER_INPUTS, others, "the check runs only if you select it by name")
+
+
+def _discovered_folders(registry: Registry) -> set[pathlib.Path]:
+    """Return the folders for the regression inputs of the project's packages and applications."""
+    folders: set[pathlib.Path] = set()
+    for part in Parts(registry).of(*DISCOVERED):
+        with contextlib.suppress(FarmError):  # then nothing can replay them
+            for item in select(part.selections, registry):
+                folders.update(regressions.folders_of(item))
+    return folders
 
 
 def _regression_folders(

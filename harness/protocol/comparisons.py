@@ -36,6 +36,16 @@ class Side(NamedTuple):
     """For the base, the folders from which the new version is imported."""
 
 
+class ImportFailure(NamedTuple):
+    """The error with which importing a module fails in one version."""
+
+    text: str
+    is_absent: bool
+    """Whether the version does not have the module."""
+    is_mistake: bool
+    """Whether it would fail in any environment, as with a syntax error or a wrong own name."""
+
+
 class Finding(NamedTuple):
     """A program that a worker has seen to differ."""
 
@@ -66,8 +76,6 @@ class Tally:
     reached: set[int] = dataclasses.field(default_factory=set)
     callables: set[str] = dataclasses.field(default_factory=set)
     """The callables that have run a point."""
-    removed: set[str] = dataclasses.field(default_factory=set)
-    """The exported callables of the base that are gone."""
     aliases: dict[str, str] = dataclasses.field(default_factory=dict)
     """For callables that the base may not export, the names of their definitions."""
 

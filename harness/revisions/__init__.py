@@ -1,1 +1,1 @@
-"""Replays a crash on another revision of its project, for `triage bisect` and `fuzz gate`."""
+"""Compares the working tree with other revisions, for the gate, `fuzz diff` and bisecting."""

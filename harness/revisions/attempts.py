@@ -53,6 +53,8 @@ class Attempt:
     """The failure of the input in this version, if it was replayed and failed."""
     is_exact: bool = False
     """Whether that failure has the fingerprint of the crash."""
+    is_accepted: bool = False
+    """Whether the version ran the whole input, and neither failed nor rejected it."""
 
 
 def attempt(home: Home, crash: Crash, selected: Selected, environment: Environment) -> Attempt:
@@ -105,7 +107,7 @@ def _verdict_of(crash: Crash, job: Job, replays: Replayer) -> Attempt:
             return Attempt(Verdict.BAD, failure=outcome.failure, is_exact=True)
         other = outcome
     if other is None or other.failure is None:
-        return Attempt(Verdict.GOOD)
+        return Attempt(Verdict.GOOD, is_accepted=True)
     failure = masked(other.failure, crash.scope)
     summary = title(failure, job.selected.subject.instrument)
     with contextlib.suppress(FarmError):  # Go rejects the empty input that stands in for seeds

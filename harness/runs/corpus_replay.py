@@ -18,6 +18,7 @@ from fuzzfarm.harness.corpora import existing_inputs
 from fuzzfarm.harness.events.events import (
     Envelope,
     Event,
+    Evidence,
     JobFinished,
     JobNotTested,
     JobRefused,
@@ -25,7 +26,6 @@ from fuzzfarm.harness.events.events import (
     Noticed,
     Progress,
 )
-from fuzzfarm.harness.exit_status import BROKEN, INTERRUPTED
 from fuzzfarm.harness.home import Home, home_option
 from fuzzfarm.harness.jobs import input_files, replay_cases
 from fuzzfarm.harness.jobs.input_files import Input
@@ -33,9 +33,10 @@ from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Outcome
 from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.harness.planning.options import Options, Stop
+from fuzzfarm.harness.protocol.evidence import Owed
 from fuzzfarm.harness.runs.results import run_started
 from fuzzfarm.harness.runs.run_status import cause_of, sorted_crashes
-from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.support.errors import FarmError
 
 REPORT_S: Final = 5.0
 """The interval between two progress events."""
@@ -53,8 +54,6 @@ class CorpusReplay:
         self._findings = Findings(home, options.run, Trials(self._folder / "trials", 1), suffix)
         self._began_s = time.monotonic()
         self._has_run = False
-        self._code = 0
-        """The exit code for the jobs and inputs that could not be run."""
 
     def events(self, stop: Stop) -> Iterator[Envelope]:
         """Replay the inputs and yield all events, from `RunStarted` to `RunFinished`."""
@@ -71,15 +70,13 @@ class CorpusReplay:
             self._envelope(description, job) for job, description in self._findings.descriptions()
         )
         crashes = sorted_crashes(self._findings.found, self._options)
-        reason, code = "replayed" if self._has_run else "nothing-left", self._code
+        reason = "replayed" if self._has_run else "nothing-left"
         if stop.requested:
-            reason, code = "interrupted", INTERRUPTED
-        if crashes.failing(self._options, ()):
-            code = 1
+            reason = "interrupted"
         if error := error or stop.error or self._findings.error:
             reason, error = cause_of(error, self._folder)
-            code = BROKEN if reason.startswith("broke") else FarmError.exit_code
-        yield self._envelope(crashes.finished(reason, code, time.monotonic() - self._began_s, ()))
+        failing, wall_s = crashes.failing(self._options, ()), time.monotonic() - self._began_s
+        yield self._envelope(crashes.finished(reason, failing, wall_s, ()))
         if error is not None:
             raise error
 
@@ -89,6 +86,7 @@ class CorpusReplay:
         inherited = self._options.inherited.get(job.name, {}).items()
         kept = [Input(f"the regression input {crash}", data) for crash, data in inherited]
         inputs, reported_s = itertools.chain(kept, inputs), began_s
+        owed = existing_inputs.kept_by_content(job, dict(inherited))
         yield JobStarted(os.getpid(), 0, job.subject_version, job.is_reference)
         try:
             with replay_cases.replaying(self._home, job) as replayer:
@@ -100,19 +98,19 @@ class CorpusReplay:
                     failed += outcome.failure is not None
                     left_out += outcome.refused is not None and self._is_named(item)
                     yield from self._judge(job, item, outcome)
+                    if names := tuple(owed.get(item.data, ())):
+                        detail = outcome.refused or "it was replayed"
+                        yield Evidence(Owed.KEPT_INPUT, names, outcome.refused is None, detail)
                     if time.monotonic() - reported_s >= REPORT_S:
                         reported_s = time.monotonic()
                         yield self._progress(job, executions, reported_s - began_s)
         except FarmError as error:
-            if job.name not in self._options.optional or len(self._jobs) == 1:
-                self._code = max(self._code, error.exit_code)
             yield JobRefused(str(error), error.exit_code)
             return
         self._has_run = True
         note = f"{failed:,} of {counted(executions, 'input')} failed; nothing was mutated"
         yield self._finished(job, executions, time.monotonic() - began_s, note)
         if left_out or not (executions or stop.requested):
-            self._code = max(self._code, MissingError.exit_code)
             yield (
                 JobNotTested("undecided", f"{counted(left_out, 'input')} could not be run", "")
                 if left_out

@@ -53,7 +53,7 @@ def execute(
         events = supervisor.events()
         if steering is None:  # the coordinator groups the crashes of all nodes
             events = _with_groups(plan, events)
-        return _publish(plan, events, stop, sinks, opening)
+        return _publish(plan, events, stop, sinks, opening, is_node=steering is not None)
 
     return _as_run(plan, supervise)
 
@@ -126,14 +126,19 @@ def _publish(
     stop: Stop,
     sinks: Sequence[Callable[[], Sink]],
     opening: Sequence[Event],
+    *,
+    is_node: bool = False,
 ) -> int:
     """Pass the events of a run to its event log and its sinks, and return the exit code."""
     from fuzzfarm.harness.events.event_log import Journal
+    from fuzzfarm.harness.runs.account import settled
+    from fuzzfarm.harness.runs.run_status import NOT_TESTED
 
-    code, opening = 0, (*opening, *plan.notes)
+    events = settled(plan, plan.review(events), forwards_evidence=is_node)
+    code, opening = NOT_TESTED, (*opening, *plan.notes)
     with Journal(plan.home.run(plan.options.run)) as journal:
         listeners = Listeners((make() for make in sinks), stop)
-        for number, envelope in enumerate(plan.review(events)):
+        for number, envelope in enumerate(events):
             first = [envelope._replace(event=event) for event in opening] if number == 0 else []
             for one in (envelope, *first):
                 journal.receive(one)

@@ -20,7 +20,7 @@ from fuzzfarm.harness.planning.options import Options
 from fuzzfarm.harness.project_python import entry
 from fuzzfarm.harness.runs import health
 from fuzzfarm.harness.runs.instrumentation_fallback import InstrumentationFallback
-from fuzzfarm.harness.runs.run_status import exit_code, is_error, sorted_crashes
+from fuzzfarm.harness.runs.run_status import is_error, sorted_crashes
 from fuzzfarm.harness.runs.running_job import RunningJob
 from fuzzfarm.harness.runs.searches import Searches
 from fuzzfarm.harness.runs.slots import Slots
@@ -182,17 +182,23 @@ def run_finished(
     crashes = sorted_crashes(findings.found, options)
     # A check that fails before it calls the subject has not found a bug in the subject.
     broken = {job.selected.name for job, problem in unhealthy if problem.reason == health.UNREACHED}
-    failing = crashes.failing(options, findings.only_of(broken))
-    if options.compare_with_base is not None and failing and not is_error(reason):
-        failing = sorted({*failing})
-        found = [Failing(it, findings.jobs[it], findings.inputs_of(it)) for it in failing]
-        comparison = options.compare_with_base(found)
+    excused = findings.only_of(broken)
+    if options.compare_with_base is not None and not is_error(reason):
+        names = sorted({*crashes.unaccepted} - excused)
+        comparison = options.compare_with_base([_failing(findings, name) for name in names])
         yield from ((job, Noticed(text)) for job, text in comparison.notices)
-        crashes = crashes.with_old(comparison.old)
-        failing = [it for it in failing if it not in comparison.old]
-    is_healthy = not (unhealthy or crashes.unjudged or findings.unreplayed or options.is_incomplete)
-    if options.is_required is not None and not failing:
-        unloaded = ((it, it.refused[0]) for it in slots.jobs if it.is_optional and it.refused)
-        is_healthy &= not any(options.is_required(it.job, error) for it, error in unloaded)
-    code = exit_code(reason, failing, slots.jobs, is_healthy=is_healthy)
-    yield None, crashes.finished(reason, code, slots.passed_s(), findings.fixed)
+        for name in comparison.new:
+            before = findings.found[name]
+            event = before._replace(new=before.new or not before.regressed, is_optional=False)
+            if event != before:
+                findings.found[name] = event = event._replace(doubt="")
+                yield findings.jobs[name], event
+        crashes = sorted_crashes(findings.found, options).with_old(comparison.old)
+    failing = crashes.failing(options, excused)
+    yield None, crashes.finished(reason, failing, slots.passed_s(), findings.fixed)
+
+
+def _failing(findings: Findings, crash: str) -> Failing:
+    event, inputs = findings.found[crash], findings.inputs_of(crash)
+    is_known = not (event.new or event.regressed)
+    return Failing(crash, findings.jobs[crash], inputs, is_known, event.is_optional)

@@ -1,41 +1,20 @@
-"""Determines why a run ended, and its exit code."""
+"""Determines why a run ended, and which of its crashes count."""
 
 from __future__ import annotations
 
 import pathlib
 from collections.abc import Collection, Iterable, Mapping
-from typing import NamedTuple, Protocol
+from typing import Final, NamedTuple
 
 from fuzzfarm.harness.events.event_log import NAME
 from fuzzfarm.harness.events.events import CrashFound, RunFinished
-from fuzzfarm.harness.exit_status import BROKEN, INTERRUPTED, is_full, system_problem
+from fuzzfarm.harness.exit_status import is_full, system_problem
 from fuzzfarm.harness.planning.options import Options
 from fuzzfarm.harness.planning.request import POSSIBLE, USUAL_KINDS
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 
-
-class JobState(Protocol):
-    """The facts about a job that the exit code depends on."""
-
-    @property
-    def is_optional(self) -> bool:
-        """Whether nobody asked for the job."""
-
-    @property
-    def rests(self) -> bool:
-        """Whether the job only replays regression inputs."""
-
-    @property
-    def started(self) -> bool:
-        """Whether a worker was started."""
-
-    @property
-    def start_s(self) -> float | None:
-        """The seconds until the first execution, or None if there was none."""
-
-    @property
-    def refused(self) -> tuple[str, int] | None:
-        """The reason why the job cannot run and its exit code, or None."""
+FAILED: Final = 1
+NOT_TESTED: Final = MissingError.exit_code
 
 
 class SortedCrashes(NamedTuple):
@@ -76,11 +55,13 @@ class SortedCrashes(NamedTuple):
         wanted = wanted or (list(USUAL_KINDS) if options.fail_on else [])
         return [crash for kind in wanted for crash in kinds[kind] if crash not in excused]
 
-    def finished(self, reason: str, code: int, wall_s: float, fixed: Iterable[str]) -> RunFinished:
-        """Return the last event of a run with these crashes."""
+    def finished(
+        self, reason: str, failing: Collection[str], wall_s: float, fixed: Iterable[str]
+    ) -> RunFinished:
+        """Return the last event of a run with these crashes. Only its account can let it pass."""
         return RunFinished(
             reason=reason,
-            exit_code=code,
+            exit_code=FAILED if failing else NOT_TESTED,
             new_crashes=self.new,
             known_crashes=self.known,
             flaky_crashes=self.flaky,
@@ -131,32 +112,3 @@ def cause_of(error: Exception, folder: pathlib.Path) -> tuple[str, Exception]:
 def is_error(reason: str) -> bool:
     """Return whether an internal or system error ended a run."""
     return reason.startswith("broke") or reason in ("full", "surroundings")
-
-
-def exit_code(
-    reason: str, crashes: Collection[str], jobs: Iterable[JobState], *, is_healthy: bool
-) -> int:
-    """Return the exit code of a run.
-
-    After an internal or system error, it is the code of that error. Otherwise the first rule that
-    applies decides: 1 if there are `crashes`; 3 if a gate timed out; the code of a job that cannot
-    run; 130 after an interruption; 3 if no job started or the run is not healthy; and else 0.
-    Jobs that only replay regression inputs are not expected to start. An optional job that cannot
-    be loaded counts only if there is no other.
-    """
-    if is_error(reason):
-        return BROKEN if reason.startswith("broke") else FarmError.exit_code
-    if crashes:
-        return 1
-    if reason == "late":
-        return MissingError.exit_code
-    jobs = list(jobs)
-    left_out = [it for it in jobs if it.is_optional and it.refused and it.start_s is None]
-    jobs = [running for running in jobs if running not in left_out] or jobs
-    refusals = [running.refused[1] for running in jobs if running.refused is not None]
-    if refusals:
-        return max(refusals)
-    if reason == "interrupted":
-        return INTERRUPTED
-    has_begun = any(it.started for it in jobs) or (jobs and all(it.rests for it in jobs))
-    return 0 if is_healthy and has_begun else MissingError.exit_code

@@ -13,7 +13,7 @@ from collections.abc import Iterator
 import pytest
 
 import fuzzfarm
-from fuzzfarm.harness.gate.import_graph import Project
+from fuzzfarm.harness.revisions.import_graph import Project
 from fuzzfarm.harness.tests.test_tidy import ROOT, own_files
 
 PAGE = (ROOT / "docs/reference/api.md").read_text(encoding="utf-8")

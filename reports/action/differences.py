@@ -8,9 +8,15 @@ import sys
 from collections.abc import Mapping
 from typing import Final, NamedTuple
 
-from fuzzfarm.harness.diff import report
-from fuzzfarm.harness.diff.review import NOTHING
-from fuzzfarm.harness.events.events import DifferenceFound, DiffFinished, Event, from_json
+from fuzzfarm.harness.events.events import (
+    Accounted,
+    DifferenceFound,
+    DiffFinished,
+    Event,
+    from_json,
+)
+from fuzzfarm.harness.revisions.diff import report
+from fuzzfarm.harness.revisions.diff.review import NOTHING
 from fuzzfarm.reports.action import github
 from fuzzfarm.reports.action.action_inputs import ActionInputs
 from fuzzfarm.reports.command import follow
@@ -49,6 +55,7 @@ def compare(inputs: ActionInputs, *, is_public: bool) -> Differences:
     )
     found = [it for it in events if isinstance(it, DifferenceFound)]
     extent = next((it for it in events if isinstance(it, DiffFinished)), None)
+    items = next((it.items for it in events if isinstance(it, Accounted)), ())
     lines = [f"no verdict: {'the run did not finish' if events else last}"]
     if extent is not None:
         # The other differences of the same change may point to a private one.
@@ -56,9 +63,9 @@ def compare(inputs: ActionInputs, *, is_public: bool) -> Differences:
         hidden = [it for it in found if it.location in causes]
         # The crashes of this state directory are not uploaded, so their IDs would lead nowhere.
         shown = [group._replace(crash="") for group in found if group not in hidden]
-        *lines, _ = report.lines(shown, extent)
+        *lines, _ = report.lines(shown, extent, items)
         lines = [*(_PRIVATE.format(it.difference) for it in hidden), *lines]
-        lines.append(report.verdict(found, extent))
+        lines.append(report.verdict(found, extent, items))
     sys.stderr.write(f"fuzz diff: {lines[-1]}\n")
     text = "\n".join(lines)
     text = text if len(text) < MOST_CHARACTERS else f"{text[:MOST_CHARACTERS]}\n…\n{lines[-1]}"

@@ -14,11 +14,12 @@ import click
 from fuzzfarm.harness.planning.planning import selected
 from fuzzfarm.reports.action.action_inputs import ActionInputs
 from fuzzfarm.reports.nightly.jobs import settings
-from fuzzfarm.targets.discovery.project_code import with_settings
+from fuzzfarm.targets.discovery.project_code import PartKind, with_settings
 from fuzzfarm.targets.discovery.registry import Registry, discover
 from fuzzfarm.targets.discovery.requirements import PROGRAM, check_requirements, has_engine
 from fuzzfarm.targets.discovery.selection import Selected, select
 from fuzzfarm.targets.frontends.api import SCHEMATHESIS
+from fuzzfarm.targets.frontends.project_parts import Parts
 from fuzzfarm.targets.support.errors import FarmError, MissingError, MissingExtraError
 from fuzzfarm.targets.toolkit.kinds import BOOFUZZ
 
@@ -75,6 +76,7 @@ def _selections(inputs: ActionInputs, registry: Registry) -> Iterator[str]:
         for name, found in registry.found.items():
             if found.folder.is_relative_to(here):
                 yield name
+        yield from (part.selections[0] for part in Parts(registry).of(PartKind.APPLICATION))
     yield from selected((), (), warn=lambda _: None)
 
 

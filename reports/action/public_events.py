@@ -15,6 +15,7 @@ from typing import Final
 
 from fuzzfarm.harness.events import events
 from fuzzfarm.harness.events.events import Envelope, Event
+from fuzzfarm.harness.protocol.evidence import Owed
 
 TITLE: Final = "private crash"
 WITHHELD: Final = "withheld, because it may describe a private crash"
@@ -144,7 +145,16 @@ def _without_text(event: Event) -> Event | None:
             return event._replace(note="")
         case events.JobRefused():
             return event._replace(message=f"the reason is {WITHHELD}")
+        case events.Accounted():
+            return events.Accounted(tuple(_without_details(event.items)))
         case events.JobNotTested():
             return event._replace(cause=f"the reason is {WITHHELD}", fix="")
         case _:
             return event if isinstance(event, LIVE) else None
+
+
+def _without_details(items: Sequence[events.Item]) -> Iterator[events.Item]:
+    """Yield the items without their reasons. A line that never ran may point to a crash, too."""
+    for item in items:
+        if item["kind"] not in (Owed.STATEMENT, Owed.FINDING):
+            yield {**item, "detail": f"the reason is {WITHHELD}"}

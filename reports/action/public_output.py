@@ -8,9 +8,9 @@ import sys
 from collections.abc import Iterator, Mapping
 
 from fuzzfarm.harness.events.events import CrashFound, RunStarted, from_json
-from fuzzfarm.harness.gate.console import GateConsole
 from fuzzfarm.harness.output.console import Console
 from fuzzfarm.harness.output.junit import Junit
+from fuzzfarm.harness.revisions.gate.console import GateConsole
 from fuzzfarm.reports.action.action_inputs import ActionInputs
 from fuzzfarm.reports.action.privacy import ARCHIVE, FOLDER
 from fuzzfarm.reports.action.public_events import LIVE, PublicLog

@@ -2,7 +2,7 @@
 
 import pytest
 
-from fuzzfarm.harness.diff.tests.projects import edit, repository
+from fuzzfarm.harness.revisions.diff.tests.projects import edit, repository
 from fuzzfarm.reports.tests import counted_diff
 from fuzzfarm.reports.tests.action_steps import leaks, start
 from fuzzfarm.triage.tests.github_server import REPO, TOKEN, serving

@@ -6,7 +6,7 @@ import subprocess
 import pytest
 import yaml
 
-from fuzzfarm.harness.gate.changes import changes
+from fuzzfarm.harness.changes.changed_files import changes
 from fuzzfarm.reports.action import artifacts, native
 from fuzzfarm.reports.action.action_inputs import read, within_job_limit
 from fuzzfarm.reports.nightly import jobs

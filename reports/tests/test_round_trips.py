@@ -21,11 +21,11 @@ from fuzzfarm.harness.events import event_log, events
 from fuzzfarm.harness.events.events import KINDS, Envelope, RunFinished, RunStarted
 from fuzzfarm.harness.failures import fingerprint
 from fuzzfarm.harness.failures.failure import Failure, from_record, to_record
-from fuzzfarm.harness.gate.console import GateConsole
 from fuzzfarm.harness.home import open_home
 from fuzzfarm.harness.output.console import Console
 from fuzzfarm.harness.output.junit import Junit
 from fuzzfarm.harness.protocol import messages
+from fuzzfarm.harness.revisions.gate.console import GateConsole
 from fuzzfarm.harness.tests.typed_values import CRASH_IDS, TEXTS, values_of
 from fuzzfarm.reports import journals
 from fuzzfarm.reports.action import public_events

@@ -59,11 +59,9 @@ class Lane:
 
 @dataclasses.dataclass(slots=True)
 class JobTotals:
-    """One job of a distributed run. It has the attributes that `run_status.exit_code` reads."""
+    """One job of a distributed run."""
 
-    is_optional: bool
     is_finite: bool
-    rests: bool = False
     started: bool = False
     start_s: float | None = None
     refused: tuple[str, int] | None = None

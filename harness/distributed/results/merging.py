@@ -31,6 +31,7 @@ from fuzzfarm.harness.output import blocked, outlook
 from fuzzfarm.harness.output.omissions import Omissions
 from fuzzfarm.harness.output.suite_counts import together
 from fuzzfarm.harness.planning.planning import Plan
+from fuzzfarm.harness.protocol.evidence import Owed
 from fuzzfarm.harness.runs import health, run_status
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 
@@ -69,7 +70,6 @@ class Merger:
         self._began_s = clock()
         self._jobs = {
             job.selected.name: JobTotals(
-                is_optional=job.selected.name in plan.options.optional,
                 is_finite=job.engine.capabilities.is_finite or bool(plan.options.executions),
             )
             for job in plan.jobs
@@ -123,12 +123,11 @@ class Merger:
         An optional job does not affect the exit code, as long as another job runs.
         """
         totals = self._jobs[job]
-        totals.is_optional |= is_optional
         if totals.refused is not None:
             return []
         if any(lane.figures.executions for lane in totals.lanes):
             return self._envelope(self._once(("stuck", job), job, Noticed(message)))
-        return self._envelope(self._refuse(job, JobRefused(message, exit_code)))
+        return self._envelope(self._refuse(job, JobRefused(message, exit_code, is_optional)))
 
     def discoveries(self, job: str) -> int:
         """Return how often the job has reached new coverage or found a crash, on any node."""
@@ -163,6 +162,8 @@ class Merger:
         for job, claim in missing:
             text = f"a node found a crash whose input did not arrive: {claim.title}"
             merged += self._once(text, job, Noticed(text))
+            lost = events.Evidence(Owed.FINDING, (claim.crash,), False, "its input did not arrive")
+            merged.append((job, lost))
         if (unreviewed := self._hub.inputs.under_review()) >= MANY_UNREVIEWED:
             text = (
                 f"{unreviewed:,} inputs were still under review, and most may be redundant: "
@@ -177,10 +178,8 @@ class Merger:
         broken = [job for job, problem in unhealthy.items() if problem.reason == health.UNREACHED]
         kinds = run_status.sorted_crashes(crashes.found, self._options)
         failing = kinds.failing(self._options, crashes.only_of(broken))
-        is_healthy = not (unhealthy or missing or kinds.unjudged)
-        code = run_status.exit_code(reason, failing, self._jobs.values(), is_healthy=is_healthy)
         wall_s = self._clock() - self._began_s
-        return self._envelope([*merged, (None, kinds.finished(reason, code, wall_s, fixed))])
+        return self._envelope([*merged, (None, kinds.finished(reason, failing, wall_s, fixed))])
 
     def _merge(self, node: str, name: str | None, event: Event) -> _Merged:
         found = _LANE.fullmatch(name or "")
@@ -199,6 +198,8 @@ class Merger:
             case events.LeftOut(kind=kind, names=names, reason=reason):
                 if (new := self._omissions.add(kind, names, reason)) is not None:
                     yield from self._once(new, job, new)
+            case events.Evidence(kind=Owed.KEPT_INPUT | Owed.MODULE | Owed.OPERATION) if job:
+                yield job, event
             case events.AttemptBlocked():
                 key = (job, event.action, _VARYING.sub("", event.resource))
                 yield from self._once(key, job, self._replayable(job, event))
@@ -233,7 +234,7 @@ class Merger:
                     totals.deaths = lane.deaths
                     yield job, event
             case JobRefused(message=message):
-                lane.refusal = event
+                lane.refusal = event._replace(is_optional=False)
                 notice = Noticed(f"node {lane.node} cannot run this job: {message}")
                 yield from self._once((job, _VARYING.sub("", message)), job, notice)
             case JobNotTested():
@@ -320,7 +321,7 @@ class Merger:
             if totals.refused is not None:
                 if any(lane.problem for lane in totals.lanes):
                     yield job, totals.problem()
-            # As in a local run, a job is not at fault if the budget ended before its turn.
+            # The account itself names a job whose turn did not come within the budget.
             elif totals.started or self._has_lost or not has_begun:
                 yield job, totals.problem()
 

@@ -57,17 +57,12 @@ class ComparingWorker(ProgramsWorker):
         return self._comparing
 
     def _greet(self) -> None:
-        """Wait for the base, and work out which callables have moved or are gone."""
+        """Wait for the base, and work out which callables have moved."""
         try:
-            exported = self._base.answer()
+            self._base.answer()
         except FarmError as error:
             raise MissingError(f"the base cannot run: {error}") from None
-        members, resolve = self._calls.api.members.values(), self._calls.runner.builder.resolve
-        for name in exported if self._calls.settings.is_package else ():
-            try:
-                resolve(name)
-            except LookupError:
-                self._investigation.tally.removed.add(name)
+        members = self._calls.api.members.values()
         for member in (it for it in members if it.owner is None):
             home = (getattr(member.function, it, "") for it in ("__module__", "__qualname__"))
             if (alias := "{}:{}".format(*home)) != member.name:

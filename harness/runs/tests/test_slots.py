@@ -7,7 +7,6 @@ import re
 
 import pytest
 
-from fuzzfarm.harness.runs.run_status import exit_code
 from fuzzfarm.harness.tests.examples import CLEAN
 from fuzzfarm.harness.tests.farm import Example, Farm, write_project
 
@@ -49,15 +48,6 @@ def test_executions_count_even_if_the_worker_could_not_report_them(tmp_path: pat
     farm = Farm(tmp_path / "home", write_project(tmp_path / "project", {"mute": Example(code)}))
     farm.hunt("run", "mute", "--jobs", "1", until=(tmp_path / "stopped").exists)
     assert farm.said("JobFinished")[0]["executions"] >= 7
-
-
-def test_the_reason_decides_before_the_jobs() -> None:
-    """An internal error, a full disk and new crashes take precedence over the jobs' results."""
-    assert exit_code("broke: KeyError", ["crash-1"], [], is_healthy=True) == 70
-    assert exit_code("full", ["crash-1"], [], is_healthy=True) == 2
-    assert exit_code("interrupted", ["crash-1"], [], is_healthy=True) == 1
-    assert exit_code("interrupted", [], [], is_healthy=True) == 130
-    assert exit_code("budget", [], [], is_healthy=True) == 3
 
 
 @pytest.mark.nightly

@@ -22,7 +22,7 @@ from typing import Any, Final
 
 from fuzzfarm.harness.early_start import CODE
 from fuzzfarm.harness.protocol.comparisons import Side
-from fuzzfarm.harness.protocol.spec import read
+from fuzzfarm.harness.protocol.spec import Spec, read
 from fuzzfarm.harness.protocol.subjects import check_and_subject
 from fuzzfarm.harness.sandbox import policy
 from fuzzfarm.harness.workers import confinement, limits, startup
@@ -54,9 +54,11 @@ class _Overdue(BaseException):
     """A program has exceeded its time limit."""
 
 
-def start(side: Side, variables: Mapping[str, str], **options: Any) -> OtherVersion:
-    """Start the process of a version. Its greeting has the names of its exported callables."""
-    command = [side.python, "-P", "-c", CODE, __name__, json.dumps(side)]
+def start(
+    side: Side, variables: Mapping[str, str], program: str = __name__, **options: Any
+) -> OtherVersion:
+    """Start the process of a version. `program` is the module that serves it."""
+    command = [side.python, "-P", "-c", CODE, program, json.dumps(side)]
     return OtherVersion(command, other_version.variables_for(side.python, variables), **options)
 
 
@@ -75,27 +77,33 @@ def nested(side: Side) -> Side:
     return side._replace(spec=str(root / "spec.json"))
 
 
+def entered(side: Side) -> Spec:
+    """Give this process the working directory and the search path of a version."""
+    spec = read(pathlib.Path(side.spec))
+    if side.start:
+        os.chdir(side.start)
+    if side.start and spec.sandbox:
+        rules = dataclasses.replace(policy.from_json(spec.sandbox), start=side.start)
+        spec = dataclasses.replace(spec, sandbox=rules.to_json())
+    described = check_and_subject(spec)[1].described
+    folders = described.folders if described else ()
+    first, last = (side.first, (*side.last, *folders)) if side.replaces else (folders, ())
+    sys.path[:] = [*first, *sys.path, *last, *spec.sys_path]
+    sys.argv[:] = ["python"]
+    return spec
+
+
 class _Version:
     """The code of this process."""
 
     def __init__(self, side: Side) -> None:
-        self._side, spec = side, read(pathlib.Path(side.spec))
-        if side.start:
-            os.chdir(side.start)
-        if side.start and spec.sandbox:
-            rules = dataclasses.replace(policy.from_json(spec.sandbox), start=side.start)
-            spec = dataclasses.replace(spec, sandbox=rules.to_json())
-        self._spec = spec
-        self._check, subject = check_and_subject(spec)
+        self._side, self._spec = side, entered(side)
+        self._check, subject = check_and_subject(self._spec)
         self._settings = FunctionSettings.of_subject(subject)
-        folders = subject.described.folders if subject.described else ()
-        first, last = (side.first, (*side.last, *folders)) if side.replaces else (folders, ())
-        sys.path[:] = [*first, *sys.path, *last, *spec.sys_path]
-        sys.argv[:] = ["python"]
         self._runner = Runner(dataclasses.replace(self._settings, allow=(), only_allow=()), {})
         self._litter: list[Any] = []
 
-    def load(self) -> list[str]:
+    def load(self) -> None:
         settings = self._settings
         confinement.begin_loading(self._spec)
         preparation.set_up(settings.project, settings.django, settings.conftests)
@@ -107,7 +115,6 @@ class _Version:
         startup.loaded()
         if self._side.replaces:
             sys.setrecursionlimit(BASE_DEPTH)
-        return sorted({it.name for it in api.members.values() if it.is_exported})
 
     def begin(self) -> None:
         confinement.begin_executing(self._spec, pathlib.Path(self._spec.folder))

@@ -8,9 +8,9 @@ import pathlib
 
 import pytest
 
+from fuzzfarm.harness.changes.changed_files import Changes
 from fuzzfarm.harness.engines.libfuzzer import engine
-from fuzzfarm.harness.gate.affected import choose
-from fuzzfarm.harness.gate.changes import Changes
+from fuzzfarm.harness.revisions.affected import choose
 from fuzzfarm.harness.tests.farm import Farm, git
 from fuzzfarm.reports.nightly import jobs
 from fuzzfarm.targets.discovery.own_code import selections_of

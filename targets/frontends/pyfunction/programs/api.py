@@ -124,20 +124,28 @@ class Api:
                     except (Exception, SystemExit) as error:  # it may need an optional package
                         self.unimportable[name] = f"{type(error).__name__}: {one_line(error)}"
 
+    def offered_by(self, home: str, module: types.ModuleType) -> Iterator[str]:
+        """Yield the public names of a module: its own functions and classes, and its constants."""
+        if listed := _listed(module):
+            yield from listed
+            return
+        # A module that merely imports a helper from a private one does not offer it.
+        offers_imports = home == self._root or hasattr(module, "__path__")
+        for name, thing in [*vars(module).items()]:
+            if name.startswith("_"):
+                continue
+            if callable(thing):
+                if self.is_own(thing) and (offers_imports or thing.__module__ == home):
+                    yield name
+            elif offers_imports and name.isupper() and name != "TYPE_CHECKING" and len(name) > 1:
+                yield name
+
     def _add_module(self, home: str, module: types.ModuleType) -> None:
-        listed = getattr(module, "__all__", None)
-        listed = (
-            [it for it in listed if type(it) is str] if isinstance(listed, list | tuple) else []
-        )
-        is_listing = any(callable(getattr(module, it, None)) for it in listed)
-        for name in listed if is_listing else [it for it in vars(module) if it[:1] != "_"]:
+        is_exported = home == self._root or bool(_listed(module))
+        for name in self.offered_by(home, module):
             thing = getattr(module, name, None)
-            is_root = home == self._root
-            # A module that merely imports a helper from a private one does not offer it.
-            is_offered = is_root or is_listing or hasattr(module, "__path__")
-            is_offered = is_offered or getattr(thing, "__module__", None) == home
-            if is_offered and self.is_own(thing) and _is_callable(thing):
-                self.add(f"{home}:{name}", thing, is_exported=is_root or is_listing)
+            if self.is_own(thing) and _is_callable(thing):
+                self.add(f"{home}:{name}", thing, is_exported=is_exported)
 
     def _of_class(self, owner: type) -> Iterator[tuple[str, str, Any]]:
         for attribute in dir(owner):
@@ -154,6 +162,13 @@ class Api:
                 yield GET, attribute, found.func
             elif inspect.isroutine(found) and callable(found) and not _is_application(found):
                 yield METHOD, attribute, found
+
+
+def _listed(module: types.ModuleType) -> list[str]:
+    """Return the names in `__all__`, unless it only lists submodules or constants."""
+    listed = getattr(module, "__all__", None)
+    names = [it for it in listed if type(it) is str] if isinstance(listed, list | tuple) else []
+    return names if any(callable(getattr(module, name, None)) for name in names) else []
 
 
 def _children(package: types.ModuleType) -> list[str]:

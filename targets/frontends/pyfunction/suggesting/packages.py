@@ -40,7 +40,7 @@ def sources_of(text: str | None) -> list[Source]:
         top = text.partition(".")[0]
         location = _imported(top)
         # A checkout that is named like its package looks like a namespace package.
-        is_checkout = path.is_dir() and _in_project(path.absolute())
+        is_checkout = path.is_dir() and bool(_in_project(path.absolute()))
         if is_checkout and any(source.module == text for source in _in_project(root)):
             is_checkout = has_metadata(path)
         if location is not None and not is_checkout:

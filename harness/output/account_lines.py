@@ -1,0 +1,67 @@
+"""The lines of a summary about what was tested, and what was not."""
+
+from __future__ import annotations
+
+import collections
+from collections.abc import Collection, Iterator, Sequence
+from typing import Final
+
+from fuzzfarm.harness.events.events import Item
+from fuzzfarm.harness.output.wording import counted
+from fuzzfarm.harness.protocol.evidence import Owed
+from fuzzfarm.targets.discovery.own_code import short_form
+
+MOST_NAMES, MOST_REASONS, MOST_STATEMENTS = 4, 6, 16
+_COUNTED: Final = (Owed.JOB, Owed.KEPT_INPUT, Owed.FILE, Owed.MODULE, Owed.OPERATION)
+
+
+def lines(items: Sequence[Item], shown: Collection[str] = ()) -> Iterator[str]:
+    """Yield the totals and the gaps, apart from jobs and the reasons that are `shown`."""
+    if any(item["kind"] != Owed.JOB or not item["tested"] for item in items):
+        yield from totals(items)
+    yield from gaps([item for item in items if item["detail"] not in shown])
+
+
+def totals(items: Sequence[Item]) -> Iterator[str]:
+    """Yield one line with the numbers of tested items, unless there are no items."""
+    parts = []
+    for kind in _COUNTED:
+        if states := [item["tested"] for item in items if item["kind"] == kind]:
+            parts.append(f"{sum(states):,} of {counted(len(states), kind)}")
+    if parts:
+        yield f"tested {', '.join(parts)}"
+
+
+def gaps(items: Sequence[Item]) -> Iterator[str]:
+    """Yield a line for each reason why items were not tested, those that decide the exit first."""
+    names: dict[tuple[int, str], list[str]] = collections.defaultdict(list)
+    for item in items:
+        is_shown_elsewhere = item["kind"] == Owed.JOB and (item["job"] or not item["exit_code"])
+        if not (item["tested"] or item["kind"] == Owed.STATEMENT or is_shown_elsewhere):
+            names[item["exit_code"], item["detail"]].append(short_form(item["name"]))
+    reasons = sorted(names, key=lambda reason: (not reason[0], reason[0]))
+    for code, reason in reasons[:MOST_REASONS]:
+        yield f"  {'broken' if code == 1 else 'not tested'}: {_some(names[code, reason])}: {reason}"
+    if len(reasons) > MOST_REASONS:
+        yield "  --json lists all that was not tested"
+
+
+def unexecuted(items: Sequence[Item]) -> Iterator[str]:
+    """Yield the locations of the changed statements that nothing has executed."""
+    names = [it["name"] for it in items if it["kind"] == Owed.STATEMENT and not it["tested"]]
+    if names:
+        yield "  no input was seen to execute these changes:"
+    yield from (f"    {name}" for name in names[:MOST_STATEMENTS])
+    if len(names) > MOST_STATEMENTS:
+        yield f"    and {len(names) - MOST_STATEMENTS:,} more, which --json lists"
+
+
+def broken_modules(items: Sequence[Item]) -> str:
+    """Return the phrase for the modules whose import a change has broken, or "" if none."""
+    count = sum(item["kind"] == Owed.MODULE and item["exit_code"] == 1 for item in items)
+    return f"{counted(count, 'module')} cannot be imported" if count else ""
+
+
+def _some(names: Sequence[str]) -> str:
+    more = f" and {len(names) - MOST_NAMES:,} more" if len(names) > MOST_NAMES else ""
+    return ", ".join(names[:MOST_NAMES]) + more

@@ -1,0 +1,35 @@
+"""The items that a command adds to the account of its run, apart from jobs and kept inputs."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from fuzzfarm.harness.events.events import Item
+from fuzzfarm.harness.protocol.evidence import Owed
+
+
+class Results(NamedTuple):
+    """The evidence of a finished run from which a command judges the files of a change."""
+
+    jobs: frozenset[str]
+    """The jobs that were tested."""
+    statements: frozenset[int]
+    """The changed statements that ran, as indexes of `Focus.points`."""
+
+
+def was_tested(kind: str, name: str, evidence: str, job: str = "") -> Item:
+    """Return an item that was tested."""
+    return Item(kind=str(kind), name=name, job=job, tested=True, detail=evidence, exit_code=0)
+
+
+def not_tested(kind: str, name: str, reason: str, exit_code: int = 0, job: str = "") -> Item:
+    """Return an item that was not tested. Without an exit code, it is only listed."""
+    return Item(
+        kind=str(kind), name=name, job=job, tested=False, detail=reason, exit_code=exit_code
+    )
+
+
+def left_out(line: str) -> Item:
+    """Return the item for a line `NAME: REASON` about something that could not become a job."""
+    name, _, reason = line.removeprefix("left out: ").partition(": ")
+    return not_tested(Owed.JOB, name, reason)

@@ -1,0 +1,135 @@
+"""Writes a confirmed difference as Python, with its outcomes and the tests that expect them."""
+
+from __future__ import annotations
+
+import ast
+import builtins
+from collections.abc import Sequence
+from typing import Any, Final
+
+from fuzzfarm.harness.events.events import DifferenceFound, Example
+from fuzzfarm.harness.revisions.diff.confirmation import ENDED, HANG_S, Confirmed
+from fuzzfarm.targets.frontends.pyfunction.oracles import values
+from fuzzfarm.targets.frontends.pyfunction.oracles.values import HOLE
+from fuzzfarm.targets.frontends.pyfunction.programs import outcomes, source
+from fuzzfarm.targets.frontends.pyfunction.programs.outcomes import Outcome
+from fuzzfarm.targets.frontends.pyfunction.programs.program import Program
+from fuzzfarm.targets.frontends.pyfunction.source_code import Writer
+
+WIDTH, CONTEXT = 200, 30
+"""The characters that are shown of a value, and those before its first difference."""
+SHORT: Final = 80
+"""The length below which a whole value is shown, instead of the part that differs."""
+_IMPORTS: Final = ("import ", "from ")
+
+
+def example_of(program: Program, found: Confirmed) -> Example:
+    """Return the example for a program. Its last line is the expression or call that differs."""
+    (direction, _, slot, mismatch), before, after = found
+    writer = Writer()
+    *earlier, last = source.with_value(program, slot, writer)
+    tests: list[tuple[str, ...]]
+    if mismatch is not None:
+        if all(values.is_literal(it) and len(values.written(it)) < SHORT for it in found.wholes):
+            mismatch = values.Mismatch(HOLE, *found.wholes)
+        last = mismatch.path.replace(HOLE, last if mismatch.path == HOLE else _atom(last))
+        _, old, new = mismatch
+        shown = _excerpts(values.written(old), values.written(new))
+        tests = [(_assertion(last, *it),) for it in ((old, new), (new, old))]
+    elif direction in (outcomes.HANG, outcomes.SLOWER):
+        shown = [_duration(before), _duration(after)]
+        limit_s = min((max(before.cpu_s, 1e-3) * after.cpu_s) ** 0.5, HANG_S)
+        timed = ("started = time.process_time()", *_expecting(last, before, checks=False))
+        tests = [(*timed, f"assert time.process_time() - started < {limit_s:.2g}"), ()]
+    else:
+        shown = [_described(it) for it in (before, after)]
+        tests = [_expecting(last, it) for it in (before, after)]
+    code = (*writer.imports, *writer.setup, *earlier, last)
+    return Example(
+        code=code, before=shown[0], after=shown[1], test_before=tests[0], test_after=tests[1]
+    )
+
+
+def pytest_file(found: Sequence[DifferenceFound]) -> str:
+    """Return a pytest file. It expects the base's behaviour, unless a difference is wanted."""
+    imports, tests = set[str](), []
+    for group in found:
+        is_wanted = group.status != "new"
+        for number, example in enumerate(group.examples, 1):
+            end = example["test_after" if is_wanted else "test_before"] or example["code"][-1:]
+            body = [it for it in example["code"][:-1] if not it.startswith(_IMPORTS)] + [*end]
+            imports |= {it for it in example["code"] if it.startswith(_IMPORTS)}
+            imports |= {
+                f"import {top}" for top in ("pytest", "time") if f" {top}." in " ".join(end)
+            }
+            name = f"test_{group.difference.replace('-', '_')}_{number}"
+            tests.append("\n    ".join((f"def {name}():", *body)))
+    ordered = sorted(imports, key=lambda it: (it.startswith("from"), it))
+    return "\n\n\n".join(("\n".join(ordered), *tests)) + "\n"
+
+
+def _atom(expression: str) -> str:
+    node = ast.parse(expression, mode="eval").body
+    is_atom = isinstance(node, ast.Call | ast.Name | ast.Attribute | ast.Subscript)
+    return expression if is_atom else f"({expression})"
+
+
+def _excerpts(old: str, new: str) -> list[str]:
+    """Return two texts, cut to the part around their first difference if they are long."""
+    start = max(values.common_length(old, new) - CONTEXT, 0)
+    start = start if max(len(old), len(new)) > WIDTH else 0
+    return [
+        "…" * bool(start) + it[start : start + WIDTH] + "…" * (len(it) > start + WIDTH)
+        for it in (old, new)
+    ]
+
+
+def _duration(outcome: Outcome) -> str:
+    if outcome.status == outcomes.STOPPED:
+        return f"does not end within {HANG_S:g} s"
+    return f"takes {outcome.cpu_s * 1000:,.1f} ms"
+
+
+def _described(outcome: Outcome) -> str:
+    if outcome.errors[:1] == [ENDED]:
+        return f"{ENDED} with {outcome.message}"
+    if outcome.result is ... and not outcome.errors:
+        return "returns"
+    text = f"raises {outcome.raised}" if outcome.errors else values.written(outcome.result)
+    return _excerpts(text, "")[0]
+
+
+def _expecting(call: str, outcome: Outcome, *, checks: bool = True) -> tuple[str, ...]:
+    if not outcome.errors or outcome.errors[0] == ENDED:
+        is_known = checks and outcome.result is not None and values.is_literal(outcome.result)
+        return (_assertion(call, outcome.result, None) if is_known else call,)
+    name = outcome.errors[0]
+    builtin = next(it for it in outcome.errors if hasattr(builtins, it))
+    raising = (f"with pytest.raises({builtin}) as caught:", f"    {call}")
+    return (*raising, f"assert caught.type.__name__ == {name!r}")
+
+
+def _assertion(expression: str, node: Any, other: Any) -> str:
+    """Return a statement that holds for the value of one snapshot, but not of the other."""
+    text = values.written(node)
+    if values.is_literal(node):
+        is_equal = values.is_literal(other) and _value(text) == _value(values.written(other))
+        if not is_equal:
+            return f"assert {_atom(expression)} {'is' if node is None else '=='} {text}"
+    if "<" not in text and "..." not in text:  # such as NaN, or 1.0 in place of 1
+        return f"assert repr({expression}) == {text!r}"
+    if (size := values.length(node)) is not None and values.length(other) is not None:
+        keys = values.keys(node) if size == values.length(other) else ()
+        if missing := [it for it in keys if it not in values.keys(other) and "<" not in it]:
+            return f"assert {missing[0]} in {_atom(expression)}"
+        return f"assert len({expression}) == {size}"
+    if name := values.class_name(node):
+        return f"assert type({expression}).__name__ == {name!r}"
+    return f"assert {_atom(expression)} != {values.written(other)}"
+
+
+def _value(text: str) -> object:
+    try:
+        return ast.literal_eval(text)
+    except (ValueError, SyntaxError, MemoryError, RecursionError):
+        return text

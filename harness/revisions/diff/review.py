@@ -1,0 +1,208 @@
+"""Turns the findings of a run's workers into the events that report its differences."""
+
+from __future__ import annotations
+
+import collections
+import dataclasses
+import pathlib
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Any, Final, NamedTuple
+
+from fuzzfarm.harness.changes.hunks import Change
+from fuzzfarm.harness.crashes import store
+from fuzzfarm.harness.events.events import (
+    CrashFound,
+    DifferenceFound,
+    DiffFinished,
+    Envelope,
+    Event,
+    Evidence,
+    JobNotTested,
+    JobRefused,
+    RunFinished,
+)
+from fuzzfarm.harness.failures.fingerprint import crash_id
+from fuzzfarm.harness.failures.security import security_reason
+from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.protocol import comparisons
+from fuzzfarm.harness.protocol.comparisons import Finding, Side, Tally
+from fuzzfarm.harness.protocol.evidence import Owed
+from fuzzfarm.harness.revisions.changed_code import location_of, statements
+from fuzzfarm.harness.revisions.diff import confirmation, groups, intentions
+from fuzzfarm.harness.revisions.diff.confirmation import Confirmed
+from fuzzfarm.harness.revisions.diff.examples import example_of
+from fuzzfarm.harness.revisions.diff.groups import Group, program_of
+from fuzzfarm.harness.revisions.diff.removals import difference_of
+from fuzzfarm.harness.revisions.versions import Base
+from fuzzfarm.harness.runs.run_status import FAILED
+from fuzzfarm.targets.frontends.pyfunction.programs import outcomes
+from fuzzfarm.targets.support.errors import FarmError
+
+EXAMPLES, CANDIDATES = 3, 5
+"""The numbers of examples that a group shows, and of those that are repeated for it."""
+MOST_GROUPS, MOST_SLOW = 120, 6
+"""The numbers of groups that are confirmed, and of those among them that take seconds each."""
+CRASHES, DIFFERENCES, NOTHING = FAIL_ON = ("crashes", "differences", "nothing")
+_TITLES: Final = {
+    outcomes.CRASH: "{} now crashes",
+    outcomes.HANG: "{} now hangs",
+    outcomes.SLOWER: "{} is much slower",
+    outcomes.REJECTS: "{} rejects input that it accepted",
+    outcomes.RESULT: "{} returns another result",
+    outcomes.STATE: "{} leaves an object in another state",
+    outcomes.ACCEPTS: "{} accepts input that it rejected",
+    outcomes.EXCEPTION: "{} raises another exception",
+    outcomes.FIXED: "{} no longer crashes",
+}
+
+
+class Compared(NamedTuple):
+    """A job, with the means to run its two versions."""
+
+    job: Job
+    base: Side
+    new: Side
+
+
+@dataclasses.dataclass(frozen=True)
+class Review:
+    """The last stage of one `fuzz diff`."""
+
+    home: Home
+    base: Base
+    change: Change
+    jobs: Sequence[Compared]
+    lost: Sequence[tuple[str, str]]
+    """The public names that are gone, each with a lost keyword or ""."""
+    accepted: list[dict[str, Any]]
+    fail_on: str
+    began_s: float
+    """The Unix time at which the command began."""
+    _explained: set[str | None] = dataclasses.field(default_factory=set)
+    """The jobs that have given their own reason for not being tested."""
+
+    def __call__(self, events: Iterable[Envelope]) -> Iterator[Envelope]:
+        """Yield the events of the run, with the differences before the last one."""
+        deaths = collections.defaultdict(list)
+        for envelope in events:
+            event = envelope.event
+            if isinstance(event, CrashFound) and event.kind in ("death", "hang"):
+                deaths[(envelope.job or "").partition("#")[0]].append(event.crash)
+            if isinstance(event, JobRefused | JobNotTested):
+                self._explained.add(envelope.job)
+            if isinstance(event, Evidence) and event.kind == Owed.STATEMENT:
+                continue  # only the statements of compared programs count
+            if isinstance(event, RunFinished):
+                for job, last in self._ending(event, deaths):
+                    yield envelope._replace(job=job, event=last)
+            else:
+                yield envelope
+
+    def _ending(
+        self, end: RunFinished, deaths: dict[str, list[str]]
+    ) -> Iterator[tuple[str | None, Event]]:
+        found, total = list[tuple[Any, DifferenceFound]](), Tally()
+        for compared in self.jobs:
+            job = compared.job.name
+            findings, tally = comparisons.read(pathlib.Path(compared.job.comparison))
+            findings += self._of_deaths(deaths[job])
+            try:
+                found += self._confirmed(compared, findings, tally)
+            except FarmError as error:
+                cause = f"the differences cannot be confirmed: {error}"
+                yield job, JobNotTested("ended", cause, "")
+            if not tally.counts["compared"] and job not in self._explained:
+                yield job, JobNotTested("undecided", "no program ran on both versions", "")
+            for field in dataclasses.fields(total):
+                getattr(total, field.name).update(getattr(tally, field.name))
+        yield None, Evidence(Owed.STATEMENT, tuple(map(str, total.reached)), True, "")
+        ordered = [event for _, event in sorted(found, key=lambda pair: pair[0])]
+        ordered += (difference_of(*lost, self.accepted) for lost in self.lost)
+        unique: dict[str, DifferenceFound] = {}
+        for event in sorted(ordered, key=lambda event: event.status != "new"):
+            unique.setdefault(event.difference, event)
+        yield from ((None, event) for event in unique.values())
+        yield None, self._extent(total)
+        new = [event for event in unique.values() if event.status == "new"]
+        failing = {CRASHES: [event for event in new if event.is_crash], DIFFERENCES: new}
+        yield None, end._replace(exit_code=FAILED) if failing.get(self.fail_on) else end
+
+    def _of_deaths(self, crashes: Sequence[str]) -> Iterator[Finding]:
+        """Yield the programs that have ended a worker, which could not compare them."""
+        for crash in (store.load(self.home, it) for it in dict.fromkeys(crashes)):
+            direction = outcomes.HANG if crash.kind == "hang" else outcomes.CRASH
+            text = crash.data.decode(errors="surrogatepass")
+            finding = Finding(text, direction, crash.example.failure.type, (), crash=crash.id)
+            yield from [finding] if program_of(finding).steps else ()
+
+    def _confirmed(
+        self, compared: Compared, findings: Sequence[Finding], tally: Tally
+    ) -> Iterator[tuple[Any, DifferenceFound]]:
+        """Yield each group that has an example which repeats, after a key for its position."""
+        is_release = self.base.changes is None
+        found = groups.groups_of(findings, tally.agreeing, self.change, is_release=is_release)
+        slow, chosen = 0, []
+        for group in found[:MOST_GROUPS]:
+            if group.direction not in (outcomes.HANG, outcomes.SLOWER):
+                chosen.append((group, (groups.unlike(group.members, CANDIDATES), EXAMPLES)))
+            elif (slow := slow + 1) <= MOST_SLOW:  # the smallest may be too fast to count
+                chosen.append((group, ([*group.members[:2], *group.members[2:][-1:]], 1)))
+        tally.counts["unconfirmed"] += len(found) - len(chosen)
+        sides, log = (compared.base, compared.new), pathlib.Path(compared.job.comparison, "log.txt")
+        repeated = confirmation.confirmed([it for _, it in chosen], sides, tally.aliases, log)
+        for (group, _), shown in zip(chosen, repeated, strict=True):
+            tally.counts["unstable"] += not shown
+            if shown:
+                event = self._event(compared.job, group, shown)
+                yield (event.status != "new", not event.is_crash, group.order), event
+
+    def _event(
+        self, job: Job, group: Group, shown: Sequence[tuple[Finding, Confirmed]]
+    ) -> DifferenceFound:
+        first, confirmed = shown[0]
+        direction, name = confirmed.difference.direction, program_of(first).steps[-1].name
+        cause = group.cause.digest if group.cause else name
+        kind = direction, group.message
+        status = "accepted" if intentions.is_accepted(self.accepted, kind, cause) else "new"
+        crash, is_private = self._stored(job, first.crash)
+        return DifferenceFound(
+            difference=intentions.id_of(kind, cause),
+            direction=direction,
+            message=group.message,
+            title=_TITLES[direction].format(name.partition(":")[2]),
+            status="intended" if group.is_intended and status == "new" else status,
+            location=location_of(group.cause) if group.cause else "",
+            hunks=tuple(dict.fromkeys((cause, *(it.digest for it in group.shared)))),
+            examples=tuple(example_of(program_of(it), found) for it, found in shown),
+            doubt=first.doubt,
+            is_crash=bool(first.crash) or direction == outcomes.HANG,
+            crash=crash,
+            is_private=is_private or confirmed.after.errors[:1] == [confirmation.ENDED],
+            found_s=round(max(min(it.time_s for it in group.members) - self.began_s, 0.0), 1),
+        )
+
+    def _stored(self, job: Job, name: str) -> tuple[str, bool]:
+        """Return the ID of a stored crash, given it or a fingerprint, and whether it is private."""
+        target = job.selected.found.name
+        name = name if name.startswith("crash-") else crash_id(target, job.package, name)
+        if not self.home.crash(name).is_dir():
+            return "", False
+        example = store.load(self.home, name).example
+        return name, bool(example.has_secret or security_reason(example.failure, target))
+
+    def _extent(self, total: Tally) -> DiffFinished:
+        hunks, counts = self.change.hunks, total.counts
+        reached = {self.change.focus.points[it] for it in total.reached}
+        own = {point for hunk in hunks for point in hunk.own}
+        unreached = [where for where, has_run in statements(self.change, reached) if not has_run]
+        return DiffFinished(
+            self.base.name,
+            len(hunks),
+            len(own),
+            len(own & reached),
+            tuple(unreached),
+            tuple(sorted(total.callables)),
+            tuple(sorted(name for name, keyword in self.lost if not keyword)),
+            *(counts[it] for it in ("compared", "reworded", "unstable", "invalid", "unconfirmed")),
+        )

@@ -1,0 +1,188 @@
+"""Plans and runs `fuzz diff`."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import json
+import pathlib
+import time
+from collections.abc import Callable, Iterator, Sequence
+from typing import Any
+
+from fuzzfarm.harness.changes.changed_files import Changes
+from fuzzfarm.harness.events.events import (
+    Item,
+    RunFinished,
+)
+from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.jobs import recordings
+from fuzzfarm.harness.jobs.plan import Job, make_jobs
+from fuzzfarm.harness.output.listeners import Sink
+from fuzzfarm.harness.planning.obligations import Results
+from fuzzfarm.harness.planning.options import Options, new_name
+from fuzzfarm.harness.planning.planning import Plan, planned, selected
+from fuzzfarm.harness.planning.request import RunRequest
+from fuzzfarm.harness.protocol import comparisons
+from fuzzfarm.harness.protocol.comparisons import Side
+from fuzzfarm.harness.revisions.affected import Choice, choose
+from fuzzfarm.harness.revisions.changed_code import ChangedCode
+from fuzzfarm.harness.revisions.diff import intentions
+from fuzzfarm.harness.revisions.diff.review import NOTHING, Compared, Review
+from fuzzfarm.harness.revisions.interfaces import Imports, lost_names
+from fuzzfarm.harness.revisions.versions import Base, Pair, start
+from fuzzfarm.harness.runs.execution import execute, execute_elsewhere, interrupted_events
+from fuzzfarm.harness.runs.run_status import FAILED, NOT_TESTED
+from fuzzfarm.targets.discovery.registry import discover
+from fuzzfarm.targets.frontends.pyfunction import package_names
+from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.support.inventory.project_files import Inventory
+from fuzzfarm.targets.support.temporary_folders import temporary_folder
+from fuzzfarm.targets.support.user_code import project_root
+from fuzzfarm.targets.toolkit import front_ends
+
+
+@dataclasses.dataclass(frozen=True)
+class Diff:
+    """One command. `request` has its selections and its budget."""
+
+    home: Home
+    base: Base
+    request: RunRequest
+    fail_on: str
+    command: str
+    warn: Callable[[str], None]
+    began_s: float = dataclasses.field(default_factory=time.time)
+
+    def run(self, sinks: Sequence[Callable[[], Sink]]) -> int:
+        """Compare the versions, send the events to the sinks, and return the exit code."""
+        accepted, pairs = intentions.accepted(), self._pairs()
+        changes = self.base.changes or Changes(project_root(), self.base.name)
+        choices = choose([pair.job.selected for pair in pairs], (), changes)
+        elsewhere = {file: old for pair in pairs for file, old in pair.elsewhere().items()}
+        code, imports = ChangedCode(changes, choices, elsewhere), Imports()
+
+        def conclude(results: Results) -> Iterator[Item]:
+            yield from imports.items(0 if self.fail_on == NOTHING else FAILED)
+            yield from code.items(results, imports.imported)
+
+        with temporary_folder("fuzzfarm-diff-") as scratch:
+            code.change.focus.write(scratch / "focus.json")
+            jobs, lost = [], self._lost_packages()
+            for number, pair in enumerate(it for it in pairs if _is_touched(it, code, choices)):
+                (folder := scratch / str(number)).mkdir()
+                base = self._runnable(pair, folder) if pair.locations else None
+                imports.check(pair, code, folder, base)
+                if base is not None and pair.packages[0].name not in imports.broken:
+                    lost += lost_names(pair, base, folder)
+                    jobs.append(self._prepared(pair, base, folder))
+            review = Review(
+                self.home, self.base, code.change, jobs, lost, accepted, self.fail_on, self.began_s
+            )
+            return self._compare(review, conclude, sinks)
+
+    def _compare(
+        self,
+        review: Review,
+        conclude: Callable[[Results], Iterator[Item]],
+        sinks: Sequence[Callable[[], Sink]],
+    ) -> int:
+        jobs = [compared.job for compared in review.jobs]
+        if not jobs:
+            options = Options(new_name(), (), 0.0, 0, 0, self.command)
+            started = interrupted_events((), self.command, 0.0)[0]._replace(run=options.run)
+            end = started._replace(event=RunFinished("nothing-left", NOT_TESTED, (), (), (), 0.0))
+            plan = Plan(self.home, [], options, review=review, conclude=conclude)
+            return execute_elsewhere(plan, lambda _: [started, end], sinks)
+        request = dataclasses.replace(self.request, selections=[job.name for job in jobs])
+
+        def make(*arguments: Any) -> tuple[list[Job], list[str]]:
+            lanes = range(1, max(1, arguments[4] // len(jobs)) + 1)
+            return [dataclasses.replace(job, lane=lane) for job in jobs for lane in lanes], []
+
+        with planned(request, self.command, self.warn, make) as plan:
+            reviewed = plan._replace(review=review, conclude=conclude, owes_kept_inputs=False)
+            return execute(reviewed, sinks)
+
+    def _lost_packages(self) -> list[tuple[str, str]]:
+        """Return the public packages that only the base has, unless some are selected."""
+        checkout = self.base.checkout
+        if checkout is None or self.request.selections:
+            return []
+        now = {package.name for package in Inventory(project_root()).code}
+        before = Inventory(checkout.project).public_packages
+        return [(package.name, "") for package in before if package.name not in now]
+
+    def _pairs(self) -> list[Pair]:
+        """Return the selected packages. Raise FarmError if the base has none of them."""
+        jobs, _ = make_jobs(self._selections(), discover(names=["pyfunction"]), self.home, (), 1)
+        pairs = [Pair(it, self.base) for it in jobs]
+        if not any(it.locations for it in pairs):
+            names = ", ".join(it.selected.subject.instrument[0] for it in jobs)
+            raise MissingError(f"{self.base.name} does not have {names}: name a later base")
+        return pairs
+
+    def _selections(self) -> list[str]:
+        found = []
+        for text in (it for one in self.request.selections for it in self.base.like(one)):
+            texts = package_names.recognize(text, {}) or selected((text,), ())
+            if not all(front_ends.of(it).generates_calls for it in texts):
+                raise FarmError(
+                    f"{text}: fuzz diff compares packages, modules, classes and functions: name "
+                    "one of those, or use fuzz gate"
+                )
+            found += [it.replace("pyfunction:call@", "pyfunction:typed@") for it in texts]
+        if self.base.changes is None and not found:
+            found = [it for one in self.base.modules() for it in package_names.recognize(one, {})]
+            if not found:
+                raise FarmError(
+                    f"no package of {self.base.name} can be imported here: run this in its "
+                    f"checkout, or name the newer release, as in fuzz diff {self.base.name} "
+                    f"{self.base.name.partition('==')[0]}==VERSION"
+                )
+        found = found or [*package_names.own_packages(needs_metadata=False).values()]
+        if not found:
+            raise MissingError(
+                "this project has no Python package to compare: name one after the base, as in "
+                "fuzz diff main mylib"
+            )
+        return found
+
+    def _prepared(self, pair: Pair, base: Side, folder: pathlib.Path) -> Compared:
+        """Return the job with its recording and its base."""
+        (folder / comparisons.BASE).write_text(json.dumps(base), encoding="utf-8")
+        (job,) = recordings.applied([pair.job], self.warn, intentions.edited_tests(pair))
+        focus = folder.with_name("focus.json")
+        job = dataclasses.replace(job, focus=str(focus), comparison=str(folder))
+        return Compared(job, base, pair.new_side(folder))
+
+    def _runnable(self, pair: Pair, folder: pathlib.Path) -> Side:
+        """Return the base's side. It gets its own dependencies if it does not run with ours."""
+        side = pair.side(folder)
+        problem = "its compiled modules differ" if pair.needs_build else _problem(side, folder)
+        if problem:
+            self.warn(f"running {self.base.name} with its own dependencies: {problem}")
+            try:
+                side = pair.apart(side, self.home)
+                problem = _problem(side, folder)
+            except MissingError as error:
+                problem = str(error)
+        if problem:
+            raise MissingError(f"{self.base.name} cannot run: {problem}; name another base")
+        return side
+
+
+def _problem(side: Side, folder: pathlib.Path) -> str:
+    with contextlib.closing(start(side, folder / "log.txt")) as version:
+        try:
+            version.answer()
+        except FarmError as error:
+            return str(error)
+    return ""
+
+
+def _is_touched(pair: Pair, code: ChangedCode, choices: Sequence[Choice]) -> bool:
+    """Return whether a job contains or uses something that has changed."""
+    used = {file for choice in choices if pair.job.name in choice.jobs for file in choice.files}
+    used.update(hunk.file for hunk in code.change.hunks if pair.contains(hunk.file))
+    return code.touches(used) or pair.needs_build

@@ -1,0 +1,29 @@
+"""The environment in which a command of fuzzfarm runs the base's own code."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import pathlib
+import sys
+
+from fuzzfarm.harness import early_start
+from fuzzfarm.harness.changes.checkout import Checkout
+from fuzzfarm.harness.failures.ownership import INSTALLED_FILE
+from fuzzfarm.harness.jobs import strays
+from fuzzfarm.targets.discovery.registry import FARM
+
+
+def variables(checkout: Checkout) -> dict[str, str]:
+    """Return the environment in which a copy of the base hides installations of the change."""
+    strays.expect()
+    found = early_start.variables(sys.executable)
+    farm, _, others = found["PYTHONPATH"].partition(os.pathsep)
+    if INSTALLED_FILE.search(f"{farm}/"):
+        # fuzzfarm's folder always comes first, and the project may be installed in it as well.
+        farm = str(checkout.folder.parent.with_name("farm"))
+        with contextlib.suppress(FileExistsError):
+            pathlib.Path(farm).mkdir()
+            pathlib.Path(farm, FARM).symlink_to(pathlib.Path(early_start.ROOT, FARM))
+    own = checkout.import_path()
+    return found | {"PYTHONPATH": os.pathsep.join(filter(None, (farm, *own, others)))}

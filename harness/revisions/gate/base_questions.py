@@ -1,0 +1,165 @@
+"""Determines how a crash can be replayed on the base, or why the base cannot excuse it."""
+
+from __future__ import annotations
+
+import dataclasses
+import os
+import pathlib
+import re
+from collections.abc import Iterator, Sequence
+
+from fuzzfarm.harness.changes import local_files
+from fuzzfarm.harness.changes.changed_files import Changes
+from fuzzfarm.harness.crashes import regressions, store
+from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.failures.unnamed import is_unnamed
+from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.planning.comparison import Failing
+from fuzzfarm.harness.revisions import project_revisions
+from fuzzfarm.harness.revisions.changed_code import ChangedCode
+from fuzzfarm.harness.revisions.gate import moved_calls
+from fuzzfarm.harness.revisions.gate.base_replay import Question, Way
+from fuzzfarm.harness.revisions.gate.working_tree import WorkingTree, distribution_in, frames_of
+from fuzzfarm.harness.revisions.project_revisions import Builder, NotBuildableError
+from fuzzfarm.targets.discovery import former_names
+from fuzzfarm.targets.discovery.registry import discover
+from fuzzfarm.targets.discovery.selection import select
+from fuzzfarm.targets.support import git, renames
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.inventory.file_kinds import Kind, is_compiled, kind_of
+from fuzzfarm.targets.support.inventory.package_files import is_test
+from fuzzfarm.targets.support.user_code import project_root
+from fuzzfarm.targets.toolkit import front_ends, input_sequences
+
+
+class PartOfChangeError(FarmError):
+    """The change itself shows that a crash counts, whatever the base does."""
+
+
+def working_tree(change: Changes) -> WorkingTree:
+    """Return the files whose code must not run as that of the base. Raise GitError on failure."""
+    files = {change.root / name for name in git.unignored_files(change.root)}
+    return WorkingTree(change.root, project_root(), frozenset(files))
+
+
+def question(home: Home, code: ChangedCode, tree: WorkingTree, failing: Failing) -> Question:
+    """Return the ways to replay a crash on the base.
+
+    Raise FarmError with the reason if the base cannot excuse the crash.
+    """
+    crash, job = store.load(home, failing.crash), failing.job
+    change = code.changes
+    folders = {folder.resolve() for folder in regressions.folders_of(job.selected)}
+    for file in (it for it in change.files if it.parent in folders and it.is_file()):
+        if file.name in (crash.id, *crash.aliases) or file.read_bytes() in failing.inputs:
+            name = os.path.relpath(file)
+            raise PartOfChangeError(f"its regression input {name} is part of the change")
+    if reason := next(_obstacles(change, tree, failing, crash), ""):
+        raise FarmError(reason)
+    # The job has the binary of the working tree in its settings.
+    unbuilt, *_ = select([job.selected.name], discover())
+    try:
+        today = project_revisions.builder(home, crash, unbuilt, None)
+    except NotBuildableError as error:
+        raise FarmError(f"the base cannot be built: {error.cause}") from None
+    if f"{tree.top}/" in today.command:  # it would build, or even overwrite, the working tree
+        raise FarmError("the base cannot be built: the build command names the working tree")
+    is_several = is_unnamed(crash.example.failure)
+    others = [it.data for it in crash.samples] if is_several else failing.inputs
+    inputs = tuple(sorted({crash.data, *others}, key=lambda it: (len(it), it)))
+    if front_ends.is_of_package(job.name) and not is_several:
+        inputs += tuple(moved_calls.variants(crash.data, code))
+    own = dataclasses.replace(today, harness=(), command="", targets_from=None)
+    harness = today.harness + (() if job.selected.found.built_in else (job.selected.found.folder,))
+    missing = tuple(it for it in harness if _is_added(change, it))
+    # The base may have a Go function in another file of its package.
+    ways = [Way(own, inputs)] if today.is_native or not missing else []
+    if today.command:  # the change may be the one that adds the command to the settings
+        ways.append(Way(dataclasses.replace(own, command=today.command), inputs))
+    ways += _under_earlier_names(job, own, inputs)
+    if missing and not _lies_in(tree.failing_file(crash.example.failure), harness):
+        ways.append(Way(dataclasses.replace(own, harness=missing), inputs))
+    if not ways:
+        raise PartOfChangeError(f"it fails in {os.path.relpath(missing[0])}, which the base lacks")
+    return Question(crash, job.environment, tuple(ways))
+
+
+def _obstacles(change: Changes, tree: WorkingTree, failing: Failing, crash: Crash) -> Iterator[str]:
+    """Yield the reasons why a failure of the base would prove nothing."""
+    job, failure = failing.job, crash.example.failure
+    found = job.selected.found
+    is_in_project = found.built_in and found.folder.is_relative_to(tree.project)
+    if is_in_project and found.folder / "__init__.py" in tree.files:
+        yield "the base would be run by the fuzzfarm of the change"
+    if job.server_names and not job.selected.command:
+        yield "the server has no command that could start that of the base"
+    is_python = job.usual_engine.is_python and not job.selected.command
+    is_in_extension = is_python and (failure.tool or failure.kind == "death")
+    if is_in_extension and any(map(is_compiled, change.files)):
+        yield "the change has compiled sources, and the extensions of the base are not built"
+    files = {frame.file for frame in frames_of(failure)}
+    if any(_kind(change, it) in (Kind.ALL, Kind.DATA) for it in change.files):
+        for path in local_files.generated(change.root, change.files):
+            if any(pathlib.Path(it).is_relative_to(path) for it in files):
+                yield f"{os.path.relpath(path)} is generated, and may differ on the base"
+    libraries = sorted({it for it in map(distribution_in, files) if it})
+    changed = _changed_requirements(change) if libraries else set()
+    for library in (it for it in libraries if _normalized(it) in changed):
+        yield f"it fails in {library}, whose version on the base may differ"
+
+
+def _kind(change: Changes, file: pathlib.Path) -> Kind:
+    return kind_of(file.relative_to(change.root))
+
+
+def _changed_requirements(change: Changes) -> set[str]:
+    """Return the words in the changed lines of the settings and the lock files."""
+    files = [it for it in change.files if _kind(change, it) is Kind.ALL and not is_compiled(it)]
+    options = ("--unified=0", "--no-ext-diff", "--no-color", change.commit, "--", *map(str, files))
+    diff = git.output_or_empty(change.root, "diff", *options) if files else ""
+    text = " ".join(line[1:] for line in diff.splitlines() if re.match(r"[-+](?![-+])", line))
+    # A lock file names the package only in its archives, such as `click-8.1.0.tar.gz`.
+    return {_normalized(re.split(r"-\d", word)[0]) for word in re.findall(r"[\w.-]+", text)}
+
+
+def _normalized(name: str) -> str:
+    return re.sub(r"[-_.]+", "-", name).lower()
+
+
+def _is_added(change: Changes, path: pathlib.Path) -> bool:
+    """Return whether the base lacks a file or folder of the repository."""
+    if not path.is_relative_to(change.root) or path == change.root:
+        return False
+    if not any(it.is_relative_to(path) for it in change.files) and path.is_dir():
+        return False  # such as an installed package in the project's environment
+    name = f"{change.commit}:{path.relative_to(change.root)}"
+    return not git.output_or_empty(change.root, "rev-parse", "--verify", "--quiet", name)
+
+
+def _lies_in(file: pathlib.Path | None, harness: Sequence[pathlib.Path]) -> bool:
+    """Return whether the file that failed may be part of the harness or the tests."""
+    if file is None or is_test(file.stem, str(file)):
+        return True
+    return any(map(file.is_relative_to, harness))
+
+
+def _under_earlier_names(job: Job, builder: Builder, inputs: tuple[bytes, ...]) -> Iterator[Way]:
+    """Yield the ways to run a harness, function or test that may have been renamed."""
+    described, name = job.selected.subject.described, builder.name
+    if test_of := job.usual_engine.inputs.test_name:
+        test = test_of(input_sequences.split(inputs[0])[-1]) or ""
+        file, *scopes = test.partition("[")[0].split("::")
+        location = renames.Location(file, "".join(scopes[-1:]))
+        for old in renames.earlier(builder.root, location) if scopes else ():
+            ids = ("::".join((it.file, *scopes[:-1], it.definition)) for it in (location, old))
+            new_id, old_id = (it.encode() for it in ids)
+            renamed = tuple(it.replace(new_id, old_id, 1) for it in inputs)
+            yield Way(dataclasses.replace(builder, name=name.replace(file, old.file)), renamed)
+    elif described is not None and described.identity:
+        for identity in sorted(former_names.identities(described)):
+            new, earlier = described.identity, identity
+            if new not in name:  # Go and cargo-fuzz have its last part in an option
+                new, earlier = (f"={re.split('[/.:]', it)[-1]}" for it in (new, earlier))
+            if new in name and new != earlier:
+                yield Way(dataclasses.replace(builder, name=name.replace(new, earlier, 1)), inputs)

@@ -1,0 +1,217 @@
+"""Replays crashes on the base, in a process of its own.
+
+The gate's process has imported the targets of the working tree, and would find its modules again.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import enum
+import importlib
+import json
+import pathlib
+import pickle
+import signal
+import subprocess
+import sys
+import time
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Final, NamedTuple
+
+from fuzzfarm.harness import signals
+from fuzzfarm.harness.changes.checkout import origin_of
+from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.failures.failure import Frame
+from fuzzfarm.harness.failures.unnamed import is_unnamed
+from fuzzfarm.harness.jobs.interpreter import Environment
+from fuzzfarm.harness.revisions.attempts import Attempt, Verdict, attempts
+from fuzzfarm.harness.revisions.gate.working_tree import WorkingTree
+from fuzzfarm.harness.revisions.project_revisions import Builder
+from fuzzfarm.targets.discovery.selection import Selected
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.platform import host
+from fuzzfarm.targets.support.processes import running
+from fuzzfarm.targets.toolkit.binaries.builds import BuildError
+
+GRACE_S: Final = 5.0
+"""The time that the process has to end its builds and servers, after it was asked to stop."""
+_POLL_S: Final = 0.05
+_MAIN: Final = f"import sys; from {__name__} import main; sys.exit(main(sys.argv[1]))"
+_LOG: Final = "base"
+
+
+class OnBase(enum.StrEnum):
+    """The behaviour of the base for the inputs of a crash."""
+
+    SAME = "same"
+    PASSES = "passes"
+    """It accepts one of them, and fails for none in the same way."""
+    LACKS = "lacks"
+    """It fails in another way, rejects the input, or does not have the code."""
+    UNKNOWN = "unknown"
+
+
+class Answer(NamedTuple):
+    """The behaviour of the base, and the reason if that does not come from a replay."""
+
+    outcome: OnBase
+    reason: str = ""
+
+
+class Way(NamedTuple):
+    """One form in which the base may have a target, such as under an earlier name."""
+
+    builder: Builder
+    inputs: tuple[bytes, ...]
+
+
+class Question(NamedTuple):
+    """A crash, and the ways to replay it. The first one that runs on the base decides."""
+
+    crash: Crash
+    environment: Environment
+    ways: tuple[Way, ...]
+
+
+class Request(NamedTuple):
+    """The work of the process. Its working directory is the project's root in `copy`."""
+
+    tree: WorkingTree
+    copy: pathlib.Path
+    questions: Sequence[Question]
+
+
+def ask(
+    request: Request, variables: Mapping[str, str], deadline_s: float
+) -> Iterator[tuple[str, Answer]]:
+    """Yield the ID and the verdict of each crash that is judged before the monotonic deadline."""
+    file = request.copy.parent.with_name("request")
+    file.write_bytes(pickle.dumps(request))
+    answers = file.with_name("answers")
+    answers.touch()
+    with subprocess.Popen(
+        [sys.executable, "-P", "-c", _MAIN, str(file)],
+        cwd=request.copy / request.tree.project.relative_to(request.tree.top),
+        env=variables,
+        stdin=subprocess.DEVNULL,
+        # The output may describe a private crash.
+        stdout=subprocess.DEVNULL,
+        stderr=subprocess.DEVNULL,
+    ) as process:
+        try:
+            while process.poll() is None and time.monotonic() < deadline_s:
+                if signals.received():
+                    break
+                time.sleep(_POLL_S)
+        finally:
+            _end(process)
+    for line in answers.read_text("utf-8").split("\n")[:-1]:
+        crash, outcome, note = json.loads(line)
+        # The name of the temporary folder would make the output differ each time.
+        note = note.partition("; the working directory was ")[0]
+        note = note.replace(f"{request.copy}/", "").replace(str(request.copy), "the base")
+        yield crash, Answer(OnBase(outcome), note and f"the base cannot be run: {note}")
+
+
+def _end(process: subprocess.Popen[bytes]) -> None:
+    process.terminate()
+    try:
+        process.wait(GRACE_S)
+    except subprocess.TimeoutExpired:
+        running.send([process.pid, *host.descendants(process.pid)], signal.SIGKILL)
+
+
+def main(file: str) -> int:
+    """Answer the request in a file, and append each verdict to the file `answers` next to it."""
+    path = pathlib.Path(file)
+
+    def answer() -> int:
+        request: Request = pickle.loads(path.read_bytes())
+        base = _Base(request, path.with_name("scratch"))
+        # Today's harness must not break the build of the base's own, so it is copied last.
+        for question in sorted(request.questions, key=lambda it: bool(it.ways[-1].builder.harness)):
+            found = base.verdict(question)
+            with path.with_name("answers").open("a", encoding="utf-8") as answers:
+                answers.write(json.dumps([question.crash.id, *found]) + "\n")
+        return 0
+
+    return signals.run(answer)
+
+
+class _Base:
+    """The copy of the base, in which each target is built once."""
+
+    def __init__(self, request: Request, scratch: pathlib.Path) -> None:
+        self._tree, self._copy, self._scratch = request.tree, request.copy, scratch
+        self._project = pathlib.Path.cwd()
+        self._built: dict[Builder, Selected | FarmError] = {}
+
+    def verdict(self, question: Question) -> Answer:
+        """Return whether the base has a crash."""
+        reasons = []
+        for builder, inputs in question.ways:
+            with builder.entered(self._project, self._scratch):
+                built = self._build(builder)
+                if isinstance(built, FarmError):
+                    reasons.append(builder.reason(built, self._project, _LOG))
+                    if isinstance(built, BuildError):
+                        return Answer(OnBase.UNKNOWN, reasons[-1])
+                    continue
+                found = self._replay(question, builder, built, inputs)
+            if found.outcome is not OnBase.UNKNOWN:
+                return found
+            reasons.append(found.reason)
+        return Answer(OnBase.UNKNOWN, reasons[0])
+
+    def _build(self, builder: Builder) -> Selected | FarmError:
+        if builder not in self._built:
+            try:
+                self._built[builder] = builder.built(self._project, self._scratch)
+            except FarmError as error:
+                self._built[builder] = error
+        return self._built[builder]
+
+    def _replay(
+        self, question: Question, builder: Builder, selected: Selected, inputs: Sequence[bytes]
+    ) -> Answer:
+        crash = question.crash
+        if file := self._imported_from_change(selected):
+            return self._leaked(file)
+        examples = (dataclasses.replace(crash.example, data=it) for it in inputs)
+        crashes = [dataclasses.replace(crash, example=it) for it in examples]
+        # The inputs of an unnamed crash may be different bugs, so the base must have them all.
+        needs_all = is_unnamed(crash.example.failure)
+        found = attempts(builder.home, crashes, selected, question.environment, deterministic=True)
+        without = OnBase.LACKS
+        with contextlib.closing(found):
+            for seen in found:
+                if seen.failure is None and seen.verdict is Verdict.SKIP:
+                    return Answer(OnBase.UNKNOWN, seen.note)
+                if seen.failure and (file := self._tree.runs_in(seen.failure)):
+                    return self._leaked(file)
+                if seen.is_accepted:
+                    without = OnBase.PASSES
+                if self._shows(crash, seen) != needs_all:
+                    return Answer(without if needs_all else OnBase.SAME)
+        return Answer(OnBase.SAME if needs_all else without)
+
+    def _shows(self, crash: Crash, seen: Attempt) -> bool:
+        """Return whether the base failed with the crash, and not only with the same class."""
+        now, own = crash.example.failure, crash.example.own
+        if seen.failure is None or seen.is_exact:
+            return seen.is_exact
+        return self._tree.is_moved(now, seen.failure, own, self._copy)
+
+    def _imported_from_change(self, selected: Selected) -> pathlib.Path | None:
+        """Return code under test that the base would take from an installation of the change."""
+        importlib.invalidate_caches()
+        described = selected.subject.described
+        tops = sorted({name.partition(".")[0] for name in selected.subject.instrument})
+        files = (*map(origin_of, tops), described.source if described else "")
+        frames = (Frame("", "", 0, file) for file in files if file.startswith("/"))
+        return next(filter(None, map(self._tree.file_of, frames)), None)
+
+    def _leaked(self, file: pathlib.Path) -> Answer:
+        name = file.relative_to(self._tree.top)
+        return Answer(OnBase.UNKNOWN, f"it would use {name} of the working tree")

@@ -1,0 +1,111 @@
+"""The console output of a gate. Stdout contains no timings, so that runs can be compared."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Sequence
+from typing import Final
+
+from fuzzfarm.harness.events.events import (
+    Compared,
+    Envelope,
+    Item,
+    JobRefused,
+    Noticed,
+    RunFinished,
+    TargetChosen,
+    WorkerDied,
+)
+from fuzzfarm.harness.exit_status import INTERRUPTED
+from fuzzfarm.harness.output import account_lines, fitting
+from fuzzfarm.harness.output.findings import Layout, blocked_attempts, crash_line, crashes
+from fuzzfarm.harness.output.job_names import shortened
+from fuzzfarm.harness.output.run_record import RunRecord
+from fuzzfarm.harness.output.summary import shortcomings
+from fuzzfarm.harness.output.wording import counted
+from fuzzfarm.targets.discovery.own_code import short_form
+
+_ENDS: Final = {
+    "interrupted": "no verdict: the gate was interrupted",
+    "late": "no verdict: the time limit was reached; look for a hang, or raise --minutes",
+    "full": "no verdict: the disk is full",
+}
+
+
+class GateConsole:
+    """The gate's event sink. Decisions, crashes and the result go to stdout, the rest to stderr."""
+
+    def __init__(self) -> None:
+        self._record = RunRecord()
+
+    def receive(self, envelope: Envelope) -> None:
+        """Show one event."""
+        job = envelope.job or ""
+        self._record.note(job, envelope.event)
+        job = short_form(job) if job else ""
+        match envelope.event:
+            case Compared() as compared:
+                print(_compared(compared), flush=True)
+            case TargetChosen(target=target, runs=runs, why=why):
+                print(f"{target}: {'running' if runs else 'not fuzzed'}, because {why}", flush=True)
+            case WorkerDied(cause=cause):
+                _print_stderr(f"{job}: the worker ended ({cause}); restarted")
+            case Noticed(message=message):
+                _print_stderr(f"{job}: {message}" if job else message)
+            case JobRefused(message=message):
+                _print_stderr(f"{job}: cannot run: {message}")
+            case RunFinished() as finished:
+                self._end(finished)
+            case _:
+                pass
+
+    def _end(self, run: RunFinished) -> None:
+        record = self._record
+        for found in filter(None, map(record.found.get, run.flaky_crashes)):
+            is_flaky = found.state != "unconfirmed"
+            reason = "flaky, so it does not fail the gate" if is_flaky else "not replayed in time"
+            _print_stderr(f"{reason}: {crash_line(found)}")
+        width = fitting.columns()
+        lines = [*crashes(record, run._replace(flaky_crashes=()), Layout(terminal=width))]
+        for line in blocked_attempts(record):
+            _print_stderr(line)
+        names = shortened([*record.finished])
+        for job, end in sorted(record.finished.items()):
+            lines.append(f"{names[job]}: {counted(end.executions, 'execution')}")
+        lines += shortcomings(record)
+        lines += account_lines.lines(record.items, record.omissions.reasons)
+        lines += account_lines.unexecuted(record.items)
+        for line in fitting.fitted(lines, width):
+            print(line)
+        print(_verdict(run, record.items), flush=True)
+        _print_stderr(f"{run.wall_s:.1f} s")
+
+
+def _compared(compared: Compared) -> str:
+    if compared.unknown:
+        return f"all targets run, because {compared.unknown}"
+    return f"compared with {compared.base}: {counted(len(compared.files), 'changed file')}"
+
+
+def _verdict(run: RunFinished, items: Sequence[Item]) -> str:
+    new, regressed = len(run.new_crashes), len(run.regressed_crashes)
+    possible = len({*run.new_crashes} & {*run.possible_crashes})
+    only = f" ({possible} only possible)" if possible else ""
+    counts = f"{counted(new, 'new crash', 'es')}{only}, {len(run.known_crashes)} known"
+    counts += f", {regressed} of them regressed" if regressed else ""
+    counts += f", {len(run.old_crashes)} of them old" if run.old_crashes else ""
+    if broken := account_lines.broken_modules(items):
+        counts = f"{broken}; {counts}"
+    if run.exit_code == 1:
+        return f"failed: {counts}"
+    if run.exit_code == 0:
+        return f"passed: {counts}"
+    if run.exit_code == INTERRUPTED:
+        return _ENDS["interrupted"]
+    return _ENDS.get(
+        run.reason, "no verdict: something was left out, could not run or did not test its subject"
+    )
+
+
+def _print_stderr(text: str) -> None:
+    print(text, file=sys.stderr, flush=True)

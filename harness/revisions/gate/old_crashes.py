@@ -1,0 +1,139 @@
+"""Decides which crashes of a gate the change has brought, by asking the base."""
+
+from __future__ import annotations
+
+import dataclasses
+import os
+import time
+from collections.abc import Collection, Mapping, Sequence
+
+from fuzzfarm.harness import signals
+from fuzzfarm.harness.changes.checkout import checkout_of
+from fuzzfarm.harness.crashes import pending, store
+from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.planning.comparison import Comparison, Failing
+from fuzzfarm.harness.revisions.changed_code import ChangedCode
+from fuzzfarm.harness.revisions.gate import base_environment, base_questions, base_replay
+from fuzzfarm.harness.revisions.gate.base_replay import Answer, OnBase
+from fuzzfarm.harness.revisions.gate.working_tree import frames_of
+from fuzzfarm.harness.search.calls.ranks import MISTAKES
+from fuzzfarm.targets.support import git
+from fuzzfarm.targets.support.errors import FarmError
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Base:
+    """The base of a change, which may be examined until the monotonic time `deadline_s`."""
+
+    home: Home
+    known: Home
+    """The user's state directory, of which `home` is the gate's copy."""
+    code: ChangedCode
+    deadline_s: float
+    strict: Collection[str]
+    """The jobs whose new crashes fail the gate even if the base has them too."""
+
+    def compare(self, crashes: Sequence[Failing]) -> Comparison:
+        """Return the old crashes, and the known or possible ones that the change has brought."""
+        changes = self.code.changes
+        if not (changes.files or changes.unknown):
+            # Only regression inputs have run, and there is no change that they could fail unjustly.
+            return Comparison([])
+        crashes = [crash for crash in crashes if self._is_in_question(crash)]
+        answers = self._answers(crashes)
+        old, new, reasons = [], [], {}
+        for crash in crashes:
+            answer = answers[crash.crash]
+            if answer.outcome is OnBase.SAME and not crash.is_possible:
+                old.append(crash.crash)
+            elif self._is_brought(crash, answer.outcome):
+                new.append(crash.crash)
+                reasons[crash.crash] = answer.reason
+        return Comparison(old, new, _notices(crashes, reasons))
+
+    def _is_in_question(self, crash: Failing) -> bool:
+        """Return whether the base's answer can change the verdict on a crash."""
+        if not crash.is_possible:
+            return crash.is_known or crash.job.name not in self.strict
+        failure = store.load(self.home, crash.crash).example.failure
+        # As in `fuzz diff`, an argument of the wrong type may fail in a new way.
+        if failure.type in (error.__name__ for error in MISTAKES):
+            return False
+        near = {(file, scope.rpartition(".")[2]) for file, scope, _ in self.code.change.focus.near}
+        return any(
+            (os.path.realpath(frame.file), frame.function.rpartition(".")[2]) in near
+            for frame in frames_of(failure)
+        )
+
+    def _is_brought(self, crash: Failing, outcome: OnBase) -> bool:
+        if crash.is_possible:  # only the base can show that its unusual input is valid
+            return outcome is OnBase.PASSES
+        return not (crash.is_known and outcome is OnBase.UNKNOWN and self._is_older(crash.crash))
+
+    def _is_older(self, name: str) -> bool:
+        """Return whether a known crash may have been seen without the change."""
+        changes, crash = self.code.changes, pending.known(self.known, (name,))
+        if not changes.commit or not isinstance(crash, Crash):
+            return True
+        based_s = git.output_or_empty(changes.root, "log", "-1", "--format=%ct", changes.commit)
+        if crash.first_s < int(based_s or 0):
+            return True
+        files = {frame.file for frame in frames_of(crash.example.failure)}
+        if any(str(file) in files and not changes.before(file) for file in changes.files):
+            return False
+        own = git.output_or_empty(changes.root, "rev-list", f"{changes.commit}..HEAD").split()
+        origins = [trial.provenance for trial in crash.trials.values() if trial.failed]
+        return any(not (origin.is_modified or origin.commit in own) for origin in origins)
+
+    def _answers(self, crashes: Sequence[Failing]) -> dict[str, Answer]:
+        answers: dict[str, Answer] = {}
+        reason = self.code.changes.unknown
+        if crashes and not reason:
+            try:
+                self._ask(crashes, answers)
+                reason = self._why_stopped() or "the replay on the base ended unexpectedly"
+            except (OSError, FarmError, git.GitError) as error:
+                reason = f"the base cannot be run: {error}"
+        return {crash.crash: Answer(OnBase.UNKNOWN, reason) for crash in crashes} | answers
+
+    def _ask(self, crashes: Sequence[Failing], answers: dict[str, Answer]) -> None:
+        changes = self.code.changes
+        tree = base_questions.working_tree(changes)
+        questions = []
+        for crash in crashes:
+            try:
+                questions.append(base_questions.question(self.home, self.code, tree, crash))
+            except base_questions.PartOfChangeError as error:
+                answers[crash.crash] = Answer(OnBase.LACKS, str(error))
+            except FarmError as error:
+                answers[crash.crash] = Answer(OnBase.UNKNOWN, str(error))
+        if questions and not self._why_stopped():
+            checkout = checkout_of(changes)
+            if not checkout.project.is_dir():
+                raise FarmError("it lacks the project's folder")
+            request = base_replay.Request(tree, checkout.folder, questions)
+            variables = base_environment.variables(checkout)
+            answers.update(base_replay.ask(request, variables, self.deadline_s))
+
+    def _why_stopped(self) -> str:
+        """Return why the base may not be examined any further, or ""."""
+        if signals.received():
+            return "the gate was interrupted before the base had run"
+        is_late = time.monotonic() >= self.deadline_s
+        return "the time limit was reached before the base had run" if is_late else ""
+
+
+def _notices(crashes: Sequence[Failing], reasons: Mapping[str, str]) -> list[tuple[Job, str]]:
+    """Return one line for the crashes of a job that count as new for the same reason."""
+    alike: dict[tuple[str, str], list[Failing]] = {}
+    for crash in crashes:
+        if reason := reasons.get(crash.crash):
+            alike.setdefault((crash.job.name, " ".join(reason.split())), []).append(crash)
+    notices = []
+    for (_, reason), members in alike.items():
+        names = ", ".join(member.crash for member in members)
+        verb = "count" if members[1:] else "counts"
+        notices.append((members[0].job, f"{names} {verb} as new, because {reason}"))
+    return notices

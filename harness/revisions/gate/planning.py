@@ -1,0 +1,206 @@
+"""Plans a gate: its jobs, which of them the change affects, and what else it owes."""
+
+from __future__ import annotations
+
+import dataclasses
+import os
+from collections.abc import Callable, Iterator, Sequence
+
+from fuzzfarm.harness.changes.changed_files import Changes
+from fuzzfarm.harness.engines.python_program import outside_python
+from fuzzfarm.harness.events.events import Compared, Event, Item, LeftOut, TargetChosen
+from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.jobs import permissions
+from fuzzfarm.harness.jobs.plan import Job, make_jobs
+from fuzzfarm.harness.planning import obligations, planning
+from fuzzfarm.harness.planning.options import Options
+from fuzzfarm.harness.planning.planning import Plan
+from fuzzfarm.harness.protocol.evidence import Owed
+from fuzzfarm.harness.revisions.affected import Choice, choose
+from fuzzfarm.harness.revisions.changed_code import ChangedCode
+from fuzzfarm.harness.revisions.gate import base_commit
+from fuzzfarm.harness.revisions.import_graph import Project
+from fuzzfarm.harness.revisions.interfaces import Imports
+from fuzzfarm.harness.revisions.versions import Base, Pair
+from fuzzfarm.harness.runs.run_status import NOT_TESTED
+from fuzzfarm.targets.discovery import harness_arguments, ignored
+from fuzzfarm.targets.discovery.project_code import Part, PartKind
+from fuzzfarm.targets.discovery.registry import Registry, discover
+from fuzzfarm.targets.frontends.project_parts import DISCOVERED, Parts
+from fuzzfarm.targets.frontends.pyfunction import locating
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.temporary_folders import temporary_folder
+from fuzzfarm.targets.toolkit import front_ends
+
+
+class Gate:
+    """The selections of one gate. Without any, they are all parts of the project."""
+
+    def __init__(
+        self,
+        changes: Changes,
+        selections: tuple[str, ...],
+        arguments: tuple[str, ...],
+        warn: Callable[[str], None],
+    ) -> None:
+        """Raise FarmError for a mistake in the selections, or if there is nothing to select."""
+        self._changes, self._warn, self._registry = changes, warn, discover()
+        self._is_default = not selections
+        self._named = selections or _built_in_targets(self._registry, changes)
+        self._unusable: list[str] = []
+        self._discovered = [] if self._named else Parts(self._registry).of(*DISCOVERED)
+        self._failed: dict[Part, FarmError] = {}
+        """The discovered parts that could not become jobs."""
+        options = {harness_arguments.OPTION: arguments}
+        try:
+            texts = planning.selected(self._named, (), options, self._unusable.append)
+        except planning.NothingSelectedError:
+            if not self._discovered:
+                raise
+            texts = ()
+        harness_arguments.require_use(arguments, texts)
+        self.selections = texts
+        self.added: frozenset[str] = frozenset()
+        """After `plan`, the jobs that only the gate has."""
+
+    def plan(self, home: Home, options: Options) -> tuple[Plan, list[Event], ChangedCode]:
+        """Return the plan, the events that explain it, and the code that it tests."""
+        usual = self._usual_jobs(home)
+        added = self._added_jobs(home)
+        jobs = [*usual, *added]
+        choices = choose(
+            [job.selected for job in jobs], self._registry.found.values(), self._changes
+        )
+        code = ChangedCode(self._changes, choices)
+        self.added = frozenset(job.name for job in added)
+        choices = [self._narrowed(choice, code) for choice in choices]
+        resting = frozenset(name for choice in choices if not choice.runs for name in choice.jobs)
+        packages = [job for job in jobs if front_ends.is_of_package(job.name)]
+        imports = self._imports(packages, choices, code)
+        options = dataclasses.replace(options, resting=resting, is_required=self._is_required)
+        if self._is_default:
+            has_others = len(packages) < len(jobs) or bool(self._failed)
+            options = dataclasses.replace(
+                options,
+                optional=planning.optional(usual) | self.added,
+                supplementary=frozenset(job.name for job in packages if has_others),
+            )
+
+        def conclude(results: obligations.Results) -> Iterator[Item]:
+            yield from imports.items()
+            yield from code.items(results, imports.imported)
+
+        plan = Plan(home, self._prepared(jobs, resting, code, home), options, conclude=conclude)
+        plan = planning.with_project(plan, self._registry, is_whole=not self._named, is_strict=True)
+        files = tuple(str(file.relative_to(self._changes.root)) for file in self._changes.files)
+        opening: list[Event] = [Compared(self._changes.base, files, self._changes.unknown)]
+        opening += (TargetChosen(choice.name, choice.runs, choice.why) for choice in choices)
+        return self._with_omissions(plan, code), opening, code
+
+    def _usual_jobs(self, home: Home) -> list[Job]:
+        """Return the jobs that `fuzz run` would have, too."""
+        if not self.selections:
+            return []
+        jobs, missing = make_jobs(self.selections, self._registry, home, (), 1)
+        broken = (f"{target.name}: {target.error}" for target in self._registry.broken)
+        self._unusable += (f"left out: {line}" for line in (*missing, *broken))
+        for line in self._unusable:
+            self._warn(line)
+        # Bugs in third-party packages must not fail the gate.
+        return [job for job in jobs if _is_own(job) or not self._is_default]
+
+    def _added_jobs(self, home: Home) -> list[Job]:
+        """Return a job for each package and application that is not selected anyway."""
+        applications = (it.name for it in self._discovered if it.kind is PartKind.APPLICATION)
+        os.environ[permissions.ISOLATED] = " ".join(applications)
+        jobs = []
+        for part in self._discovered:
+            if part.selections[0] not in self.selections:
+                try:
+                    jobs += make_jobs(part.selections, self._registry, home, (), 1)[0]
+                except FarmError as error:
+                    self._failed[part] = error
+        return jobs
+
+    def _narrowed(self, choice: Choice, code: ChangedCode) -> Choice:
+        """Return the choice for a job. An added one runs only for code that has really changed."""
+        if not choice.runs or self.added.isdisjoint(choice.jobs) or code.touches(choice.files):
+            return choice
+        why = "its changes are unknown" if self._changes.unknown else "its code has not changed"
+        return dataclasses.replace(choice, runs=False, why=why)
+
+    def _imports(
+        self, packages: Sequence[Job], choices: Sequence[Choice], code: ChangedCode
+    ) -> Imports:
+        imports = Imports()
+        running = {name for choice in choices if choice.runs for name in choice.jobs}
+        for job in packages:
+            pair = Pair(job, Base.of_commit(self._changes))
+            is_affected = job.name in running or any(map(pair.contains, self._changes.files))
+            if is_affected and self._changes.commit:
+                with temporary_folder("fuzzfarm-imports-") as scratch:
+                    imports.check(pair, code, scratch)
+        return imports
+
+    def _prepared(
+        self, jobs: Sequence[Job], resting: frozenset[str], code: ChangedCode, home: Home
+    ) -> list[Job]:
+        """Return the jobs with their recordings, and with a focus on the changed lines."""
+        focus = home.root / "focus.json"
+        code.change.focus.write(focus)
+        prepared = {job.name: job for job in jobs}
+        running = [job for job in jobs if job.name not in resting]
+        for job in planning.with_recordings(running, self._warn):
+            is_steered = code.change.focus.points and _runs_in_worker(job)
+            prepared[job.name] = dataclasses.replace(job, focus=str(focus) if is_steered else "")
+        return [*prepared.values()]
+
+    def _is_required(self, job: Job, error: str) -> bool:
+        """Return whether the gate has no verdict without a discovered job that cannot be loaded."""
+        if job.name in self.added:
+            self._warn(f"to pass without this application, add its name to {ignored.SETTING}")
+            return True
+        return base_commit.has_broken(self._changes, job, error)
+
+    def _with_omissions(self, plan: Plan, code: ChangedCode) -> Plan:
+        """Return the plan with the items for all that should have been among its jobs."""
+        items = [*map(obligations.left_out, self._unusable)]
+        project = Project(self._changes.root, locating.search_folders())
+        for part, error in self._failed.items():
+            if code.touches(project.reach([part.name.partition(":")[0]]).files):
+                reason = f"{error}; or add the name to {ignored.SETTING}"
+                items.append(obligations.not_tested(Owed.JOB, part.name, reason, NOT_TESTED))
+        if not (plan.jobs or self._failed):
+            reason = "all of their subjects are third-party code; select them by name"
+            items.append(obligations.not_tested(Owed.JOB, "the targets", reason, NOT_TESTED))
+        dropped = base_commit.dropped(self._changes, self._named, has_unusable=bool(self._unusable))
+        reason = f"this ran on the base; if it is meant to stop, add the name to {ignored.SETTING}"
+        items += (obligations.not_tested(Owed.JOB, name, reason, NOT_TESTED) for name in dropped)
+        notes = (*plan.notes, LeftOut("target", tuple(dropped), reason)) if dropped else plan.notes
+        return plan._replace(notes=notes, omitted=(*plan.omitted, *items))
+
+
+def _built_in_targets(registry: Registry, changes: Changes) -> tuple[str, ...]:
+    """Return the built-in targets in fuzzfarm's own repository, and none in any other."""
+    if not all(found.built_in for found in registry.found.values()):
+        return ()
+    return tuple(
+        found.name
+        for found in registry.found.values()
+        if found.folder.is_relative_to(changes.root.resolve())
+        and not found.target.on_purpose
+        and not all(subject.argument for subject in found.target.subjects.values())
+        and not all(check.needs_full_name for check in found.target.checks.values())
+    )
+
+
+def _is_own(job: Job) -> bool:
+    """Return whether a job that was selected by default tests the project's own code."""
+    return job.is_reference or job.engine.capabilities.tests_project or job.selected.is_users
+
+
+def _runs_in_worker(job: Job) -> bool:
+    engine = job.usual_engine
+    return engine.is_python and (
+        engine.capabilities.tests_project or not outside_python(job.selected)
+    )

@@ -1,0 +1,401 @@
+"""The gate does not fail a change for a crash that its base has too."""
+
+from __future__ import annotations
+
+import json
+import pathlib
+import shutil
+import subprocess
+import sys
+import xml.etree.ElementTree as ET
+
+import pytest
+
+from fuzzfarm.harness.events.events import CrashFound, Envelope, RunFinished, SuiteTestFinished
+from fuzzfarm.harness.output.junit import Junit
+from fuzzfarm.harness.revisions.gate.console import GateConsole
+from fuzzfarm.harness.tests.farm import (
+    ROOT,
+    Done,
+    Example,
+    Farm,
+    check_journal,
+    git,
+    named,
+    write_project,
+)
+from fuzzfarm.targets.frontends.libfuzzer.tests import rust_server, test_builds
+from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import commit, edit, repository, require
+
+nightly = pytest.mark.nightly
+BUG, FIX = "[1]", "[-1]"
+LIBRARY = 'def parse(text: str):\n    return text.split(",")[1]\n'
+HARNESS = """\
+import sys
+import atheris
+import rows
+
+def test(data):
+    rows.parse(data.decode("latin-1"))
+
+atheris.Setup(sys.argv, test)
+atheris.Fuzz()
+"""
+TEST = """\
+from hypothesis import given, strategies as st
+import rows
+
+@given(st.text("ab,"))
+def test_parse(text):
+    rows.parse(text)
+"""
+FAILING_TEST = "\n@given(st.integers())\ndef test_new(number):\n    assert number is None\n"
+SERVER = """\
+import socket, sys, rows
+
+with socket.create_server(("127.0.0.1", int(sys.argv[1]))) as listener:
+    while True:
+        with listener.accept()[0] as connection:
+            try:
+                while data := connection.recv(999):
+                    rows.parse(data.decode("latin-1"))
+                    connection.sendall(b"ok\\n")
+            except OSError:
+                pass
+"""
+SERVER_TABLE = (
+    '[tool.fuzzfarm.servers.mine]\ntarget = "wire"\n'
+    f'command = ["{sys.executable}", "server.py", "{{port}}"]\n'
+)
+SERVED = {"pyproject.toml": SERVER_TABLE, "rows.py": LIBRARY, "server.py": SERVER}
+FUNCTION = '[[tool.fuzzfarm.functions]]\nname = "rows:parse"\n'
+FLAT = {"pyproject.toml": "", "rows.py": LIBRARY, "fuzz_rows.py": HARNESS}
+PACKAGE = {
+    "pyproject.toml": '[project]\nname = "rows"\nversion = "1"\n',
+    ".gitignore": "_version.py\n",
+    "src/rows/__init__.py": "from rows._version import VERSION\nfrom rows.core import parse\n",
+    "src/rows/_version.py": "VERSION = 1\n",
+    "src/rows/core.py": LIBRARY,
+}
+GO_TEST = """\
+package m
+
+import "testing"
+
+func FuzzLast(f *testing.F) {
+	f.Add([]byte("a"))
+	f.Fuzz(func(t *testing.T, data []byte) { Last(data) })
+}
+"""
+GO = {
+    "go.mod": "module example.test/m\n\ngo 1.22\n",
+    "m.go": "package m\n\nfunc Last(data []byte) []byte {\n\treturn data[len(data)+1:]\n}\n",
+    "m_test.go": GO_TEST,
+}
+C = {"src/parse.c": test_builds.SOURCE, "pyproject.toml": test_builds.SETTINGS, ".gitignore": "out"}
+
+
+def committed(tmp_path: pathlib.Path, files: dict[str, str], **variables: str) -> Farm:
+    project = repository(tmp_path / "project", files)
+    commit(project, "Begin")
+    return Farm(tmp_path / "home", project, variables=variables)
+
+
+def gate(farm: Farm, *arguments: str) -> Done:
+    return farm.fuzz("gate", "--base", "HEAD", "--executions", "200", "--jobs", "1", *arguments)
+
+
+def append(file: pathlib.Path, text: str = "\n") -> None:
+    file.parent.mkdir(parents=True, exist_ok=True)
+    with file.open("a", encoding="utf-8") as opened:
+        opened.write(text)
+
+
+def assert_old(done: Done) -> None:
+    assert (done.code, "old (the base has it too)" in done.stdout) == (0, True), done
+
+
+def assert_new(done: Done, reason: str = "") -> None:
+    assert (done.code, "of them old" in done.stdout) == (1, False), done
+    assert reason in done.stderr if reason else "as new, because" not in done.stderr, done
+
+
+def check_both(farm: Farm, name: str, *arguments: str, bug: tuple[str, str] = (BUG, FIX)) -> None:
+    """Check that the bug in a file is old, and that it is new once the base has the fix."""
+    file = farm.project / name
+    append(file)
+    assert_old(gate(farm, *arguments))
+    edit(file, *bug)
+    commit(farm.project, "Fix")
+    edit(file, *reversed(bug))
+    assert_new(gate(farm, *arguments))
+
+
+@pytest.mark.integration
+def test_an_editable_package_in_a_subfolder_with_a_generated_file(tmp_path):
+    files = {f"python/{name}": text for name, text in PACKAGE.items()}
+    top = committed(tmp_path, files | {"python/fuzz/fuzz_rows.py": HARNESS}).project
+    farm = Farm(
+        tmp_path / "home", top / "python", variables={"PYTHONPATH": f"{ROOT}:{top}/python/src"}
+    )
+    check_both(farm, "src/rows/core.py")
+
+
+def test_the_console_and_junit_show_an_old_crash_as_no_failure(tmp_path, capsys):
+    found = CrashFound("crash-1", True, "confirmed", "5/5", "exception", "KeyError", 1, "replay")
+    test = SuiteTestFinished("test_rows.py::test_parse", 9, 1.0, 1, ("fingerprint",), "")
+    end = RunFinished("executions", 0, (), ("crash-1",), (), 1.0, old_crashes=("crash-1",))
+    for sink in (GateConsole(), Junit(tmp_path / "junit.xml")):
+        for event in (found, test, end):
+            sink.receive(Envelope("gate", 0.0, "rows", event))
+    printed, junit = capsys.readouterr().out, (tmp_path / "junit.xml").read_text()
+    assert "crash-1 old (the base has it too), confirmed" in printed
+    assert "passed: 0 new crashes, 1 known, 1 of them old" in printed
+    assert ('failures="0"' in junit, "crash-1 is old" in junit) == (True, True)
+
+
+@pytest.mark.integration
+def test_all_outputs_agree_on_an_old_test_failure_and_a_new_one(tmp_path):
+    farm = committed(tmp_path, {"pyproject.toml": "", "rows.py": LIBRARY, "test_rows.py": TEST})
+    append(farm.project / "test_rows.py", FAILING_TEST)
+    done = gate(farm, "--executions", "1000", "--json", "--junit", str(tmp_path / "junit.xml"))
+    events = [json.loads(line) for line in done.stdout.splitlines()]
+    check_journal(events)
+    tests = {it["test"].split("::")[1]: it["crash"] for it in events if it["event"] == "CrashTold"}
+    end = events[-1]
+    assert (done.code, end["new_crashes"]) == (1, [tests["test_new"]])
+    assert end["old_crashes"] == end["known_crashes"] == [tests["test_parse"]]
+    cases = {it.get("name"): it for it in ET.parse(tmp_path / "junit.xml").iter("testcase")}
+    assert cases["test_rows.py::test_new"].find("failure") is not None
+    assert cases["test_rows.py::test_parse"].find("failure") is None
+    assert "the base has it too" in cases["test_rows.py::test_parse"].findtext("system-out")
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize(
+    ("files", "changed", "arguments"),
+    [
+        pytest.param(FLAT, "rows.py", (), marks=nightly),
+        pytest.param(
+            {"pyproject.toml": FUNCTION, "rows.py": LIBRARY}, "rows.py", (), marks=nightly
+        ),
+        pytest.param(PACKAGE, "src/rows/core.py", ("rows:parse",), marks=nightly),
+        (PACKAGE, "src/rows/core.py", ("--executions", "2000")),
+        pytest.param(PACKAGE | {"tests/test_rows.py": TEST}, "src/rows/core.py", (), marks=nightly),
+        pytest.param(SERVED, "rows.py", ("--executions", "5"), marks=nightly),
+    ],
+    ids=["harness", "function", "function in src", "package", "test", "server"],
+)
+def test_each_kind_of_python_code(tmp_path, files, changed, arguments):
+    installed = f"{ROOT}:{tmp_path}/project/src" if "tests/test_rows.py" in files else str(ROOT)
+    farm = committed(tmp_path, files, PYTHONPATH=installed)
+    check_both(farm, changed, *arguments)
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("is_editable", [True, pytest.param(False, marks=nightly)])
+def test_an_installation_in_the_environment_of_the_project(tmp_path, is_editable):
+    files = {name.replace("src/", "lib/"): text for name, text in PACKAGE.items()}
+    farm = committed(tmp_path, files | {"fuzz_rows.py": HARNESS})
+    append(farm.project / ".gitignore", ".venv\n")
+    subprocess.run(
+        [sys.executable, "-m", "venv", "--without-pip", farm.project / ".venv"], check=True
+    )
+    (site,) = farm.project.glob(".venv/lib/*/site-packages")
+    core = farm.project / "lib/rows/core.py"
+    if is_editable:
+        (site / "rows.pth").write_text(f"{farm.project}/lib\n")
+    else:
+        shutil.copytree(core.parent, site / "rows")
+    append(core)
+    append(farm.project / "pyproject.toml")  # it affects every target
+    assert_old(gate(farm))
+    edit(core, BUG, FIX)
+    commit(farm.project, "Fix")
+    edit(core, FIX, BUG)
+    append(farm.project / "pyproject.toml")
+    assert_new(gate(farm))
+
+
+@nightly
+def test_a_target_of_the_user(tmp_path):
+    code = "def make():\n    return lambda data: data.split(b',')[1]\n"
+    project = repository(write_project(tmp_path / "project", {"rows": Example(code)}), {})
+    commit(project, "Begin")
+    check_both(Farm(tmp_path / "home", project), "examples/rows/subject.py")
+
+
+@pytest.mark.integration
+def test_a_binary_with_a_build_command(tmp_path):
+    require("clang")
+    farm = committed(tmp_path, C)
+    check_both(farm, "src/parse.c", bug=(test_builds.BUG, test_builds.FIX))
+    commit(farm.project, "Bring the bug back")
+    git(farm.project, "mv", "src/parse.c", "src/read.c")
+    edit(farm.project / "pyproject.toml", "src/parse.c", "src/read.c")
+    edit(farm.project / "src/read.c", "parse(", "read_row(")
+    assert_old(gate(farm))
+
+
+@pytest.mark.integration
+def test_a_base_that_does_not_build_or_has_no_build_command(tmp_path):
+    require("clang")
+    farm = committed(tmp_path, C | {"pyproject.toml": ""})
+    append(farm.project / "pyproject.toml", test_builds.SETTINGS)
+    assert_old(gate(farm))
+    append(farm.project / "src/parse.c", "broken")
+    commit(farm.project, "Break the build")
+    edit(farm.project / "src/parse.c", "broken", "")
+    assert_new(gate(farm), f"see its log {farm.home}/gate/builds/base.log")
+
+
+@pytest.mark.integration
+def test_a_base_whose_build_outlasts_the_time_limit(tmp_path):
+    require("clang")
+    farm = committed(tmp_path, C)
+    edit(farm.project / "pyproject.toml", "mkdir", "grep -q broken src/parse.c && sleep 600; mkdir")
+    append(farm.project / "src/parse.c", "// broken")
+    commit(farm.project, "Slow the build down")
+    edit(farm.project / "src/parse.c", "// broken", "")
+    assert_new(gate(farm, "--minutes", "0.5"), "the time limit was reached")
+    assert farm.wait_until_alone(10) == []
+
+
+@nightly
+def test_cargo_fuzz(tmp_path):
+    require("cargo", "clang")
+    farm = committed(tmp_path, rust_server.files(("header",)))
+    check_both(farm, "src/lib.rs", "--executions", "3000", bug=(rust_server.BUG, rust_server.FIX))
+
+
+@nightly
+def test_go(tmp_path):
+    require("go")
+    caches = json.loads(subprocess.check_output(["go", "env", "-json", "GOCACHE", "GOPATH"]))
+    farm = committed(tmp_path, GO, **caches)
+    check_both(farm, "m.go", bug=("(data)+1:", "(data)+0:"))
+    commit(farm.project, "Bring the bug back")
+    for name in ("m.go", "m_test.go"):
+        edit(farm.project / name, "Last", "Tail")
+    assert_old(gate(farm))
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize(
+    "files",
+    [
+        {"fuzz_rows.py": HARNESS},
+        pytest.param({"pyproject.toml": FUNCTION}, marks=nightly),
+        pytest.param({"test_rows.py": TEST}, marks=nightly),
+    ],
+    ids=["harness", "function", "test"],
+)
+def test_renamed_and_moved_code_keeps_its_old_crash(tmp_path, files):
+    farm = committed(tmp_path, {"pyproject.toml": "", "rows.py": LIBRARY} | files)
+    for name in ("rows.py", *files):
+        text = (farm.project / name).read_text().replace("parse", "read").replace("rows", "lines")
+        (farm.project / name).unlink()
+        (farm.project / name.replace("rows", "lines")).write_text(text)
+    assert_old(gate(farm))
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize(
+    ("name", "text"),
+    [("fuzz/fuzz_new.py", HARNESS), pytest.param("test_new.py", TEST, marks=nightly)],
+)
+def test_a_new_harness_may_find_an_old_crash_but_not_excuse_its_own(tmp_path, name, text):
+    farm = committed(tmp_path, {"pyproject.toml": "", "rows.py": LIBRARY})
+    append(farm.project / name, text)
+    assert_old(gate(farm, name))
+    edit(farm.project / name, "rows.parse(", 'rows.parse(",") or {}.pop(')
+    assert_new(gate(farm, name), f"it fails in {name}, which the base lacks")
+
+
+@pytest.mark.integration
+def test_a_new_module_is_not_taken_from_an_editable_installation(tmp_path):
+    path = f"{ROOT}:{tmp_path}/project/src"
+    farm = committed(tmp_path, {"pyproject.toml": ""}, PYTHONPATH=path)
+    append(farm.project / "src/rows.py", LIBRARY)
+    append(farm.project / "fuzz_rows.py", HARNESS)
+    assert_new(gate(farm), "it would use src/rows.py of the working tree")
+
+
+@pytest.mark.integration
+def test_the_base_keeps_its_own_harness(tmp_path):
+    calm = HARNESS.replace("rows.parse(", 'rows.parse("," + ')
+    farm = committed(tmp_path, FLAT | {"fuzz_rows.py": calm})
+    (farm.project / "fuzz_rows.py").write_text(HARNESS)
+    assert_new(gate(farm))
+
+
+@pytest.mark.integration
+def test_another_crash_of_the_same_class_is_no_excuse(tmp_path):
+    farm = committed(tmp_path, FLAT)
+    edit(farm.project / "rows.py", "    return", "    [text][len(text) + 1]\n    return")
+    assert_new(gate(farm))
+
+
+@pytest.mark.integration
+def test_an_incomplete_fix_fails_and_so_does_the_option(tmp_path):
+    farm = committed(tmp_path, FLAT)
+    append(farm.project / "rows.py")
+    assert_new(gate(farm, "--fail-on-old"))
+    finder = Farm(tmp_path / "other", farm.project)
+    (crash,) = named(finder.fuzz("run", "--executions", "200", "--jobs", "1"))
+    assert finder.triage("keep", crash).code == 0
+    assert_new(gate(farm), f"{crash} is part of the change")
+    commit(farm.project, "Keep")
+    assert gate(farm).code == 1  # without any change, a regression input is a test like any other
+    (farm.project / "README.md").write_text("An unrelated change.\n")
+    assert_old(gate(farm))
+    assert_new(gate(farm, "--fail-on-old"))
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("condition", ['text[:1] == "k"', 'text[:4] == "kkkk"'])
+def test_one_input_that_fails_on_the_base_makes_a_crash_old(tmp_path, condition):
+    """The base fails for the smallest input, or only for the seed that the search shortens."""
+    library = LIBRARY.replace("    return", f"    if {condition}:\n        return")
+    files = {"rows.py": library, "fuzz_rows_seed_corpus/long": "k" * 9}
+    farm = committed(tmp_path, FLAT | files)
+    edit(farm.project / "rows.py", condition, '"k" in text')
+    assert_old(gate(farm, "--executions", "2000"))
+
+
+@pytest.mark.integration
+def test_the_base_cannot_excuse_a_crash_in_a_dependency_that_changed(tmp_path):
+    library = "import packaging.version\n\ndef parse(text):\n    packaging.version.Version(text)\n"
+    farm = committed(tmp_path, FLAT | {"rows.py": library, "requirements.txt": "packaging>=1\n"})
+    append(farm.project / "requirements.txt", "click\n")
+    assert_old(gate(farm))
+    edit(farm.project / "requirements.txt", ">=1", ">=2")
+    assert_new(gate(farm), "it fails in packaging")
+
+
+@pytest.mark.integration
+def test_a_build_may_use_a_submodule_and_ask_git_for_its_version(tmp_path):
+    require("clang")
+    commit(repository(tmp_path / "library", {"parse.c": test_builds.SOURCE}), "Begin")
+    settings = test_builds.SETTINGS.replace("mkdir", "git describe --tags && mkdir")
+    farm = committed(tmp_path, {"pyproject.toml": settings, ".gitignore": "out"})
+    git(farm.project, "-c", "protocol.file.allow=always", "submodule", "add", "../library", "src")
+    commit(farm.project, "Add the library")
+    git(farm.project, "tag", "v1")
+    append(farm.project / "pyproject.toml")
+    assert_old(gate(farm))
+
+
+@pytest.mark.integration
+def test_shallow_and_partial_clones(tmp_path):
+    origin = committed(tmp_path, FLAT).project
+    append(origin / "rows.py")
+    commit(origin, "Change")
+    git(origin, "config", "uploadpack.allowFilter", "true")
+    for name, option in (("a", "--depth=2"), ("b", "--filter=blob:none"), ("c", "--depth=1")):
+        git(tmp_path, "clone", "--quiet", option, origin.as_uri(), name)
+        done = gate(Farm(tmp_path / "home", tmp_path / name), "--base", "HEAD~1")
+        if option == "--depth=1":
+            assert_new(done, "this shallow clone does not have HEAD~1")
+        else:
+            assert_old(done)

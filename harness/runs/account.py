@@ -1,0 +1,165 @@
+"""Keeps the account of what a run owed and what it did, and derives the exit code from it.
+
+Every item starts as not tested. Only an event that reports on it changes that, so the same account
+serves local runs, distributed runs and replays.
+"""
+
+from __future__ import annotations
+
+import collections
+import re
+from collections.abc import Iterable, Iterator
+from typing import Final
+
+from fuzzfarm.harness.crashes import regressions
+from fuzzfarm.harness.events import events
+from fuzzfarm.harness.events.events import Envelope, Event, Item
+from fuzzfarm.harness.exit_status import BROKEN, INTERRUPTED
+from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.output.wording import counted
+from fuzzfarm.harness.planning.obligations import Results, not_tested, was_tested
+from fuzzfarm.harness.planning.planning import Plan
+from fuzzfarm.harness.protocol.evidence import Owed
+from fuzzfarm.harness.runs.run_status import FAILED, NOT_TESTED, is_error, sorted_crashes
+from fuzzfarm.targets.support.errors import FarmError
+
+_PRECEDENCE: Final = (FAILED, BROKEN, FarmError.exit_code, NOT_TESTED, INTERRUPTED)
+_OF_REASON: Final = {"late": NOT_TESTED, "interrupted": INTERRUPTED}
+_LANE: Final = re.compile(r"#\d+$")
+
+
+def exit_code(reason: str, items: Iterable[Item], *, has_findings: bool) -> int:
+    """Return the exit code of a run that ended for this reason. It is 0 only if nothing objects."""
+    if is_error(reason):
+        return BROKEN if reason.startswith("broke") else FarmError.exit_code
+    if has_findings:
+        return FAILED
+    codes = {_OF_REASON.get(reason, 0), *(item["exit_code"] for item in items)}
+    return next((code for code in _PRECEDENCE if code in codes), max(codes))
+
+
+def settled(
+    plan: Plan, run: Iterable[Envelope], *, forwards_evidence: bool = False
+) -> Iterator[Envelope]:
+    """Yield the events of a run, with its account before the last one and its final exit code."""
+    account = Account(plan)
+    for envelope in run:
+        event = envelope.event
+        account.note(envelope.job or "", event)
+        if isinstance(event, events.RunFinished):
+            items = tuple(account.items(event))
+            code = exit_code(event.reason, items, has_findings=event.exit_code == FAILED)
+            yield envelope._replace(event=events.Accounted(items))
+            yield envelope._replace(event=event._replace(exit_code=code))
+        elif forwards_evidence or not isinstance(event, events.Evidence):
+            yield envelope
+
+
+class Account:
+    """The items of one run, and the reports on them so far."""
+
+    def __init__(self, plan: Plan) -> None:
+        self._plan, self._options = plan, plan.options
+        self._jobs = {job.name: job for job in plan.jobs if job.lane == 1}
+        self._ready: set[str] = set()
+        self._executions: collections.Counter[str] = collections.Counter()
+        self._refusals: dict[str, events.JobRefused] = {}
+        self._problems: dict[str, events.JobNotTested] = {}
+        self._crashes: dict[str, events.CrashFound] = {}
+        self._reports: dict[tuple[str, str, str], Item] = {}
+        """The best report on each item, by kind, job and name."""
+        self._kept: dict[tuple[object, str], list[str]] = collections.defaultdict(list)
+        """The jobs that replay each kept input, by its folder and its name."""
+        if plan.owes_kept_inputs:
+            for name, job in self._jobs.items():
+                kept = {
+                    **plan.options.inherited.get(name, {}),
+                    **dict(regressions.of(job.selected)),
+                }
+                for crash in kept:
+                    self._kept[regressions.folders_of(job.selected)[0], crash].append(name)
+
+    def note(self, lane: str, event: Event) -> None:
+        """Record an event of one of a job's workers."""
+        job = lane if lane in self._jobs else _LANE.sub("", lane)
+        match event:
+            case events.JobReady():
+                self._ready.add(job)
+            case events.JobFinished():
+                self._executions[job] += event.executions
+            case events.JobRefused():
+                self._refusals[job] = event
+            case events.JobNotTested():
+                self._problems[job] = event
+            case events.CrashFound():
+                self._crashes[event.crash] = event
+            case events.Evidence(kind=kind, detail=detail):
+                for name in event.names:
+                    earlier = self._reports.get((kind, job, name))
+                    if event.is_tested:
+                        self._reports[kind, job, name] = was_tested(kind, name, detail, job)
+                    elif earlier is None or not earlier["tested"]:
+                        self._reports[kind, job, name] = not_tested(kind, name, detail, job=job)
+
+    def items(self, end: events.RunFinished) -> Iterator[Item]:
+        """Yield the final state of all items."""
+        # An interruption is reason enough for whatever is left.
+        code = INTERRUPTED if end.reason == "interrupted" else NOT_TESTED
+        fuzzed = [job for name, job in self._jobs.items() if name not in self._options.resting]
+        jobs = [self._job(job, code) for job in fuzzed]
+        excused = [job.name for job in fuzzed if self._is_excused(job, end)]
+        for item in jobs:
+            if item["name"] in excused and len(excused) < len(self._jobs):
+                item["exit_code"] = 0
+            yield item
+        yield from self._kept_inputs(code)
+        for crash in sorted_crashes(self._crashes, self._options).unjudged:
+            yield not_tested(Owed.FINDING, crash, "the run ended before its replay", code)
+        statements = frozenset(int(key[2]) for key in self._reports if key[0] == Owed.STATEMENT)
+        tested_jobs = frozenset(item["name"] for item in jobs if item["tested"])
+        concluded = [*self._plan.conclude(Results(tested_jobs, statements))]
+        replaced = {(item["kind"], item["name"]) for item in concluded}
+        for (kind, job, name), item in sorted(self._reports.items()):
+            if kind == Owed.FINDING and not item["tested"]:
+                yield not_tested(kind, name, item["detail"], code, job)
+            elif kind in (Owed.MODULE, Owed.OPERATION) and (kind, name) not in replaced:
+                yield item
+        yield from (*self._plan.omitted, *concluded)
+
+    def _job(self, job: Job, code: int) -> Item:
+        name = job.name
+        if refusal := self._refusals.get(name):
+            # Nobody has made a mistake in naming a job that was only discovered.
+            is_discovered = name in self._options.optional and len(self._jobs) > 1
+            code = code if is_discovered else refusal.exit_code
+            return not_tested(Owed.JOB, name, refusal.message, code, name)
+        if problem := self._problems.get(name):
+            return not_tested(Owed.JOB, name, problem.text, code, name)
+        if not self._executions[name]:
+            return not_tested(Owed.JOB, name, "the run ended before its turn", code, name)
+        return was_tested(Owed.JOB, name, counted(self._executions[name], "execution"), name)
+
+    def _is_excused(self, job: Job, end: events.RunFinished) -> bool:
+        """Return whether nobody asked for a job, so that the run may pass without it."""
+        options, refusal = self._options, self._refusals.get(job.name)
+        if job.name in options.supplementary:
+            return True
+        if refusal is None or job.name in self._ready:
+            return False
+        if not (refusal.is_optional or job.name in options.optional):
+            return False
+        # Asking the base takes time, and cannot change the verdict of a run that has failed.
+        if options.is_required is None or end.exit_code == FAILED:
+            return True
+        return not options.is_required(job, refusal.message)
+
+    def _kept_inputs(self, code: int) -> Iterator[Item]:
+        for (_, name), jobs in self._kept.items():
+            reports = [
+                *filter(None, (self._reports.get((Owed.KEPT_INPUT, it, name)) for it in jobs))
+            ]
+            if replayed := [report for report in reports if report["tested"]]:
+                yield replayed[0]
+            else:
+                reason = reports[0]["detail"] if reports else "nothing replayed it"
+                yield not_tested(Owed.KEPT_INPUT, name, reason, code, jobs[0])
