@@ -8,8 +8,10 @@ import os
 import pathlib
 import sys
 from collections.abc import Callable, Sequence
-from types import FrameType
+from types import CodeType, FrameType
 from typing import Any, Final, NamedTuple
+
+from fuzzfarm.targets.support.unpatched import unpatched
 
 FAR: Final = 99
 """The distance of an execution that comes nowhere near changed code."""
@@ -47,6 +49,29 @@ def read(path: str) -> Focus:
     return Focus([Point(*it) for it in points], *others)
 
 
+def lines_by_function(points: Sequence[Point]) -> dict[tuple[str, str], dict[int, list[int]]]:
+    """Return the indexes of the points on each line, by the file and the name of their function."""
+    functions: dict[tuple[str, str], dict[int, list[int]]] = {}
+    for index, point in enumerate(points):
+        lines = functions.setdefault((point.file, point.scope), {})
+        for line in range(point.line, point.end + 1):
+            lines.setdefault(line, []).append(index)
+    return functions
+
+
+def scope_of(code: CodeType) -> str:
+    """Return the name of a function as `Point.scope` spells it."""
+    return code.co_qualname.replace(".<locals>", "")
+
+
+class RealPaths(dict[str, str]):
+    """The path of each source file as `Point.file` spells it."""
+
+    @unpatched
+    def __missing__(self, file: str) -> str:
+        return self.setdefault(file, os.path.realpath(file))
+
+
 class Trace(NamedTuple):
     """The indexes of the points that an execution has run, and its least distance from any."""
 
@@ -76,22 +101,18 @@ class Tracer:
     """A tracer of single executions. Only the functions with points report their lines."""
 
     def __init__(self, focus: Focus) -> None:
-        self._lines: dict[str, dict[int, int]] = collections.defaultdict(dict)
+        self._lines = lines_by_function(focus.points)
         self._near: dict[str, dict[str, int]] = collections.defaultdict(dict)
-        self._real: dict[str, str] = {}
+        self._real = RealPaths()
         self.position: Callable[[], int] = int
         """A function that returns the part of the input that is running, such as a step."""
-        for index, point in enumerate(focus.points):
-            self._lines[point.file] |= dict.fromkeys(range(point.line, point.end + 1), index)
         for file, scope, distance in focus.near:
             self._near[file][scope] = distance
 
     def distance(self, code: Any) -> int:
         """Return the number of calls between a code object and changed code, or `FAR`."""
-        if (file := self._real.get(code.co_filename)) is None:
-            file = self._real[code.co_filename] = os.path.realpath(code.co_filename)
-        near = self._near.get(file)
-        return near.get(code.co_qualname.replace(".<locals>", ""), FAR) if near else FAR
+        near = self._near.get(self._real[code.co_filename])
+        return near.get(scope_of(code), FAR) if near else FAR
 
     def trace(self, execute: Callable[[], object]) -> Trace:
         """Call a function, and return what it has run."""
@@ -103,11 +124,11 @@ class Tracer:
             least = min(least, distance := self.distance(frame.f_code))
             if distance:
                 return None
-            lines = self._lines[self._real[frame.f_code.co_filename]]
+            lines = self._lines[self._real[frame.f_code.co_filename], scope_of(frame.f_code)]
 
             def stepped(frame: FrameType, event: str, _argument: object) -> Any:
                 if event == "line" and frame.f_lineno in lines:
-                    points.add(lines[frame.f_lineno])
+                    points.update(lines[frame.f_lineno])
                     positions.add(self.position())
                 return stepped
 

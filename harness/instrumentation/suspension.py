@@ -10,7 +10,7 @@ from __future__ import annotations
 import contextlib
 from collections.abc import Iterator
 
-from fuzzfarm.harness.instrumentation import branch_counts
+from fuzzfarm.harness.instrumentation import branch_counts, changed_statements
 from fuzzfarm.harness.instrumentation.code_versions import Versions
 
 
@@ -33,7 +33,8 @@ class Bare:
         # How far a measurement gets depends on the clock, so other modules must not count either.
         counts = branch_counts.save()
         try:
-            yield
+            with changed_statements.paused():
+                yield
         finally:
             branch_counts.restore(counts)
             for function, own in before:

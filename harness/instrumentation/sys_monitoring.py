@@ -34,7 +34,12 @@ _NAME: Final = "fuzzfarm.branches"
 _FREE: Final = (3, 4, 5, 2)
 """The tool IDs to try: those that the standard library does not reserve, and then the
 profiler's."""
-_CALLBACK_MODULES: Final = (__name__, f"{__package__}.traced_counts")
+_CALLBACK_MODULES: Final = (
+    __name__,
+    f"{__package__}.traced_counts",
+    f"{__package__}.changed_statements",
+    "fuzzfarm.harness.changes.focus",
+)
 _numbers: Final[dict[str, int]] = {CUSTOM: 1 << 40}
 """The first branch number of each function, by its mark. It is the same in each process."""
 _branched: Branched | None = None
@@ -87,7 +92,7 @@ def watch(code: types.CodeType) -> None:
     """
     if MONITORING is None:
         return
-    tool, events = _tool(), MONITORING.events.PY_START | sum(_branch_events())
+    tool, events = reserve_tool(_NAME), MONITORING.events.PY_START | sum(_branch_events())
     waiting = [code]
     for one in waiting:
         if _is_marked(one):
@@ -103,7 +108,7 @@ def listen(branched: Branched, entered: Entered) -> None:
         _tracer = _line_tracer(branched, entered)
         sys.settrace(_tracer)
         return
-    tool = _tool()
+    tool = reserve_tool(_NAME)
     for event in _branch_events():
         MONITORING.register_callback(tool, event, branched)
     MONITORING.register_callback(tool, MONITORING.events.PY_START, entered)
@@ -171,11 +176,11 @@ def _line_tracer(branched: Branched, entered: Entered) -> Callable[..., Any]:
 
 
 @functools.cache
-def _tool() -> int:
+def reserve_tool(name: str) -> int:
     """Reserve a tool ID of `sys.monitoring` and return it."""
     for number in _FREE:
         if MONITORING.get_tool(number) is None:
-            MONITORING.use_tool_id(number, _NAME)
+            MONITORING.use_tool_id(number, name)
             return number
     raise MissingError("other tools occupy all of sys.monitoring: disable a profiler or a debugger")
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import os
 import posix  # the functions of `os` may be those of a fake file system
+import threading
 import time
 from typing import Final
 
@@ -25,10 +26,21 @@ _latest: Channel | None = None
 _unsent: Final[list[Message]] = []
 
 
-@unpatched
 def send_environment(variables: dict[str, str], folders: tuple[str, ...]) -> None:
     """Send `Environment` at once if a channel is free, and otherwise before the next message."""
-    message = Environment(variables, folders)
+    _send_if_free(Environment(variables, folders))
+
+
+def send_soon(message: Message) -> None:
+    """Send a message from any thread and at any time: at once, or before the next message."""
+    if threading.current_thread() is threading.main_thread():
+        _send_if_free(message)
+    else:
+        _unsent.append(message)
+
+
+@unpatched
+def _send_if_free(message: Message) -> None:
     if _latest is not None and _latest.is_free():
         _latest.send(message)
     else:

@@ -8,10 +8,12 @@ import os
 import pathlib
 import signal
 import traceback
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import Protocol
 
+from fuzzfarm.harness.changes import focus
 from fuzzfarm.harness.instrumentation import (
+    changed_statements,
     code_words,
     coverage,
     exclusions,
@@ -27,8 +29,9 @@ from fuzzfarm.harness.instrumentation.import_hook import Rewrite
 from fuzzfarm.harness.instrumentation.patch_cache import CALLS, COUNTS, Hooks
 from fuzzfarm.harness.instrumentation.suspension import Bare
 from fuzzfarm.harness.instrumentation.variants import sources
-from fuzzfarm.harness.protocol.channel import Channel
-from fuzzfarm.harness.protocol.messages import Begun, InternalError, Refused, Suspicious
+from fuzzfarm.harness.protocol.channel import Channel, send_soon
+from fuzzfarm.harness.protocol.evidence import Owed
+from fuzzfarm.harness.protocol.messages import Begun, Evidence, InternalError, Refused, Suspicious
 from fuzzfarm.harness.protocol.spec import Spec, read
 from fuzzfarm.harness.workers import confinement, limits, sanitizer, server_guidance, startup
 from fuzzfarm.harness.workers.context import WorkerContext
@@ -84,6 +87,9 @@ def work(drive: Drive, spec: Spec, channel: Channel, loaded: Loaded) -> int:
     try:
         confinement.begin_executing(spec, pathlib.Path(spec.folder))
         server = server_guidance.start(spec, loaded)
+        if spec.focus:
+            changed_statements.begin(focus.read(spec.focus).points, _report_statements)
+            loaded = dataclasses.replace(loaded, run=changed_statements.watched(loaded.run))
         leak_watch = leaks.LeakWatch(channel, pathlib.Path(spec.folder))
         watched = None if loaded.check.keeps_data else leak_watch
         engine = drive.make(WorkerContext(spec, channel, loaded, watched, server))
@@ -97,6 +103,10 @@ def work(drive: Drive, spec: Spec, channel: Channel, loaded: Loaded) -> int:
         channel.send(InternalError(traceback.format_exc()))
         return INTERNAL_ERROR
     return 0
+
+
+def _report_statements(indexes: Sequence[int]) -> None:
+    send_soon(Evidence(Owed.STATEMENT, tuple(map(str, indexes)), True, ""))
 
 
 def refuse(error: BaseException, channel: Channel) -> None:
@@ -117,6 +127,8 @@ def load(drive: Drive, spec: Spec, channel: Channel) -> Loaded | None:
     confinement.begin_loading(spec)
     native_counters.configure(spec.extensions)
     exclusions.configure(spec.uninstrumented, spec.folder)
+    if spec.focus:
+        changed_statements.follow_threads()
     try:
         loaded = load_job(
             spec,

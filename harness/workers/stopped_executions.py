@@ -17,6 +17,7 @@ from types import CodeType, FrameType
 from typing import Any, Final, NamedTuple
 
 from fuzzfarm.harness.injection import callers
+from fuzzfarm.harness.instrumentation.changed_statements import ON_CALL
 
 _OUTPUT: Final = re.compile(
     r"(?i)open|write.*|dump|print|flush|close|seek|fsync|unlink|remove|rename|makedirs|mkdir"
@@ -40,32 +41,42 @@ class Aftermath:
         self._count = count
         self._frames: dict[FrameType, frozenset[int]] = {}
         self._outermost: FrameType | None = None
+        self._before: Any = None
+        self._line_tracers: dict[FrameType, Any] = {}
+        """The trace functions that the frames had before, which report changed statements."""
         self.has_counted = False
         """Whether the latest blocked attempt was counted."""
 
     def begin(self) -> None:
         """Follow the rest of the execution in which an attempt is being blocked."""
         self.has_counted = False
-        if sys.gettrace() is not None or threading.current_thread() != threading.main_thread():
+        is_main = threading.current_thread() == threading.main_thread()
+        if sys.gettrace() not in (None, ON_CALL) or not is_main:
             return
         work = {it: _work_of(it.f_code, it.f_lineno) for it in callers.tested_frames()}
         is_done = any(it.is_behind for it in work.values())
         if not work or (is_done and not any(it.is_ahead for it in work.values())):
             return
         self._frames = {frame: it.lines for frame, it in work.items()}
+        self._before = before = sys.gettrace()
+        self._line_tracers = {frame: frame.f_trace for frame in work} if before else {}
         for self._outermost in work:
             self._outermost.f_trace = self._trace
-        sys.settrace(lambda *_: None)
+        # A function of our own shows a further attempt that this execution is being followed.
+        sys.settrace(functools.partial(before) if before else lambda *_: None)
 
-    def _trace(self, frame: FrameType, event: str, _argument: Any) -> Any:
+    def _trace(self, frame: FrameType, event: str, argument: Any) -> None:
+        if line_tracer := self._line_tracers.get(frame):
+            line_tracer(frame, event, argument)
         is_stopped = event == "return" and frame is self._outermost
         if is_stopped or (event == "line" and frame.f_lineno in self._frames.get(frame, ())):
-            sys.settrace(None)
-            self._frames, self._outermost = {}, None
+            sys.settrace(self._before)
+            for traced in self._frames:
+                traced.f_trace = self._line_tracers.get(traced)
+            self._frames, self._line_tracers, self._outermost = {}, {}, None
             self.has_counted = is_stopped
             if is_stopped:
                 self._count()
-        return self._trace
 
 
 @functools.lru_cache(maxsize=256)

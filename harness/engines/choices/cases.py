@@ -27,6 +27,7 @@ from fuzzfarm.harness.engines.choices.internals import (
     spare_random_states,
 )
 from fuzzfarm.harness.engines.choices.outline import Outliner
+from fuzzfarm.harness.instrumentation.changed_statements import Watching
 from fuzzfarm.harness.workers import uncaught_errors
 from fuzzfarm.targets.toolkit import hypothesis_tests
 from fuzzfarm.targets.toolkit.kinds import Machine, Property
@@ -86,11 +87,13 @@ class Case:
 
         The test's exceptions propagate, but a rejected test case only gets a status.
         """
-        return self._once(data)
+        with Watching():
+            return self._once(data)
 
     def replay(self, choices: Sequence[Any]) -> None:
         """Run the test case that these choices describe."""
-        self._once(ConjectureData.for_choices(choices))
+        with Watching():
+            self._once(ConjectureData.for_choices(choices))
 
     def narrate(self, choices: Sequence[Any], emit: Callable[[object], None]) -> None:
         """Run the test case for these choices, and pass its arguments or steps to the callback as

@@ -19,6 +19,7 @@ import hypothesis
 import hypothesis.stateful
 from hypothesis import HealthCheck, Phase, example, given, reproduce_failure, seed, settings
 
+from fuzzfarm.harness.instrumentation.changed_statements import Watching
 from fuzzfarm.targets.frontends.pytest.calls import Call, Calls, Interceptor
 from fuzzfarm.targets.support.unpatched import Patches
 
@@ -83,7 +84,8 @@ class GivenCall:
         fresh = chosen(seed(number)(self.decorator(wrapper)))
         # This adds what later decorators have set, such as the explicit examples.
         vars(fresh).update(vars(self.function) | vars(fresh))
-        fresh(*self.arguments, **self.named)
+        with Watching():  # strategies may call the code under test, too
+            fresh(*self.arguments, **self.named)
 
 
 @functools.cache

@@ -22,6 +22,7 @@ from hypothesis.errors import HypothesisException
 
 from fuzzfarm.harness.engines.choices import guidance
 from fuzzfarm.harness.engines.choices.unguided.calls import GIVEN, GivenCall
+from fuzzfarm.harness.instrumentation.changed_statements import Watching
 from fuzzfarm.harness.workers import uncaught_errors
 from fuzzfarm.targets.frontends.pytest.watcher import first_line
 from fuzzfarm.targets.support.errors import MissingError
@@ -146,7 +147,7 @@ class Body:
     def failure(self, test: Any, arguments: Any, named: Any) -> BaseException | None:
         """Run one test case and return its failure. A rejected test case raises an exception."""
         try:
-            with self._patches.applied() if self._patches else contextlib.nullcontext():
+            with self._patches.applied() if self._patches else contextlib.nullcontext(), Watching():
                 if self._detectors is None:
                     test(*arguments, **named)
                 else:
