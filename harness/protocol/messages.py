@@ -108,6 +108,8 @@ class Progress(NamedTuple):
     """The effort, executions, kept inputs and new failures of each strategy in this process."""
     api: dict[str, Any] | None = None
     """The fields of `events.ApiTotals`, if the job calls a package or a class."""
+    uncalled: str | None = None
+    """For a job of programs, its callables with the reasons if it tests none, and otherwise ""."""
 
 
 INITIAL: Final = "initial"

@@ -5,12 +5,15 @@ A run is never reported as clean if one of its jobs fails this check.
 
 from __future__ import annotations
 
+import collections
 import dataclasses
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Final
 
 from fuzzfarm.harness.events.events import JobNotTested
+from fuzzfarm.harness.runs.totals import Totals
 from fuzzfarm.harness.sandbox.attempts import TABLE
+from fuzzfarm.targets.support.operation_reports import FIX
 
 MIN_FAILURES: Final = 3
 """The minimum number of irreproducible failures for a job to fail the health check."""
@@ -23,6 +26,7 @@ STARVATION: Final = ((0.75, FEW_EXECUTIONS), (0.9, 10 * FEW_EXECUTIONS))
 LAST_MOMENT_S: Final = 1.0
 """The time below which a job counts as one that had no time to begin, if the run has done work."""
 UNREACHED: Final = "unreached"
+UNCALLED: Final = "uncalled"
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -56,6 +60,8 @@ class Facts:
     """Whether the job still had work left when the run ended."""
     is_in_trial: bool = False
     """Whether the job was running trials, which count as executions only when they end."""
+    lanes: Sequence[Totals] = ()
+    """The totals of all workers of the same check and subject, whose evidence counts for each."""
 
 
 def check(facts: Facts) -> JobNotTested | None:
@@ -67,6 +73,34 @@ def _ended_early(facts: Facts) -> Iterator[JobNotTested]:
     if facts.refusal:
         cause = f"it ended after {facts.executions:,} executions: {facts.refusal}"
         yield JobNotTested("ended", cause, "")
+
+
+def _called_nothing(facts: Facts) -> Iterator[JobNotTested]:
+    reports = [lane.uncalled for lane in facts.lanes if lane.uncalled is not None]
+    if reports and all(reports):
+        fix = (
+            f"allow the access that the code needs under [{TABLE}], shorten `skip`, or call the "
+            "code in a test, from which its arguments are learned"
+        )
+        yield JobNotTested(UNCALLED, f"no callable was tested: {reports[0]}", fix)
+
+
+def _entered_no_handler(facts: Facts) -> Iterator[JobNotTested]:
+    operations = [pair for lane in facts.lanes for pair in lane.operations.items()]
+    if not operations or not all(reason for _, reason in operations):
+        return
+    answered = collections.Counter(reason for _, reason in operations if FIX in reason)
+    if not answered:
+        fix = "give it more time, and check `schema` and `exclude`"
+        yield JobNotTested(UNCALLED, "no request of any operation was answered", fix)
+        return
+    ((usual, _),) = answered.most_common(1)
+    first, *others = sorted({name for name, reason in operations if reason == usual})
+    names = f"{first} and {len(others)} more were" if others else f"{first} was"
+    cause, _, fix = usual.rpartition(FIX)
+    yield JobNotTested(
+        UNCALLED, f"no request is known to have reached a handler: {names} {cause}", fix
+    )
 
 
 def _did_nothing(facts: Facts) -> Iterator[JobNotTested]:
@@ -152,11 +186,13 @@ def _failed_unconfirmed(facts: Facts) -> Iterator[JobNotTested]:
 _RULES: Final[tuple[Callable[[Facts], Iterator[JobNotTested]], ...]] = (
     _ended_early,
     _did_nothing,
+    _called_nothing,
     _was_blocked,
     _gave_no_verdict,
     _failed_unconfirmed,
     _saw_nothing,
     _was_starved,
     _missed_package,
+    _entered_no_handler,
     _has_idle_tests,
 )

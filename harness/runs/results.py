@@ -155,6 +155,7 @@ def not_tested(
             unconfirmed=(0, "") if is_finite else unconfirmed,
             untested=totals.untested,
             blocked=totals.stopped,
+            lanes=[slots.jobs[lane].totals for lane in lanes],
             idle_tests=tuple(test.test for test in running.tally.finished() if test.idle),
             waited_s=slots.worked_s(index),
             has_work=not running.over,

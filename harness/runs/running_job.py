@@ -29,6 +29,7 @@ from fuzzfarm.harness.protocol.messages import (
     Blocked,
     Coverage,
     Died,
+    Evidence,
     Loading,
     Message,
     Over,
@@ -263,6 +264,8 @@ class RunningJob:
             return []
         rest: list[Message] = []
         for message in worker.messages():
+            if isinstance(message, Evidence):
+                self.totals.add_evidence(message)
             if isinstance(message, Coverage):
                 self._cover(message, worker)
             else:

@@ -8,7 +8,8 @@ from typing import NamedTuple, cast
 
 from fuzzfarm.harness.events.event_fields import converted
 from fuzzfarm.harness.events.events import ApiTotals, StrategyTotals
-from fuzzfarm.harness.protocol.messages import Progress
+from fuzzfarm.harness.protocol.evidence import Owed
+from fuzzfarm.harness.protocol.messages import Evidence, Progress
 
 
 class Gain(NamedTuple):
@@ -50,6 +51,11 @@ class Totals:
     """The known deviations that applied in no worker, or None before the first report."""
     scenario: str = ""
     api: ApiTotals | None = None
+    uncalled: str | None = None
+    """The latest `Progress.uncalled`, or "" if an earlier worker has tested a callable."""
+    _has_called_before: bool = False
+    operations: dict[str, str] = dataclasses.field(default_factory=dict)
+    """For each operation of an API, the reason why it was not tested, or "" if it was."""
     is_blind: bool = False
     has_reached: bool | None = None
     """Whether any worker's harness has called the code that it tests, if that is known."""
@@ -102,6 +108,13 @@ class Totals:
         """Record that a new process of the job starts counting from zero."""
         self._untested_before, self._rejections_before = self.untested, self.rejections
         self._strategies.append({})
+        self._has_called_before = self.uncalled == ""
+
+    def add_evidence(self, evidence: Evidence) -> None:
+        """Record a report on operations. One that was tested stays so."""
+        for name in evidence.names if evidence.what == Owed.OPERATION else ():
+            if self.operations.get(name) != "":
+                self.operations[name] = "" if evidence.is_tested else evidence.detail
 
     def begin_again(self) -> None:
         """Reset the failure counts, because the job restarts with different exclusions."""
@@ -122,6 +135,7 @@ class Totals:
         self.has_reached = self.has_reached or progress.has_reached
         if progress.api and progress.api["reached"] >= (self.api["reached"] if self.api else 0):
             self.api = cast("ApiTotals", converted(ApiTotals, progress.api))
+        self.uncalled = "" if self._has_called_before else progress.uncalled
         self.failures.update(progress.counts)
         self.untested = self._untested_before + collections.Counter(progress.untested)
         self.rejections = self._rejections_before + collections.Counter(progress.rejections)

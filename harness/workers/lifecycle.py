@@ -39,6 +39,7 @@ from fuzzfarm.harness.workers.leak_detection import leaks
 from fuzzfarm.harness.workers.loading import Loaded, load_job, send_limits
 from fuzzfarm.harness.workers.timing import import_time
 from fuzzfarm.targets.discovery.registry import BUILT_IN
+from fuzzfarm.targets.support import operation_reports
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.toolkit import cpu_time, remarks, vocabulary
 
@@ -82,6 +83,7 @@ def work(drive: Drive, spec: Spec, channel: Channel, loaded: Loaded) -> int:
     send_limits(loaded, channel)
     omissions.connect(channel)
     import_time.connect(channel)
+    operation_reports.listeners.append(lambda *report: send_soon(Evidence(Owed.OPERATION, *report)))
     expect_imports(spec)
     write_faults(spec)
     try:

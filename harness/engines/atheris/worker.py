@@ -109,6 +109,9 @@ class AtherisWorker:
     def _api(self) -> dict[str, Any] | None:
         return None
 
+    def _uncalled(self) -> str | None:
+        return None
+
     def _backlog(self) -> Backlog:
         return Backlog(self._spec, self._channel, self._loaded.check.max_size_bytes)
 
@@ -256,6 +259,7 @@ class AtherisWorker:
             rejections=remarks.rejection_counts(),
             strategies={it.name: it.totals() for it in accounts if it.executions},
             api=self._api(),
+            uncalled=self._uncalled(),
         )
         self._channel.send(progress)
 

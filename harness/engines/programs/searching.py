@@ -6,14 +6,16 @@ import dataclasses
 import os
 import pathlib
 import random
+import signal
 import traceback
 from collections.abc import Callable
 from typing import Any
 
 from fuzzfarm.harness.engines.atheris.worker import AtherisWorker
+from fuzzfarm.harness.engines.programs.evidence import CallEvidence
 from fuzzfarm.harness.failures.failure import Hang
 from fuzzfarm.harness.instrumentation import branch_counts
-from fuzzfarm.harness.protocol.messages import InternalError
+from fuzzfarm.harness.protocol.messages import InternalError, Over
 from fuzzfarm.harness.search.calls.interruptions import Interrupted
 from fuzzfarm.harness.search.calls.session import Session
 from fuzzfarm.harness.search.calls.strategies import CallSearch
@@ -39,6 +41,7 @@ class ProgramsWorker(AtherisWorker):
         super().__init__(dataclasses.replace(context, loaded=judged, leaks=None))
         self._programs = CallSearch(self._search, session, self._calls)
         self._public = {it.name for it in self._calls.targets}
+        self._evidence = CallEvidence(self._calls, session, self._channel.send)
         confinement.also_on_block(session.blocked)
 
     def _new_session(self, context: WorkerContext, rng: random.Random) -> Session:
@@ -81,6 +84,7 @@ class ProgramsWorker(AtherisWorker):
         self._programs.learn(recording)
 
     def _run_first(self, seeds: list[bytes]) -> int:
+        self._evidence.begin()
         self._session.interruptions.start()
         file = pathlib.Path(self._spec.recording)
         lines = file.read_bytes().split(b"\n") if file.is_file() else ()
@@ -88,13 +92,31 @@ class ProgramsWorker(AtherisWorker):
         free = self._executor.count()
         free += super()._run_first(seeds)
         self._programs.begin()
-        if not self._search.pool.entries and self._calls.is_single:
+        self._evidence.update()
+        is_left_out = self._session.knowledge.left_out
+        if not (self._search.pool.entries or is_left_out) and self._calls.is_single:
             self._programs.require_arguments()
         return free
 
     def _after_batch(self) -> None:
         self._programs.after_batch()
         super()._after_batch()
+        if self._evidence.is_exhausted():
+            self._give_up()
+
+    def _give_up(self) -> None:
+        """End the job, because nothing is left to call."""
+        self.report()
+        self._channel.send(Over())
+        self._leave(signal.SIGTERM, None)
+
+    def report(self) -> None:
+        """Send the statistics of this process, and the new evidence on modules."""
+        self._evidence.update()
+        super().report()
+
+    def _uncalled(self) -> str | None:
+        return self._evidence.uncalled()
 
     def _api(self) -> dict[str, Any] | None:
         if self._calls.is_single:

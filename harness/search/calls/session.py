@@ -95,6 +95,8 @@ class Session:
         self._shrinking = Account("shrinking", credit_s=2.0)
         self._possible: collections.Counter[bool] = collections.Counter()
         self._returned = 0
+        self.called: collections.Counter[str] = collections.Counter()
+        """The number of programs' steps that were really called, by `Step.key`."""
         self.is_learning = False
         """Whether the programs come from the tests, so that their errors are no failures."""
         self.error: BaseException | None = None
@@ -130,6 +132,10 @@ class Session:
             self._run(data) if data.strip() else None
             return Outcome.IGNORED
         error = self._attempt(data)
+        if runner.program is not None:
+            has_raised = error is not None or runner.rejection is not None
+            for step in runner.steps[: len(runner.results) + has_raised]:
+                self.called[step.key] += 1
         if isinstance(error, Interrupted | Hang | MemoryError) and (sample := self.sample()):
             self.knowledge.of(runner.current() or sample.program.steps[-1]).stalls += 1
             for place in self.knowledge.places(sample):

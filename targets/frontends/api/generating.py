@@ -34,6 +34,7 @@ GIVE_UP: Final = 3
 def strategy(api: Api) -> st.SearchStrategy[bytes]:
     """Return a strategy for single requests, which the planner combines into sequences."""
     generator = Generator(api)
+    _ = api.handlers  # the operations are owed even if no request can be generated
     operations = st.sampled_from(list(api.operations.by_label))
 
     @st.composite

@@ -47,7 +47,10 @@ class Operations:
         broken = {f"{str(it.method).upper()} {it.path}": it for it in errors}
         self.labels = frozenset({*every, *broken})
         """The names of all operations, including those that are left out."""
+        self.left_out = dict.fromkeys(broken, "malformed in the document")
+        """The reason for each operation that is never sent."""
         for label in _matching(self.labels, settings.exclude, "exclude", where):
+            self.left_out[label] = "excluded by the settings"
             every.pop(label, None)
             broken.pop(label, None)
         self.private = _matching(self.labels, settings.private, "private", where)
@@ -70,6 +73,15 @@ class Operations:
         self.by_label: dict[str, Any] = every
         self._links: dict[str, list[Link]] = {}
         self._is_inferred = False
+
+    def statuses(self) -> dict[str, set[str]]:
+        """Return the documented statuses of each operation to test, such as `302` or `3XX`."""
+        found = {}
+        for label, operation in self.by_label.items():
+            responses = operation.definition.raw.get("responses")
+            keys = responses if isinstance(responses, dict) else ()
+            found[label] = {str(status).upper() for status in keys}
+        return found
 
     def links(self, label: str) -> list[Link]:
         """Return the declared links from an operation, and those that Schemathesis infers."""

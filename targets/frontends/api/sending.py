@@ -13,6 +13,7 @@ from typing import Final
 
 from fuzzfarm.targets.frontends.api import access, slots, steps, transcripts, transport
 from fuzzfarm.targets.frontends.api.applications import Application
+from fuzzfarm.targets.frontends.api.handlers import REJECTIONS
 from fuzzfarm.targets.frontends.api.responses import Exchange
 from fuzzfarm.targets.frontends.api.steps import Step
 from fuzzfarm.targets.frontends.api.subjects import Api
@@ -22,10 +23,6 @@ from fuzzfarm.targets.toolkit import custom_coverage, notes, remarks
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.world.hang_detection import Undecided
 
-_LOGIN: Final = "check `login`, `password` and `headers`"
-_PATHS: Final = "check `base_path`, and that the document belongs to this server"
-REJECTIONS: Final = {401: _LOGIN, 403: _LOGIN, 404: _PATHS, 405: _PATHS, 429: "lift its rate limit"}
-"""The statuses with which a server turns a request away before it looks at it, and the fix."""
 NEARLY_ALL: Final = 0.9
 ENOUGH: Final = 10
 """The number of rejections before which their share means nothing."""
@@ -57,6 +54,8 @@ def check(data: bytes, api: Api) -> None:
             remarks.untested(api.untested)
         # With a wrong login or base path, every operation would get a crash for its error page.
         is_judged = last and not (api.untested and last.reply.status >= 400)
+        if last and 300 <= last.reply.status < 400:
+            is_judged = last.step.operation in api.handlers.entered or notes.is_recording()
         if last and is_judged and (violations := last.violations()):
             raise violations[history.pop().step.report % len(violations)]
     except (FarmError, Undecided):
@@ -106,6 +105,7 @@ def _exchange(api: Api, step: Step) -> Exchange | None:
     try:
         with api.server.watch():
             reply = _as_user(api, step, request)
+            api.handlers.observe(label, request, reply)
             api.statuses[reply.status] += step.user != steps.NOBODY
             custom_coverage.reach(label, reply.status)
             remarks.remark(f"responses {reply.status // 100}xx")
@@ -186,6 +186,7 @@ def _send(api: Api, label: str, request: Request) -> Reply:
         reply = api.send(request)
     except transport.LateError:
         api.stalled.add(label)
+        api.handlers.enter(label, "a request timed out")
         remarks.remark(f"operation left out after a timeout ({label})")
         raise Violation(
             f"{label}: no complete response within {transport.WAIT_S:g} s", key=f"{label}: timeout"
@@ -193,6 +194,8 @@ def _send(api: Api, label: str, request: Request) -> Reply:
     except FarmError:
         raise
     except Exception as error:  # an application in this process may raise anything
+        if not isinstance(error, ConnectionRefusedError) or api.settings.app:
+            api.handlers.enter(label, "a request failed")
         if api.settings.app:
             named = _named(error, label, api.settings.app)
             raise named  # noqa: B904 - the application's own chain must stay
@@ -201,6 +204,9 @@ def _send(api: Api, label: str, request: Request) -> Reply:
         raise Violation(
             f"{label}: no valid HTTP response", repr(error), key=f"{label}: no response"
         ) from None
+    except BaseException:  # a hang, or a call that a detector has stopped
+        api.handlers.enter(label, "a request failed")
+        raise
     entry.append(reply)
     return reply
 

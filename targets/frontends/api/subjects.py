@@ -13,6 +13,7 @@ from typing import Any, Final
 
 from fuzzfarm.targets.frontends.api import documents, logins, transport
 from fuzzfarm.targets.frontends.api.applications import Application
+from fuzzfarm.targets.frontends.api.handlers import Handlers
 from fuzzfarm.targets.frontends.api.operations import Operations
 from fuzzfarm.targets.frontends.api.responses import Exchange
 from fuzzfarm.targets.frontends.api.transport import Reply, Request
@@ -69,6 +70,11 @@ class Api(Running):
         """The operations to test."""
         document = self.document
         return Operations(self.settings, document)
+
+    @functools.cached_property
+    def handlers(self) -> Handlers:
+        """The evidence on the operations. The first use reports them all as not tested."""
+        return Handlers(self.operations.statuses(), self.operations.left_out)
 
     @functools.cached_property
     def base_path(self) -> str:

@@ -1,0 +1,18 @@
+"""Carries the evidence on an API's operations from the check to the worker that runs it."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from typing import Final
+
+FIX: Final = "; "
+"""The separator before the fix, in the reason for an operation that the server has turned away."""
+
+listeners: Final[list[Callable[[tuple[str, ...], bool, str], object]]] = []
+
+
+def report(labels: Iterable[str], detail: str, *, is_tested: bool = False) -> None:
+    """Report what shows that these operations were tested, or the reason why they were not."""
+    if names := tuple(sorted(labels)):
+        for listener in listeners:
+            listener(names, is_tested, detail)
