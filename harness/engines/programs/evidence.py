@@ -37,6 +37,7 @@ class CallEvidence:
             return
         broken, offers = self._calls.api.unimportable, _members_by_module(self._calls)
         self._report({name: f"cannot be imported ({broken[name]})" for name in broken})
+        self._report(self._calls.api.left_out)
         empty = (name for name, members in offers.items() if not members)
         self._report(dict.fromkeys(empty, "imported, and offers nothing to call"), is_tested=True)
         self._untested = {name: members for name, members in offers.items() if members}
