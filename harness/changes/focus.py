@@ -7,6 +7,7 @@ import json
 import os
 import pathlib
 import sys
+import traceback
 from collections.abc import Callable, Sequence
 from types import CodeType, FrameType
 from typing import Any, Final, NamedTuple
@@ -17,6 +18,9 @@ FAR: Final = 99
 """The distance of an execution that comes nowhere near changed code."""
 NEAR, CHANGED = 8.0, 16.0
 """The weights for entering a changed function, and for running a changed line."""
+
+Function = tuple[str, str]
+"""The file and the scope of a function."""
 
 
 class Point(NamedTuple):
@@ -49,9 +53,9 @@ def read(path: str) -> Focus:
     return Focus([Point(*it) for it in points], *others)
 
 
-def lines_by_function(points: Sequence[Point]) -> dict[tuple[str, str], dict[int, list[int]]]:
+def lines_by_function(points: Sequence[Point]) -> dict[Function, dict[int, list[int]]]:
     """Return the indexes of the points on each line, by the file and the name of their function."""
-    functions: dict[tuple[str, str], dict[int, list[int]]] = {}
+    functions: dict[Function, dict[int, list[int]]] = {}
     for index, point in enumerate(points):
         lines = functions.setdefault((point.file, point.scope), {})
         for line in range(point.line, point.end + 1):
@@ -79,6 +83,10 @@ class Trace(NamedTuple):
     distance: int
     positions: frozenset[int] = frozenset()
     """The values of `Tracer.position` at those points."""
+    functions: tuple[Function, ...] = ()
+    """The functions of those points."""
+    entered: tuple[Function, ...] = ()
+    """The functions with any points that it has entered."""
 
     @property
     def weight(self) -> float:
@@ -88,19 +96,31 @@ class Trace(NamedTuple):
         )
 
 
-def with_share(weights: Sequence[float], nearness: Sequence[float]) -> Sequence[float]:
-    """Return the weights of inputs, so that those which run changed lines have at least half."""
-    changed = sum(it for it, near in zip(weights, nearness, strict=True) if near >= CHANGED)
-    if not 0 < changed < (others := sum(weights) - changed):
+def with_share(weights: Sequence[float], reached: Sequence[Sequence[Function]]) -> Sequence[float]:
+    """Return the weights of inputs, given the functions whose changed lines each of them runs.
+
+    Those functions get equal shares, which are at least half of the whole together.
+    """
+    totals: dict[Function, float] = collections.defaultdict(float)
+    inputs = [*zip(weights, reached, strict=True)]
+    for weight, functions in inputs:
+        for function in functions if weight else ():
+            totals[function] += weight
+    if not totals:
         return weights
-    pairs = zip(weights, nearness, strict=True)
-    return [it * others / changed if near >= CHANGED else it for it, near in pairs]
+    others = sum(weight for weight, functions in inputs if not functions)
+    share = max(others, sum(weights) - others) / len(totals)
+    return [
+        sum(share * weight / totals[key] for key in functions) if functions and weight else weight
+        for weight, functions in inputs
+    ]
 
 
 class Tracer:
     """A tracer of single executions. Only the functions with points report their lines."""
 
     def __init__(self, focus: Focus) -> None:
+        self._points = focus.points
         self._lines = lines_by_function(focus.points)
         self._near: dict[str, dict[str, int]] = collections.defaultdict(dict)
         self._real = RealPaths()
@@ -114,17 +134,29 @@ class Tracer:
         near = self._near.get(self._real[code.co_filename])
         return near.get(scope_of(code), FAR) if near else FAR
 
+    def function_of(self, code: CodeType) -> Function:
+        """Return the file and the scope of a code object."""
+        return self._real[code.co_filename], scope_of(code)
+
+    def is_from_change(self, error: BaseException) -> bool:
+        """Return whether a changed statement has raised an error, or has made the call that did."""
+        return any(
+            line in self._lines.get(self.function_of(frame.f_code), ())
+            for frame, line in traceback.walk_tb(error.__traceback__)
+        )
+
     def trace(self, execute: Callable[[], object]) -> Trace:
         """Call a function, and return what it has run."""
         points, positions = set[int](), set[int]()
-        least = FAR
+        entered, least = set[Function](), FAR
 
         def called(frame: FrameType, _event: str, _argument: object) -> Any:
             nonlocal least
             least = min(least, distance := self.distance(frame.f_code))
             if distance:
                 return None
-            lines = self._lines[self._real[frame.f_code.co_filename], scope_of(frame.f_code)]
+            entered.add(function := self.function_of(frame.f_code))
+            lines = self._lines[function]
 
             def stepped(frame: FrameType, event: str, _argument: object) -> Any:
                 if event == "line" and frame.f_lineno in lines:
@@ -140,4 +172,7 @@ class Tracer:
             execute()
         finally:
             sys.settrace(before)
-        return Trace(frozenset(points), least, frozenset(positions))
+        functions = sorted({(self._points[at].file, self._points[at].scope) for at in points})
+        return Trace(
+            frozenset(points), least, frozenset(positions), tuple(functions), tuple(sorted(entered))
+        )

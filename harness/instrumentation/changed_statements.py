@@ -15,7 +15,7 @@ from collections.abc import Callable, Iterator, Sequence
 from types import CodeType, FrameType
 from typing import Any, Final
 
-from fuzzfarm.harness.changes.focus import Point, RealPaths, lines_by_function, scope_of
+from fuzzfarm.harness.changes.focus import Function, Point, RealPaths, lines_by_function, scope_of
 from fuzzfarm.harness.instrumentation import sys_monitoring
 from fuzzfarm.harness.instrumentation.sys_monitoring import MONITORING
 
@@ -27,9 +27,12 @@ class _Watch:
     """The changed statements that this process has not run yet."""
 
     def __init__(self) -> None:
-        self.waiting: dict[tuple[str, str], dict[int, list[int]]] = {}
+        self.waiting: dict[Function, dict[int, list[int]]] = {}
         """The indexes of the points on each line, by the file and the name of their function."""
         self.report: Callable[[Sequence[int]], object] = len
+        self.reports = 0
+        self.first_inputs: list[bytes] = []
+        """The inputs that have caused a report, and have not failed."""
         self._real = RealPaths()
         self._is_relevant: dict[object, bool] = {}
         """For the `__file__` of each module, whether the module has such statements."""
@@ -39,16 +42,17 @@ class _Watch:
         self.waiting = lines_by_function(points)
         self._is_relevant.clear()
 
-    def function_of(self, code: CodeType) -> tuple[str, str]:
+    def function_of(self, code: CodeType) -> Function:
         """Return the key of a code object in `waiting`."""
         return self._real[code.co_filename], scope_of(code)
 
-    def reach(self, function: tuple[str, str], line: int) -> None:
+    def reach(self, function: Function, line: int) -> None:
         """Report the statements on a line. That comes first, as a `Hang` may interrupt any step."""
         lines = self.waiting.get(function, {})
         if not (reached := lines.get(line)):
             return
         self.report(reached)
+        self.reports += 1
         for number, indexes in lines.items():
             lines[number] = [index for index in indexes if index not in reached]
         if not any(lines.values()):
@@ -135,10 +139,20 @@ def watched(run: Run) -> Run:
     """Return a function that calls `run` in the context `Watching`."""
 
     def run_watched(data: bytes, subject: Any) -> object:
+        before = _watch.reports
         with Watching():
-            return run(data, subject)
+            result = run(data, subject)
+        if _watch.reports != before:
+            _watch.first_inputs.append(data)
+        return result
 
     return run_watched
+
+
+def take_first_inputs() -> list[bytes]:
+    """Return and forget the passing inputs of `watched` that were first to run a statement."""
+    taken, _watch.first_inputs = _watch.first_inputs, []
+    return taken
 
 
 @contextlib.contextmanager

@@ -12,11 +12,19 @@ from collections.abc import Callable
 from typing import Any, Final
 
 from fuzzfarm.harness.changes.focus import FAR, Focus, Trace, Tracer
+from fuzzfarm.harness.instrumentation import changed_statements
 from fuzzfarm.harness.search.loop import Search
 from fuzzfarm.harness.search.pool import Entry
+from fuzzfarm.targets.toolkit.large_growth import LARGE
 
 FIRST: Final = 32.0
 """The weight of the shortest input so far that runs a changed line."""
+
+
+def code_of(function: Any) -> types.CodeType | None:
+    """Return the code of a function or of a class's constructor, if it is written in Python."""
+    inner = inspect.getattr_static(function, "__init__") if inspect.isclass(function) else function
+    return getattr(inspect.unwrap(inner), "__code__", None)
 
 
 class Nearness:
@@ -44,11 +52,16 @@ class Nearness:
 
     def is_near(self, function: Any) -> bool:
         """Return whether a function or a class's constructor may call changed code."""
-        inner = (
-            inspect.getattr_static(function, "__init__") if inspect.isclass(function) else function
-        )
-        code = getattr(inspect.unwrap(inner), "__code__", None)
+        code = code_of(function)
         return code is not None and self.tracer.distance(code) < FAR
+
+    def keep_first_inputs(self) -> None:
+        """Keep the inputs that were first to run a changed statement, even without new coverage."""
+        if firsts := changed_statements.take_first_inputs():
+            kept = {entry.data for entry in self._search.pool.entries}
+            for data in firsts:
+                if data and data not in kept and not data.startswith(LARGE):
+                    self._search.adopt(data)
 
     def execute(self, data: bytes) -> None:
         """Execute an input outside the search."""
@@ -69,5 +82,6 @@ class Nearness:
         is_first = any(size < shortest.get(it, math.inf) for it in trace.points)
         shortest |= {it: min(size, shortest.get(it, size)) for it in trace.points}
         entry.nearness = FIRST if is_first else trace.weight
+        entry.changed = trace.functions
         for listener in self.listeners:
             listener(entry, trace)

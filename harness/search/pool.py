@@ -10,7 +10,7 @@ import random
 from collections.abc import Sequence
 from typing import Any, Final
 
-from fuzzfarm.harness.changes.focus import with_share
+from fuzzfarm.harness.changes.focus import Function, with_share
 from fuzzfarm.harness.instrumentation.coverage import branches_of
 from fuzzfarm.targets.toolkit.generation.fields import Field
 
@@ -45,6 +45,8 @@ class Entry:
     """An estimate of that effort from counts alone."""
     nearness: float = 1.0
     """The factor by which it is favoured, because it executes changed code or comes near it."""
+    changed: tuple[Function, ...] = ()
+    """The functions whose changed lines it runs."""
     picks: int = 0
     children: int = 0
     repeats: int = 0
@@ -122,5 +124,5 @@ class Pool:
                 * (1 if entry.first else _PLAIN)
             )
 
-        weights = with_share([*map(weight, self.entries)], [it.nearness for it in self.entries])
+        weights = with_share([*map(weight, self.entries)], [it.changed for it in self.entries])
         self._limits = list(itertools.accumulate(weights))

@@ -117,7 +117,7 @@ class AtherisWorker:
 
     def fuzz(self) -> None:
         """Fuzz until SIGTERM arrives or `Spec.executions` executions are done, and exit."""
-        signal.signal(signal.SIGTERM, self._leave)
+        signal.signal(signal.SIGTERM, self._stop)
         if sys_monitoring.has_atheris():
             settings = self._settings
             libfuzzer_host.run(self._spec, settings.words, settings.libfuzzer_flags, self._step)
@@ -177,6 +177,8 @@ class AtherisWorker:
     def _after_batch(self) -> None:
         search, now_s = self._search, clock.now_s()
         self._has_searched = True
+        if self._nearness is not None:
+            self._nearness.keep_first_inputs()
         if clock.is_counted or now_s - self._covered_s >= COVERAGE_S:
             self._send_coverage(SEARCH)
         if search.sample and now_s - self._sampled_s >= SAMPLE_S:
@@ -228,6 +230,10 @@ class AtherisWorker:
         if now_s - self._reported_s >= REPORT_S and not self._channel.busy:
             self._reported_s = now_s
             self.report()
+
+    def _stop(self, number: int, frame: object) -> None:
+        """Handle the supervisor's request to stop."""
+        self._leave(number, frame)
 
     def _leave(self, _number: int, _frame: object) -> None:
         """Send the statistics and the pending verdicts, and exit immediately."""

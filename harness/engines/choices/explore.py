@@ -329,20 +329,23 @@ class Explorer:
             return None
         reached = frozenset(goal for goal, far in apart.items() if far == 0 and type(goal) is int)
         kept = tuple(operands)[:_KEPT_OPERANDS]
-        nearness = self._nearness(data) if status is Status.VALID else 1.0
-        pool.add(Entry(tree, size, kept, reached, has_failed=self.failed, nearness=nearness), won)
+        entry = Entry(tree, size, kept, reached, has_failed=self.failed)
+        if status is Status.VALID:
+            self._weigh(entry, data)
+        pool.add(entry, won)
         return data if fresh and status is Status.VALID else None
 
-    def _nearness(self, data: ConjectureData) -> float:
-        """Return the weight for a test case's distance from changed code, which takes a run."""
+    def _weigh(self, entry: Entry, data: ConjectureData) -> None:
+        """Record a test case's distance from changed code, which takes a run."""
         if self._tracer is None:
-            return 1.0
+            return
 
         def again() -> None:
             with contextlib.suppress(Exception):  # the search itself reports a flaky test
                 self.case.execute(ConjectureData.for_choices(data.choices))
 
-        return self._tracer.trace(again).weight
+        trace = self._tracer.trace(again)
+        entry.nearness, entry.changed = trace.weight, trace.functions
 
     def _server_operands(self, data: ConjectureData) -> list[Operands]:
         """Return the server's comparisons that involve a string of the test case."""

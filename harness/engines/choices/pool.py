@@ -9,7 +9,7 @@ import random
 from collections.abc import Iterable, Mapping
 from typing import Final
 
-from fuzzfarm.harness.changes.focus import with_share
+from fuzzfarm.harness.changes.focus import Function, with_share
 from fuzzfarm.harness.engines.choices.feedback import Feature, Goal, Operands, branch_of, is_again
 from fuzzfarm.harness.engines.choices.sequences import Run
 from fuzzfarm.harness.engines.choices.states import Fact
@@ -74,6 +74,8 @@ class Entry:
     """Whether the test fails on it. Such an entry is not in the corpus."""
     nearness: float = 1.0
     """The factor by which it is favoured, because it executes changed code or comes near it."""
+    changed: tuple[Function, ...] = ()
+    """The functions whose changed lines it runs."""
     mutants: int = 0
     repeats: int = 0
     """The number of its mutants that only repeated a known failure."""
@@ -217,7 +219,7 @@ class Pool:
             weight_of[id(entry)] += scale * weight
         self._weighed = [*self.entries]
         weights = [weight_of[id(entry)] for entry in self.entries]
-        shared = with_share(weights, [entry.nearness for entry in self.entries])
+        shared = with_share(weights, [entry.changed for entry in self.entries])
         self._weights = list(itertools.accumulate(shared))
         self._picks = _OLD
 

@@ -81,7 +81,7 @@ class ProgramsWorker(AtherisWorker):
         return usual + (self._programs.near(self._nearness) if self._nearness else [])
 
     def _learn(self, recording: stored.Recording) -> None:
-        self._programs.learn(recording)
+        self._programs.learn(recording, runs_all=self._spec.deterministic)
 
     def _run_first(self, seeds: list[bytes]) -> int:
         self._evidence.begin()

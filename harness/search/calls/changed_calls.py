@@ -44,7 +44,7 @@ class ChangedCalls:
 
     def __init__(self, search: Search, pool: CallPool, nearness: Nearness) -> None:
         self._search, self._rng, self._pool = search, search.rng, pool
-        self._focus = focus = nearness.focus
+        focus = nearness.focus
         self._cut: collections.Counter[str] = collections.Counter()
         """For each callable, the number of programs that were cut to end with it."""
         whole = [int(it) + step for it in focus.numbers if it % 1 == 0 for step in (0, -1, 1)]
@@ -78,8 +78,7 @@ class ChangedCalls:
         program = loads(entry.data) or Program([])
         steps = [it for it in trace.positions if it < len(program.steps)]
         is_direct = len(program.steps) - 1 in steps
-        functions = sorted({self._focus.points[it].scope for it in trace.points})
-        self._pool.favour(entry, functions, is_direct=is_direct)
+        self._pool.favour(entry, trace.functions, is_direct=is_direct)
         if is_direct and (entry.first or entry.nearness >= FIRST or not entry.unique):
             self._unswept.append((entry, itertools.chain(_lazy(program), self._variants(entry))))
         elif steps and not is_direct:

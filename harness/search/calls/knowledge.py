@@ -92,6 +92,8 @@ class Callable:
     returns: collections.Counter[type] = dataclasses.field(default_factory=collections.Counter)
     expected: set[str] = dataclasses.field(default_factory=set)
     """The names of the exception classes that the tests expect."""
+    unprepared: set[str] = dataclasses.field(default_factory=set)
+    """The names of the exception classes with which recorded calls fail in changed code."""
     rejects_with: set[str] = dataclasses.field(default_factory=set)
     """The names of the exception classes with which it has rejected input on purpose."""
     stalls: int = 0

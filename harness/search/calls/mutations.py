@@ -47,11 +47,13 @@ class Mutations:
         draft.others = sample.program.steps if sample else ()
         return draft
 
-    def new_call(self, known: Callable) -> Program | None:
+    def new_call(
+        self, known: Callable, given: dict[int | str, Value] | None = None
+    ) -> Program | None:
         """Return a program that ends with a call, or None if its arguments cannot be made."""
         draft = self._draft()
         try:
-            draft.call(known)
+            draft.call(known, given)
         except NoValueError:
             return None
         return Program(draft.steps)

@@ -9,6 +9,7 @@ import random
 from collections.abc import Callable, Iterable
 from typing import Final
 
+from fuzzfarm.harness.changes.focus import Function
 from fuzzfarm.harness.search.pool import Entry, Pool
 from fuzzfarm.targets.support.effort import clock
 
@@ -50,7 +51,7 @@ class CallPool(Pool):
         self._groups: dict[str, _Group] = {}
         self._all: list[_Group] = []
         self._group_of: dict[Entry, _Group] = {}
-        self._callers: dict[str, dict[_Group, tuple[bool, float]]] = {}
+        self._callers: dict[Function, dict[_Group, tuple[bool, float]]] = {}
         """For each changed function, the groups that run it, with keys that are low if directly."""
         self._changed_s = 0.0
         """The effort by which those groups are ahead of their share."""
@@ -76,7 +77,7 @@ class CallPool(Pool):
         group.pool.describe(entry, counters)
         group.branches |= entry.branches
 
-    def favour(self, entry: Entry, functions: Iterable[str], *, is_direct: bool) -> None:
+    def favour(self, entry: Entry, functions: Iterable[Function], *, is_direct: bool) -> None:
         """Note that an entry runs changed functions, with `is_direct` in its last step."""
         group = self._group_of[entry]
         group.nearness = max(group.nearness, entry.nearness)

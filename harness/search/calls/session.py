@@ -52,6 +52,7 @@ MOST_POSSIBLE, MOST_GUESSED = 50, 12
 
 The second is for calls of which nothing shows how they are meant to be made.
 """
+UNPREPARED: Final = "a test makes such a call, but may prepare more for it"
 SAMPLED: Final = 23
 """The number of programs that return, for each one that is kept as evidence for properties."""
 
@@ -90,6 +91,8 @@ class Session:
         self.judge = Judge(knowledge, calls.runner, is_package=calls.settings.is_package)
         self.preconditions: Preconditions | None = None
         """The rules for a whole package, unless the search is about a change."""
+        self.is_from_change: Callable[[BaseException], bool] = lambda _: False
+        """A function that returns whether an error has passed a changed statement."""
         self._targets = {it.member.key for it in knowledge.targets}
         self._seen: dict[object, _Seen] = {}
         self._shrinking = Account("shrinking", credit_s=2.0)
@@ -200,9 +203,15 @@ class Session:
             program = Program(program.steps[: len(kinds) + 1])
             step = program.steps[-1]
             is_target = self._calls.settings.is_package or step.key in self._targets
-            if not is_target or step.name in self.knowledge.left_out:
+            if (
+                not (is_target or self.is_from_change(error))
+                or step.name in self.knowledge.left_out
+            ):
                 return program, REJECTED
         doubt = self.judge.doubt(Sample(program, kinds), error)
+        unprepared = self.knowledge.of(program.steps[-1]).unprepared
+        if type(error).__name__ in unprepared and not isinstance(error, Violation):
+            doubt = doubt or UNPREPARED
         if program.law is None or doubt == REJECTED:
             return program, doubt
         if (learned := self.properties.learned.get(laws.label(program.law))) is None:
@@ -239,12 +248,27 @@ class Session:
             if not doubt and self.preconditions is not None:
                 doubt = precondition = self.preconditions.doubt(program, error)
         # Such a failure has ordinary input, so the weaker possible bugs must not crowd it out.
-        if rank(doubt) >= seen.reported or not (precondition or self._has_room(doubt)):
+        is_owed = precondition or self.is_from_change(error)
+        if rank(doubt) >= seen.reported or not (is_owed or self._has_room(doubt)):
             return Outcome.REPEAT if seen.reported < rank(REJECTED) else Outcome.REJECTED
         seen.reported = rank(doubt)
         if program.law and program.law.kind not in laws.OF_OBJECTS and isinstance(error, Violation):
             seen.causes.append(cause_of(Sample(program, []), self.knowledge))
         return self._reported(program._replace(doubt=doubt), error)
+
+    def report_recorded(self, error: BaseException) -> None:
+        """Report the failure of the recorded call that has just run, unless it is a known one.
+
+        The rules for generated arguments do not apply. A shrunk call might fail on the base, too.
+        """
+        runner, seen = self._runner, self._seen.setdefault(self._key(error), _Seen())
+        program = Program(runner.steps[: len(runner.results) + 1], doubt=UNPREPARED)
+        if runner.program and runner.program.law:
+            program = runner.program._replace(doubt="the object need not support this operation")
+        is_left_out = program.steps[-1].name in self.knowledge.left_out
+        if rank(UNPREPARED) < seen.reported and not is_left_out:
+            seen.reported = rank(UNPREPARED)
+            self._reported(program, error)
 
     def _of_other_cause(self, seen: _Seen, error: BaseException, key: object) -> Outcome | None:
         """Report a violation that is unlike the earlier ones. Return None if it outranks them."""

@@ -12,7 +12,9 @@ from typing import Final
 from fuzzfarm.harness.changes.focus import NEAR
 from fuzzfarm.harness.instrumentation.comparing import Comparing
 from fuzzfarm.harness.search import literals
+from fuzzfarm.harness.search.calls import recorded_calls
 from fuzzfarm.harness.search.calls.changed_calls import ChangedCalls
+from fuzzfarm.harness.search.calls.changed_functions import ChangedFunctions
 from fuzzfarm.harness.search.calls.edges import Specials, edges_of, reads_after
 from fuzzfarm.harness.search.calls.fields import excerpt, fields_of
 from fuzzfarm.harness.search.calls.knowledge import EFFECTS, Sample
@@ -80,6 +82,8 @@ class CallSearch:
         self._began_at = 0
         self._close: list[Known] = []
         """The targets that may call changed code."""
+        self._nearness: Nearness | None = None
+        self._on_recorded: Callable[[Sample], object] = lambda _: None
         self._least_nearness = 0.0
         """The `Entry.nearness` below which the edges of a program are not tried."""
         self._of_text: list[Mutation] = []
@@ -104,8 +108,12 @@ class CallSearch:
         found = fields_of(sample, self._knowledge, self._rng)
         return found if any(it.weight for it in found) else found + nothing
 
-    def learn(self, recording: Recording) -> None:
-        """Run the recorded calls, and find the properties that they have."""
+    def learn(self, recording: Recording, *, runs_all: bool = False) -> None:
+        """Run the recorded calls, and find the properties that they have.
+
+        With `runs_all`, no call is left out for lack of time, and those that a change breaks are
+        reported.
+        """
         knowledge = self._knowledge
         knowledge.texts += recording.texts
         knowledge.documented = recording.documented
@@ -113,8 +121,12 @@ class CallSearch:
             self.pool.add_text(bytes_of(text))
         for name in recording.effects:
             knowledge.leave_out(name, EFFECTS)
-        self._session.is_learning, until_s = True, clock.now_s() + CALLS_S
-        for call in self._in_turns(recording.calls):
+        self._session.is_learning = True
+        if runs_all and self._nearness is not None:
+            calls = self._in_turns([*recording.calls, *recording.spare], is_complete=True)
+            recorded_calls.check(calls, self._search, self._session, self._nearness)
+        until_s = clock.now_s() + CALLS_S
+        for call in self._in_turns(recording.calls, is_complete=self._is_package):
             known = knowledge.of(call.program.steps[-1])
             if call.error:
                 known.expected.add(call.error)
@@ -126,7 +138,7 @@ class CallSearch:
         self._learn_properties(PROPERTIES_S)
         self._began_at = self._search.subject.executions()
 
-    def _in_turns(self, calls: Sequence[Call]) -> Iterator[Call]:
+    def _in_turns(self, calls: Sequence[Call], *, is_complete: bool) -> Iterator[Call]:
         """Yield the calls under their current names, with the callables taking turns."""
         rows = collections.defaultdict(list)
         wanted = {it.member.key for it in self._knowledge.targets}
@@ -137,7 +149,7 @@ class CallSearch:
         for key, row in rows.items():
             self._rng.shuffle(row)
             row.sort(key=lambda it: (len(dumps(it.program)) // LONG_BYTES).bit_length())
-            if not (self._is_package or key in wanted):
+            if not (is_complete or key in wanted):
                 del row[12:]
         return (it for turn in itertools.zip_longest(*rows.values()) for it in turn if it)
 
@@ -151,10 +163,12 @@ class CallSearch:
         if sample is None or len(sample.kinds) < len(call.program.steps) - 1:
             return
         if (error := self._session.error) is not None:  # it needs more of its test's set-up
-            known.expected.add(type(error).__name__)
+            errors = known.unprepared if self._session.is_from_change(error) else known.expected
+            errors.add(type(error).__name__)
         elif sample.has_finished and outcome is None and not call.error:
             is_slow = bool(known.recorded) and clock.searching_s() - began_s > SLOW_S
             self._knowledge.record(sample, is_slow=is_slow)
+            self._on_recorded(sample)
             known.is_reached = True
             if is_target and kept == len(self.pool.entries) and self.pool.count(step.key) < KEPT:
                 search.adopt(data)
@@ -175,8 +189,13 @@ class CallSearch:
     def _lessons(self, *, is_recorded: bool) -> Iterator[None]:
         def holds(program: Program) -> bool | None:
             self._search.subject.execute(dumps(program))
+            error = self._session.error
+            is_of_object = program.law and program.law.kind in laws.OF_OBJECTS
+            # Only these properties reach the methods with which an object is copied or pickled.
+            if error and is_of_object and self._session.is_from_change(error):
+                self._session.report_recorded(error)
             has_run = self._runner.program and len(self._runner.results) >= len(program.steps)
-            return False if self._session.error and has_run else self._runner.has_finished or None
+            return False if error and has_run else self._runner.has_finished or None
 
         return self._session.properties.learn(holds, is_recorded=is_recorded)
 
@@ -265,7 +284,15 @@ class CallSearch:
         self._session.preconditions = None  # a change may have broken a call for most arguments
         self.scalars.changed = [int(it) for it in focus.numbers if abs(it) < 1e300]
         nearness.tracer.position = lambda: len(self._runner.results)
-        return ChangedCalls(self._search, self.pool, nearness).strategies()
+        self._session.is_from_change = nearness.tracer.is_from_change
+        changed = ChangedFunctions(
+            self._search, nearness, self._knowledge, self._mutations, self._samples
+        )
+        self._nearness, self._on_recorded = nearness, changed.related.add
+        return [
+            *ChangedCalls(self._search, self.pool, nearness).strategies(),
+            Strategy("changed functions", changed.step, 3, 0.3, lambda: changed.shares),
+        ]
 
     def after_batch(self) -> None:
         """Try the properties that no test shows, once there are enough generated calls."""

@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 
 from fuzzfarm.targets.frontends.pyfunction.programs.program import Program, Step, encoded
 
-FORMAT: Final = 1
+FORMAT: Final = 2
 TESTS, EXAMPLES, EDITED = "tests", "examples", "edited tests"
 """The origins of calls. The last is for passing tests that a change has added or edited."""
 
@@ -27,12 +27,18 @@ class Call(NamedTuple):
         """Return the line of the file."""
         return line(steps=self.program.steps, error=self.error, origin=self.origin)
 
+    def spare_line(self) -> bytes:
+        """Return the line for one of `Recording.spare`."""
+        return line(spare=self.program.steps, error=self.error, origin=self.origin)
+
 
 @dataclasses.dataclass(slots=True)
 class Recording:
     """The contents of the file."""
 
     calls: list[Call] = dataclasses.field(default_factory=list)
+    spare: list[Call] = dataclasses.field(default_factory=list)
+    """Calls that only the gate runs: those beyond the samples, and those that failed a test."""
     effects: set[str] = dataclasses.field(default_factory=set)
     """The callables that attempted something which the sandbox blocked."""
     texts: list[str] = dataclasses.field(default_factory=list)
@@ -62,6 +68,9 @@ def parse(lines: Iterable[bytes]) -> Recording:
                 found.texts.append(record["text"])
             elif "problem" in record:
                 found.problems.append(record["problem"])
+            elif "spare" in record:
+                steps = [Step(*fields) for fields in record["spare"]]
+                found.spare.append(Call(Program(steps), record["error"], record["origin"]))
             else:
                 steps = [Step(*it) for it in record["steps"]]
                 found.calls.append(Call(Program(steps), record["error"], record["origin"]))

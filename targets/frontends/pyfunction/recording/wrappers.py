@@ -24,6 +24,7 @@ from fuzzfarm.targets.frontends.pyfunction.recording.histories import Histories
 USUAL_CALLS, MOST_CALLS = 120, 400
 """The number of calls of one callable from which on only samples are kept, and none at all."""
 MOST_BYTES, MOST_PROGRAM_BYTES = 12 << 20, 1 << 18
+MOST_SPARE_BYTES: Final = 4 << 20
 LOOP: Final = 40
 """The number of calls of one callable in a test from which on they are sampled, as a loop."""
 _CONSTRUCTORS: Final = ("__init__", "__new__")
@@ -43,6 +44,7 @@ class Recorder:
         self._kept: collections.Counter[str] = collections.Counter()
         self._seen: set[object] = set()
         self._bytes = 0
+        self._spare_bytes: collections.Counter[str] = collections.Counter()
         self._thread = threading.get_ident()
         self.api: Api | None = None
 
@@ -69,6 +71,8 @@ class Recorder:
         for index, error in self._pending:
             if has_passed or not error:
                 self._keep(stored.Call(self._histories.program(index), error, origin))
+            else:
+                self._keep_spare(stored.Call(self._histories.program(index), "", origin), "failed")
         self._pending.clear()
         self._in_test.clear()
         self.is_paused = was_paused
@@ -86,6 +90,16 @@ class Recorder:
         if (is_sample and self._bytes < MOST_BYTES) or shape not in self._seen:
             self._seen.add(shape)
             self._bytes += len(line)
+            self.write(line)
+        else:
+            self._keep_spare(call, "not sampled")
+
+    def _keep_spare(self, call: stored.Call, cause: str) -> None:
+        line = call.spare_line()
+        has_room = len(line) <= MOST_PROGRAM_BYTES and self._spare_bytes[cause] < MOST_SPARE_BYTES
+        if has_room and hash(line) not in self._seen:
+            self._seen.add(hash(line))
+            self._spare_bytes[cause] += len(line)
             self.write(line)
 
     def _wrap_class(self, owner: type) -> None:
