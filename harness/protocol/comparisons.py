@@ -60,7 +60,11 @@ class Tally:
     """The totals of one worker, or of all."""
 
     counts: collections.Counter[str] = dataclasses.field(default_factory=collections.Counter)
-    """The numbers of programs that were `compared`, `reworded`, `unstable` and `invalid`."""
+    """The numbers of programs that were `compared`, `reworded`, `unstable` and `invalid`.
+
+    Those that are `unconfirmed` have differed, but were never examined. The base has given no
+    outcome for those that are `uncompared`.
+    """
     agreeing: collections.Counter[int] = dataclasses.field(default_factory=collections.Counter)
     """For each point, the number of traced programs that have run it and have not differed."""
     reached: set[int] = dataclasses.field(default_factory=set)

@@ -111,12 +111,26 @@ class ComparingWorker(ProgramsWorker):
             with self._session.interruptions.hurried():
                 self._investigation.trace(self._search.latest)
         self._investigation.batches.exchange()
+        self._investigation.record_suspects()
         self._comparing.ration()
         if time.monotonic() - self._tallied_s > TALLY_S:
             self._tallied_s = time.monotonic()
-            self._log.write(self._investigation.tally)
+            self._investigation.record()
         super()._after_batch()
 
+    def _give_up(self) -> None:
+        self._investigation.finish()
+        super()._give_up()
+
+    def _stop(self, number: int, frame: object) -> None:
+        """Use the time until the supervisor kills this process to settle the waiting programs."""
+        if self._scheduler is None:  # the initial inputs may take much longer than that
+            self._leave(number, frame)
+        self._has_reached_limit = self._investigation.is_hurried = True
+        self._investigation.record()
+        if not self._channel.busy:
+            self.report()
+
     def _leave(self, number: int, frame: object) -> None:
-        self._log.write(self._investigation.tally)
+        self._investigation.record()
         super()._leave(number, frame)

@@ -53,6 +53,11 @@ class Batches:
         self._sent: list[Executed] = []
         self._called: set[str] = set()
         self._slow: collections.Counter[str] = collections.Counter()
+        self._lost = 0
+
+    def uncompared(self) -> int:
+        """Return the number of queued programs for which the base has given no outcome so far."""
+        return len(self._waiting) + len(self._sent) + self._lost
 
     def add(self, executed: Executed) -> None:
         """Queue a program. Of the slow calls of one callable, fewer and fewer are compared."""
@@ -88,14 +93,15 @@ class Batches:
     def settle(self) -> None:
         """Wait for the answer to the batch that was sent."""
         if sent := self._sent:
-            self._sent = []
             # A batch in which the base has crashed is lost, unless its programs matter.
-            answers = self._answer()
+            answers, self._sent = self._answer(), []
             for index, executed in enumerate(sent):
                 if answers is not None:
                     self._receive(executed, answers[index])
                 elif executed.points:
                     self._receive(executed, self.outcome(executed))
+                else:
+                    self._lost += 1
 
     def outcome(self, executed: Executed) -> Outcome:
         """Return the base's outcome of one program at once."""

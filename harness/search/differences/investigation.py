@@ -32,8 +32,8 @@ from fuzzfarm.targets.support.effort import clock
 SHRINK_TRIES, SLOW_TRIES = 400, 15
 """The number of candidates for shrinking a difference, and for one that takes long."""
 SHRINK_S: Final = 0.5
-LAST_LOOKS: Final = 20
-"""The most suspects that are looked at after the last execution of the search."""
+LAST_LOOKS, BRIEF_LOOKS = 20, 200
+"""The most suspects that are looked at after the search, and the most further ones, unshrunk."""
 REPEATS: Final = 2
 """The number of further times that both versions must give the same outcomes."""
 
@@ -75,6 +75,10 @@ class Investigation:
         self.expected: set[bytes] = set()
         """The calls of edited tests that have not been compared yet."""
         self._is_looking = False
+        self._in_hand = 0
+        """The number of unexamined suspects that the current look will settle."""
+        self.is_hurried = False
+        """Whether the worker is about to end, so that no difference is shrunk any more."""
         session.queue = self._queue
         nearness.listeners.append(lambda _entry, trace: self._add_trace(trace))
 
@@ -111,23 +115,42 @@ class Investigation:
 
     def step(self, budget_s: float) -> None:
         """Look at suspects for some time."""
-        until_s, self._is_looking = clock.searching_s() + budget_s, True
-        try:
-            while self.suspects and clock.searching_s() < until_s:
-                with self._session.interruptions.hurried():
-                    self._look_at(self.suspects.take())
-        finally:
-            self._is_looking = False
+        until_s = clock.searching_s() + budget_s
+        while self.suspects and clock.searching_s() < until_s:
+            self._examine(self.suspects.take)
 
     def finish(self) -> None:
         """Compare the programs that still wait, and look at the differences of a new kind."""
         self.batches.flush()
-        self._is_looking = True
-        for _ in range(LAST_LOOKS):
-            if not self.suspects.has_novel():
-                break
+        for _ in range(0 if self.is_hurried else LAST_LOOKS):
+            if self.suspects.has_novel():
+                self._examine(self.suspects.take)
+        self.is_hurried = True
+        for _ in range(BRIEF_LOOKS):
+            if self.suspects.unexamined():
+                self._examine(self.suspects.take_unexamined)
+
+    def record(self) -> None:
+        """Write the totals, with the work that is lost if the worker ends now."""
+        self.tally.counts["unconfirmed"] = self.suspects.unexamined() + self._in_hand
+        self.tally.counts["uncompared"] = self.batches.uncompared()
+        self._log.write(self.tally)
+
+    def record_suspects(self) -> None:
+        """Write the totals if the unexamined suspects have changed, because the worker may die."""
+        if self.tally.counts["unconfirmed"] != self.suspects.unexamined() + self._in_hand:
+            self.record()
+
+    def _examine(self, take: Callable[[], Executed]) -> None:
+        before, suspect = self.suspects.unexamined(), take()
+        self._is_looking, self._in_hand = True, before - self.suspects.unexamined()
+        self.record_suspects()
+        try:
             with self._session.interruptions.hurried():
-                self._look_at(self.suspects.take())
+                self._look_at(suspect)
+        finally:
+            self._is_looking, self._in_hand = False, 0
+        self.record_suspects()
 
     def _look_at(self, suspect: Executed) -> None:
         program = loads(suspect.data) or Program([])
@@ -206,7 +229,7 @@ class Investigation:
         def accepts(candidate: Program) -> bool:
             nonlocal best, tries
             tries -= 1
-            if tries < 0 or clock.now_s() > until_s:
+            if self.is_hurried or tries < 0 or clock.now_s() > until_s:
                 raise TimeoutError
             if dumps(candidate) in self._examples:
                 return False

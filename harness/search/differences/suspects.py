@@ -40,6 +40,18 @@ class Suspects:
         """Return whether a waiting program is of a kind that has had few looks."""
         return bool(self._urgent) or self._best < NOVEL
 
+    def unexamined(self) -> int:
+        """Return the number of waiting programs whose callable has had no look for their kind."""
+        return len(self._urgent) + sum(not self._tries[key[:3]] for key in self._waiting)
+
+    def take_unexamined(self) -> Executed:
+        """Remove and return one of the programs that `unexamined` counts."""
+        if self._urgent:
+            return self._urgent.popleft()
+        return self._take(
+            min((key for key in self._waiting if not self._tries[key[:3]]), key=self._rank)
+        )
+
     def add(self, executed: Executed, difference: Difference) -> None:
         """Keep a program, unless a smaller one that has differed alike is waiting."""
         kind = difference.direction, difference.message
@@ -64,7 +76,9 @@ class Suspects:
         self._tries[()] += 1
         if self._urgent and (self._tries[()] % 2 or not self._waiting):
             return self._urgent.popleft()
-        key = min(self._waiting, key=self._rank)
+        return self._take(min(self._waiting, key=self._rank))
+
+    def _take(self, key: tuple[object, ...]) -> Executed:
         self._tries.update((key[:2], key[:3], key))
         executed = self._waiting.pop(key)
         self._taken.add(executed.data)

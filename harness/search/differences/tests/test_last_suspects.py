@@ -1,0 +1,35 @@
+"""The suspects that wait when a comparison ends are examined, or else counted."""
+
+import pytest
+
+from fuzzfarm.harness.diff.tests.projects import BRIEFLY, edit, events, repository
+from fuzzfarm.harness.search.differences.batches import Executed
+from fuzzfarm.harness.search.differences.investigation import LAST_LOOKS
+from fuzzfarm.harness.search.differences.suspects import Suspects
+from fuzzfarm.targets.frontends.pyfunction.programs.outcomes import (
+    CRASH,
+    FAILED,
+    Difference,
+    Outcome,
+)
+
+
+def test_further_examples_of_an_examined_difference_are_not_owed():
+    suspects, difference = Suspects(), Difference(CRASH, "KeyError")
+    for name in ("f", "g"):
+        suspects.add(Executed(name.encode(), name, Outcome(FAILED)), difference)
+    assert suspects.unexamined() == 2
+    suspects.add(suspects.take()._replace(data=b"another"), difference)
+    assert suspects.unexamined() == 1
+    assert suspects.take_unexamined().name == "g"
+    assert suspects.unexamined() == 0
+
+
+@pytest.mark.integration
+def test_every_function_that_differs_is_reported_after_the_last_execution(tmp_path):
+    count = LAST_LOOKS + 10
+    code = "".join(f"def f{at}(number: int):\n    return {at} + 1\n" for at in range(count))
+    farm = repository(tmp_path, {"many/__init__.py": code, "pyproject.toml": ""})
+    edit(farm, "many/__init__.py", {"+ 1": "+ 2"})
+    done = farm.fuzz("diff", "main", "many", *BRIEFLY, "1", "--json")
+    assert len(events(done.stdout, "DifferenceFound")) == count, done.stderr
