@@ -22,7 +22,6 @@ from fuzzfarm.harness.events.events import (
     Event,
     Evidence,
     InputKept,
-    Item,
     JobFinished,
     JobNotTested,
     JobRefused,
@@ -40,6 +39,7 @@ from fuzzfarm.harness.events.events import (
     WorkerDied,
     from_json,
 )
+from fuzzfarm.harness.events.records import Item
 from fuzzfarm.harness.output import node_counts
 from fuzzfarm.harness.output.omissions import line_of
 from fuzzfarm.harness.sandbox.attempts import BLOCKED, remedy

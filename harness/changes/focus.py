@@ -41,6 +41,8 @@ class Focus(NamedTuple):
     texts: Sequence[str]
     numbers: Sequence[float]
     """The constants that the change adds or removes."""
+    outermost: Sequence[Function] = ()
+    """The changed functions that no other code mentions, so that only users can call them."""
 
     def write(self, path: pathlib.Path) -> None:
         """Write the file for `read`."""

@@ -192,7 +192,14 @@ class _Index:
         texts = [
             it if type(it) is str else it.decode("latin-1") for it in values if not _is_number(it)
         ]
-        return Focus(points, near, texts, [*filter(_is_number, values)])
+        changed = sorted({(point.file, point.scope) for hunk in hunks for point in hunk.own})
+        outermost = [function for function in changed if not self._is_mentioned(function[1])]
+        return Focus(points, near, texts, [*filter(_is_number, values)], outermost)
+
+    def _is_mentioned(self, scope: str) -> bool:
+        """Return whether other code uses a function or its class, such as a visitor's method."""
+        users = (user for name in scope.split(".") for _, user in self._users.get(name, ()))
+        return any(not user.is_import and user.scope != scope for user in users)
 
 
 def _may_use(user: Located, name: str, file: pathlib.Path, definition: Statement) -> bool:

@@ -13,6 +13,13 @@ from typing import Any, NamedTuple, TypedDict
 
 from fuzzfarm.harness.events.event_fields import converted
 from fuzzfarm.harness.events.masked_events import without_secrets
+from fuzzfarm.harness.events.records import (
+    ApiTotals,
+    Example,
+    Item,
+    RejectionCount,
+    StrategyTotals,
+)
 
 PRIVATE = "private"
 """The `kind` of a crash in a published event log from which its details were removed."""
@@ -292,50 +299,6 @@ class SuiteTestFinished(NamedTuple):
     has_died: bool = False
 
 
-class RejectionCount(TypedDict):
-    """An error with which a function rejected `count` inputs on purpose; see `Rejection`."""
-
-    exception: str
-    location: str
-    rule: str
-    message: str
-    count: int
-
-
-class StrategyTotals(TypedDict):
-    """The time of one strategy of the search, the inputs that it added, and its new failures."""
-
-    name: str
-    effort_s: float
-    executions: int
-    inputs: int
-    crashes: int
-
-
-class LeftOutCallable(TypedDict):
-    """A callable or module that a job did not call, with the reason."""
-
-    name: str
-    reason: str
-
-
-class ApiTotals(TypedDict):
-    """The part of a package's or a class's public API that a job has reached."""
-
-    public: int
-    """The number of public functions, classes, methods and properties."""
-    unreached: tuple[str, ...]
-    """The names of those for which no call returned, rejected its input or showed a bug."""
-    left_out: tuple[LeftOutCallable, ...]
-    reached: int
-    branches: int
-    """The number of branches in the package, or 0 for a class and without atheris."""
-    recorded: int
-    """The number of calls from tests and examples that the job has learned from."""
-    properties: tuple[str, ...]
-    """The labels of the properties that it has checked."""
-
-
 class JobFinished(NamedTuple):
     """The final statistics of a job. The lanes of a check all have the same estimate."""
 
@@ -379,16 +342,6 @@ class JobFinished(NamedTuple):
     """The duration of `--until-plateau` if that stopped the job, and otherwise None."""
     strategies: tuple[StrategyTotals, ...] = ()
     api: ApiTotals | None = None
-
-
-class Example(TypedDict):
-    """A program with its outcome on the base and now, each also as the end of a test."""
-
-    code: tuple[str, ...]
-    before: str
-    after: str
-    test_before: tuple[str, ...]
-    test_after: tuple[str, ...]
 
 
 class DifferenceFound(NamedTuple):
@@ -439,20 +392,6 @@ class DiffFinished(NamedTuple):
     repeat, and of those that differ but have arguments of the wrong type."""
     unconfirmed: int = 0
     """The number of groups that were left out, because there were too many to repeat."""
-
-
-class Item(TypedDict):
-    """Something that a run owed, of a kind in `Owed`."""
-
-    kind: str
-    name: str
-    job: str
-    """The job that it belongs to, or ""."""
-    tested: bool
-    detail: str
-    """The evidence that it was tested, or the reason why it was not."""
-    exit_code: int
-    """The exit code that it asks for, which is 0 if it was tested or is only listed."""
 
 
 class Accounted(NamedTuple):

@@ -6,7 +6,7 @@ import collections
 from collections.abc import Collection, Iterator, Sequence
 from typing import Final
 
-from fuzzfarm.harness.events.events import Item
+from fuzzfarm.harness.events.records import Item
 from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.harness.protocol.evidence import Owed
 from fuzzfarm.targets.discovery.own_code import short_form

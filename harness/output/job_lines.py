@@ -5,11 +5,8 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator
 
-from fuzzfarm.harness.events.events import (
-    JobFinished,
-    RejectionCount,
-    SuiteTestFinished,
-)
+from fuzzfarm.harness.events.events import JobFinished, SuiteTestFinished
+from fuzzfarm.harness.events.records import RejectionCount
 from fuzzfarm.harness.output import outlook, packages, rejections
 from fuzzfarm.harness.output.omissions import Omissions
 from fuzzfarm.harness.output.run_record import RunRecord

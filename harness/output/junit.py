@@ -13,13 +13,13 @@ from fuzzfarm.harness.events.events import (
     CrashFound,
     CrashTold,
     Envelope,
-    Item,
     JobFinished,
     JobNotTested,
     JobRefused,
     RunFinished,
     SuiteTestFinished,
 )
+from fuzzfarm.harness.events.records import Item
 from fuzzfarm.harness.exit_status import INTERRUPTED
 from fuzzfarm.harness.output.findings import OLD
 from fuzzfarm.targets.support.escaping import for_markup

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Final
 
-from fuzzfarm.harness.events.events import RejectionCount
+from fuzzfarm.harness.events.records import RejectionCount
 from fuzzfarm.targets.toolkit.remarks import Rejection
 
 SHOWN: Final = 8

@@ -12,7 +12,6 @@ from fuzzfarm.harness.events.events import (
     CrashFound,
     CrashTold,
     Event,
-    Item,
     JobFinished,
     JobNotTested,
     JobRefused,
@@ -21,6 +20,7 @@ from fuzzfarm.harness.events.events import (
     RunStarted,
     SuiteTestFinished,
 )
+from fuzzfarm.harness.events.records import Item
 from fuzzfarm.harness.output.omissions import Omissions
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from fuzzfarm.harness.events.events import Item
+from fuzzfarm.harness.events.records import Item
 from fuzzfarm.harness.protocol.evidence import Owed
 
 

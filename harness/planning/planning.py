@@ -37,7 +37,8 @@ from fuzzfarm.targets.support.project_folders import MIRROR
 from fuzzfarm.targets.toolkit.servers.settings import TABLE
 
 if TYPE_CHECKING:
-    from fuzzfarm.harness.events.events import Envelope, Event, Item
+    from fuzzfarm.harness.events.events import Envelope, Event
+    from fuzzfarm.harness.events.records import Item
     from fuzzfarm.harness.planning.obligations import Results
 
 DEFAULT_S: Final = 60.0

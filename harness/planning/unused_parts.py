@@ -13,7 +13,8 @@ from typing import Final
 
 from fuzzfarm.harness.crashes import regressions
 from fuzzfarm.harness.engines.registry import engine_of
-from fuzzfarm.harness.events.events import Item, LeftOut
+from fuzzfarm.harness.events.events import LeftOut
+from fuzzfarm.harness.events.records import Item
 from fuzzfarm.harness.planning.obligations import not_tested
 from fuzzfarm.harness.protocol.evidence import Owed
 from fuzzfarm.targets.discovery import attached_servers, cluster_tables, project_code

@@ -12,7 +12,7 @@ from typing import Final
 from fuzzfarm.harness.changes.changed_files import Changes
 from fuzzfarm.harness.changes.focus import Point
 from fuzzfarm.harness.changes.hunks import Change, Hunk, change_of
-from fuzzfarm.harness.events.events import Item
+from fuzzfarm.harness.events.records import Item
 from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.harness.planning.obligations import Results, not_tested, was_tested
 from fuzzfarm.harness.protocol.evidence import Owed

@@ -9,7 +9,7 @@ import pathlib
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any, Final
 
-from fuzzfarm.harness.events.events import Item
+from fuzzfarm.harness.events.records import Item
 from fuzzfarm.harness.jobs import confinement
 from fuzzfarm.harness.planning.obligations import not_tested
 from fuzzfarm.harness.protocol.comparisons import ImportFailure, Side

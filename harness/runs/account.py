@@ -13,7 +13,8 @@ from typing import Final
 
 from fuzzfarm.harness.crashes import regressions
 from fuzzfarm.harness.events import events
-from fuzzfarm.harness.events.events import Envelope, Event, Item
+from fuzzfarm.harness.events.events import Envelope, Event
+from fuzzfarm.harness.events.records import Item
 from fuzzfarm.harness.exit_status import BROKEN, INTERRUPTED
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.output.wording import counted
@@ -68,16 +69,16 @@ class Account:
         self._crashes: dict[str, events.CrashFound] = {}
         self._reports: dict[tuple[str, str, str], Item] = {}
         """The best report on each item, by kind, job and name."""
-        self._kept: dict[tuple[object, str], list[str]] = collections.defaultdict(list)
-        """The jobs that replay each kept input, by its folder and its name."""
+        self._kept: dict[tuple[str, str, bytes], list[str]] = collections.defaultdict(list)
+        """The jobs that replay each kept input, by its target, its name and its content."""
         if plan.owes_kept_inputs:
             for name, job in self._jobs.items():
                 kept = {
                     **plan.options.inherited.get(name, {}),
                     **dict(regressions.of(job.selected)),
                 }
-                for crash in kept:
-                    self._kept[regressions.folders_of(job.selected)[0], crash].append(name)
+                for crash, data in kept.items():
+                    self._kept[job.selected.found.name, crash, data].append(name)
 
     def note(self, lane: str, event: Event) -> None:
         """Record an event of one of a job's workers."""
@@ -154,7 +155,7 @@ class Account:
         return not options.is_required(job, refusal.message)
 
     def _kept_inputs(self, code: int) -> Iterator[Item]:
-        for (_, name), jobs in self._kept.items():
+        for (_, name, _), jobs in self._kept.items():
             reports = [
                 *filter(None, (self._reports.get((Owed.KEPT_INPUT, it, name)) for it in jobs))
             ]

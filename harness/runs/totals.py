@@ -7,7 +7,7 @@ import dataclasses
 from typing import NamedTuple, cast
 
 from fuzzfarm.harness.events.event_fields import converted
-from fuzzfarm.harness.events.events import ApiTotals, StrategyTotals
+from fuzzfarm.harness.events.records import ApiTotals, StrategyTotals
 from fuzzfarm.harness.protocol.evidence import Owed
 from fuzzfarm.harness.protocol.messages import Evidence, Progress
 

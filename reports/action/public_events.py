@@ -15,6 +15,7 @@ from typing import Final
 
 from fuzzfarm.harness.events import events
 from fuzzfarm.harness.events.events import Envelope, Event
+from fuzzfarm.harness.events.records import Item
 from fuzzfarm.harness.protocol.evidence import Owed
 
 TITLE: Final = "private crash"
@@ -153,7 +154,7 @@ def _without_text(event: Event) -> Event | None:
             return event if isinstance(event, LIVE) else None
 
 
-def _without_details(items: Sequence[events.Item]) -> Iterator[events.Item]:
+def _without_details(items: Sequence[Item]) -> Iterator[Item]:
     """Yield the items without their reasons. A line that never ran may point to a crash, too."""
     for item in items:
         if item["kind"] not in (Owed.STATEMENT, Owed.FINDING):

@@ -7,7 +7,8 @@ import builtins
 from collections.abc import Sequence
 from typing import Any, Final
 
-from fuzzfarm.harness.events.events import DifferenceFound, Example
+from fuzzfarm.harness.events.events import DifferenceFound
+from fuzzfarm.harness.events.records import Example
 from fuzzfarm.harness.revisions.diff.confirmation import ENDED, HANG_S, Confirmed
 from fuzzfarm.targets.frontends.pyfunction.oracles import values
 from fuzzfarm.targets.frontends.pyfunction.oracles.values import HOLE

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from fuzzfarm.harness.events.events import DifferenceFound, Example
+from fuzzfarm.harness.events.events import DifferenceFound
+from fuzzfarm.harness.events.records import Example
 from fuzzfarm.harness.revisions.diff import intentions
 
 REMOVED: Final = "removed"

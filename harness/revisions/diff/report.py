@@ -6,13 +6,8 @@ import sys
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from fuzzfarm.harness.events.events import (
-    DifferenceFound,
-    DiffFinished,
-    Envelope,
-    Item,
-    RunFinished,
-)
+from fuzzfarm.harness.events.events import DifferenceFound, DiffFinished, Envelope, RunFinished
+from fuzzfarm.harness.events.records import Item
 from fuzzfarm.harness.output import account_lines
 from fuzzfarm.harness.output.console import Console
 from fuzzfarm.harness.output.run_record import RunRecord

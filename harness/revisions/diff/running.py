@@ -11,10 +11,8 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
 from fuzzfarm.harness.changes.changed_files import Changes
-from fuzzfarm.harness.events.events import (
-    Item,
-    RunFinished,
-)
+from fuzzfarm.harness.events.events import RunFinished
+from fuzzfarm.harness.events.records import Item
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import recordings
 from fuzzfarm.harness.jobs.plan import Job, make_jobs

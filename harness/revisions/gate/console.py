@@ -9,13 +9,13 @@ from typing import Final
 from fuzzfarm.harness.events.events import (
     Compared,
     Envelope,
-    Item,
     JobRefused,
     Noticed,
     RunFinished,
     TargetChosen,
     WorkerDied,
 )
+from fuzzfarm.harness.events.records import Item
 from fuzzfarm.harness.exit_status import INTERRUPTED
 from fuzzfarm.harness.output import account_lines, fitting
 from fuzzfarm.harness.output.findings import Layout, blocked_attempts, crash_line, crashes

@@ -46,7 +46,7 @@ class Base:
         old, new, reasons = [], [], {}
         for crash in crashes:
             answer = answers[crash.crash]
-            if answer.outcome is OnBase.SAME and not crash.is_possible:
+            if answer.outcome is OnBase.SAME:
                 old.append(crash.crash)
             elif self._is_brought(crash, answer.outcome):
                 new.append(crash.crash)

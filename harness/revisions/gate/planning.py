@@ -8,7 +8,8 @@ from collections.abc import Callable, Iterator, Sequence
 
 from fuzzfarm.harness.changes.changed_files import Changes
 from fuzzfarm.harness.engines.python_program import outside_python
-from fuzzfarm.harness.events.events import Compared, Event, Item, LeftOut, TargetChosen
+from fuzzfarm.harness.events.events import Compared, Event, LeftOut, TargetChosen
+from fuzzfarm.harness.events.records import Item
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import permissions
 from fuzzfarm.harness.jobs.plan import Job, make_jobs

@@ -211,7 +211,7 @@ def test_diff_follows_an_import_into_another_member_of_the_workspace(tmp_path):
         "a/pyproject.toml": "",
         "a/src/words/__init__.py": FIRST,
         "b/pyproject.toml": "",
-        "b/src/front/__init__.py": "import words\ndef badge(name: str):\n    return words.first(name)\n",
+        "b/src/front/__init__.py": "import words\ndef badge(s: str):\n    return words.first(s)\n",
     }
     farm = repository(tmp_path, files, PYTHONPATH=f"{ROOT}:{tmp_path}/project/a/src")
     edit(farm, "a/src/words/__init__.py", BUG)

@@ -64,6 +64,8 @@ class Judge:
 
     def __init__(self, knowledge: Knowledge, runner: Runner, *, is_package: bool) -> None:
         self._knowledge, self._runner, self._is_package = knowledge, runner, is_package
+        self.offered: set[str] = set()
+        """The keys of the callables that are for users, whether or not they are documented."""
 
     def doubt(self, sample: Sample, error: BaseException) -> str:
         """Return "", `REJECTED` or a reason for the failure that the runner has just had."""
@@ -163,7 +165,7 @@ class Judge:
             is_tested or qualname.endswith(_EVERYWHERE) or model_of(member.owner or object)
         ):
             yield f"no test uses {qualname}"
-        if member.function is None or qualname.endswith("__"):
+        if member.function is None or qualname.endswith("__") or member.key in self.offered:
             return
         has_docstring = bool(inspect.getdoc(member.function))
         names = {member.name.partition(":")[0], qualname.partition(".")[0]}

@@ -288,6 +288,10 @@ class CallSearch:
         changed = ChangedFunctions(
             self._search, nearness, self._knowledge, self._mutations, self._samples
         )
+        for file, scope in focus.outermost:
+            self._session.judge.offered.update(
+                known.member.key for known in changed.shares[file, scope].direct
+            )
         self._nearness, self._on_recorded = nearness, changed.related.add
         return [
             *ChangedCalls(self._search, self.pool, nearness).strategies(),

@@ -1,0 +1,73 @@
+"""The records inside events, which are objects in JSON."""
+
+from __future__ import annotations
+
+from typing import TypedDict
+
+
+class RejectionCount(TypedDict):
+    """An error with which a function rejected `count` inputs on purpose; see `Rejection`."""
+
+    exception: str
+    location: str
+    rule: str
+    message: str
+    count: int
+
+
+class StrategyTotals(TypedDict):
+    """The time of one strategy of the search, the inputs that it added, and its new failures."""
+
+    name: str
+    effort_s: float
+    executions: int
+    inputs: int
+    crashes: int
+
+
+class LeftOutCallable(TypedDict):
+    """A callable or module that a job did not call, with the reason."""
+
+    name: str
+    reason: str
+
+
+class ApiTotals(TypedDict):
+    """The part of a package's or a class's public API that a job has reached."""
+
+    public: int
+    """The number of public functions, classes, methods and properties."""
+    unreached: tuple[str, ...]
+    """The names of those for which no call returned, rejected its input or showed a bug."""
+    left_out: tuple[LeftOutCallable, ...]
+    reached: int
+    branches: int
+    """The number of branches in the package, or 0 for a class and without atheris."""
+    recorded: int
+    """The number of calls from tests and examples that the job has learned from."""
+    properties: tuple[str, ...]
+    """The labels of the properties that it has checked."""
+
+
+class Example(TypedDict):
+    """A program with its outcome on the base and now, each also as the end of a test."""
+
+    code: tuple[str, ...]
+    before: str
+    after: str
+    test_before: tuple[str, ...]
+    test_after: tuple[str, ...]
+
+
+class Item(TypedDict):
+    """Something that a run owed, of a kind in `Owed`."""
+
+    kind: str
+    name: str
+    job: str
+    """The job that it belongs to, or ""."""
+    tested: bool
+    detail: str
+    """The evidence that it was tested, or the reason why it was not."""
+    exit_code: int
+    """The exit code that it asks for, which is 0 if it was tested or is only listed."""
