@@ -19,7 +19,7 @@ from fuzzfarm.harness.changes.focus import Function, Point, RealPaths, lines_by_
 from fuzzfarm.harness.instrumentation import sys_monitoring
 from fuzzfarm.harness.instrumentation.sys_monitoring import MONITORING
 
-TraceFunction = Callable[[FrameType, str, Any], Any]
+TraceFunction = Callable[[FrameType, Any, Any], Any]
 Run = Callable[[bytes, Any], object]
 
 

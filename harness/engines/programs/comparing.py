@@ -38,7 +38,12 @@ class ComparingWorker(ProgramsWorker):
     def __init__(self, context: WorkerContext) -> None:
         side = json.loads(pathlib.Path(context.spec.comparison, comparisons.BASE).read_bytes())
         # The base has to start now, because the first program forbids subprocesses.
-        self._base = observer.start(observer.nested(Side(*side)), os.environ)
+        # It inherits the blocked signal, and so still answers when the group is asked to stop.
+        mask = signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGTERM])
+        try:
+            self._base = observer.start(observer.nested(Side(*side)), os.environ)
+        finally:
+            signal.pthread_sigmask(signal.SIG_SETMASK, mask)
         super().__init__(context)
         assert self._nearness is not None, "a comparison has a focus"
         self._log = Log(context.spec.comparison)

@@ -33,3 +33,13 @@ def test_every_function_that_differs_is_reported_after_the_last_execution(tmp_pa
     edit(farm, "many/__init__.py", {"+ 1": "+ 2"})
     done = farm.fuzz("diff", "main", "many", *BRIEFLY, "1", "--json")
     assert len(events(done.stdout, "DifferenceFound")) == count, done.stderr
+
+
+@pytest.mark.integration
+def test_the_base_still_answers_at_the_time_limit(tmp_path):
+    code = "def double(number: int):\n    return 2 * number\n"
+    farm = repository(tmp_path, {"same/__init__.py": code, "pyproject.toml": ""})
+    edit(farm, "same/__init__.py", {"2 * number": "number * 2"})
+    done = farm.fuzz("diff", "main", "same", "--jobs", "1", "--seconds", "3", "--json")
+    assert events(done.stdout, "DiffFinished"), done.stderr
+    assert "the base cannot run" not in done.stdout
